@@ -20,15 +20,15 @@ const BIOS: &str = "Installed-159-2.1.5__BIOS.Setup.1-1";
 const PUSH: &str = "POST /redfish/v1/UpdateService/MultipartUpload";
 
 /// A directory of firmware, in which each file says for what it is, and which version.
-struct Shelf(TempDir);
+pub(super) struct Shelf(TempDir);
 
 impl Shelf {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
 
     /// Puts a file there, and gives it as the catalogue names it.
-    fn file(&self, name: &str, id: &str, version: &str) -> String {
+    pub(super) fn file(&self, name: &str, id: &str, version: &str) -> String {
         let content = format!("{id} {version}\n");
         fs::write(self.0.path().join(name), &content).unwrap();
         let sum: String = Sha256::digest(content).iter().map(|byte| format!("{byte:02x}")).collect();
@@ -36,7 +36,7 @@ impl Shelf {
     }
 
     /// How the reconciler works with a catalogue of such entries, which stands beside the files.
-    fn settings(&self, hosts: &str) -> ReconcileSettings {
+    pub(super) fn settings(&self, hosts: &str) -> ReconcileSettings {
         let file = self.0.path().join("firmware.yaml");
         let catalogue = Catalogue::parse(&file.display().to_string(), hosts).unwrap();
         ReconcileSettings { firmware: Arc::new(catalogue), ..settings() }
@@ -80,7 +80,7 @@ async fn dell() -> ManagedSite {
     site
 }
 
-fn version(bmc: &VendorBmc, id: &str) -> String {
+pub(super) fn version(bmc: &VendorBmc, id: &str) -> String {
     bmc.property(&format!("{INVENTORY}/{id}"), "/Version").unwrap().as_str().unwrap().to_owned()
 }
 
@@ -89,7 +89,7 @@ fn sent(bmc: &VendorBmc) -> usize {
     bmc.changes().iter().filter(|change| *change == PUSH).count()
 }
 
-async fn until_reason(site: &ManagedSite, part: &str) {
+pub(super) async fn until_reason(site: &ManagedSite, part: &str) {
     site.until(1, part, |record| record.life.outcome.reason.contains(part)).await;
 }
 

@@ -1,4 +1,5 @@
-//! A rack of twenty hosts of all vendors, from discovery to tenants and back, with BMCs that fail now and then.
+//! A rack of twenty hosts of all vendors, from discovery to tenants and back, through reprovisioning and out of
+//! management, with BMCs that fail now and then.
 
 use std::{sync::Arc, time::Duration};
 
@@ -7,8 +8,11 @@ use testbed::VendorFaults;
 use tokio::{task::JoinSet, time::sleep};
 use tonic::Request;
 
-use super::vendors::locks;
-use crate::support::{DiscoveryImage, MachineBmcs, ManagedSite, UEFI_PASSWORD, dpu, settings};
+use super::{
+    firmware::{Shelf, version},
+    vendors::locks,
+};
+use crate::support::{DiscoveryImage, MachineBmcs, ManagedSite, UEFI_PASSWORD, dpu};
 
 const VENDORS: [&str; 6] = ["dell", "hpe", "lenovo", "supermicro", "grace", "generic"];
 const HOSTS: usize = 20;
@@ -94,15 +98,33 @@ impl Rack {
         }
     }
 
-    /// Waits until these hosts are in a state, and fails with what the others wait for.
+    /// Hosts get new firmware, their DPUs are installed again, and they return to their state as they left it.
+    async fn reprovision(&self, hosts: &[usize], state: &str) {
+        for n in hosts {
+            for request in ["dpu_reprovision", "host_reprovision"] {
+                self.site.request_of(*n, request, &[("approved", "true")]).await.unwrap();
+            }
+        }
+        self.until_all(hosts, state).await;
+        for &n in hosts {
+            let (bmc, (id, new)) = (&self.machines[n - 1].host, new_uefi(vendor(n)));
+            let path = self.site.path(n).await;
+            let installs = path.iter().filter(|state| *state == "DPUReprovision/RebootHost").count();
+            let found = (version(bmc, id), installs, locks(vendor(n), bmc));
+            assert_eq!(found, (new.to_owned(), 1, true), "host-{n}, {}: {path:#?}", vendor(n));
+        }
+    }
+
+    /// Waits until these hosts are in a state without open requests, and fails with what the others wait for.
     async fn until_all(&self, hosts: &[usize], state: &str) {
         let mut away = Vec::new();
         for _ in 0..LONGEST {
             sleep(Duration::from_secs(1)).await;
             away.clear();
             for n in hosts {
-                let life = self.site.record(*n).await.life;
-                if life.state.as_str() != state {
+                let record = self.site.record(*n).await;
+                let life = &record.life;
+                if life.state.as_str() != state || !record.requests.is_empty() {
                     away.push(format!("host-{n}, {}: {}: {}", vendor(*n), life.state, life.outcome.reason));
                 }
             }
@@ -118,14 +140,45 @@ fn vendor(n: usize) -> &'static str {
     VENDORS[n % VENDORS.len()]
 }
 
+/// Each vendor has hosts with two DPUs, with one, and without.
+fn dpus(n: usize) -> usize {
+    2 - (n - 1) / VENDORS.len() % 3
+}
+
+/// The inventory id of a vendor's UEFI firmware, and the version that its hosts are to get.
+fn new_uefi(vendor: &str) -> (&'static str, &'static str) {
+    match vendor {
+        "dell" => ("Installed-159-2.1.5__BIOS.Setup.1-1", "2.7.5"),
+        "hpe" => ("2", "2.10"),
+        "lenovo" => ("UEFI", "3.30"),
+        "supermicro" => ("BIOS", "2.5"),
+        "grace" => ("HGX_FW_CPU_0", "02.04.07"),
+        _ => ("BIOS", "P79 v1.50"),
+    }
+}
+
+fn catalogue(shelf: &Shelf) -> String {
+    let entry = |vendor| {
+        let (id, version) = new_uefi(vendor);
+        let file = match vendor {
+            "hpe" => format!("{{url: 'https://files.site.example/{id}@{version}'}}"),
+            _ => shelf.file(vendor, id, version),
+        };
+        let uefi = format!("{{component: uefi, inventory: '{id}', version: '{version}', files: [{file}]}}");
+        format!("- {{vendor: {vendor}, components: [{{component: bmc, version: any}}, {uefi}]}}\n")
+    };
+    format!("dpus: [{{versions: {{bmc: BF-24.10-17}}}}]\nhosts:\n{}", VENDORS.map(entry).concat())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_host_of_a_rack_ends_where_it_should() {
     let seed = std::env::var("RACK_SEED").map_or_else(|_| fastrand::u64(..), |seed| seed.parse().unwrap());
     println!("RACK_SEED={seed}");
-    let plan: Vec<(&str, usize)> = (1..=HOSTS).map(|n| (vendor(n), n % 3)).collect();
+    let plan: Vec<(&str, usize)> = (1..=HOSTS).map(|n| (vendor(n), dpus(n))).collect();
     let (site, machines) = ManagedSite::rack(&plan).await;
     let rack = Arc::new(Rack { site, machines });
-    let running = rack.site.reconcile(settings());
+    let shelf = Shelf::new();
+    let running = rack.site.reconcile(shelf.settings(&catalogue(&shelf)));
     let mut world = JoinSet::new();
     for n in 1..=HOSTS {
         world.spawn(Arc::clone(&rack).host_runs(n));
@@ -148,7 +201,7 @@ async fn every_host_of_a_rack_ends_where_it_should() {
 
     // Tenants come to those that have a DPU.
     let vpc = rack.site.vpc("blue", &["10.20.0.0/24"]).await;
-    let rented: Vec<usize> = all.iter().copied().filter(|n| n % 3 > 0).collect();
+    let rented: Vec<usize> = all.iter().copied().filter(|n| dpus(*n) > 0).collect();
     let before = rack.boots(&rented);
     let mut instances = Vec::new();
     for n in &rented {
@@ -157,6 +210,7 @@ async fn every_host_of_a_rack_ends_where_it_should() {
     rack.until_all(&rented, "Assigned/Ready").await;
     let once: Vec<u32> = before.iter().map(|boots| boots + 1).collect();
     assert_eq!(rack.boots(&rented), once, "each is restarted once for its tenant");
+    rack.reprovision(&[1, 2, 3, 4, 5, 6], "Assigned/Ready").await;
     for instance in &instances {
         rack.site.release(instance).await.unwrap();
     }
@@ -164,11 +218,13 @@ async fn every_host_of_a_rack_ends_where_it_should() {
     assert_eq!(rack.site.instance_addresses().await, [""; 0], "all addresses are free again");
 
     // Erased once, and one volume made.
-    for n in rented.iter().filter(|n| vendor(**n) == "dell") {
+    for n in [6, 12] {
         let changes = rack.machines[n - 1].host.changes();
         let of = |end: &str| changes.iter().filter(|change| change.ends_with(end)).count();
         assert_eq!((of("DellStorage.ControllerDrivesDecommission"), of("/Volumes")), (1, 1), "host-{n}: {changes:#?}");
     }
+
+    rack.reprovision(&[7, 8, 9, 10, 11, 12], "Ready").await;
 
     // One of each vendor leaves.
     let leaving: Vec<usize> = (1..=VENDORS.len()).collect();
