@@ -99,3 +99,20 @@ fn a_change_of_either_shows_between_packs() {
     );
     assert_eq!(changes[1].kind, ChangeKind::Removed);
 }
+
+#[test]
+fn health_that_depends_on_an_unknown_fact_is_not_good() {
+    let pack = r#"
+        initial("A");
+        state("A").terminal().no_sla().wait("nothing");
+        classification("Stop").prevents("allocation");
+        report("whole").with("host_merge").when(|h| h.site.nvlink);
+        judged_by("whole");
+    "#;
+    let rules = rules::load_files([("a.rhai".to_owned(), pack.to_owned())], &rules::LoadOptions::default()).unwrap();
+    let mut host = Snapshot::default();
+    let (alert, class) = rules.prevented_by(Prevented::Allocation, &host).unwrap();
+    assert_eq!((alert.id.as_str(), class), ("HealthUnknown", "Stop"));
+    host.site.nvlink = false.into();
+    assert_eq!(rules.prevented_by(Prevented::Allocation, &host), None);
+}
