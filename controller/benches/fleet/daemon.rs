@@ -83,7 +83,7 @@ impl Daemon {
         let config = format!(
             "listen = '127.0.0.1:0'\nmetrics_listen = '{metrics}'\ndatabase = 'sqlite:site.db'\nrules = '{pack}'\n\
              site_file = 'site.yaml'\naddress_file = 'address'\n[timing]\nsweep_secs = 86400.0\n[site]\nattestation = false\nbom_validation = false\n\
-             dpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\n"
+             dpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\nhardware_health = 'disabled'\n"
         );
         fs::write(dir.join("config.toml"), config)?;
         let mut command = Command::new(env!("CARGO_BIN_EXE_site-controller"));

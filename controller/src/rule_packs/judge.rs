@@ -158,15 +158,16 @@ impl Judge {
 /// Why the rules would not accept an instance on the host now, regardless of its health.
 fn occupied(rules: &RuleSet, mut snapshot: Snapshot) -> Option<String> {
     let state = snapshot.state.path.clone();
-    match rules.decision(&snapshot) {
-        Decision::Wait(_) => {}
+    let idle = match rules.decision(&snapshot) {
+        Decision::Wait(wait) => wait.reason,
         Decision::Go(go) => return Some(format!("it is leaving {state} for {}", go.to)),
         Decision::Error(fault) => return Some(format!("it is in state {state}: {}", fault.reason)),
         Decision::Delete(_) => return Some("it is being deleted".to_owned()),
-    }
+    };
     snapshot.instance.present = true;
     match rules.decision(&snapshot) {
         Decision::Go(_) => None,
+        Decision::Wait(wait) if wait.reason != idle => Some(format!("an instance would not start: {}", wait.reason)),
         _ => Some(format!("it is in state {state}, in which the rules take no instance")),
     }
 }

@@ -70,7 +70,7 @@ fn write_site(dir: &Path, bmcs: &[VendorBmc]) {
          site_file = 'site.yaml'\naddress_file = 'address'\n[timing]\nsweep_secs = 0.2\n[log]\nfilter = 'trace'\n[bmc]\n\
          uefi_password_file = 'uefi'\n[rule_timeouts]\npower_down_wait = 0\nuefi_boot_wait = 0\ndpu_wait_time = 0\n\
          [site]\nattestation = false\nbom_validation = false\ndpf = false\ninfiniband = false\nnvlink = false\nspdm = false\n\
-         supernics = false\n",
+         supernics = false\nhardware_health = 'disabled'\n",
         shipped_pack().display()
     );
     fs::write(dir.join("config.toml"), config).unwrap();

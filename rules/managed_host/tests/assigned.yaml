@@ -5,6 +5,7 @@ base:
   site.bom_validation: false
   site.dpf: false
   site.infiniband: true
+  site.hardware_health: disabled
   site.nvlink: true
   site.spdm: false
   site.supernics: true

@@ -36,3 +36,6 @@ cases:
       "host:hardware-health.fans":
         alerts: [{ id: Fan, message: x, classifications: [PreventHostStateChanges] }]
     expect: { go: Assigned/Ready }
+  - name: no tenant gets a host until the site says whether monitors count
+    facts: { state.path: Ready, instance.present: true }
+    expect: { wait: "`site.hardware_health` from the site's configuration" }

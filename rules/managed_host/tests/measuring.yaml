@@ -6,6 +6,7 @@ base:
   site.spdm: true
   site.bom_validation: false
   site.dpf: false
+  site.hardware_health: disabled
   site.infiniband: false
   site.nvlink: false
   site.supernics: false

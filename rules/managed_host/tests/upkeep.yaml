@@ -6,6 +6,7 @@ base:
   site.attestation: false
   site.bom_validation: false
   site.dpf: false
+  site.hardware_health: disabled
   site.infiniband: false
   site.nvlink: false
   site.spdm: false

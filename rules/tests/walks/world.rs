@@ -50,6 +50,7 @@ impl<'r> World<'r> {
         for lacks in ["attestation", "bom_validation", "dpf", "infiniband", "nvlink", "spdm", "supernics"] {
             facts.insert(format!("site.{lacks}"), false.into());
         }
+        facts.insert("site.hardware_health".to_owned(), "disabled".into());
         for dpu in 0..dpus {
             facts.insert(format!("dpu{dpu}.reachable"), true.into());
             facts.insert(format!("dpu{dpu}.bmc_firmware"), "BF-24.10".into());

@@ -32,6 +32,7 @@ fn switches() -> rules::Site {
         attestation: false.into(),
         bom_validation: false.into(),
         dpf: false.into(),
+        hardware_health: rules::HardwareHealth::Disabled.into(),
         infiniband: false.into(),
         nvlink: false.into(),
         spdm: false.into(),

@@ -80,6 +80,7 @@ pub(crate) fn bare_site() -> rules::Site {
         attestation: false.into(),
         bom_validation: false.into(),
         dpf: false.into(),
+        hardware_health: rules::HardwareHealth::Disabled.into(),
         infiniband: false.into(),
         nvlink: false.into(),
         spdm: false.into(),

@@ -105,7 +105,7 @@ area! {
             /// A superseded agent keeps tenants off the host.
             stale_agent_prevents_allocations: bool,
             /// What reports of hardware health monitors mean.
-            hardware_health: HardwareHealth,
+            hardware_health: Reported<HardwareHealth>,
     }
     raw {}
     derived {}
@@ -115,7 +115,7 @@ words! {
     /// What reports of hardware health monitors mean.
     HardwareHealth {
         /// Nothing.
-        Disabled = "disabled";
+        Disabled = "disabled",
         /// They are shown, but do not affect decisions.
         MonitorOnly = "monitor_only",
         /// They count like other reports.

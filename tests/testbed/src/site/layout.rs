@@ -203,7 +203,7 @@ impl SiteDir {
             // A site without any optional features.
             "site": {
                 "attestation": false, "bom_validation": false, "dpf": false, "infiniband": false, "nvlink": false,
-                "spdm": false, "supernics": false,
+                "spdm": false, "supernics": false, "hardware_health": "disabled",
             },
             "firmware": { "dpu_bmc": "BF-24.10-17" },
             "listen": listen,
