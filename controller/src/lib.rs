@@ -39,7 +39,7 @@ mod site_file;
 pub mod store;
 
 pub use access::{AccessFault, IssuerFault, leaf_certificate, set_validity};
-pub use act::{ActionError, JournalEntry, action_names};
+pub use act::{ActionError, JournalEntry};
 pub use api::{
     forge::ForgeService,
     site::{SiteService, told},
@@ -77,7 +77,7 @@ mod tests {
         ("firmware", &["Catalogue"]),
         ("inventory", &["add_hosts"]),
         ("site_file", &["SiteFile", "SiteFileError", "SpecFault", "check_hosts"]),
-        ("act", &["JournalEntry", "Redfish", "RedfishSettings", "RedfishSetupError", "action_names"]),
+        ("act", &["JournalEntry", "Redfish", "RedfishSettings", "RedfishSetupError"]),
         ("facts", &[]),
         ("rule_packs", &["ActiveRules", "Judge", "RulePackError", "RulePacks", "RuleSettings"]),
         ("reconcile", &["BmcQuery", "ReconcileCounters", "ReconcileSettings", "Reconciler"]),

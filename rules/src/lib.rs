@@ -19,6 +19,7 @@ pub use ir::{
     diagnostic::{Diagnostic, LoadError, Place},
     operators::version_numbers,
     pack::{Pack, StateKind},
+    signature::{ArgumentType, KnownAction, KnownArgument},
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Credentials, Decommission, DpfPhase, Dpu,
         DpuHealth, Fact, FactId, FactType, Failure, Firmware, HardwareHealth, HealthAlert, HealthReport, HealthSuccess,

@@ -388,7 +388,7 @@ fn settings_and_actions_of_the_site_are_checked() {
     let files = || [("names.rhai".to_owned(), VALID.to_owned()), ("rules.rhai".to_owned(), rules.to_owned())];
     let options = LoadOptions {
         timeouts: [("paus".to_owned(), 1)].into(),
-        known_actions: Some(vec!["redfish.force_restart".to_owned()]),
+        known_actions: Some(vec![rules::KnownAction { name: "redfish.force_restart", arguments: None }]),
         ..LoadOptions::default()
     };
     let found = load_files(files(), &options).unwrap_err().to_string();

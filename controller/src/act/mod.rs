@@ -4,6 +4,7 @@
 //! it runs and after it ended; rows change in the very transaction that commits the decision. So a crash at any point
 //! leaves either nothing, or a journal line that says what may have happened.
 
+mod arguments;
 mod backoff;
 mod begun_work;
 mod by_hand;
@@ -16,14 +17,13 @@ mod target;
 mod work;
 
 pub use journal::JournalEntry;
-pub use registry::action_names;
 
 pub(crate) use begun_work::{FailedWork, failed_work};
 pub(crate) use by_hand::done_by_hand;
 pub(crate) use journal::{Journal, PriorRun, Step, forget_stale};
 pub(crate) use registry::{
     ActionSpec, FIND_SKU_MATCH, Kind, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, is_for_service, is_latest_suppression,
-    is_suppression, service_action_names, spec,
+    is_suppression, known_actions, service_action_names, spec,
 };
 pub(crate) use remote::{BmcContext, NewPasswords, Progress, Remote};
 pub(crate) use target::is_of_dpu;

@@ -1,12 +1,15 @@
-//! The one table of actions: what each does, what shows that it has happened, its time limit, its backoff, and the
-//! facts that it makes stale. The rest of this crate reads it here.
+//! The one table of actions: what each does, its arguments, what shows that it has happened, its time limit, its
+//! backoff, and the facts that it makes stale. The rest of this crate reads it here.
 
 use std::time::Duration;
 
 use bmc::ResetType;
-use rules::{Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host, Instance, Validation};
+use rules::{
+    Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host, Instance, KnownAction, KnownArgument, Validation,
+};
 
 use super::{
+    arguments::{ALERT, COMPONENT, IMAGE, ORDER, REQUEST, SOURCE},
     backoff::Backoff,
     remote::{Evidence, PowerWork, Remote, SettingsWork, StorageWork, UefiWork},
     rows::Rows,
@@ -20,6 +23,8 @@ pub(crate) struct ActionSpec {
     pub(crate) name: &'static str,
     /// Who does it, and what.
     pub(crate) kind: Kind,
+    /// Its arguments. A service gets whichever the pack declares.
+    arguments: &'static [KnownArgument],
     /// What shows that it has happened when its result is unknown.
     pub(crate) evidence: Evidence,
     /// Time limit; for a service, from when the work was offered.
@@ -52,12 +57,17 @@ impl ActionSpec {
         Self {
             name,
             kind,
+            arguments: &[],
             evidence: Evidence::None,
             limit: Duration::from_secs(60),
             retry: Backoff::from_secs(1),
             stales: &[],
             learns: &[],
         }
+    }
+
+    const fn takes(self, arguments: &'static [KnownArgument]) -> Self {
+        Self { arguments, ..self }
     }
 
     const fn stales(self, stales: &'static [FactId]) -> Self {
@@ -186,12 +196,13 @@ const ACTIONS: &[ActionSpec] = &[
         .again_after(10)
         .stales(&[Bmc::reachable, Bmc::lockdown]),
     power("redfish.reset_for_component", PowerWork::ResetForComponent)
+        .takes(COMPONENT)
         .stales(&[Firmware::at_target, Firmware::component]),
     settings("redfish.reset_uefi_settings", SettingsWork::ResetBios).stales(&[Bmc::bios_setup, Bmc::boot_order_set]),
     settings("redfish.enable_secure_boot", SettingsWork::SecureBoot(true)).stales(&[Dpu::secure_boot]),
     settings("redfish.disable_secure_boot", SettingsWork::SecureBoot(false)).stales(&[Dpu::secure_boot]),
     settings("redfish.boot_once_uefi_http", SettingsWork::BootOnceUefiHttp),
-    settings("redfish.set_boot_order", SettingsWork::BootOrder).stales(&[
+    settings("redfish.set_boot_order", SettingsWork::BootOrder).takes(ORDER).stales(&[
         Bmc::boot_order_set,
         Bmc::boot_order_job,
         Bmc::boot_order_job_state,
@@ -219,8 +230,11 @@ const ACTIONS: &[ActionSpec] = &[
         .seen_by(Evidence::StorageJob)
         .again_after(10)
         .stales(BOSS),
-    storage("redfish.install_dpu_os", StorageWork::InstallImage).again_after(10).stales(INSTALLATION),
-    storage("redfish.install_preingestion_dpu_os", StorageWork::InstallImage).again_after(10).stales(INSTALLATION),
+    storage("redfish.install_dpu_os", StorageWork::InstallImage).takes(IMAGE).again_after(10).stales(INSTALLATION),
+    storage("redfish.install_preingestion_dpu_os", StorageWork::InstallImage)
+        .takes(IMAGE)
+        .again_after(10)
+        .stales(INSTALLATION),
     settings("redfish.restore_bmc_credentials", SettingsWork::RestoreLogin).again_after(10),
     service("redfish.upload_platform_certificate").stales(&[Dpu::cert_upload_task, Dpu::platform_cert_present]),
     ActionSpec::new("redfish.start_firmware_upload", Kind::Bmc(Remote::Firmware))
@@ -266,12 +280,12 @@ const ACTIONS: &[ActionSpec] = &[
     .seen_by(Evidence::LastReset)
     .stales(TENANCY),
     rows("instance.clear_custom_ipxe", Rows::ClearRequest(RequestKind::CustomIpxe)),
-    rows("health.put_report", Rows::PutReport),
-    rows("health.scout_heartbeat_report", Rows::PutOrRemoveReport),
-    rows("health.write_heartbeat_timeout", Rows::PutReport),
-    rows("health.host_update_in_progress", Rows::PutReport),
-    rows("health.sku_report", Rows::PutReport),
-    rows("health.clear_sku_report", Rows::RemoveReport),
+    rows("health.put_report", Rows::PutReport).takes(ALERT),
+    rows("health.scout_heartbeat_report", Rows::PutOrRemoveReport).takes(ALERT),
+    rows("health.write_heartbeat_timeout", Rows::PutReport).takes(ALERT),
+    rows("health.host_update_in_progress", Rows::PutReport).takes(ALERT),
+    rows("health.sku_report", Rows::PutReport).takes(ALERT),
+    rows("health.clear_sku_report", Rows::RemoveReport).takes(SOURCE),
     rows("secrets.delete_device_credentials", Rows::ForgetCredentials),
     rows("db.assign_sku", Rows::Note(Validation::sku_assigned)),
     rows("db.record_bios_password_set", Rows::Note(Host::bios_password_set)),
@@ -280,7 +294,7 @@ const ACTIONS: &[ActionSpec] = &[
     rows("db.clear_dpu_reprovision_request", Rows::EndDpuReprovision),
     rows("db.clear_host_reprovision_request", Rows::ClearRequest(RequestKind::HostReprovision)),
     rows("db.clear_decommission_request", Rows::BeginDecommissioning),
-    rows("db.clear_request", Rows::ClearNamedRequest),
+    rows("db.clear_request", Rows::ClearNamedRequest).takes(REQUEST),
 ];
 
 /// The action of this name.
@@ -299,12 +313,10 @@ pub(crate) fn service_action_names() -> impl Iterator<Item = &'static str> {
     ACTIONS.iter().filter(|action| action.kind == Kind::Service).map(|action| action.name)
 }
 
-/// Every name that rules can use, in alphabetical order.
-#[must_use]
-pub fn action_names() -> Vec<&'static str> {
-    let mut names: Vec<&str> = ACTIONS.iter().map(|action| action.name).collect();
-    names.sort_unstable();
-    names
+/// The table as the loader of rules checks packs against it.
+pub(crate) fn known_actions() -> Vec<KnownAction> {
+    let arguments = |action: &ActionSpec| (action.kind != Kind::Service).then_some(action.arguments);
+    ACTIONS.iter().map(|action| KnownAction { name: action.name, arguments: arguments(action) }).collect()
 }
 
 #[cfg(test)]
@@ -315,7 +327,7 @@ mod tests {
 
     #[test]
     fn every_name_is_there_once() {
-        let names = action_names();
+        let names: Vec<_> = ACTIONS.iter().map(|action| action.name).collect();
         assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use rules::{LoadOptions, RuleSet, read_pack_files};
 
 use super::draw_faults;
-use crate::{action_names, store::PackFile};
+use crate::{act, store::PackFile};
 
 /// A rule pack cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -44,7 +44,7 @@ pub fn read_pack_dir(dir: &Path) -> Result<Vec<PackFile>, PackReadError> {
 /// Directory of a pack's tests.
 const TESTS: &str = "tests/";
 
-/// Loads and checks a pack; it may only name actions that the controller has. Errors are formatted.
+/// Loads and checks a pack; it may only name actions and arguments that the controller has. Errors are formatted.
 pub(super) fn compile(files: &[PackFile], options: &LoadOptions) -> Result<RuleSet, Vec<String>> {
     let scripts = files.iter().filter(|file| file.path.ends_with(".rhai"));
     let scripts = scripts.map(|file| (file.path.clone(), file.text.clone()));
@@ -75,5 +75,5 @@ pub fn load_pack_dir(dir: &Path, colours: bool) -> Result<RuleSet, Vec<String>> 
 
 /// Options under which a pack may only name actions that the controller has.
 pub(super) fn with_actions(options: LoadOptions) -> LoadOptions {
-    LoadOptions { known_actions: Some(action_names().into_iter().map(str::to_owned).collect()), ..options }
+    LoadOptions { known_actions: Some(act::known_actions()), ..options }
 }

@@ -1,16 +1,21 @@
-//! Signatures of actions, as the pack declares them. `lang` checks calls against them.
+//! Signatures of actions, as the pack declares them and as the controller has them. `lang` checks calls against the
+//! former, and those against the latter.
 
-use std::sync::Arc;
+use std::{borrow::Borrow, ops::Deref, sync::Arc};
 
 /// Types of an action's arguments.
 pub(crate) type Signature = Vec<(Arc<str>, ArgumentType)>;
 
 /// Type of an argument of an action.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum ArgumentType {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ArgumentType<Words = Vec<String>> {
+    /// True or false.
     Bool,
+    /// A whole number.
     Int,
+    /// A text.
     Text,
+    /// A list of texts.
     Texts,
     /// The id of a probe.
     Probe,
@@ -19,7 +24,7 @@ pub(crate) enum ArgumentType {
     /// The source of a health report.
     Source,
     /// One of these words.
-    OneOf(Vec<String>),
+    OneOf(Words),
 }
 
 impl ArgumentType {
@@ -37,8 +42,13 @@ impl ArgumentType {
             _ => return None,
         })
     }
+}
 
-    pub(crate) fn describe(&self) -> String {
+impl<Words> ArgumentType<Words> {
+    pub(crate) fn describe<Word: Borrow<str>>(&self) -> String
+    where
+        Words: Deref<Target = [Word]>,
+    {
         match self {
             Self::Bool => "true or false".to_owned(),
             Self::Int => "a whole number".to_owned(),
@@ -48,6 +58,57 @@ impl ArgumentType {
             Self::Classifications => "a list of classifications".to_owned(),
             Self::Source => "the source of a health report".to_owned(),
             Self::OneOf(words) => format!("one of {}", words.join(", ")),
+        }
+    }
+}
+
+/// An action that the controller can carry out.
+#[derive(Debug, Clone, Copy)]
+pub struct KnownAction {
+    /// As rules name it.
+    pub name: &'static str,
+    /// The arguments that it uses; `None` if it passes on whichever the pack declares.
+    pub arguments: Option<&'static [KnownArgument]>,
+}
+
+/// An argument that the controller uses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct KnownArgument {
+    /// As rules name it.
+    pub name: &'static str,
+    /// Its type.
+    pub kind: ArgumentType<&'static [&'static str]>,
+    /// The action cannot be carried out without it.
+    pub needed: bool,
+}
+
+impl KnownAction {
+    /// Where a pack's declaration does not fit, each with a hint.
+    pub(crate) fn misfits(&self, declared: &Signature) -> Vec<(String, String)> {
+        let Self { name: action, arguments: Some(known) } = self else { return Vec::new() };
+        let unused = declared.iter().filter(|(name, _)| known.iter().all(|known| *known.name != **name));
+        let unused = unused.map(|(name, _)| (format!("`{action}` has no argument `{name}`"), "remove it".to_owned()));
+        let wrong = known.iter().filter(|known| match declared.iter().find(|(name, _)| **name == *known.name) {
+            Some((_, kind)) => !known.accepts(kind),
+            None => known.needed,
+        });
+        let wrong = wrong.map(|KnownArgument { name, kind, .. }| {
+            let message = format!("`{action}` needs the argument `{name}` to be {}", kind.describe());
+            (message, "declare it as the shipped actions.rhai does".to_owned())
+        });
+        unused.chain(wrong).collect()
+    }
+}
+
+impl KnownArgument {
+    /// A pack may allow fewer values than the controller does.
+    fn accepts(&self, declared: &ArgumentType) -> bool {
+        match (self.kind, declared) {
+            (ArgumentType::OneOf(known), ArgumentType::OneOf(words)) => {
+                words.iter().all(|word| known.contains(&word.as_str()))
+            }
+            (ArgumentType::Text, ArgumentType::OneOf(_)) => true,
+            (known, declared) => known.describe() == declared.describe(),
         }
     }
 }

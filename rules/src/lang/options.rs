@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::ir::signature::KnownAction;
+
 /// The site's values for the pack's settings, and the actions that it supports.
 #[derive(Debug, Clone, Default)]
 pub struct LoadOptions {
@@ -10,5 +12,5 @@ pub struct LoadOptions {
     /// Named limits that replace the pack's.
     pub limits: BTreeMap<String, i64>,
     /// The actions that the controller can carry out; none to skip that check.
-    pub known_actions: Option<Vec<String>>,
+    pub known_actions: Option<Vec<KnownAction>>,
 }

@@ -48,8 +48,12 @@ pub(super) fn names(declarations: &Declarations, options: &LoadOptions, diagnost
     replace(&mut names.limits, &options.limits, "limit", diagnostics);
     if let Some(known) = &options.known_actions {
         for action in &declarations.actions {
-            if !known.iter().any(|known| **known == *action.name) {
-                let hint = did_you_mean(&action.name, known.iter().map(String::as_str), || {
+            if let Some(known) = known.iter().find(|known| *known.name == *action.name) {
+                for (message, hint) in known.misfits(&action.value) {
+                    diagnostics.error("type", &action.place, message, hint);
+                }
+            } else {
+                let hint = did_you_mean(&action.name, known.iter().map(|known| known.name), || {
                     "the shipped actions.rhai lists the actions of the controller".to_owned()
                 });
                 let message = format!("the controller has no action `{}`", action.name);
