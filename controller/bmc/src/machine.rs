@@ -56,15 +56,26 @@ impl<'a> Machine<'a> {
         self.call.get(&self.system_path().await?).await
     }
 
+    /// The usual manager of this class, or the only one; else the one that the system names as its own.
     pub(crate) async fn manager(&self) -> Result<Resource, BmcError> {
-        let path = self.member(MANAGERS, self.class.members().1).await?;
+        let path = match self.member(MANAGERS, self.class.members().1).await {
+            Err(unclear @ BmcError::Unexpected { .. }) => {
+                link(&self.system().await?.body["Links"]["ManagedBy"][0]).ok_or(unclear)?
+            }
+            path => path?,
+        };
         self.call.get(&path).await
+    }
+
+    /// Where the system links to under this name; the standard path if it has no such link.
+    pub(crate) async fn part_of_system(&self, name: &str) -> Result<String, BmcError> {
+        let system = self.system().await?;
+        Ok(link(&system.body[name]).unwrap_or_else(|| format!("{}/{name}", system.path)))
     }
 
     /// The system's BIOS; none if it has none.
     pub(crate) async fn bios(&self) -> Result<Option<Resource>, BmcError> {
-        let system = self.system().await?;
-        let path = link(&system.body["Bios"]).unwrap_or_else(|| format!("{}/Bios", system.path));
+        let path = self.part_of_system("Bios").await?;
         match self.call.get(&path).await {
             Err(BmcError::Refused { status: 404, .. }) => Ok(None),
             bios => bios.map(Some),

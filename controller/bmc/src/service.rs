@@ -51,7 +51,7 @@ impl BmcClient for Redfish {
 
     async fn secure_boot(&self, access: &Access) -> Result<SecureBoot, BmcError> {
         let machine = self.open(access, "reading secure boot").await?;
-        let path = format!("{}/SecureBoot", machine.system_path().await?);
+        let path = machine.part_of_system("SecureBoot").await?;
         Ok(secure_boot(&machine.call.get(&path).await?.body))
     }
 
@@ -163,7 +163,7 @@ impl BmcClient for Redfish {
 
     async fn set_secure_boot(&self, access: &Access, enabled: bool) -> Result<(), BmcError> {
         let machine = self.open(access, "setting secure boot").await?;
-        let path = format!("{}/SecureBoot", machine.system_path().await?);
+        let path = machine.part_of_system("SecureBoot").await?;
         machine.patch(&path, &json!({ "SecureBootEnable": enabled })).await.map(drop)
     }
 

@@ -16,6 +16,7 @@ resources:
   /redfish/v1/Managers: { Members: [{ "@odata.id": /redfish/v1/Managers/BMC }] }
   /redfish/v1/Systems/437XR1138R2:
     Model: 3500RX
+    Links: { ManagedBy: [{ "@odata.id": /redfish/v1/Managers/BMC }] }
     PowerState: "On"
     Bios: { "@odata.id": /redfish/v1/Systems/437XR1138R2/Bios }
     Actions:
