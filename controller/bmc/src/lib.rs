@@ -58,6 +58,9 @@ pub trait BmcClient: Send + Sync {
     /// Secure boot of the machine behind the BMC.
     async fn secure_boot(&self, access: &Access) -> Result<SecureBoot, BmcError>;
 
+    /// Whether the machine has a platform key, which secure boot needs.
+    async fn has_platform_key(&self, access: &Access) -> Result<bool, BmcError>;
+
     /// Progress of a task; `path` is what the call that started it returned.
     async fn task(&self, access: &Access, path: &str) -> Result<Task, BmcError>;
 

@@ -55,6 +55,12 @@ impl BmcClient for Redfish {
         Ok(secure_boot(&machine.call.get(&path).await?.body))
     }
 
+    async fn has_platform_key(&self, access: &Access) -> Result<bool, BmcError> {
+        let machine = self.open(access, "looking for the platform key").await?;
+        let keys = format!("{}/SecureBootDatabases/PK/Certificates", machine.part_of_system("SecureBoot").await?);
+        Ok(!machine.call.members(&keys).await?.is_empty())
+    }
+
     async fn task(&self, access: &Access, path: &str) -> Result<Task, BmcError> {
         task::read(&self.call(access, "reading a task")?, path).await
     }

@@ -149,6 +149,10 @@ impl BmcClient for Bmcs {
         self.ask(access, "reading secure boot", state).await
     }
 
+    async fn has_platform_key(&self, access: &Access) -> Answer<bool> {
+        self.ask(access, "looking for the platform key", |_| true).await
+    }
+
     async fn task(&self, access: &Access, _: &str) -> Answer<Task> {
         self.ask(access, "reading a task", |_| forgotten()).await
     }

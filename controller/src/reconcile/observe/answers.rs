@@ -84,6 +84,7 @@ impl BmcReader<'_> {
             Question::DpuSettings => self.dpu_settings().await,
             Question::DpuSystem => self.dpu_system().await,
             Question::DpuSecureBoot => self.dpu_secure_boot().await,
+            Question::DpuPlatformKey => self.dpu_platform_key().await,
             Question::DpuInstallTask => self.dpu_install_task().await,
             Question::DpuFirmware => self.dpu_firmware().await,
         }
@@ -177,6 +178,11 @@ impl BmcReader<'_> {
             Err(cannot) => cannot.then(|| rules::SecureBoot::Error.as_str()),
         };
         vec![(rules::Dpu::secure_boot.into(), word.into())]
+    }
+
+    async fn dpu_platform_key(&mut self) -> Answers {
+        let present = self.limited(self.bmc.has_platform_key(self.access)).await;
+        vec![(rules::Dpu::platform_cert_present.into(), present.into())]
     }
 
     async fn dpu_install_task(&mut self) -> Answers {

@@ -18,6 +18,7 @@ pub(super) enum Question {
     DpuSystem,
     DpuSettings,
     DpuSecureBoot,
+    DpuPlatformKey,
     DpuInstallTask,
     DpuFirmware,
 }
@@ -34,9 +35,12 @@ impl Question {
             | Self::HostFirmwareTarget
             | Self::HostUpload
             | Self::HostFirmwareTask => true,
-            Self::DpuSystem | Self::DpuSettings | Self::DpuSecureBoot | Self::DpuInstallTask | Self::DpuFirmware => {
-                false
-            }
+            Self::DpuSystem
+            | Self::DpuSettings
+            | Self::DpuSecureBoot
+            | Self::DpuPlatformKey
+            | Self::DpuInstallTask
+            | Self::DpuFirmware => false,
         }
     }
 
@@ -82,9 +86,26 @@ const SUPPLIED: &[(FactId, Question)] = &[
     (rules::Dpu::booted_since_state_change, Question::DpuSystem),
     (rules::Dpu::booted_since_restart, Question::DpuSystem),
     (rules::Dpu::secure_boot, Question::DpuSecureBoot),
+    (rules::Dpu::platform_cert_present, Question::DpuPlatformKey),
     (rules::Dpu::install_task, Question::DpuInstallTask),
     (rules::Dpu::install_percent, Question::DpuInstallTask),
     (rules::Dpu::bios_setup, Question::DpuSettings),
     (rules::Dpu::bmc_firmware, Question::DpuFirmware),
     (rules::Dpu::firmware_matches, Question::DpuFirmware),
 ];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A host would wait for any other one without end.
+    #[test]
+    fn every_fact_of_a_bmc_is_asked_for_or_comes_with_something_else() {
+        let of_bmcs = rules::fact_dictionary().into_iter().filter(|fact| fact.supplier == rules::Supplier::Bmc);
+        let names = of_bmcs.map(|fact| format!("{}.{}", fact.area, fact.name));
+        let unasked: Vec<_> = names.filter(|name| Question::for_fact(name).is_none()).collect();
+        let with_actions = ["bmc.bios_job", "bmc.boot_order_job", "bmc.uefi_password_job", "bmc.boss_job"];
+        let with_the_component = ["firmware.component_type", "firmware.more_files", "firmware.power_drains_left"];
+        assert_eq!(unasked, [with_actions.as_slice(), &with_the_component].concat());
+    }
+}

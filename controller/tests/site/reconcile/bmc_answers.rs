@@ -64,3 +64,16 @@ async fn what_rules_asked_for_stays_to_be_read() {
     assert!(known.answers.iter().all(|answer| !answer.learned_at.is_empty()));
     running.stop().await;
 }
+
+#[tokio::test]
+async fn a_platform_key_is_ordered_only_for_a_dpu_without_one() {
+    const KEYS: &str = "/redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK/Certificates";
+    let key = serde_json::json!({ "@odata.id": format!("{KEYS}/1") });
+    for (keys, action) in [(vec![], "redfish.upload_platform_certificate"), (vec![key], "redfish.enable_secure_boot")] {
+        let site = ManagedSite::with_bluefield("DpuDiscoveringState/EnableSecureBoot/SetSecureBoot").await;
+        site.vendor().set_property(KEYS, "/Members", keys);
+        let running = site.reconcile(settings());
+        site.until_intended(1, action).await;
+        running.stop().await;
+    }
+}

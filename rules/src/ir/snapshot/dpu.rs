@@ -57,8 +57,6 @@ area! {
             install_task: Reported<InstallTask>,
             /// Progress of that task, in percent.
             install_percent: Reported<i64>,
-            /// Task that uploads the platform certificate.
-            cert_upload_task: Reported<InstallTask>,
             /// The BMC confirms the desired BIOS settings.
             bios_setup: Reported<super::host::Answer>,
             /// Firmware version of the BMC.
@@ -74,6 +72,9 @@ area! {
             reprovision_started: bool,
             /// A restart at the start of reprovisioning failed and has to be repeated.
             restart_retry_pending: bool,
+        [Service("platform keys")]
+            /// Task that uploads the platform certificate.
+            cert_upload_task: Reported<InstallTask>,
         [Service("DPF")]
             /// Phase of the DPU in DPF.
             dpf_phase: Reported<DpfPhase>,

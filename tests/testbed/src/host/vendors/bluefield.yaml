@@ -27,6 +27,7 @@ resources:
   /redfish/v1/Systems/Bluefield/BootOptions/Boot0040: { BootOptionReference: Boot0040, DisplayName: ubuntu0 }
   /redfish/v1/Systems/Bluefield/BootOptions/Boot0000: { BootOptionReference: Boot0000, DisplayName: "UEFI HTTPv4 (MAC:9C63C0A1B2C4)" }
   /redfish/v1/Systems/Bluefield/SecureBoot: { SecureBootEnable: true, SecureBootCurrentBoot: Enabled }
+  /redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK/Certificates: { Members: [] }
   /redfish/v1/Systems/Bluefield/Bios:
     Attributes: { HostPrivilegeLevel: Privileged, InternalCPUModel: Separated, ResetEfiVars: false, CurrentUefiPassword: "", UefiPassword: "" }
   /redfish/v1/Systems/Bluefield/Oem/Nvidia: { BaseMAC: 9C63C0A1B2C4, HostRshim: Enabled, Mode: DpuMode }
