@@ -21,12 +21,11 @@ any_state("dpu_heartbeat_timeout")
             classifications: ["PreventAllocations", "PreventHostStateChanges"]
         });
 
-// A restart that the BMC's event log does not show is repeated once, then taken as done. Without a service that searches
-// event logs, nobody reports that.
+// A restart that the BMC's event log does not show is repeated once, then taken as done.
 any_state("restart_verification")
     .except("ForceDeletion")
     .wait("Searching the BMC's event log for the last restart")
-        .when(|h| restart_is_missing(h) && h.bmc.restart_verification_attempts.or(0) < limit("restart_verifications"))
+        .when(|h| restart_is_missing(h) && restart_may_show(h))
     .wait("Restarting the host again: the BMC's event log does not show the last restart")
         .when(|h| restart_is_missing(h) && h.counter("repeated_restarts") == 0)
         .does("redfish.force_restart").count("repeated_restarts");
@@ -70,6 +69,11 @@ any_state("machine_failure_not_assigned")
 
 fn restart_is_missing(h) {
     h.bmc.restart_unverified.or(false)
+}
+
+fn restart_may_show(h) {
+    h.bmc.restart_verification_attempts.or(0) < limit("restart_verifications")
+        || h.host.reboot_age.or(timeout("restart_log_wait")) < timeout("restart_log_wait")
 }
 
 fn machine_failed(h) {

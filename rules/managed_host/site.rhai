@@ -14,6 +14,7 @@ timeout("power_drain_on", seconds(5));
 // Recovery by restarts
 timeout("first_recovery_reboot", minutes(5));
 timeout("failure_retry_time", minutes(90));
+timeout("restart_log_wait", minutes(2));
 limit("max_recovery_reboot_cycles", 15);
 limit("power_down_every_nth_recovery_cycle", 4);
 limit("restart_verifications", 2);

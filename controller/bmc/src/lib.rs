@@ -13,6 +13,7 @@ mod bluefield;
 mod boot;
 mod class;
 mod error;
+mod event_log;
 mod firmware;
 mod firmware_update;
 mod gate;
@@ -60,6 +61,10 @@ pub trait BmcClient: Send + Sync {
 
     /// Whether the machine has a platform key, which secure boot needs.
     async fn has_platform_key(&self, access: &Access) -> Result<bool, BmcError>;
+
+    /// The newest entries about a restart in the BMC's event logs, as text that changes with each further one. `None` if
+    /// it has no event log.
+    async fn logged_restart(&self, access: &Access) -> Result<Option<String>, BmcError>;
 
     /// Progress of a task; `path` is what the call that started it returned.
     async fn task(&self, access: &Access, path: &str) -> Result<Task, BmcError>;

@@ -6,7 +6,7 @@ use types::Timestamp;
 
 use crate::{
     Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, InstalledFirmware, Model, Redfish, ResetType,
-    SecureBoot, System, Task, TaskState, ac_power, account, bios, boot, firmware, firmware_update, lockdown,
+    SecureBoot, System, Task, TaskState, ac_power, account, bios, boot, event_log, firmware, firmware_update, lockdown,
     machine::{Machine, SYSTEMS},
     manager, password, storage, task,
 };
@@ -59,6 +59,10 @@ impl BmcClient for Redfish {
         let machine = self.open(access, "looking for the platform key").await?;
         let keys = format!("{}/SecureBootDatabases/PK/Certificates", machine.part_of_system("SecureBoot").await?);
         Ok(!machine.call.members(&keys).await?.is_empty())
+    }
+
+    async fn logged_restart(&self, access: &Access) -> Result<Option<String>, BmcError> {
+        event_log::last_restart(&self.open(access, "reading the event log").await?).await
     }
 
     async fn task(&self, access: &Access, path: &str) -> Result<Task, BmcError> {

@@ -150,6 +150,8 @@ const TENANCY: &[FactId] = &[
     Bmc::bios_setup,
     Bmc::boot_order_set,
     Bmc::lockdown,
+    Bmc::restart_unverified,
+    Bmc::restart_verification_attempts,
     Bmc::boss_job,
     Bmc::boss_job_state,
     Validation::sku_match_found,

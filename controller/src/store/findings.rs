@@ -18,6 +18,10 @@ pub struct FindingId(&'static str);
 impl FindingId {
     /// A machine was told to restart, or lost power.
     pub const RESTART: Self = Self("requested.restart");
+    /// The newest restart in a BMC's event log before the host was last told to restart.
+    pub const LOGGED_BEFORE: Self = Self("requested.logged_before");
+    /// The newest restart in a BMC's event log.
+    pub const LOGGED_RESTART: Self = Self("observed.logged_restart");
     /// A BMC was told to restart.
     pub const BMC_RESET: Self = Self("requested.bmc_reset");
     /// A machine was reset for new firmware of a component.

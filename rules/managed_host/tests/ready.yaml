@@ -192,6 +192,9 @@ cases:
   - name: a restart is searched for in the event log
     facts: { bmc.restart_unverified: true, bmc.restart_verification_attempts: 1 }
     expect: { wait: Searching, does: [] }
+  - name: the event log gets time to show it
+    facts: { bmc.restart_unverified: true, bmc.restart_verification_attempts: 5, host.reboot_age: 119 }
+    expect: { wait: Searching, does: [] }
   - name: a restart that is not found is repeated
     facts: { bmc.restart_unverified: true, bmc.restart_verification_attempts: 2 }
     expect: { wait: Restarting the host again, does: [redfish.force_restart], counters: { repeated_restarts: 1 } }

@@ -153,6 +153,10 @@ impl BmcClient for Bmcs {
         self.ask(access, "looking for the platform key", |_| true).await
     }
 
+    async fn logged_restart(&self, _: &Access) -> Answer<Option<String>> {
+        Ok(None)
+    }
+
     async fn task(&self, access: &Access, _: &str) -> Answer<Task> {
         self.ask(access, "reading a task", |_| forgotten()).await
     }

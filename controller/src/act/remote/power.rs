@@ -20,6 +20,8 @@ use crate::{
 const POWER_OFF_LIMIT: Duration = Duration::from_secs(30);
 /// Time between two checks whether it is off.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Longest time that reading the event log may delay a restart.
+const LOG_LIMIT: Duration = Duration::from_secs(10);
 
 /// The last power command, as rules see it.
 const LAST_POWER_REQUEST: FindingId = FindingId::of(rules::Bmc::last_power_request);
@@ -93,8 +95,28 @@ pub(super) async fn reset(
     target: &Target<'_>,
     reset: ResetType,
 ) -> Result<Vec<NewFinding>, ActionError> {
+    let is_host_restart = target.of_host && reset == ResetType::ForceRestart;
+    let mut findings = if is_host_restart { log_before_restart(bmc, record, target).await } else { Vec::new() };
     bmc.reset(target.bmc, reset).await?;
-    Ok(power_findings(record, target, reset))
+    findings.extend(power_findings(record, target, reset));
+    Ok(findings)
+}
+
+/// Notes where the event log stands, so that the restart can be found there whatever the BMC's clock says. It is
+/// searched for only if the BMC has shown the one before: a log that is full or uses other words must not cause a second
+/// restart in the middle of a boot.
+async fn log_before_restart(bmc: &dyn BmcClient, record: &HostRecord, target: &Target<'_>) -> Vec<NewFinding> {
+    let Ok(Ok(Some(logged))) = tokio::time::timeout(LOG_LIMIT, bmc.logged_restart(target.bmc)).await else {
+        return Vec::new();
+    };
+    let unverified = rules::Bmc::restart_unverified;
+    let has_changed = record.finding(target.id, FindingId::LOGGED_BEFORE).is_some_and(|before| before.value != logged);
+    let was_verified = record.finding(target.id, unverified).is_some_and(|last| last.value == false);
+    let shows_restarts = was_verified || has_changed && !logged.is_empty();
+    vec![
+        NewFinding::new(target.id, FindingId::LOGGED_BEFORE, logged),
+        NewFinding::new(target.id, unverified, shows_restarts.then_some(true)),
+    ]
 }
 
 /// A finding, if it is from after the host entered its state.

@@ -74,6 +74,7 @@ impl BmcReader<'_> {
     pub(super) async fn ask(&mut self, question: Question) -> Answers {
         match question {
             Question::HostSystem => self.host_system().await,
+            Question::HostRestart => self.host_restart().await,
             Question::HostSettings => self.host_settings().await,
             Question::HostJobs => self.host_jobs().await,
             Question::HostStorage => self.host_storage().await,
@@ -106,6 +107,25 @@ impl BmcReader<'_> {
             (rules::Host::factory_credentials_known.into(), system.default_login.into()),
             last_reset(&system),
         ]
+    }
+
+    /// Searches for the last restart. If the BMC cannot tell, the search ends: nothing is restarted on a guess.
+    async fn host_restart(&mut self) -> Answers {
+        let (unverified, attempts) = (rules::Bmc::restart_unverified, rules::Bmc::restart_verification_attempts);
+        let before = self.machine.known.iter().find(|known| known.is(FindingId::LOGGED_BEFORE));
+        let is_open = self.machine.value(unverified) == Some(&Value::Bool(true));
+        let Some(before) = before.filter(|_| is_open) else { return Vec::new() };
+        let searches = self.machine.value(attempts).and_then(Value::as_i64).unwrap_or_default().saturating_add(1);
+        vec![(unverified.into(), self.restart_is_missing(before).await.into()), (attempts.into(), searches.into())]
+    }
+
+    async fn restart_is_missing(&mut self, before: &Finding) -> Option<bool> {
+        if before.value != self.limited(self.bmc.logged_restart(self.access)).await?? {
+            return Some(false);
+        }
+        let system = self.limited(self.bmc.system(self.access)).await?;
+        // A host that somebody has turned off since is not to be turned on.
+        (system.power == Some(bmc::PowerState::On)).then(|| !system.booting && !system.was_reset_since(before.at))
     }
 
     async fn host_settings(&mut self) -> Answers {
@@ -219,6 +239,8 @@ impl BmcReader<'_> {
         if is_host {
             let secure_boot = self.limited(self.bmc.secure_boot(self.access)).await;
             answers.push((FindingId::SECURE_BOOT, secure_boot.map(words::secure_boot).into()));
+            let restart = self.limited(self.bmc.logged_restart(self.access)).await.flatten();
+            answers.push((FindingId::LOGGED_RESTART, restart.into()));
         }
         answers
     }

@@ -48,7 +48,7 @@ impl Questions {
         let unknown = rules::Value::Unknown.to_string();
         let facts = explained.arms.iter().flat_map(|arm| &arm.facts);
         let facts = facts.filter(|fact| fact.name != rules::Bmc::vendor.name() || fact.value == unknown);
-        Self(facts.filter_map(|fact| Question::for_fact(&fact.name)).collect())
+        Self(facts.filter_map(Question::for_read).collect())
     }
 
     /// Whether the decision read a fact that a BMC has not reported, could not report, or reports as not so.
@@ -62,7 +62,7 @@ impl Questions {
             text(rules::SecureBoot::Error.as_str()),
         ];
         let mut facts = explained.arms.iter().flat_map(|arm| &arm.facts);
-        facts.any(|fact| open.contains(&fact.value) && Question::for_fact(&fact.name).is_some())
+        facts.any(|fact| open.contains(&fact.value) && Question::for_read(fact).is_some())
     }
 
     /// A host that waits for a fact from a BMC is evaluated again soon, as BMCs send no events.

@@ -8,6 +8,7 @@ use rules::FactId;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Question {
     HostSystem,
+    HostRestart,
     HostSettings,
     HostJobs,
     HostStorage,
@@ -28,6 +29,7 @@ impl Question {
     pub(super) fn is_for_host(self) -> bool {
         match self {
             Self::HostSystem
+            | Self::HostRestart
             | Self::HostSettings
             | Self::HostJobs
             | Self::HostStorage
@@ -50,6 +52,12 @@ impl Question {
         all.into_iter().filter(move |question| question.is_for_host() == for_host)
     }
 
+    /// The question for a fact that a decision read. Every decision reads whether a restart is missing, but the event log
+    /// is searched only while one is.
+    pub(super) fn for_read(fact: &rules::FactSeen) -> Option<Self> {
+        Self::for_fact(&fact.name).filter(|question| *question != Self::HostRestart || fact.value == "true")
+    }
+
     /// The question that supplies a fact, if a BMC does.
     pub(super) fn for_fact(fact: &str) -> Option<Self> {
         SUPPLIED.iter().find(|(known, _)| known.name() == fact).map(|(_, question)| *question)
@@ -63,6 +71,8 @@ const SUPPLIED: &[(FactId, Question)] = &[
     (rules::Bmc::reachable, Question::HostSystem),
     (rules::Bmc::vendor, Question::HostSystem),
     (rules::Host::factory_credentials_known, Question::HostSystem),
+    (rules::Bmc::restart_unverified, Question::HostRestart),
+    (rules::Bmc::restart_verification_attempts, Question::HostRestart),
     (rules::Bmc::lockdown, Question::HostSettings),
     (rules::Bmc::bios_setup, Question::HostSettings),
     (rules::Bmc::boot_order_set, Question::HostSettings),

@@ -16,6 +16,7 @@ mod passwords;
 mod power_cycle;
 mod rack;
 mod reports;
+mod restarts;
 mod tenants;
 mod vendors;
 mod without_dpus;

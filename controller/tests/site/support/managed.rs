@@ -171,6 +171,7 @@ impl ManagedSite {
         let dirty = DirtyHosts::default();
         let none = [
             "uefi_boot_wait",
+            "restart_log_wait",
             "dpu_wait_time",
             "power_drain_off",
             "power_drain_cycle",

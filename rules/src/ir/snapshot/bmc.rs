@@ -45,8 +45,8 @@ area! {
         [Record]
             /// The controller's last power command.
             last_power_request: PowerRequest,
-        [Service("event logs")]
-            /// The last restart has not been found in the BMC's event log.
+        [Bmc]
+            /// The last restart has not been found in the BMC's event log; unknown if the log shows no restarts.
             restart_unverified: Reported<bool>,
             /// How often the event log was searched for it.
             restart_verification_attempts: Reported<i64>,

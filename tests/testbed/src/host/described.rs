@@ -9,7 +9,7 @@ use super::vendor::merge;
 const ROOT: &str = "/redfish/v1";
 
 /// Types by path below the root; `*` stands for one name.
-const TYPES: [(&str, &str); 34] = [
+const TYPES: [(&str, &str); 38] = [
     ("", "ServiceRoot.v1_17_0.ServiceRoot"),
     ("/AccountService", "AccountService.v1_15_0.AccountService"),
     ("/AccountService/Accounts", "ManagerAccountCollection.ManagerAccountCollection"),
@@ -29,6 +29,10 @@ const TYPES: [(&str, &str); 34] = [
     ("/Managers/*/EthernetInterfaces/*", "EthernetInterface.v1_12_0.EthernetInterface"),
     ("/Managers/*/HostInterfaces", "HostInterfaceCollection.HostInterfaceCollection"),
     ("/Managers/*/HostInterfaces/*", "HostInterface.v1_3_0.HostInterface"),
+    ("/Managers/*/LogServices", "LogServiceCollection.LogServiceCollection"),
+    ("/Managers/*/LogServices/*", "LogService.v1_5_0.LogService"),
+    ("/Managers/*/LogServices/*/Entries", "LogEntryCollection.LogEntryCollection"),
+    ("/Managers/*/LogServices/*/Entries/*", "LogEntry.v1_15_0.LogEntry"),
     ("/Managers/*/NetworkProtocol", "ManagerNetworkProtocol.v1_10_0.ManagerNetworkProtocol"),
     ("/SessionService", "SessionService.v1_1_8.SessionService"),
     ("/SessionService/Sessions", "SessionCollection.SessionCollection"),
@@ -56,11 +60,12 @@ fn fits(pattern: &str, path: &str) -> bool {
 }
 
 /// Names of a resource's links to its children.
-const LINKS: [&str; 8] = [
+const LINKS: [&str; 9] = [
     "Accounts",
     "EthernetInterfaces",
     "FirmwareInventory",
     "HostInterfaces",
+    "LogServices",
     "NetworkAdapters",
     "SecureBoot",
     "Sessions",

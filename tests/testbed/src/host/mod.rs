@@ -11,6 +11,7 @@ mod serve;
 mod vendor;
 mod vendor_faults;
 mod vendor_firmware;
+mod vendor_log;
 mod vendor_service;
 
 pub(crate) use boot::controller_address;

@@ -6,6 +6,8 @@ use anyhow::{Context as _, Result};
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::vendor_log::EventLog;
+
 /// Profiles by vendor.
 const PROFILES: [(&str, &str); 10] = [
     ("dell", include_str!("vendors/dell.yaml")),
@@ -68,6 +70,8 @@ pub(super) struct Profile {
     /// The UEFI password that the machine comes with.
     #[serde(default)]
     pub(super) first_password: String,
+    /// The event log that shows restarts.
+    pub(super) log: Option<EventLog>,
     /// How firmware is updated; not supported if absent.
     pub(super) updates: Option<Updates>,
     /// Path of jobs, if jobs apply BIOS changes.

@@ -52,6 +52,9 @@ impl Vendor {
                 resource["@Redfish.Settings"] = json!({ "SettingsObject": { "@odata.id": path } });
             }
         }
+        if let Some(log) = &profile.log {
+            log.create(&mut resources);
+        }
         link(&mut resources);
         let state = VendorState {
             resources,
@@ -162,6 +165,9 @@ impl Vendor {
         self.take_firmware(false);
         self.with(|state| {
             state.boots += 1;
+            if let Some(log) = self.profile.log.as_ref().filter(|_| !state.faults.full_log) {
+                log.restarted(&mut state.resources);
+            }
             state.tags += 1;
             let system = self.profile.system.clone();
             let jobs = std::mem::take(&mut state.scheduled);
@@ -258,6 +264,7 @@ impl Vendor {
             return false;
         }
         match kind {
+            _ if self.with(|state| VendorFaults::next(&mut state.faults.ignored_resets)) => {}
             "ForceOff" | "GracefulShutdown" => self.with(|state| {
                 if let Some(system) = state.resources.get_mut(&self.profile.system) {
                     system["PowerState"] = "Off".into();

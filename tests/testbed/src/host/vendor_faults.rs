@@ -26,6 +26,10 @@ pub struct VendorFaults {
     pub slow_secs: f64,
     /// Number of next connections that break during the response.
     pub drops: u32,
+    /// Number of next resets of the system that are accepted, but not executed.
+    pub ignored_resets: u32,
+    /// The event log takes no more entries.
+    pub full_log: bool,
     /// Boots do not get to the operating system.
     pub slow_boots: bool,
     /// Tasks and jobs are unknown, as after a restart of the BMC.

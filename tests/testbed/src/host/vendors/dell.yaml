@@ -6,6 +6,7 @@ password: /redfish/v1/Systems/System.Embedded.1/Bios/Actions/Bios.ChangePassword
 password_once: true
 default_password: calvin
 jobs: /redfish/v1/Managers/iDRAC.Embedded.1/Jobs
+log: { of: /redfish/v1/Managers/iDRAC.Embedded.1/LogServices, id: Lclog, restart: System CPU Resetting. }
 settings:
   /redfish/v1/Systems/System.Embedded.1/Bios/Settings: { of: /redfish/v1/Systems/System.Embedded.1/Bios, job: true }
   /redfish/v1/Systems/System.Embedded.1/Settings: { of: /redfish/v1/Systems/System.Embedded.1, job: true }

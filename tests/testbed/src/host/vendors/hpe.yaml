@@ -4,6 +4,7 @@ reset: /redfish/v1/Systems/1/Actions/ComputerSystem.Reset
 resets: ["On", ForceOff, ForceRestart, GracefulRestart, PushPowerButton]
 password: /redfish/v1/systems/1/bios/settings/Actions/Bios.ChangePasswords
 etag: current
+log: { of: /redfish/v1/Managers/1/LogServices, id: IEL, restart: Server reset. }
 settings:
   /redfish/v1/systems/1/bios/settings: { of: /redfish/v1/Systems/1/Bios }
 updates:
