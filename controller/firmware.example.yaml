@@ -27,3 +27,5 @@ hosts:                    # the first entry that matches a host applies
 dpus:                     # exact versions; DPUs get their firmware with their image
   - models: [BlueField-3 DPU]
     versions: {bmc: BF-24.10-17, cec: 00.02.0182.0000_n02, nic: 32.43.1014}
+    files:                # for `bmc` and `cec`, if the image leaves them at another version; as files of hosts
+      bmc: {url: "https://files.site.example/bf3-bmc-24.10-17.fwpkg"}

@@ -37,6 +37,8 @@ action("redfish.boot_once_uefi_http");
 action("redfish.machine_setup_dpu");
 action("redfish.install_dpu_os", #{ image: "text" });
 action("redfish.install_preingestion_dpu_os", #{ image: "text" });
+action("redfish.update_dpu_firmware");
+action("redfish.activate_dpu_firmware");
 action("dpf.register");
 action("dpf.reprovision");
 action("dpf.delete");

@@ -85,6 +85,7 @@ dpu_state("DPUInit/WaitingForPlatformConfiguration")
     .sla(minutes(30))
     .go("DPUInit/PollingBiosSetup").when(|h, d| baseline_firmware(h, d) && !d.failed("redfish.machine_setup_dpu"))
         .does("redfish.machine_setup_dpu")
+    .steps("dpu_firmware").when(|h, d| d.firmware_update.known && !baseline_firmware(h, d))
     .steps("dpu_recovery_reboots")
     .wait("Waiting for the DPU to have the firmware of its baseline").when(|h, d| !baseline_firmware(h, d))
     .go("DPUInit/PollingBiosSetup").does("redfish.machine_setup_dpu");
@@ -102,6 +103,20 @@ dpu_state("DPUInit/WaitingForNetworkConfig")
     .wait("Waiting for the network of the other DPUs").when(|h, d| dpu_network_ready(d))
     .steps("dpu_recovery_reboots")
     .wait("Waiting for the DPU to report the current network configuration and good health");
+
+// Firmware that did not come with the image, and for which the catalogue has a file.
+steps("dpu_firmware")
+    .wait("Updating the DPU's firmware").when(|h, d| dpu_update_due(d))
+        .does("redfish.update_dpu_firmware")
+    .wait("Activating the DPU's new firmware").when(|h, d| d.firmware_update == "installed")
+        .does("redfish.activate_dpu_firmware")
+    .wait("Waiting for the DPU to report its new firmware");
+
+fn dpu_update_due(d) {
+    let pause = timeout("dpu_fw_retry_interval");
+    d.firmware_update == "due"
+        || d.firmware_update in ["failed", "activated"] && d.action_age("redfish.update_dpu_firmware").or(pause) >= pause
+}
 
 fn installing(d) {
     d.install_task in ["new", "starting", "running"]

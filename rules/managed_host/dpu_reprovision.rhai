@@ -91,6 +91,7 @@ dpu_state("DPUReprovision/BufferTime")
 dpu_state("DPUReprovision/VerifyFirmareVersions")
     .sla(minutes(30))
     .go("DPUReprovision/WaitingForNetworkConfig").when(|h, d| baseline_firmware(h, d))
+    .steps("dpu_firmware").when(|h, d| d.firmware_update.known)
     .wait("Waiting for the DPU to have the firmware of its baseline");
 
 dpu_state("DPUReprovision/WaitingForNetworkConfig")

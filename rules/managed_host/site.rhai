@@ -56,6 +56,9 @@ timeout("host_fw_retry_interval", minutes(60));
 limit("max_new_fw_resets", 5);
 limit("max_host_fw_retries", 5);
 
+// DPU firmware
+timeout("dpu_fw_retry_interval", minutes(60));
+
 // Images for DPUs: the regular one, and the one for DPUs that leave management.
 fn dpu_image() { "http://provisioning/images/dpu.bfb" }
 fn preingestion_image() { "http://provisioning/images/preingestion.bfb" }

@@ -1,4 +1,4 @@
-//! A BlueField's rshim for its host, by which the host could take the DPU over. For [`crate::bios`].
+//! A BlueField's rshim for its host, by which the host could take the DPU over, and its root of trust.
 
 use serde_json::json;
 
@@ -25,4 +25,11 @@ pub(crate) async fn left_open(machine: &Machine<'_>) -> Result<Option<Difference
     let is = switch(machine).await?.and_then(|switch| switch.body["HostRshim"].as_str().map(str::to_owned));
     let open = is.filter(|is| is != OFF);
     Ok(open.map(|is| Difference { attribute: "HostRshim".to_owned(), is, should_be: OFF.to_owned() }))
+}
+
+/// Restarts the root of trust.
+pub(crate) async fn reset_root_of_trust(machine: &Machine<'_>) -> Result<(), BmcError> {
+    let chassis = machine.call.get("/redfish/v1/Chassis/Bluefield_ERoT").await?;
+    let action = machine.action(&chassis, "Chassis.Reset").await?;
+    machine.post(&action.target, &json!({ "ResetType": "GracefulRestart" })).await.map(drop)
 }

@@ -95,7 +95,7 @@ pub(crate) async fn fetch(machine: &Machine<'_>, url: &str, targets: &[String]) 
 /// `Targets` of an update, for vendors whose BMCs do not take them from the image.
 async fn targets(machine: &Machine<'_>, image: &FirmwareImage) -> Result<Vec<String>, BmcError> {
     let fixed = match (machine.class, &*image.component) {
-        (Class::Dell | Class::Hpe | Class::LenovoXcc, _) => return Ok(Vec::new()),
+        (Class::Dell | Class::Hpe | Class::LenovoXcc | Class::BlueField, _) => return Ok(Vec::new()),
         (Class::Supermicro, "bmc") => "/redfish/v1/Managers/1",
         (Class::Supermicro, "uefi") => "/redfish/v1/Systems/1/Bios",
         (Class::Grace, "bmc") => "/redfish/v1/Chassis/BMC_0",
@@ -122,6 +122,7 @@ fn parameters(class: Class, component: &str, targets: &[String]) -> Value {
             let keep = json!({ "PreserveME": true, "PreserveNVRAM": true, "PreserveSMBIOS": true });
             parameters["Oem"] = json!({ "Supermicro": { "BIOS": keep } });
         }
+        (Class::BlueField, _) => parameters = json!({}),
         (Class::Grace, _) => parameters["ForceUpdate"] = true.into(),
         _ => {}
     }

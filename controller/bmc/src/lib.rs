@@ -118,6 +118,9 @@ pub trait BmcClient: Send + Sync {
     /// Restarts the BMC itself.
     async fn reset_bmc(&self, access: &Access) -> Result<(), BmcError>;
 
+    /// Restarts the root of trust (CEC) of a DPU, which activates its new firmware.
+    async fn reset_root_of_trust(&self, access: &Access) -> Result<(), BmcError>;
+
     /// Resets the BMC to factory defaults, including its users.
     async fn factory_reset_bmc(&self, access: &Access) -> Result<(), BmcError>;
 

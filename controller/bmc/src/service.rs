@@ -6,7 +6,8 @@ use types::Timestamp;
 
 use crate::{
     Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, InstalledFirmware, Model, Redfish, ResetType,
-    SecureBoot, System, Task, TaskState, ac_power, account, bios, boot, event_log, firmware, firmware_update, lockdown,
+    SecureBoot, System, Task, TaskState, ac_power, account, bios, bluefield, boot, event_log, firmware,
+    firmware_update, lockdown,
     machine::{Machine, SYSTEMS},
     manager, password, storage, task,
 };
@@ -157,6 +158,10 @@ impl BmcClient for Redfish {
 
     async fn reset_bmc(&self, access: &Access) -> Result<(), BmcError> {
         manager::restart(&self.open(access, "restarting the BMC").await?).await
+    }
+
+    async fn reset_root_of_trust(&self, access: &Access) -> Result<(), BmcError> {
+        bluefield::reset_root_of_trust(&self.open(access, "restarting the root of trust").await?).await
     }
 
     async fn factory_reset_bmc(&self, access: &Access) -> Result<(), BmcError> {

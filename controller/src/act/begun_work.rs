@@ -20,6 +20,9 @@ const HOST_WORK: [FactId; 6] = [
     rules::Firmware::task,
 ];
 
+/// The same on a DPU.
+const DPU_WORK: [FactId; 2] = [rules::Dpu::install_task, rules::Dpu::firmware_update];
+
 /// Work that failed, as its BMC reports it.
 #[derive(Debug, Clone)]
 pub(crate) struct FailedWork {
@@ -67,7 +70,7 @@ impl FailedWork {
 /// begun again.
 pub(crate) fn failed_work(record: &HostRecord) -> Vec<String> {
     let of_host = HOST_WORK.iter().map(|fact| (&record.host.id, &record.host.name, *fact));
-    let of_dpus = record.dpus.iter().map(|dpu| (&dpu.id, &dpu.name, rules::Dpu::install_task));
+    let of_dpus = record.dpus.iter().flat_map(|dpu| DPU_WORK.map(|fact| (&dpu.id, &dpu.name, fact)));
     let told = |(id, name, fact): (&MachineId, &String, FactId)| {
         let known = record.finding(id, fact)?;
         let line = &record.actions[begun(record, id, fact)?];

@@ -243,6 +243,12 @@ const ACTIONS: &[ActionSpec] = &[
         .seen_by(Evidence::FirmwareTask)
         .again_after(10)
         .stales(&[Firmware::upload, Firmware::task]),
+    ActionSpec::new("redfish.update_dpu_firmware", Kind::Bmc(Remote::DpuFirmware))
+        .again_after(10)
+        .stales(&[Dpu::firmware_update]),
+    ActionSpec::new("redfish.activate_dpu_firmware", Kind::Bmc(Remote::ActivateDpuFirmware))
+        .again_after(10)
+        .stales(&[Dpu::firmware_matches, Dpu::bmc_firmware]),
     service("script.start").within(4 * HOUR).stales(&[Firmware::script]),
     service("scout.start_upgrade").within(4 * HOUR).stales(&[Firmware::scout_upgrade, Firmware::scout_upgrade_overdue]),
     service("nics.enable_astra").stales(&[Host::astra_nics_enabled]),

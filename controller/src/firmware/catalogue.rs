@@ -74,13 +74,22 @@ pub(crate) enum Image {
     Url(String),
 }
 
-/// Firmware of DPUs. It is installed with their image, and only compared here.
+/// Firmware of DPUs. Components without a file get theirs with the image of the DPU.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DpuFirmware {
     /// Models as the BMCs report them; empty for all.
     pub(crate) models: Vec<String>,
     /// Exact versions by component: `bmc`, `cec`, `nic` or `uefi`.
     pub(crate) versions: Vec<(String, String)>,
+    /// What installs these versions, by component.
+    pub(crate) files: Vec<(String, Image)>,
+}
+
+impl DpuFirmware {
+    /// What installs the version of a component.
+    pub(crate) fn file(&self, component: &str) -> Option<&Image> {
+        self.files.iter().find(|(name, _)| name == component).map(|(_, image)| image)
+    }
 }
 
 impl Default for Catalogue {
@@ -98,7 +107,7 @@ impl Catalogue {
     #[must_use]
     pub fn with_dpu_bmc(mut self, version: Option<&str>) -> Self {
         let versions = version.map(|version| vec![("bmc".to_owned(), version.to_owned())]);
-        self.dpus.extend(versions.map(|versions| DpuFirmware { models: Vec::new(), versions }));
+        self.dpus.extend(versions.map(|versions| DpuFirmware { models: Vec::new(), versions, files: Vec::new() }));
         self
     }
 

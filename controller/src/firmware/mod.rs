@@ -9,6 +9,6 @@ mod versions;
 
 pub use catalogue::Catalogue;
 pub(crate) use catalogue::{Component, DpuFirmware, HostFirmware, Image, UpdateMethod};
-pub(crate) use step::UpdateStep;
+pub(crate) use step::{DpuUpdate, UpdateStep};
 pub(crate) use updates::{FirmwareUpdates, ImageError};
 pub(crate) use uploads::Upload;

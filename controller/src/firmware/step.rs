@@ -1,6 +1,7 @@
-//! The current step of a host's firmware update, as it is stored between evaluations. Pure.
+//! The current step of a host's or DPU's firmware update, as it is stored between evaluations. Pure.
 
 use bmc::Class;
+use rules::UpdatePhase;
 use serde::{Deserialize, Serialize};
 
 use super::{Catalogue, Component};
@@ -23,4 +24,19 @@ impl UpdateStep {
         let entry = catalogue.host(self.vendor, &self.model)?;
         entry.components.iter().find(|component| component.name == self.component)
     }
+}
+
+/// The update of one component of a DPU.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DpuUpdate {
+    pub(crate) model: String,
+    pub(crate) component: String,
+    /// The version that it is to have.
+    pub(crate) version: String,
+    /// Kept here, because a BMC may report the end of a task only once.
+    pub(crate) phase: UpdatePhase,
+    /// When its upload started, in microseconds; 0 before.
+    pub(crate) began: u64,
+    /// Path of the BMC's task, once that is known.
+    pub(crate) task: Option<String>,
 }

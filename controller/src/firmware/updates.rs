@@ -6,7 +6,7 @@ use arc_swap::ArcSwap;
 use bmc::{BmcClient, FirmwareImage, ImageSource};
 
 use super::{
-    Catalogue, Component, Image, UpdateMethod, UpdateStep,
+    Catalogue, Component, DpuUpdate, Image, UpdateMethod, UpdateStep,
     files::{ImageFault, ImageFiles},
     uploads::Uploads,
 };
@@ -72,17 +72,31 @@ impl FirmwareUpdates {
         }
     }
 
+    async fn checked_source(&self, image: &Image) -> Result<ImageSource, ImageFault> {
+        self.check(image).await?;
+        Ok(match image {
+            Image::File { path, .. } => ImageSource::File(path.clone()),
+            Image::Url(url) => ImageSource::Url(url.clone()),
+        })
+    }
+
+    /// The image for the update of a DPU.
+    pub(crate) async fn dpu_image(&self, update: &DpuUpdate) -> Result<FirmwareImage, ImageError> {
+        let (catalogue, component) = (self.catalogue(), update.component.clone());
+        let Some(image) = catalogue.dpu(&update.model).and_then(|entry| entry.file(&component)) else {
+            return Err(ImageError::Gone { component, file: 1 });
+        };
+        let inventory = bmc::inventory_of(bmc::Class::BlueField, &component).unwrap_or_default().to_owned();
+        Ok(FirmwareImage { component, inventory, source: self.checked_source(image).await? })
+    }
+
     /// The image of a step, and whether the component needs more files after it.
     pub(crate) async fn image(&self, step: &UpdateStep) -> Result<(FirmwareImage, bool), ImageError> {
         let gone = || ImageError::Gone { component: step.component.clone(), file: step.file + 1 };
         let catalogue = self.catalogue();
         let component = step.component(&catalogue).ok_or_else(gone)?;
         let image = component.images().get(step.file).ok_or_else(gone)?;
-        self.check(image).await?;
-        let source = match image {
-            Image::File { path, .. } => ImageSource::File(path.clone()),
-            Image::Url(url) => ImageSource::Url(url.clone()),
-        };
+        let source = self.checked_source(image).await?;
         let (name, inventory) = (component.name.clone(), component.inventory.clone());
         let more = step.file + 1 < component.images().len();
         Ok((FirmwareImage { component: name, inventory, source }, more))

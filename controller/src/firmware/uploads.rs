@@ -12,7 +12,7 @@ use tokio::{sync::Semaphore, task::JoinSet};
 
 use crate::store::DirtyHosts;
 
-/// State of a host's last upload.
+/// State of a machine's last upload.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Upload {
     /// It runs, or waits for a free slot.
@@ -23,24 +23,24 @@ pub(crate) enum Upload {
     Failed(String),
 }
 
-/// Uploads of all hosts, at most one per host. They are aborted when this is dropped.
+/// Uploads of all machines, at most one per machine. They are aborted when this is dropped.
 pub(crate) struct Uploads {
     bmc: Arc<dyn BmcClient>,
     dirty: DirtyHosts,
     slots: Arc<Semaphore>,
-    hosts: Arc<Mutex<HashMap<MachineId, Upload>>>,
+    machines: Arc<Mutex<HashMap<MachineId, Upload>>>,
     tasks: Mutex<JoinSet<()>>,
 }
 
 impl Uploads {
     pub(super) fn new(bmc: Arc<dyn BmcClient>, dirty: DirtyHosts, at_once: usize) -> Self {
         let slots = Arc::new(Semaphore::new(at_once));
-        Self { bmc, dirty, slots, hosts: Arc::default(), tasks: Mutex::default() }
+        Self { bmc, dirty, slots, machines: Arc::default(), tasks: Mutex::default() }
     }
 
-    /// The last upload of a host; none if this process has not started one.
-    pub(crate) fn of(&self, host: &MachineId) -> Option<Upload> {
-        locked(&self.hosts).get(host).cloned()
+    /// The last upload of a machine; none if this process has not started one.
+    pub(crate) fn of(&self, machine: &MachineId) -> Option<Upload> {
+        locked(&self.machines).get(machine).cloned()
     }
 
     /// Whether another upload could start immediately.
@@ -63,16 +63,16 @@ impl Uploads {
     /// Aborts all uploads, since another controller may be in charge from now on.
     pub(crate) fn end_all(&self) {
         locked(&self.tasks).abort_all();
-        locked(&self.hosts).clear();
+        locked(&self.machines).clear();
     }
 
-    /// Starts an upload, unless one is running for the host.
-    pub(crate) fn start(&self, host: &MachineId, access: &Access, image: FirmwareImage) {
-        if locked(&self.hosts).insert(host.clone(), Upload::Running) == Some(Upload::Running) {
+    /// Starts an upload to a host or one of its DPUs, unless one is running for that machine.
+    pub(crate) fn start(&self, host: &MachineId, machine: &MachineId, access: &Access, image: FirmwareImage) {
+        if locked(&self.machines).insert(machine.clone(), Upload::Running) == Some(Upload::Running) {
             return;
         }
-        let (bmc, slots, hosts) = (Arc::clone(&self.bmc), Arc::clone(&self.slots), Arc::clone(&self.hosts));
-        let (dirty, host, access) = (self.dirty.clone(), host.clone(), access.clone());
+        let (bmc, slots, machines) = (Arc::clone(&self.bmc), Arc::clone(&self.slots), Arc::clone(&self.machines));
+        let (dirty, host, machine, access) = (self.dirty.clone(), host.clone(), machine.clone(), access.clone());
         let mut tasks = locked(&self.tasks);
         while tasks.try_join_next().is_some() {}
         tasks.spawn(async move {
@@ -81,7 +81,7 @@ impl Uploads {
                 Ok(task) => Upload::Accepted(task),
                 Err(error) => Upload::Failed(error.to_string()),
             };
-            locked(&hosts).insert(host.clone(), ended);
+            locked(&machines).insert(machine, ended);
             dirty.mark(host);
         });
     }

@@ -11,6 +11,8 @@ use crate::firmware::{Catalogue, Component, DpuFirmware, HostFirmware, Image, Up
 const EVERY_HOST: [&str; 2] = ["bmc", "uefi"];
 /// Components of DPUs.
 const OF_DPUS: [&str; 4] = ["bmc", "cec", "nic", "uefi"];
+/// Those that the BMC of a DPU can update without a new image.
+const UPDATED_ALONE: [&str; 2] = ["bmc", "cec"];
 /// Instead of a version: accepts any.
 const ANY: &str = "any";
 
@@ -43,7 +45,7 @@ impl Catalogue {
                 file: Some(file.to_owned()),
                 uploads_at_once,
                 hosts: root.sections("hosts").iter().filter_map(|entry| host(entry, &files)).collect(),
-                dpus: root.sections("dpus").iter().map(dpu).collect(),
+                dpus: root.sections("dpus").iter().map(|entry| dpu(entry, &files)).collect(),
                 refused_change: None,
             }
         })
@@ -156,8 +158,8 @@ fn image(section: &Section<'_>, vendor: Class, files: &Path) -> Option<Image> {
     }
 }
 
-fn dpu(entry: &Section<'_>) -> DpuFirmware {
-    entry.only(&["models", "versions"]);
+fn dpu(entry: &Section<'_>, directory: &Path) -> DpuFirmware {
+    entry.only(&["models", "versions", "files"]);
     let versions = entry.section("versions");
     if versions.is_none() {
         entry.fault("versions", "is missing");
@@ -166,5 +168,17 @@ fn dpu(entry: &Section<'_>) -> DpuFirmware {
         versions.only(&OF_DPUS);
         OF_DPUS.into_iter().filter_map(|name| Some((name.to_owned(), versions.value(name)?))).collect()
     });
-    DpuFirmware { models: entry.list("models"), versions: versions.unwrap_or_default() }
+    let versions: Vec<(String, String)> = versions.unwrap_or_default();
+    let mut files = Vec::new();
+    if let Some(section) = entry.section("files") {
+        section.only(&UPDATED_ALONE);
+        for name in UPDATED_ALONE {
+            let Some(file) = section.section(name) else { continue };
+            if versions.iter().all(|(component, _)| component != name) {
+                section.fault(name, "it would not be used: give its version in `versions`");
+            }
+            files.extend(image(&file, Class::BlueField, directory).map(|image| (name.to_owned(), image)));
+        }
+    }
+    DpuFirmware { models: entry.list("models"), versions, files }
 }

@@ -40,7 +40,7 @@ impl FindingId {
     pub const DPU_FORGOTTEN: Self = Self("forgotten.dpu");
     /// The host has left management: no logins are stored for its BMCs.
     pub const LOGINS_DELETED: Self = Self("deleted.logins");
-    /// The current step of a host's firmware update.
+    /// The current step of a host's or DPU's firmware update.
     pub const FIRMWARE_STEP: Self = Self("requested.firmware_step");
     /// Path of the BMC's firmware update task; null until the BMC has accepted the image.
     pub const FIRMWARE_TASK: Self = Self("requested.firmware_task");

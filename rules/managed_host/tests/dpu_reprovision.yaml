@@ -156,6 +156,22 @@ cases:
     dpu0: { firmware_matches: false }
     facts: { state.path: DPUReprovision/VerifyFirmareVersions }
     expect: { wait: baseline }
+  - name: the catalogue has a file for the firmware
+    facts: { state.path: DPUReprovision/VerifyFirmareVersions }
+    dpu0: { firmware_matches: false, firmware_update: due }
+    expect: { wait: Updating, dpus: { dpu0: { does: [redfish.update_dpu_firmware] } } }
+  - name: the file is being installed
+    facts: { state.path: DPUReprovision/VerifyFirmareVersions }
+    dpu0: { firmware_matches: false, firmware_update: running }
+    expect: { wait: report its new firmware, dpus: { dpu0: { does: [] } } }
+  - name: the file is installed
+    facts: { state.path: DPUReprovision/VerifyFirmareVersions }
+    dpu0: { firmware_matches: false, firmware_update: installed }
+    expect: { wait: Activating, dpus: { dpu0: { does: [redfish.activate_dpu_firmware] } } }
+  - name: an update that failed earlier is repeated
+    facts: { state.path: DPUReprovision/VerifyFirmareVersions }
+    dpu0: { firmware_matches: false, firmware_update: failed }
+    expect: { wait: Updating, dpus: { dpu0: { does: [redfish.update_dpu_firmware] } } }
   - name: firmware is the baseline
     facts: { state.path: DPUReprovision/VerifyFirmareVersions }
     dpu0: { state: DPUReprovision/NotUnderReprovision }

@@ -231,6 +231,10 @@ impl BmcClient for Bmcs {
         self.ask(access, "resetting the BMC", |_| ()).await
     }
 
+    async fn reset_root_of_trust(&self, access: &Access) -> Answer<()> {
+        self.ask(access, "restarting the root of trust", |_| ()).await
+    }
+
     async fn factory_reset_bmc(&self, access: &Access) -> Answer<()> {
         self.ask(access, "resetting the BMC", |machine| machine.locked = false).await
     }

@@ -1,7 +1,7 @@
-//! Starts the upload of a host's next firmware image. The facts show its progress.
+//! Starts the upload of the next firmware image of a host or DPU. The facts show its progress.
 
 use bmc::BmcClient;
-use rules::{Firmware, UploadStatus};
+use rules::{Firmware, UpdatePhase, UploadStatus};
 use serde_json::{Value, json};
 
 use crate::{
@@ -10,7 +10,7 @@ use crate::{
         ActionError,
         target::{NewFinding, Target},
     },
-    firmware::{FirmwareUpdates, UpdateStep},
+    firmware::{DpuUpdate, FirmwareUpdates, UpdateStep},
     store::{FindingId, HostRecord},
 };
 
@@ -43,10 +43,8 @@ pub(super) async fn start(
     let step = next_step(record, target).ok_or(ActionError::NoFirmware)?;
     let step = UpdateStep { began: Timestamp::now().micros(), ..step };
     let (image, more) = updates.image(&step).await?;
-    if let Some(task) = bmc.firmware_task_since(target.bmc, None).await? {
-        return Err(ActionError::Busy { task });
-    }
-    updates.uploads.start(target.id, target.bmc, image);
+    check_idle(bmc, target).await?;
+    updates.uploads.start(&record.host.id, target.id, target.bmc, image);
     Ok(findings(target, &step, more, None))
 }
 
@@ -62,4 +60,49 @@ pub(super) async fn begun(
     let step = next_step(record, target).ok_or(ActionError::NoFirmware)?;
     let (_, more) = updates.image(&step).await?;
     Ok(Some(findings(target, &step, more, Some(task))))
+}
+
+async fn check_idle(bmc: &dyn BmcClient, target: &Target<'_>) -> Result<(), ActionError> {
+    bmc.firmware_task_since(target.bmc, None).await?.map_or(Ok(()), |task| Err(ActionError::Busy { task }))
+}
+
+fn dpu_update(record: &HostRecord, target: &Target<'_>) -> Result<DpuUpdate, ActionError> {
+    let update = record.finding(target.id, FindingId::FIRMWARE_STEP);
+    update.and_then(|update| serde_json::from_value(update.value.clone()).ok()).ok_or(ActionError::NoFirmware)
+}
+
+fn dpu_findings(target: &Target<'_>, update: &DpuUpdate) -> Vec<NewFinding> {
+    vec![
+        NewFinding::new(target.id, FindingId::FIRMWARE_STEP, json!(update)),
+        NewFinding::new(target.id, rules::Dpu::firmware_update, update.phase.as_str()),
+    ]
+}
+
+/// Starts the upload to a DPU, unless its BMC is already installing firmware.
+pub(super) async fn start_on_dpu(
+    updates: &FirmwareUpdates,
+    bmc: &dyn BmcClient,
+    record: &HostRecord,
+    target: &Target<'_>,
+) -> Result<Vec<NewFinding>, ActionError> {
+    let update = dpu_update(record, target)?;
+    let image = updates.dpu_image(&update).await?;
+    check_idle(bmc, target).await?;
+    let began = Timestamp::now().micros();
+    updates.uploads.start(&record.host.id, target.id, target.bmc, image);
+    Ok(dpu_findings(target, &DpuUpdate { phase: UpdatePhase::Running, began, task: None, ..update }))
+}
+
+/// Restarts the component of a DPU that has got new firmware.
+pub(super) async fn activate_on_dpu(
+    bmc: &dyn BmcClient,
+    record: &HostRecord,
+    target: &Target<'_>,
+) -> Result<Vec<NewFinding>, ActionError> {
+    let update = dpu_update(record, target)?;
+    match update.component.as_str() {
+        "cec" => bmc.reset_root_of_trust(target.bmc).await?,
+        _ => bmc.reset_bmc(target.bmc).await?,
+    }
+    Ok(dpu_findings(target, &DpuUpdate { phase: UpdatePhase::Activated, ..update }))
 }

@@ -40,6 +40,10 @@ pub(crate) enum Remote {
     Storage(StorageWork),
     /// Starts a firmware update of a host.
     Firmware,
+    /// Starts a firmware update of DPUs.
+    DpuFirmware,
+    /// Restarts the components of DPUs that have got new firmware.
+    ActivateDpuFirmware,
     /// New passwords for the BMCs of the host and its DPUs.
     NewPasswords,
     /// New UEFI passwords.
@@ -102,6 +106,8 @@ impl Remote {
                 Self::Settings(work) => work.run(bmc, record, action, &target).await?,
                 Self::Storage(work) => work.run(bmc, action, &target).await?,
                 Self::Firmware => firmware::start(firmware, bmc, record, &target).await?,
+                Self::DpuFirmware => firmware::start_on_dpu(firmware, bmc, record, &target).await?,
+                Self::ActivateDpuFirmware => firmware::activate_on_dpu(bmc, record, &target).await?,
                 Self::NewPasswords => passwords.change(bmc, &target).await.map(|()| Vec::new())?,
                 Self::Uefi(work) => work.run(bmc, passwords, record, action, &target).await?,
             };

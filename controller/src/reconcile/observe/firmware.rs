@@ -1,7 +1,7 @@
-//! Facts about firmware: what BMCs report, compared with the site's catalogue.
+//! Facts about a host's firmware: what BMCs report, compared with the site's catalogue.
 
-use bmc::{Class, Model};
-use rules::{Dpu, FactId, Firmware, InstallMethod, UploadStatus};
+use bmc::Model;
+use rules::{FactId, Firmware, InstallMethod, UploadStatus};
 use serde_json::{Value, json};
 
 use super::{
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     Timestamp,
-    firmware::{Catalogue, Component, DpuFirmware, UpdateMethod, UpdateStep, Upload},
+    firmware::{Catalogue, Component, UpdateMethod, UpdateStep, Upload},
     store::FindingId,
 };
 
@@ -156,53 +156,6 @@ impl BmcReader<'_> {
                 unknown
             }
         }
-    }
-
-    pub(super) async fn dpu_firmware(&mut self) -> Answers {
-        let version = self.limited(self.bmc.firmware_version(self.access)).await.flatten();
-        // Without a target version the result is unknown, not "yes".
-        let matches = match &version {
-            Some(version) => self.dpu_matches(version).await,
-            None => None,
-        };
-        vec![(Dpu::firmware_matches.into(), matches.into()), (Dpu::bmc_firmware.into(), version.into())]
-    }
-
-    /// Whether a DPU has the versions of the catalogue.
-    async fn dpu_matches(&mut self, version_of_bmc: &str) -> Option<bool> {
-        let catalogue = self.firmware.catalogue();
-        let entries = &catalogue.dpus;
-        let tells_model = entries.iter().any(|entry| !entry.models.is_empty());
-        let model = match tells_model {
-            true => self.limited(self.bmc.model(self.access)).await?.name,
-            false => String::new(),
-        };
-        let Some(DpuFirmware { versions, .. }) = catalogue.dpu(&model) else {
-            self.add(catalogue.refused_change.clone());
-            if !entries.is_empty() {
-                self.add([format!("the catalogue of firmware has no entry for DPUs `{model}`")]);
-            }
-            return None;
-        };
-        let mut all = true;
-        for (name, wanted) in versions {
-            let has = if name == "bmc" { version_of_bmc.to_owned() } else { self.version_of(name).await? };
-            if has != *wanted {
-                self.add([format!("{name} is {has}, to be {wanted}")]);
-                all = false;
-            }
-        }
-        Some(all)
-    }
-
-    async fn version_of(&mut self, component: &str) -> Option<String> {
-        let pattern = bmc::inventory_of(Class::BlueField, component)?.to_owned();
-        let told = self.limited(self.bmc.firmware(self.access, std::slice::from_ref(&pattern))).await?;
-        let version = told.into_iter().next().map(|member| member.version);
-        if version.is_none() {
-            self.add([format!("the firmware inventory has no `{pattern}`")]);
-        }
-        version
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod answers;
 mod bmc_query;
+mod dpu_firmware;
 mod firmware;
 mod question;
 mod words;

@@ -101,6 +101,7 @@ const SUPPLIED: &[(FactId, Question)] = &[
     (rules::Dpu::install_percent, Question::DpuInstallTask),
     (rules::Dpu::bios_setup, Question::DpuSettings),
     (rules::Dpu::bmc_firmware, Question::DpuFirmware),
+    (rules::Dpu::firmware_update, Question::DpuFirmware),
     (rules::Dpu::firmware_matches, Question::DpuFirmware),
 ];
 

@@ -7,6 +7,7 @@ mod cleaning;
 mod concurrency;
 mod crash;
 mod dead_bmc;
+mod dpu_firmware;
 mod firmware;
 mod handed_over;
 mod leaving;

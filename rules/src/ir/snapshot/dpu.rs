@@ -63,6 +63,8 @@ area! {
             bmc_firmware: Reported<String>,
             /// BMC, CEC and NIC firmware are the baseline of the model.
             firmware_matches: Reported<bool>,
+            /// Update of a component that differs from the baseline; unknown if the catalogue has no file for one.
+            firmware_update: Reported<UpdatePhase>,
         [Record]
             /// Reprovisioning was requested.
             reprovision_requested: bool,
@@ -198,5 +200,21 @@ words! {
         Error = "error",
         /// Being deleted.
         Deleting = "deleting",
+    }
+}
+
+words! {
+    /// How far the update of a DPU's component is.
+    UpdatePhase {
+        /// Not begun.
+        Due = "due",
+        /// The BMC receives or installs the file.
+        Running = "running",
+        /// The component has to be restarted.
+        Installed = "installed",
+        /// It was restarted, and the inventory does not show the version yet.
+        Activated = "activated",
+        /// Failed.
+        Failed = "failed",
     }
 }

@@ -29,7 +29,7 @@ pub use checks::{
 pub use credentials::{Credentials, Rotation};
 pub use dictionary::{Area, Fact, FactId, FactType, Supplier, Value};
 pub(crate) use dictionary::{FieldGetter, NO_DPU, Relation, StoredTimestamp};
-pub use dpu::{DpfPhase, Dpu, InstallTask, SecureBoot};
+pub use dpu::{DpfPhase, Dpu, InstallTask, SecureBoot, UpdatePhase};
 pub use health::{DpuHealth, HostHealth};
 pub use host::{Answer, Host};
 pub use instance::Instance;

@@ -155,6 +155,11 @@ impl Vendor {
                 .partition(|firmware: &NewFirmware| (firmware.component == updates.bmc) == of_bmc);
             state.staged = rest;
             for NewFirmware { component, version } in taken {
+                if of_bmc {
+                    for own in state.resources.values_mut().filter_map(|manager| manager.get_mut("FirmwareVersion")) {
+                        *own = version.clone().into();
+                    }
+                }
                 if let Some(member) = state.resources.get_mut(&inventory(&component)) {
                     member["Version"] = version.into();
                 }

@@ -249,13 +249,16 @@ fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> 
     if Some(path) == vendor.profile.jobs.as_deref() {
         return Ok(started(&vendor.start_job("Configure: BIOS.Setup.1-1", true)));
     }
-    if path.ends_with("/Actions/UpdateService.SimpleUpdate") && vendor.profile.updates.is_some() {
+    let is_dpu_image = body["Targets"][0].as_str().is_some_and(|target| target.ends_with("/DPU_OS"));
+    if path.ends_with("/Actions/UpdateService.SimpleUpdate") && vendor.profile.updates.is_some() && !is_dpu_image {
         return vendor
             .fetch(body)
             .map_err(|(status, id, _)| (status, id, "There is no such firmware for this machine."));
     }
     if path.ends_with("/Actions/Manager.Reset") {
         vendor.take_firmware(true);
+    } else if path.ends_with("/Actions/Chassis.Reset") {
+        vendor.take_firmware(false);
     }
     let missing = (StatusCode::NOT_FOUND, "ResourceMissingAtURI", "There is no such action.");
     let what = vendor.profile.posts.get(path).cloned().ok_or(missing)?;

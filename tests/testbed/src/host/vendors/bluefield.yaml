@@ -6,6 +6,10 @@ first_password: bluefield
 settings:
   /redfish/v1/Systems/Bluefield/Bios/Settings: { of: /redfish/v1/Systems/Bluefield/Bios }
   /redfish/v1/Systems/Bluefield/Settings: { of: /redfish/v1/Systems/Bluefield, boot_only_here: true }
+updates:
+  push: /redfish/v1/UpdateService/update-multipart
+  bmc: BMC_Firmware
+  parameters: { BMC_Firmware: {}, Bluefield_FW_ERoT: {} }
 resources:
   /redfish/v1: { Vendor: Nvidia, Product: BlueField-3 DPU }
   /redfish/v1/Systems: { Members: [{ "@odata.id": /redfish/v1/Systems/Bluefield }] }
@@ -37,7 +41,12 @@ resources:
       "#Manager.Reset": { target: /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.Reset, ResetType@Redfish.AllowableValues: [GracefulRestart, ForceRestart] }
       "#Manager.ResetToDefaults": { target: /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.ResetToDefaults }
   /redfish/v1/Managers/Bluefield_BMC/Oem/Nvidia: { BmcRShim: { BmcRShimEnabled: false } }
+  /redfish/v1/Chassis: { Members: [{ "@odata.id": /redfish/v1/Chassis/Bluefield_ERoT }] }
+  /redfish/v1/Chassis/Bluefield_ERoT:
+    ChassisType: Component
+    Actions: { "#Chassis.Reset": { target: /redfish/v1/Chassis/Bluefield_ERoT/Actions/Chassis.Reset } }
   /redfish/v1/UpdateService:
+    MultipartHttpPushUri: /redfish/v1/UpdateService/update-multipart
     Actions: { "#UpdateService.SimpleUpdate": { target: /redfish/v1/UpdateService/Actions/UpdateService.SimpleUpdate } }
   /redfish/v1/UpdateService/FirmwareInventory:
     Members: [{ "@odata.id": /redfish/v1/UpdateService/FirmwareInventory/BMC_Firmware }, { "@odata.id": /redfish/v1/UpdateService/FirmwareInventory/DPU_OS }, { "@odata.id": /redfish/v1/UpdateService/FirmwareInventory/DPU_NIC }, { "@odata.id": /redfish/v1/UpdateService/FirmwareInventory/Bluefield_FW_ERoT }]
@@ -50,3 +59,4 @@ posts:
   /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.Reset: {}
   /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.ResetToDefaults: { factory: true }
   /redfish/v1/UpdateService/Actions/UpdateService.SimpleUpdate: { job: true, restarts: true }
+  /redfish/v1/Chassis/Bluefield_ERoT/Actions/Chassis.Reset: {}

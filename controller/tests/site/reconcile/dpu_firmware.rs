@@ -1,0 +1,62 @@
+//! DPUs get firmware from the catalogue where their image did not bring it.
+
+use controller::ReconcileSettings;
+use testbed::VendorFaults;
+
+use super::firmware::{Shelf, until_reason, version};
+use crate::support::ManagedSite;
+
+const PUSH: &str = "POST /redfish/v1/UpdateService/update-multipart";
+const INITIALIZING: &str = "DPUInit/WaitingForPlatformConfiguration";
+
+/// The BMC is sent its own firmware, and downloads that of the root of trust.
+fn newer(shelf: &Shelf) -> ReconcileSettings {
+    let bmc = shelf.file("bmc.fwpkg", "BMC_Firmware", "BF-25.04-1");
+    let files = format!("{{bmc: {bmc}, cec: {{url: 'https://files.site.example/Bluefield_FW_ERoT@00.02.0195'}}}}");
+    shelf.settings(&format!("dpus: [{{versions: {{bmc: BF-25.04-1, cec: 00.02.0195}}, files: {files}}}]"))
+}
+
+#[tokio::test]
+async fn a_dpu_gets_each_file_once_whether_the_controller_crashes() {
+    for (state, next, crashes) in [
+        (INITIALIZING, "DPUInit/WaitingForNetworkConfig", false),
+        ("DPUReprovision/VerifyFirmareVersions", "DPUReprovision/WaitingForNetworkConfig", true),
+    ] {
+        let (site, shelf) = (ManagedSite::with_bluefield(state).await, Shelf::new());
+        let bmc = site.vendor();
+        if crashes {
+            bmc.set_faults(|faults| faults.lost_answer = Some("/update-multipart".into()));
+            let running = site.reconcile(newer(&shelf));
+            until_reason(&site, "Waiting for the DPU to report its new firmware").await;
+            site.until(1, "the file to be there", |_| bmc.changes() == [PUSH]).await;
+            running.kill().await;
+        }
+        let running = site.reconcile(newer(&shelf));
+        site.until_state(1, next).await;
+        assert_eq!(["BMC_Firmware", "Bluefield_FW_ERoT"].map(|id| version(&bmc, id)), ["BF-25.04-1", "00.02.0195"]);
+        let requests = [
+            PUSH,
+            "POST /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.Reset",
+            "POST /redfish/v1/UpdateService/Actions/UpdateService.SimpleUpdate",
+            "POST /redfish/v1/Chassis/Bluefield_ERoT/Actions/Chassis.Reset",
+        ];
+        assert_eq!(bmc.changes()[..4], requests, "{state}");
+        running.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn an_update_of_a_dpu_that_fails_or_is_forgotten_says_so() {
+    let unsigned = "The image is not signed.";
+    for (faults, why) in [
+        (VendorFaults { failing_work: Some(unsigned.into()), ..VendorFaults::default() }, unsigned),
+        (VendorFaults { forgets_tasks: true, ..VendorFaults::default() }, "the BMC has forgotten the task /redfish/"),
+    ] {
+        let (site, shelf) = (ManagedSite::with_bluefield(INITIALIZING).await, Shelf::new());
+        site.vendor().set_faults(|now| *now = faults);
+        let running = site.reconcile(newer(&shelf));
+        until_reason(&site, &format!("redfish.update_dpu_firmware failed on host-1-dpu0: {why}")).await;
+        assert_eq!((site.state(1).await.as_str(), site.vendor().changes()), (INITIALIZING, vec![PUSH.to_owned()]));
+        running.stop().await;
+    }
+}
