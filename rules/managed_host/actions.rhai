@@ -73,6 +73,7 @@ action("health.clear_sku_report", #{ source: "source" });
 
 // Attestation, inventory, credentials
 action("attestation.start_spdm");
+action("attestation.forget");
 action("sku.find_match");
 action("sku.generate");
 action("credentials.rotate_bmc");

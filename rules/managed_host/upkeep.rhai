@@ -103,4 +103,5 @@ state("Reset")
     .sla(minutes(30))
     .go("DpuDiscoveringState/Initializing")
         .does("db.clear_request", #{ kind: "reset" })
+        .does("attestation.forget")
         .clears_failure();

@@ -139,6 +139,8 @@ const BOOT: &[FactId] =
     &[Bmc::bios_setup, Bmc::boot_order_set, Bmc::lockdown, Bmc::restart_unverified, Bmc::restart_verification_attempts];
 const UEFI_PASSWORD: &[FactId] = &[Bmc::uefi_password_job, Bmc::uefi_password_job_state];
 const BOSS: &[FactId] = &[Bmc::boss_job, Bmc::boss_job_state];
+const MEASUREMENT: &[FactId] =
+    &[Attestation::measurement, Attestation::ek_cert_verified, Attestation::signature_bad, Attestation::redo];
 const INSTALLATION: &[FactId] = &[Dpu::install_task, Dpu::install_percent];
 
 /// Facts from a tenancy say nothing about the host once its tenant has released it.
@@ -261,6 +263,7 @@ const ACTIONS: &[ActionSpec] = &[
     service("dpf.delete").learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
     service("dpf.acknowledge_reboot").stales(&[Dpu::dpf_reboot_wanted]).learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
     service("attestation.start_spdm").stales(&[Attestation::spdm]),
+    nothing("attestation.forget").stales(MEASUREMENT),
     service(FIND_SKU_MATCH).stales(&[Validation::sku_match_found]),
     service("sku.generate").stales(&[Validation::sku_exists]),
     ActionSpec::new("credentials.rotate_bmc", Kind::Bmc(Remote::NewPasswords)).within(180).again_after(10),
@@ -300,7 +303,8 @@ const ACTIONS: &[ActionSpec] = &[
     rows("db.forget_bios_password", Rows::Deny(Host::bios_password_set)),
     rows("db.start_dpu_reprovision", Rows::Note(Dpu::reprovision_started)),
     rows("db.clear_dpu_reprovision_request", Rows::EndDpuReprovision),
-    rows("db.clear_host_reprovision_request", Rows::ClearRequest(RequestKind::HostReprovision)),
+    rows("db.clear_host_reprovision_request", Rows::ClearRequest(RequestKind::HostReprovision))
+        .stales(&[Firmware::rack_upgrade]),
     rows("db.clear_decommission_request", Rows::BeginDecommissioning),
     rows("db.clear_request", Rows::ClearNamedRequest).takes(REQUEST),
 ];

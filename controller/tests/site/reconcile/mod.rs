@@ -18,6 +18,7 @@ mod power_cycle;
 mod rack;
 mod reports;
 mod restarts;
+mod services;
 mod tenants;
 mod vendors;
 mod without_dpus;

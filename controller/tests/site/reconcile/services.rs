@@ -1,0 +1,38 @@
+//! Hosts that wait for the site's services go on with their answer to this request, not to an earlier one.
+
+use controller::ReconcileSettings;
+
+use super::firmware::until_reason;
+use crate::support::{ManagedSite, bare_site, settings};
+
+const MEASURED: [(&str, &str); 3] =
+    [("attestation.measurement", "measured"), ("attestation.ek_cert_verified", "true"), ("attestation.redo", "false")];
+
+fn with_attestation() -> ReconcileSettings {
+    ReconcileSettings { site: rules::Site { attestation: true.into(), ..bare_site() }, ..settings() }
+}
+
+#[tokio::test]
+async fn a_host_that_is_measured_again_needs_new_measurements() {
+    let site = ManagedSite::start(1, "Ready").await;
+    for (fact, value) in MEASURED.into_iter().chain([("attestation.redo", "true")]) {
+        site.event(fact, &[("value", value)]).await.unwrap();
+    }
+    let running = site.reconcile(with_attestation());
+    until_reason(&site, "Waiting for the host's measurements").await;
+    assert_eq!(site.state(1).await, "Measuring/WaitingForMeasurements");
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn the_last_update_of_a_rack_does_not_end_the_next() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let running = site.reconcile(settings());
+    for _ in 0..2 {
+        site.request("host_reprovision", &[("rack", "true")]).await.unwrap();
+        until_reason(&site, "Waiting for `firmware.rack_upgrade`").await;
+        site.event("firmware.rack_upgrade", &[("value", "ok")]).await.unwrap();
+        site.until_state(1, "Ready").await;
+    }
+    running.stop().await;
+}
