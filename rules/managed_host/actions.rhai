@@ -44,10 +44,14 @@ action("dpf.reprovision");
 action("dpf.delete");
 action("dpf.acknowledge_reboot");
 
-// Other NICs
+// Other NICs and fabrics
 action("nics.enable_astra");
 action("nics.use_tenant");
 action("nics.unlock");
+action("infiniband.attach");
+action("infiniband.detach");
+action("nvlink.attach");
+action("nvlink.detach");
 
 // Host firmware
 action("redfish.reset_for_component", #{ component: ["bmc", "host"] });
@@ -73,6 +77,7 @@ action("health.clear_sku_report", #{ source: "source" });
 
 // Attestation, inventory, credentials
 action("attestation.start_spdm");
+action("attestation.measure");
 action("attestation.forget");
 action("sku.find_match");
 action("sku.generate");

@@ -8,6 +8,12 @@ state("Assigned/Init")
 state("Assigned/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
     .pass("segments_ready")
+    .wait("Attaching the host to its tenant's InfiniBand")
+        .when(|h| h.site.infiniband && !h.instance.deletion_requested && !h.done("infiniband.attach"))
+        .does("infiniband.attach")
+    .wait("Attaching the host to its tenant's NVLink")
+        .when(|h| h.site.nvlink && !h.instance.deletion_requested && !h.done("nvlink.attach"))
+        .does("nvlink.attach")
     .go("Assigned/WaitingForNetworkConfig").does("network.use_tenant");
 
 // An instance that is to be deleted skips the checks: it only has to reach the state where deletion starts.

@@ -14,7 +14,9 @@ steps("measurements_are_bad")
 steps("measurements_are_missing")
     .go("Failed").when(|h| h.state.elapsed >= timeout("waiting_for_measurements_timeout"))
         .cause("MeasurementsNotReceived")
-    .wait("Waiting for the host's measurements");
+    .wait("Waiting for the host's measurements").when(|h| !h.done("attestation.measure"))
+        .does("attestation.measure")
+    .wait("Waiting for the host's measurements: the service's report lacks facts");
 
 state("HostInit/Measuring/WaitingForMeasurements")
     .sla(minutes(30))

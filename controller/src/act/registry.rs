@@ -256,6 +256,10 @@ const ACTIONS: &[ActionSpec] = &[
     service("nics.enable_astra").stales(&[Host::astra_nics_enabled]),
     service("nics.use_tenant").stales(&[Host::other_nics_synced]),
     service("nics.unlock").stales(&[Host::supernics_unlocked]),
+    service("infiniband.attach").stales(&[Instance::infiniband_synced]),
+    service("infiniband.detach").stales(&[Instance::infiniband_detached]),
+    service("nvlink.attach").stales(&[Instance::nvlink_synced]),
+    service("nvlink.detach"),
     service("dpf.register")
         .stales(&[Host::dpf_registration, Host::dpf_node_labels_current])
         .learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
@@ -263,6 +267,8 @@ const ACTIONS: &[ActionSpec] = &[
     service("dpf.delete").learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
     service("dpf.acknowledge_reboot").stales(&[Dpu::dpf_reboot_wanted]).learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
     service("attestation.start_spdm").stales(&[Attestation::spdm]),
+    // The host may have been measured in this boot already, so the order makes nothing stale.
+    service("attestation.measure").within(4 * HOUR).learns(MEASUREMENT),
     nothing("attestation.forget").stales(MEASUREMENT),
     service(FIND_SKU_MATCH).stales(&[Validation::sku_match_found]),
     service("sku.generate").stales(&[Validation::sku_exists]),
@@ -280,7 +286,7 @@ const ACTIONS: &[ActionSpec] = &[
     nothing("suppress.lift_site_explorer"),
     // The decision to delete does it.
     nothing("db.delete_host"),
-    rows("network.use_tenant", Rows::UseTenantNetwork).stales(&[Instance::infiniband_synced, Instance::nvlink_synced]),
+    rows("network.use_tenant", Rows::UseTenantNetwork),
     rows("network.use_admin", Rows::UseAdminNetwork).stales(&[Host::other_nics_synced, Instance::infiniband_detached]),
     rows("network.promote_update", Rows::PromoteUpdate),
     rows("network.release_old_resources", Rows::ReleaseOldResources),

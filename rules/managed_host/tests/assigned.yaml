@@ -140,8 +140,15 @@ cases:
       state.path: Assigned/WaitingForNetworkSegmentToBeReady
       instance.generated_segments: 1
     expect: { wait: segments, gate: segments_ready }
+  - name: the manager of InfiniBand is asked to attach the host
+    facts: { state.path: Assigned/WaitingForNetworkSegmentToBeReady }
+    expect: { wait: InfiniBand, does: [infiniband.attach] }
+  - name: so is that of NVLink
+    facts: { state.path: Assigned/WaitingForNetworkSegmentToBeReady, site.infiniband: false }
+    expect: { wait: NVLink, does: [nvlink.attach] }
   - name: segments ready
     facts:
+      state.actions: { infiniband.attach: { status: done }, nvlink.attach: { status: done } }
       state.path: Assigned/WaitingForNetworkSegmentToBeReady
       instance.generated_segments: 1
       instance.segments_ready: true

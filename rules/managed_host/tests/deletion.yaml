@@ -259,18 +259,26 @@ cases:
     facts: { state.path: Assigned/WaitingForNetworkReconfig }
     health: { dpu0_agent: {} }
     expect: { error: "", gate: no_blocking_health }
+  - name: the manager of NVLink is asked to detach the host
+    facts: { site.nvlink: true, state.path: Assigned/WaitingForNetworkReconfig }
+    health: { dpu0_agent: {}, dpu1_agent: {} }
+    expect: { wait: NVLink, does: [nvlink.detach] }
+  - name: the manager of InfiniBand is asked to detach the host
+    facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig }
+    health: { dpu0_agent: {}, dpu1_agent: {} }
+    expect: { wait: InfiniBand, does: [infiniband.detach] }
   - name: InfiniBand still attached
-    facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig, instance.infiniband_detached: "no" }
+    facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig, instance.infiniband_detached: "no", state.actions: { infiniband.detach: { status: done } } }
     health: { dpu0_agent: {}, dpu1_agent: {} }
     expect: { wait: InfiniBand, gate: infiniband_detached }
   - name: InfiniBand that cannot be observed leaves an alert
-    facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig }
+    facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig, state.actions: { infiniband.detach: { status: failed } } }
     health: { dpu0_agent: {}, dpu1_agent: {} }
     expect:
       wait: InfiniBand cannot be observed
       does: [{ name: health.put_report, args: { probe: IbCleanupPending } }]
   - name: and is not waited for
-    facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig }
+    facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig, state.actions: { infiniband.detach: { status: failed } } }
     health:
       dpu0_agent: {}
       dpu1_agent: {}

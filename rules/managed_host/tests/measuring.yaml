@@ -120,3 +120,6 @@ cases:
   - name: the instance is gone
     facts: { state.path: StartAssignmentCycle }
     expect: { go: Ready }
+  - name: a report without a verdict is not enough
+    facts: { state.path: Measuring/WaitingForMeasurements, state.actions: { attestation.measure: { status: done } } }
+    expect: { wait: lacks facts, does: [] }

@@ -3,7 +3,7 @@
 use controller::ReconcileSettings;
 
 use super::firmware::until_reason;
-use crate::support::{ManagedSite, bare_site, settings};
+use crate::support::{ManagedSite, bare_site, host, settings};
 
 const MEASURED: [(&str, &str); 3] =
     [("attestation.measurement", "measured"), ("attestation.ek_cert_verified", "true"), ("attestation.redo", "false")];
@@ -34,5 +34,39 @@ async fn the_last_update_of_a_rack_does_not_end_the_next() {
         site.event("firmware.rack_upgrade", &[("value", "ok")]).await.unwrap();
         site.until_state(1, "Ready").await;
     }
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn measured_boot_is_work_for_a_service() {
+    let site = ManagedSite::start(1, "Measuring/WaitingForMeasurements").await;
+    let running = site.reconcile(with_attestation());
+    site.serve("attestation.measure", &MEASURED).await;
+    until_reason(&site, "Nothing is requested").await;
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn managers_of_fabrics_attach_and_detach_a_tenants_host() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let switches = rules::Site { infiniband: true.into(), nvlink: true.into(), ..bare_site() };
+    let running = site.reconcile(ReconcileSettings { site: switches, ..settings() });
+    site.event("instance.nvlink_synced", &[("value", "true")]).await.unwrap();
+    site.create_instance(1, &site.create_vpc().await).await;
+    site.serve("infiniband.attach", &[("instance.infiniband_synced", "true")]).await;
+    site.serve("nvlink.attach", &[]).await;
+    site.until_state(1, "Assigned/WaitingForNetworkConfig").await;
+    site.acknowledge_all(1).await;
+    // What was said before the order does not count.
+    until_reason(&site, "`instance.nvlink_synced`").await;
+    site.event("instance.nvlink_synced", &[("value", "true")]).await.unwrap();
+    site.until_state(1, "Assigned/Ready").await;
+
+    site.put_in_state(&host(1), "Assigned/SwitchToAdminNetwork").await;
+    site.until_state(1, "Assigned/WaitingForNetworkReconfig").await;
+    site.acknowledge_all(1).await;
+    site.serve("nvlink.detach", &[]).await;
+    site.serve("infiniband.detach", &[("instance.infiniband_detached", "yes")]).await;
+    site.until_state(1, "WaitingForCleanup/HostCleanup").await;
     running.stop().await;
 }

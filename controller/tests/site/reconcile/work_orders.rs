@@ -62,6 +62,12 @@ impl ManagedSite {
         self.operators.report_work(Request::new(report)).await.map(tonic::Response::into_inner)
     }
 
+    /// Does the work for the first host once it is offered, as a service would.
+    pub(super) async fn serve(&self, action: &str, facts: &[(&str, &str)]) {
+        let taken = self.take(&self.offered(action, "host-1").await, "service", 60).await.unwrap();
+        self.say(&taken, done(facts)).await.unwrap();
+    }
+
     async fn journal(&self, action: &str) -> Vec<(ActionStatus, String)> {
         let lines = self.record(1).await.actions.into_iter().rev().filter(|line| line.name == action);
         lines.map(|line| (line.status, line.error)).collect()
