@@ -22,8 +22,8 @@ pub(crate) use begun_work::{FailedWork, failed_work};
 pub(crate) use by_hand::done_by_hand;
 pub(crate) use journal::{Journal, PriorRun, Step, forget_stale};
 pub(crate) use registry::{
-    ActionSpec, FIND_SKU_MATCH, Kind, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, is_for_service, is_latest_suppression,
-    is_suppression, known_actions, service_action_names, spec,
+    ActionSpec, FIND_SKU_MATCH, Kind, RESTART_DPU, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, is_for_service,
+    is_latest_suppression, is_suppression, known_actions, service_action_names, spec,
 };
 pub(crate) use remote::{BmcContext, NewPasswords, Progress, Remote};
 pub(crate) use target::is_of_dpu;

@@ -180,13 +180,15 @@ pub(crate) fn is_latest_suppression(record: &HostRecord, line: &store::Action) -
     is_suppression(&line.name) && same.map(|other| other.number).max() == Some(line.number)
 }
 
+/// Restarts the DPUs that an arm selects.
+pub(crate) const RESTART_DPU: &str = "redfish.restart_dpu";
 /// A service looks for the SKU that fits the host.
 pub(crate) const FIND_SKU_MATCH: &str = "sku.find_match";
 
 /// Every action that rules can name.
 const ACTIONS: &[ActionSpec] = &[
     power("redfish.force_restart", PowerWork::Reset(ResetType::ForceRestart)).seen_by(Evidence::LastReset).stales(BOOT),
-    power("redfish.restart_dpu", PowerWork::RestartDpus).seen_by(Evidence::LastReset).stales(&[Dpu::secure_boot]),
+    power(RESTART_DPU, PowerWork::RestartDpus).seen_by(Evidence::LastReset).stales(&[Dpu::secure_boot]),
     power("redfish.restart_all_dpus", PowerWork::RestartDpus).seen_by(Evidence::LastReset),
     power("redfish.power_off", PowerWork::Reset(ResetType::ForceOff)),
     power("redfish.power_on", PowerWork::Reset(ResetType::On)).stales(BOOT),

@@ -2,7 +2,7 @@
 
 use super::{AGENT_SOURCE, events::event_at, findings::Findings, journal};
 use crate::{
-    Timestamp,
+    Timestamp, act,
     store::{AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind},
 };
 
@@ -86,6 +86,8 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> rules::Dpu {
     });
     let approved = |request: &Request| request.argument("approved") == Some("true");
     let restart = record.request(RequestKind::DpuReprovisionRestart);
+    let actions = journal::of_dpu(record, dpu, since);
+    let restart_failed = actions.get(act::RESTART_DPU).is_some_and(|last| last.status == rules::ActionStatus::Failed);
     rules::Dpu {
         id: dpu.id.to_string(),
         name: dpu.name.clone(),
@@ -102,11 +104,12 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> rules::Dpu {
         agent_version: seen.and_then(|seen| seen.agent_version.clone()),
         reprovision_requested: asked,
         reprovision_approved: asked && (record.instance.is_none() || request.is_some_and(approved)),
+        restart_retry_pending: asked && restart_failed,
         state: own.map(|own| own.state.clone()),
         state_since: since.micros(),
         counters: own.map(|own| own.counters.clone()).unwrap_or_default(),
         notes: own.map(|own| own.notes.clone()).unwrap_or_default(),
-        actions: journal::of_dpu(record, dpu, since),
+        actions,
         health: dpu_health(record.health.get(&dpu.id)),
         observed_at: micros(seen.map(|seen| seen.observed_at)),
         // An agent that reports has discovered its hardware.

@@ -1,8 +1,10 @@
-//! A restart that a BMC accepted is looked for in its event log.
+//! A restart that a BMC accepted is looked for in its event log; one that failed is repeated.
 
+use controller::ReconcileSettings;
 use testbed::VendorFaults;
 
-use crate::support::{ManagedSite, host, settings};
+use super::firmware::until_reason;
+use crate::support::{ManagedSite, bare_site, host, settings};
 
 /// A state that restarts the host, and then waits for it.
 const RESTARTING: &str = "Assigned/WaitingForDpusToUp";
@@ -42,4 +44,26 @@ async fn a_log_that_cannot_tell_causes_no_second_restart() {
         let site = ManagedSite::of_vendor("dell", false, "Ready").await;
         assert_eq!((restart(&site, first).await, restart(&site, second).await), ((1, 1), (2, 2)));
     }
+}
+
+#[tokio::test]
+async fn a_failed_restart_of_a_dpu_is_repeated_before_dpf_takes_over() {
+    let site = ManagedSite::with_bluefield("Ready").await;
+    site.vendor().set_faults(|faults| faults.down = true);
+    for fact in ["host.ingested_with_dpf", "host.dpf_reprovision_check_pending"] {
+        site.event(fact, &[("value", "false")]).await.unwrap();
+    }
+    site.request("dpu_reprovision", &[]).await.unwrap();
+    let running =
+        site.reconcile(ReconcileSettings { site: rules::Site { dpf: true.into(), ..bare_site() }, ..settings() });
+    until_reason(&site, "answered 503 while resetting the system").await;
+    site.event("host.ingested_with_dpf", &[("value", "true")]).await.unwrap();
+    site.until(1, "another try", |record| {
+        record.actions.iter().any(|line| line.name == "redfish.restart_dpu" && line.arguments["step"] == "wait")
+    })
+    .await;
+    site.vendor().set_faults(|faults| faults.down = false);
+    site.until_state(1, "DPUReprovision/DpfStates/Reprovisioning").await;
+    assert_eq!(site.vendor().boots(), 1);
+    running.stop().await;
 }
