@@ -88,6 +88,9 @@ impl Redfish {
             .connect_timeout(settings.timeout.min(Duration::from_secs(10)))
             // Redirects would take the password to any host that the BMC names, and turn a POST into a GET.
             .redirect(reqwest::redirect::Policy::none())
+            // Only the requests of one question or action share a connection: a site can have more BMCs than descriptors.
+            .pool_idle_timeout(Duration::from_secs(2))
+            .pool_max_idle_per_host(1)
             .no_proxy();
         let builder = match &settings.ca {
             Some(path) => {
