@@ -94,8 +94,8 @@ fn read_document<T>(
     let options = LoaderOptions::default().error_on_duplicate_keys(true);
     let node = marked_yaml::parse_yaml_with_options(0, text, options)
         .map_err(|error| refuse(vec![section::load_fault(&error, shape)]))?;
-    let Some(root) = node.as_mapping() else { return Err(refuse(vec![(1, shape.to_owned())])) };
-    let faults = Faults::default();
+    let faults = Faults::of(node);
+    let Some(root) = faults.document.as_mapping() else { return Err(refuse(vec![(1, shape.to_owned())])) };
     let read = read(&Section::new(root, String::new(), &faults), &faults);
     let mut faults = faults.take();
     faults.sort();

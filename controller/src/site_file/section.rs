@@ -1,17 +1,25 @@
 //! Typed reads from a YAML mapping; errors are recorded with their line.
 
-use std::{cell::RefCell, collections::BTreeMap, fmt::Display, str::FromStr};
+use std::{cell::RefCell, fmt::Display, str::FromStr};
 
-use marked_yaml::{LoadError, Node, types::MarkedMappingNode};
+use marked_yaml::{LoadError, Node, Span, types::MarkedMappingNode};
 
-/// Errors of a file, and the lines of the fields read so far.
-#[derive(Default)]
+/// Errors of a file.
 pub(super) struct Faults {
     found: RefCell<Vec<(usize, String)>>,
-    lines: RefCell<BTreeMap<String, usize>>,
+    /// The file's content, in which the lines of fields are looked up.
+    pub(super) document: Node,
+}
+
+fn line(span: &Span) -> usize {
+    span.start().map_or(0, marked_yaml::Marker::line)
 }
 
 impl Faults {
+    pub(super) fn of(document: Node) -> Self {
+        Self { found: RefCell::default(), document }
+    }
+
     fn add(&self, line: usize, fault: String) {
         self.found.borrow_mut().push((line, fault));
     }
@@ -23,17 +31,19 @@ impl Faults {
 
     /// Line of a field, or of the nearest parent.
     pub(super) fn line_of(&self, field: &str) -> usize {
-        let lines = self.lines.borrow();
-        let mut holder = field;
-        loop {
-            if let Some(line) = lines.get(holder) {
-                return *line;
-            }
-            match holder.rfind(['.', '[']) {
-                Some(end) => holder = &holder[..end],
-                None => return 0,
-            }
+        let (mut node, mut found) = (&self.document, 0);
+        for step in field.split(['.', '[']) {
+            let inner = match (node, step.strip_suffix(']').and_then(|place| place.parse::<usize>().ok())) {
+                (Node::Sequence(list), Some(place)) => list.get(place).map(|item| (item.span(), item)),
+                (Node::Mapping(keys), _) => {
+                    keys.iter().find(|(key, _)| key.as_str() == step).map(|(key, value)| (key.span(), value))
+                }
+                _ => None,
+            };
+            let Some((named_at, inner)) = inner else { break };
+            (node, found) = (inner, line(inner.as_mapping().map_or(named_at, |keys| keys.span())));
         }
+        found
     }
 
     pub(super) fn take(self) -> Vec<(usize, String)> {
@@ -50,8 +60,6 @@ pub(super) struct Section<'a> {
 
 impl<'a> Section<'a> {
     pub(super) fn new(node: &'a MarkedMappingNode, path: String, faults: &'a Faults) -> Self {
-        let line = node.span().start().map_or(1, marked_yaml::Marker::line);
-        faults.lines.borrow_mut().insert(path.clone(), line);
         Self { node, path, faults }
     }
 
@@ -70,7 +78,7 @@ impl<'a> Section<'a> {
         for (key, _) in self.node.iter() {
             let name = key.as_str();
             if !known.contains(&name) {
-                let line = key.span().start().map_or(0, marked_yaml::Marker::line);
+                let line = line(key.span());
                 let hint = types::did_you_mean(name, known);
                 self.faults.add(line, format!("{}: unknown key{hint}", self.field(&name.escape_default().to_string())));
             }
@@ -83,9 +91,7 @@ impl<'a> Section<'a> {
     }
 
     fn get(&self, key: &str) -> Option<&'a Node> {
-        let (marked, node) = self.node.iter().find(|(name, _)| name.as_str() == key)?;
-        let line = marked.span().start().map_or(0, marked_yaml::Marker::line);
-        self.faults.lines.borrow_mut().insert(self.field(key), line);
+        let (_, node) = self.node.iter().find(|(name, _)| name.as_str() == key)?;
         let empty =
             node.as_scalar().is_some_and(|scalar| scalar.may_coerce() && matches!(scalar.as_str(), "" | "~" | "null"));
         (!empty).then_some(node)
@@ -166,8 +172,6 @@ impl<'a> Section<'a> {
                 match node.as_mapping() {
                     Some(mapping) => Some(Section::new(mapping, self.field(&field), self.faults)),
                     None => {
-                        let line = node.span().start().map_or(0, marked_yaml::Marker::line);
-                        self.faults.lines.borrow_mut().insert(self.field(&field), line);
                         self.fault(&field, "expected a mapping");
                         None
                     }
