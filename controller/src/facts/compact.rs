@@ -1,20 +1,24 @@
 //! Snapshots as they are stored for replay: without default values.
 
+use std::sync::LazyLock;
+
 use serde_json::{Map, Value};
 
 /// A snapshot as JSON without default values. It deserialises to the same snapshot and has a tenth of the size, as
 /// every transition stores one.
 pub(crate) fn compact(snapshot: &rules::Snapshot) -> String {
-    let bare = |value: Result<Value, serde_json::Error>| value.unwrap_or_default();
-    let mut whole = bare(serde_json::to_value(snapshot));
-    let (empty, dpu) =
-        (bare(serde_json::to_value(rules::Snapshot::default())), bare(serde_json::to_value(rules::Dpu::default())));
+    fn bare(value: impl serde::Serialize) -> Value {
+        serde_json::to_value(value).unwrap_or_default()
+    }
+    static DEFAULTS: LazyLock<[Value; 2]> =
+        LazyLock::new(|| [bare(rules::Snapshot::default()), bare(rules::Dpu::default())]);
+    let (mut whole, [empty, dpu]) = (bare(snapshot), &*DEFAULTS);
     if let Some(dpus) = whole.get_mut("dpus").and_then(Value::as_array_mut) {
         for each in dpus {
-            strip(each, &dpu);
+            strip(each, dpu);
         }
     }
-    strip(&mut whole, &empty);
+    strip(&mut whole, empty);
     whole.to_string()
 }
 

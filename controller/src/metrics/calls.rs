@@ -4,11 +4,12 @@ use std::{
     collections::BTreeSet,
     future::Future,
     pin::Pin,
-    sync::Arc,
+    sync::{Arc, OnceLock},
     task::{Context, Poll},
     time::Instant,
 };
 
+use ahash::HashMap;
 use prometheus_client::{
     encoding::EncodeLabelSet,
     metrics::{counter::Counter, family::Family, histogram::Histogram},
@@ -19,13 +20,17 @@ use prost_types::FileDescriptorSet;
 use tonic::{Code, codegen::http};
 use tower::{Layer, Service};
 
-/// Counters and durations of gRPC calls.
+/// Counters and durations of gRPC calls. Clones share them.
 #[derive(Debug, Clone)]
-pub(crate) struct Calls {
+pub(crate) struct Calls(Arc<Families>);
+
+#[derive(Debug)]
+struct Families {
     answers: Family<CallLabels, Counter>,
     seconds: Family<Method, Histogram, fn() -> Histogram>,
-    /// Paths of all methods that are served. Other paths are chosen by clients, so they must not become labels.
-    known: Arc<BTreeSet<String>>,
+    /// Paths of all methods that are served. Other paths are chosen by clients, so they must not become labels. Each has
+    /// its metrics for successful calls at hand, once there was one.
+    known: HashMap<String, OnceLock<(Histogram, Counter)>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -42,22 +47,31 @@ struct Method {
 impl Default for Calls {
     fn default() -> Self {
         let histogram = || Histogram::new([0.001, 0.005, 0.02, 0.1, 0.5, 2.0, 10.0]);
-        let known = Arc::new(served());
-        Self { answers: Family::default(), seconds: Family::new_with_constructor(histogram), known }
+        let known = served().into_iter().map(|path| (path, OnceLock::new())).collect();
+        Self(Arc::new(Families { answers: Family::default(), seconds: Family::new_with_constructor(histogram), known }))
     }
 }
 
 impl Calls {
     pub(super) fn register(&self, registry: &mut Registry) {
-        registry.register("grpc_calls", "gRPC calls by method and answer", self.answers.clone());
-        registry.register("grpc_call_seconds", "Time that gRPC calls take", self.seconds.clone());
+        registry.register("grpc_calls", "gRPC calls by method and answer", self.0.answers.clone());
+        registry.register("grpc_call_seconds", "Time that gRPC calls take", self.0.seconds.clone());
     }
 
     fn count(&self, path: &str, code: Code, started: Instant) {
         let path = path.trim_start_matches('/');
-        let method = if self.known.contains(path) { path } else { "unknown" }.to_owned();
-        self.seconds.get_or_create_owned(&Method { method: method.clone() }).observe(started.elapsed().as_secs_f64());
-        self.answers.get_or_create_owned(&CallLabels { method, code: format!("{code:?}") }).inc();
+        let known = self.0.known.get(path);
+        let find = || {
+            let method = if known.is_some() { path } else { "unknown" }.to_owned();
+            let seconds = self.0.seconds.get_or_create_owned(&Method { method: method.clone() });
+            (seconds, self.0.answers.get_or_create_owned(&CallLabels { method, code: format!("{code:?}") }))
+        };
+        let (seconds, answers) = match known.filter(|_| code == Code::Ok) {
+            Some(at_hand) => at_hand.get_or_init(find),
+            None => &find(),
+        };
+        seconds.observe(started.elapsed().as_secs_f64());
+        answers.inc();
     }
 }
 
