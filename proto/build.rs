@@ -29,6 +29,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("forge.InstanceInterfaceConfig.network_details", "#[serde(flatten)]")
         .field_attribute("forge.InstanceOperatingSystemConfig.variant", "#[serde(flatten)]")
         .field_attribute("forge.DpuNetworkStatus.observed_at", "#[serde(skip)]")
+        .field_attribute("next_page_token", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")
         .field_attribute("health.HealthReport.observed_at", "#[serde(skip)]")

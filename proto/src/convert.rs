@@ -23,7 +23,7 @@ impl From<health::HealthReport> for HealthReport {
         Self {
             source: report.source,
             observed_at: report.observed_at.map(Timestamp::from),
-            successes: report.successes.into_iter().map(HealthSuccess::from).collect(),
+            successes: report.successes.into_iter().map(HealthSuccess::from).collect::<Vec<_>>().into(),
             alerts: report.alerts.into_iter().map(HealthAlert::from).collect(),
             triggered_by: report.triggered_by,
         }
@@ -54,7 +54,7 @@ impl From<HealthReport> for health::HealthReport {
         Self {
             source: report.source,
             observed_at: report.observed_at.map(Into::into),
-            successes: report.successes.into_iter().map(Into::into).collect(),
+            successes: report.successes.iter().cloned().map(Into::into).collect(),
             alerts: report.alerts.into_iter().map(Into::into).collect(),
             triggered_by: report.triggered_by,
         }

@@ -70,6 +70,12 @@ pub const RUNNING_INSTANCE: &str = "running-instance";
 #[cfg(feature = "messages")]
 pub const RUNNING_INSTANCE_VERSION: &str = "running-instance-network-version";
 
+/// Metadata of [`forge::ManagedHostNetworkConfigResponse`], which is another one whenever the DPU's configuration is. An
+/// agent may send it with its next requests: a response with the same tag is empty, and stands for the configuration that
+/// came with it. The deployed protocol has no such key; without it, every response is complete.
+#[cfg(feature = "messages")]
+pub const CONFIG_TAG: &str = "config-tag";
+
 /// Begin of the `dpu_agent_version` of this product's agent. It isolates the host of a DPU that the site does not know;
 /// NICo's agent does not.
 #[cfg(feature = "messages")]

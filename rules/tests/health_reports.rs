@@ -91,7 +91,8 @@ fn two_alerts_of_one_probe_and_target_become_one() {
     agent.successes = vec![
         rules::HealthSuccess { id: "Heartbeat".into(), target: None },
         rules::HealthSuccess { id: "Link".into(), target: Some("p0".into()) },
-    ];
+    ]
+    .into();
     let mut operator = report(&[("Link", &["Mild", "Stop"]), ("Link", &[])]);
     operator.observed_at = Some(Timestamp::from_micros(10));
     operator.alerts[0].target = Some("p0".into());
@@ -101,7 +102,7 @@ fn two_alerts_of_one_probe_and_target_become_one() {
     h.dpus[0].health.merges.insert("operator".into(), operator);
     let merged = rules.health_report("health", &h, None).unwrap();
     assert_eq!((merged.source.as_str(), merged.observed_at), ("health", Some(Timestamp::from_micros(10))));
-    assert_eq!(merged.successes, [rules::HealthSuccess { id: "Heartbeat".into(), target: None }]);
+    assert_eq!(*merged.successes, [rules::HealthSuccess { id: "Heartbeat".into(), target: None }]);
     assert_eq!(merged.alerts.len(), 2, "two targets of one probe stay two alerts");
     let p0 = &merged.alerts[1];
     assert_eq!((p0.message.as_str(), p0.in_alert_since), ("Link is bad\nseen", Some(Timestamp::from_micros(5))));

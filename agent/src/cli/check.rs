@@ -36,7 +36,7 @@ fn print(report: &HealthReport, out: &mut impl std::io::Write) -> std::io::Resul
         let probe = probe(&alert.id, alert.target.as_deref());
         writeln!(out, "{}  {probe}: {}", mark(alert), one_line(&alert.message))?;
     }
-    for success in &report.successes {
+    for success in report.successes.iter() {
         writeln!(out, "ok        {}", probe(&success.id, success.target.as_deref()))?;
     }
     Ok(())

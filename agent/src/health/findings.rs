@@ -1,5 +1,7 @@
 //! Collects the results of the probes in one health report, which `controller` converts to a message.
 
+use std::sync::Arc;
+
 use types::{HealthAlert, HealthReport, HealthSuccess};
 
 use super::probe::Probe;
@@ -56,7 +58,7 @@ impl Findings {
         if self.alert_place(id, target).is_ok() {
             return;
         }
-        let successes = &mut self.report.successes;
+        let successes = Arc::make_mut(&mut self.report.successes);
         if let Err(place) = successes.binary_search_by(|it| (&*it.id, it.target.as_deref()).cmp(&(id, target))) {
             successes.insert(place, HealthSuccess { id: id.to_owned(), target: target.map(str::to_owned) });
         }
@@ -66,7 +68,7 @@ impl Findings {
     pub(crate) fn alert(&mut self, probe: Probe, target: Option<&str>, severity: Severity, message: impl Into<String>) {
         let id = probe.id();
         let (message, classifications) = (message.into(), severity.classifications());
-        self.report.successes.retain(|it| (&*it.id, it.target.as_deref()) != (id, target));
+        Arc::make_mut(&mut self.report.successes).retain(|it| (&*it.id, it.target.as_deref()) != (id, target));
         let place = self.alert_place(id, target);
         match place.map(|place| self.report.alerts.get_mut(place)) {
             Ok(Some(alert)) => {
@@ -150,7 +152,7 @@ mod tests {
         assert_eq!(report.alerts.len(), 1);
         assert_eq!(report.alerts[0].message, "one\ntwo");
         assert_eq!(report.alerts[0].classifications, ["PreventAllocations", "PreventHostStateChanges"]);
-        assert_eq!(report.successes, [HealthSuccess { id: "FileExists".into(), target: Some("x".into()) }]);
+        assert_eq!(*report.successes, [HealthSuccess { id: "FileExists".into(), target: Some("x".into()) }]);
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! it runs and after it ended; rows change in the very transaction that commits the decision. So a crash at any point
 //! leaves either nothing, or a journal line that says what may have happened.
 
+mod archive;
 mod arguments;
 mod backoff;
 mod begun_work;
@@ -18,6 +19,7 @@ mod work;
 
 pub use journal::JournalEntry;
 
+pub(crate) use archive::last_to_archive;
 pub(crate) use begun_work::{FailedWork, failed_work};
 pub(crate) use by_hand::done_by_hand;
 pub(crate) use journal::{Journal, PriorRun, Step, forget_stale};

@@ -8,6 +8,9 @@ use controller::{Config, Log, LogFormat, has_password, serve};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Runs a site: serves DPUs and tenants, and moves hosts through their lifecycle by rules.
 #[derive(Debug, Parser)]
 #[command(version)]
@@ -40,9 +43,11 @@ struct Arguments {
     site_file: Option<PathBuf>,
 }
 
-#[tokio::main]
-async fn main() -> ExitCode {
-    match run(Arguments::parse()).await {
+fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    // SQLite's thread wakes the one writer through the global queue, which must not wait behind dozens of polls.
+    let runtime = tokio::runtime::Builder::new_multi_thread().global_queue_interval(2).enable_all().build();
+    match runtime.context("cannot start threads").and_then(|runtime| runtime.block_on(run(arguments))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("site-controller: {error:#}");

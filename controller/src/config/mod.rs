@@ -38,6 +38,11 @@ pub struct Config {
     pub database: String,
     /// File with the value of `database`, for URLs with a password.
     pub database_file: Option<PathBuf>,
+    /// File with the URL of a PostgreSQL replica, from which histories and lists of addresses are read.
+    pub read_replica_file: Option<PathBuf>,
+    /// Its content.
+    #[serde(skip)]
+    pub read_replica: Option<String>,
     /// Wait as a standby while another controller works on the database, which has to be PostgreSQL.
     #[serde(default)]
     pub standby: bool,
@@ -123,6 +128,8 @@ impl Default for Config {
             open: false,
             metrics_listen: None,
             database_file: None,
+            read_replica_file: None,
+            read_replica: None,
             database: default_database(),
             standby: false,
             rules: None,
@@ -192,10 +199,14 @@ impl Config {
         {
             *file = base.join(&*file);
         }
-        if let Some(file) = config.database_file.as_ref().map(|file| base.join(file)) {
-            let text = read_text(&file, MAX_BYTES).map_err(|error| read_fault(&file, &error))?;
-            config.database = text.trim().to_owned();
+        let url_in = |file: &PathBuf| {
+            let file = base.join(file);
+            read_text(&file, MAX_BYTES).map(|text| text.trim().to_owned()).map_err(|error| read_fault(&file, &error))
+        };
+        if let Some(file) = &config.database_file {
+            config.database = url_in(file)?;
         }
+        config.read_replica = config.read_replica_file.as_ref().map(url_in).transpose()?;
         if let Some(file) = config.database.strip_prefix("sqlite:")
             && file != ":memory:"
         {

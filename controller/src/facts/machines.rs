@@ -125,7 +125,8 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> rules::Dpu {
 pub(super) fn host_health(stored: Option<&Vec<AppliedReport>>) -> rules::HostHealth {
     let mut health = rules::HostHealth::default();
     for applied in stored.into_iter().flatten() {
-        let report = applied.report.clone();
+        // No rule can read successes, and each transition would store them.
+        let report = rules::HealthReport { successes: Default::default(), ..applied.report.clone() };
         match applied.mode {
             ApplyMode::Replace => health.replace = Some(report),
             ApplyMode::Merge => drop(health.merges.insert(report.source.clone(), report)),

@@ -13,10 +13,9 @@ pub(super) struct KnownMachines {
     former: HashSet<String>,
 }
 
-/// What has to be done for a described host.
+/// What has to be done for a host that is not known as it is described.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ToDo {
-    Nothing,
     /// The site has never known it or its DPUs.
     Add,
     /// It is known, was known, or has the name of another one, which is refused.
@@ -29,9 +28,9 @@ impl KnownMachines {
     }
 
     /// Compares one host with what is known, and with those that were compared before.
-    pub(super) fn compare(&mut self, tx: &Tx, new: &NewHost) -> ToDo {
-        if let Some(record) = self.site.host(&new.id) {
-            return if tx.is_described(new, &record) { ToDo::Nothing } else { ToDo::Compare };
+    pub(super) fn compare(&mut self, new: &NewHost) -> ToDo {
+        if self.site.host(&new.id).is_some() {
+            return ToDo::Compare;
         }
         let mut ids = std::iter::once(&new.id).chain(new.dpus.iter().map(|dpu| &dpu.id));
         if ids.any(|id| self.site.host_of_dpu(id).is_some() || self.former.contains(id.as_str())) {

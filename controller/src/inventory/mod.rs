@@ -9,7 +9,7 @@ use tracing::info;
 use crate::{
     Timestamp,
     network::{SiteNetwork, give_dpu_addresses},
-    store::{Added, NewHost, Store, StoreError},
+    store::{Added, DpuNumbers, NewHost, Store, StoreError},
 };
 
 use known::{KnownMachines, ToDo};
@@ -46,12 +46,14 @@ pub async fn add_hosts(
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
     let (mut tx, site_before) = store.write_alone().await?;
-    refuse_shared(&site_before, hosts)?;
+    let (same, hosts): (Vec<_>, Vec<_>) =
+        hosts.iter().partition(|new| site_before.host(&new.id).is_some_and(|known| tx.is_described(new, &known)));
+    refuse_shared(&site_before, &hosts)?;
     let mut known = KnownMachines::new(site_before, &mut tx).await?;
     let (mut counts, mut new, mut others) = (AddedHosts::default(), Vec::new(), Vec::new());
+    counts.unchanged = u32::try_from(same.len()).unwrap_or(u32::MAX);
     for host in hosts {
-        match known.compare(&tx, host) {
-            ToDo::Nothing => counts.unchanged += 1,
+        match known.compare(host) {
             ToDo::Add => new.push(host),
             ToDo::Compare => {
                 others.push(host);
@@ -97,8 +99,14 @@ pub(crate) async fn give_missing_addresses(
     site: &SiteNetwork,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let mut tx = store.write().await?;
-    let dpus = tx.dpus_without_addresses(site.routed.is_some()).await?;
+    let (mut tx, known) = store.write_alone().await?;
+    let lacks = |has: DpuNumbers| {
+        has.loopback.is_none() || has.admin_address.is_none() || (site.routed.is_some() && has.asn.is_none())
+    };
+    let mut dpus = Vec::new();
+    for record in known.after("") {
+        dpus.extend(record.dpus.iter().map(|dpu| &dpu.id).filter(|dpu| lacks(record.numbers_of(dpu))).cloned());
+    }
     if !dpus.is_empty() {
         give_dpu_addresses(&mut tx, site, &dpus, now).await?;
     }

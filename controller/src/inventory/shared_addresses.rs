@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use crate::store::{DPU_MAC, NewHost, SiteCache, StoreError, addresses_of, addresses_of_host};
 
 /// Refuses hosts with an address that a machine has which is not among them.
-pub(super) fn refuse_shared(site: &SiteCache, hosts: &[NewHost]) -> Result<(), StoreError> {
+pub(super) fn refuse_shared(site: &SiteCache, hosts: &[&NewHost]) -> Result<(), StoreError> {
     let dpus = hosts.iter().flat_map(|host| &host.dpus);
     let described: HashSet<_> = hosts.iter().map(|host| &host.id).chain(dpus.map(|dpu| &dpu.id)).collect();
     for host in hosts {

@@ -1,4 +1,4 @@
-//! Prometheus metrics. All values are read during the scrape, so nothing has to be kept up to date.
+//! Prometheus metrics. All values are read from memory during the scrape.
 
 mod calls;
 mod task_runs;
@@ -14,7 +14,7 @@ use prometheus_client::{
 use crate::{
     ActiveRules, ReconcileCounters, Timestamp,
     network::{SiteNetwork, capacities},
-    store::{Result, SiteStats, Store},
+    store::{PoolId, Result, SiteStats, Store},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -105,8 +105,8 @@ fn site(registry: &mut Registry, stats: SiteStats) {
     let hosts = family(stats.hosts_by_state, |state| InState { state });
     registry.register("hosts_per_state", "Hosts by state", hosts);
     let mut addresses = BTreeMap::new();
-    for ((pool, _), holdings) in stats.pools.into_iter().filter(|((_, family), _)| !family.is_empty()) {
-        *addresses.entry(pool).or_default() += holdings.held;
+    for (id, holdings) in stats.pools.into_iter().filter(|(id, _)| !id.family.is_empty()) {
+        *addresses.entry(id.pool.to_owned()).or_default() += holdings.held;
     }
     let held = family(addresses, |pool| OfPool { pool });
     registry.register("addresses_held", "Allocated addresses by pool", held);
@@ -115,11 +115,11 @@ fn site(registry: &mut Registry, stats: SiteStats) {
 }
 
 /// Pools by family. Those of VPCs are counted together.
-fn pools(registry: &mut Registry, capacities: &BTreeMap<(String, &'static str), u64>, stats: &SiteStats) {
+fn pools(registry: &mut Registry, capacities: &BTreeMap<PoolId, u64>, stats: &SiteStats) {
     let [capacity, held, forgotten] = [(); 3].map(|()| Family::<OfFamily, Gauge>::default());
-    for ((pool, family), number) in capacities {
-        let label = OfFamily { pool: pool.clone(), family: (*family).to_owned() };
-        let holdings = stats.pools.get(&(pool.clone(), *family)).copied().unwrap_or_default();
+    for (id, number) in capacities {
+        let label = OfFamily { pool: id.pool.to_owned(), family: id.family.to_owned() };
+        let holdings = stats.pools.get(id).copied().unwrap_or_default();
         for (gauge, value) in [(&capacity, *number), (&held, holdings.held), (&forgotten, holdings.forgotten)] {
             gauge.get_or_create_owned(&label).set(i64::try_from(value).unwrap_or(i64::MAX));
         }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 use ipnet::IpNet;
 
 use super::{SiteNetwork, addresses::Usable};
-use crate::store::{AddressPool, Holdings, Networks, NumberPool, StoreError, Tx, Vpc};
+use crate::store::{AddressPool, Holdings, Networks, NumberPool, PoolId, StoreError, Tx, Vpc};
 
 /// A pool, or the part of one that belongs to a VPC.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,10 +61,6 @@ fn length(range: &RangeInclusive<u32>) -> u64 {
     u64::from(range.end().saturating_sub(*range.start())) + 1
 }
 
-pub(crate) fn family(net: IpNet) -> &'static str {
-    if matches!(net, IpNet::V4(_)) { "ipv4" } else { "ipv6" }
-}
-
 /// All pools, those of VPCs by the VPC's name.
 pub(crate) async fn pool_uses(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<PoolUse>, StoreError> {
     let (vpcs, mut addresses) = (tx.vpcs().await?, tx.addresses().await?);
@@ -76,7 +72,7 @@ pub(crate) async fn pool_uses(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<Poo
         uses.push(PoolUse {
             pool: pool.to_string(),
             vpc: vpc.map(|vpc| vpc.name.clone()),
-            family: family(net),
+            family: PoolId::of(pool, net.addr()).family,
             range: net.to_string(),
             capacity,
             holdings: Holdings::of(within),
@@ -96,12 +92,12 @@ pub(crate) async fn pool_uses(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<Poo
 }
 
 /// How many addresses and numbers can be assigned, by pool and family.
-pub(crate) fn capacities(site: &SiteNetwork, networks: &Networks) -> BTreeMap<(String, &'static str), u64> {
+pub(crate) fn capacities(site: &SiteNetwork, networks: &Networks) -> BTreeMap<PoolId, u64> {
     let mut capacities = BTreeMap::new();
     for Prefix { pool, net, capacity, .. } in prefixes(site, networks.vpcs()) {
-        let all: &mut u64 = capacities.entry((pool.to_string(), family(net))).or_default();
+        let all: &mut u64 = capacities.entry(PoolId::of(pool, net.addr())).or_default();
         *all = all.saturating_add(capacity);
     }
-    capacities.extend(numbers(site).map(|(pool, range)| ((pool.name().to_owned(), ""), length(range))));
+    capacities.extend(numbers(site).map(|(pool, range)| (pool.into(), length(range))));
     capacities
 }

@@ -133,9 +133,11 @@ pub async fn put_security_group(
     }
     group.version = known.version.next(now.micros());
     tx.store_security_group(&group, known.version).await?;
-    let vpcs = tx.vpcs().await?;
-    let instances = tx.instances().await?.into_iter().filter(|instance| uses(instance, &vpcs, &group.name));
-    renew_networks(tx, now, instances.collect(), "its security group was changed").await?;
+    let mut instances = with_own_group(tx, &group.name).await?;
+    for vpc in tx.vpcs_with_group(&group.name).await? {
+        instances.extend(with_group_of(tx, &vpc).await?);
+    }
+    renew_networks(tx, now, instances, "its security group was changed").await?;
     Ok(group)
 }
 
@@ -154,8 +156,7 @@ pub async fn attach_security_group(
         return Ok(());
     }
     tx.set_vpc_security_group(vpc.id, group).await?;
-    let mut instances = instances_in(tx, vpc).await?;
-    instances.retain(|one| own_group(one).is_none() && one.interfaces.iter().any(|has| has.vpc == vpc.id));
+    let instances = with_group_of(tx, vpc).await?;
     Ok(renew_networks(tx, now, instances, "its VPC got another security group").await?)
 }
 
@@ -165,21 +166,25 @@ pub async fn attach_security_group(
 /// [`SecurityGroupError::InUse`] if something uses it.
 pub async fn delete_security_group(tx: &mut Tx, name: &str) -> Result<(), SecurityGroupError> {
     let in_use = |user: String| SecurityGroupError::InUse { name: name.to_owned(), user };
-    if let Some(vpc) = tx.vpcs().await?.into_iter().find(|vpc| vpc.security_group.as_deref() == Some(name)) {
+    if let Some(vpc) = tx.vpcs_with_group(name).await?.first() {
         return Err(in_use(format!("VPC `{}`", vpc.name)));
     }
-    if let Some(instance) = tx.instances().await?.into_iter().find(|instance| own_group(instance) == Some(name)) {
+    if let Some(instance) = with_own_group(tx, name).await?.first() {
         return Err(in_use(format!("instance {}", instance.id)));
     }
     Ok(tx.remove_security_group(name).await?)
 }
 
-fn uses(instance: &Instance, vpcs: &[Vpc], group: &str) -> bool {
-    match own_group(instance) {
-        Some(own) => own == group,
-        None => {
-            let has = |vpc: &&Vpc| vpc.security_group.as_deref() == Some(group);
-            vpcs.iter().filter(has).any(|vpc| instance.interfaces.iter().any(|one| one.vpc == vpc.id))
-        }
-    }
+/// Instances that have a group instead of their VPCs' groups.
+async fn with_own_group(tx: &mut Tx, group: &str) -> Result<Vec<Instance>, StoreError> {
+    let mut instances = tx.instances_naming(group).await?;
+    instances.retain(|one| own_group(one) == Some(group));
+    Ok(instances)
+}
+
+/// Instances that the group of a VPC applies to.
+async fn with_group_of(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Instance>, StoreError> {
+    let mut instances = instances_in(tx, vpc).await?;
+    instances.retain(|one| own_group(one).is_none() && one.interfaces.iter().any(|has| has.vpc == vpc.id));
+    Ok(instances)
 }

@@ -154,8 +154,6 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
     }
     let mut instances = instances_in(tx, one).await?;
     instances.extend(instances_in(tx, other).await?);
-    instances.sort_by_key(|instance| instance.id);
-    instances.dedup_by_key(|instance| instance.id);
     instances.retain(|instance| instance.interfaces.iter().any(|has| [one.id, other.id].contains(&has.vpc)));
     let cause = if peered { "VPCs were peered" } else { "a peering of VPCs ended" };
     Ok(renew_networks(tx, now, instances, cause).await?)
@@ -168,9 +166,12 @@ pub(crate) const OPERATOR: &str = "an operator";
 pub(super) async fn renew_networks(
     tx: &mut Tx,
     now: Timestamp,
-    instances: Vec<Instance>,
+    mut instances: Vec<Instance>,
     cause: &str,
 ) -> Result<(), StoreError> {
+    // One with interfaces in several VPCs is found in each.
+    instances.sort_by_key(|instance| instance.id);
+    instances.dedup_by_key(|instance| instance.id);
     for mut instance in instances {
         let read = instance.desired_instance_version;
         instance.desired_instance_version = read.next(now.micros());

@@ -3,7 +3,7 @@
 //! Events mark hosts. Each marked host is evaluated once, never twice at the same time, and several hosts in parallel.
 //! An evaluation reads the host, asks the rules, runs the actions and commits. A host that moved is evaluated again at
 //! once. A waiting host is evaluated again when something about it changes, when a time guard of its state is due, and
-//! with the sweep over all hosts, so that a lost event costs a delay and never a stuck host. An evaluation that waits
+//! when a sweep reaches it, so that a lost event costs a delay and never a stuck host. An evaluation that waits
 //! for a BMC gives up its permit meanwhile, so that hosts with dead BMCs do not delay others.
 
 mod action;
@@ -55,7 +55,7 @@ use worker::Worker;
 /// Settings of the reconciler.
 #[derive(Debug, Clone)]
 pub struct ReconcileSettings {
-    /// Time between two sweeps over all hosts.
+    /// Time between two sweeps, and until a failed evaluation is repeated.
     pub sweep: Duration,
     /// Hosts decided at the same time. Those that wait for a BMC do not count.
     pub concurrency: usize,
@@ -108,9 +108,7 @@ pub struct Reconciler {
 const MOVES_AT_ONCE: u32 = 100;
 const REST_AFTER_MOVES: Duration = Duration::from_secs(10);
 
-/// Sweeps in which all hosts of a large site are marked once.
-const SWEEPS: usize = 20;
-/// A sweep marks at least this many hosts.
+/// Hosts that a sweep marks in turn, however large the site is.
 const SWEPT_AT_ONCE: usize = 500;
 
 impl Reconciler {
@@ -180,6 +178,9 @@ impl Reconciler {
             tokio::select! {
                 () = &mut stop => break,
                 marked = self.dirty.take() => marked.into_iter().for_each(|host| event_loop.queue.push(host)),
+                marked = self.dirty.take_routine() => {
+                    marked.into_iter().for_each(|host| event_loop.queue.push_routine(host));
+                }
                 Some(ended) = event_loop.tasks.join_next_with_id() => event_loop.ended(ended),
                 () = until(timer) => event_loop.due(),
                 _ = sweep.tick() => {
@@ -211,8 +212,9 @@ struct EventLoop {
     moves: HashMap<MachineId, (Instant, u32)>,
     /// When each host was last evaluated.
     evaluated: HashMap<MachineId, Instant>,
-    /// Hosts that the next sweeps mark.
-    to_sweep: Vec<MachineId>,
+    /// Name of the host at which the last sweep ended.
+    swept_to: String,
+    sweeps: u64,
 }
 
 impl Drop for EventLoop {
@@ -231,7 +233,8 @@ impl EventLoop {
             hosts: HashMap::new(),
             moves: HashMap::new(),
             evaluated: HashMap::new(),
-            to_sweep: Vec::new(),
+            swept_to: String::new(),
+            sweeps: 0,
         }
     }
 
@@ -244,7 +247,7 @@ impl EventLoop {
             let permit = Permit::new(Arc::clone(&worker.context.permits), taken);
             match tokio::time::timeout(worker.context.settings.step_limit, worker.evaluate(&id, &permit)).await {
                 Ok(done) => done,
-                Err(_) => worker.cut_off(&id).await.map(|()| Evaluated::Stays(None)),
+                Err(_) => worker.cut_off(&id).await.map(|()| Evaluated::Stays(Some(worker.context.settings.sweep))),
             }
         });
         self.hosts.insert(task.id(), host);
@@ -256,15 +259,16 @@ impl EventLoop {
             Err(error) => error.id(),
         };
         let Some(host) = self.hosts.remove(&id) else { return };
+        let later = Evaluated::Stays(Some(self.worker.context.settings.sweep));
         let done = match ended {
             Ok((_, Ok(done))) => done,
             Ok((_, Err(error))) => {
-                error!(%host, %error, "host not evaluated, the next sweep tries again");
-                Evaluated::Stays(None)
+                error!(%host, %error, "host not evaluated, it is tried again");
+                later
             }
             Err(error) => {
-                error!(%host, %error, "evaluation of the host panicked, the next sweep tries again");
-                Evaluated::Stays(None)
+                error!(%host, %error, "evaluation of the host panicked, it is tried again");
+                later
             }
         };
         let again = match done {
@@ -304,26 +308,25 @@ impl EventLoop {
     fn due(&mut self) {
         let now = Instant::now();
         while let Some(host) = self.timers.take_due(now) {
-            self.queue.push(host);
+            self.queue.push_routine(host);
         }
     }
 
-    /// Marks hosts that were not evaluated lately, in case an event was lost: all of a small site, and a part of a large
-    /// one, so that each is swept once in [`SWEEPS`].
+    /// Marks the next hosts in turn that were not evaluated lately, in case an event was lost.
     async fn sweep(&mut self) {
-        match self.worker.context.store.cached().await.map(|site| site.host_ids()) {
-            Ok(hosts) => {
-                let some = (hosts.len() / SWEEPS).max(SWEPT_AT_ONCE);
-                if self.to_sweep.is_empty() {
-                    self.to_sweep = hosts;
-                }
-                let hosts = self.to_sweep.split_off(self.to_sweep.len().saturating_sub(some));
-                let lately = self.worker.context.settings.sweep / 2;
-                let idle = |host: &MachineId| self.evaluated.get(host).is_none_or(|at| at.elapsed() >= lately);
-                hosts.into_iter().filter(idle).collect::<Vec<_>>().into_iter().for_each(|host| self.queue.push(host));
-            }
-            Err(error) => error!(%error, "cannot list hosts, the next sweep tries again"),
+        let site = match self.worker.context.store.cached().await {
+            Ok(site) => site,
+            Err(error) => return error!(%error, "cannot list hosts, the next sweep tries again"),
+        };
+        let mut hosts = site.next_in_turn(&mut self.swept_to, SWEPT_AT_ONCE);
+        let lately = self.worker.context.settings.sweep / 2;
+        hosts.retain(|host| self.evaluated.get(host).is_none_or(|at| at.elapsed() >= lately));
+        self.sweeps += 1;
+        // Every host needs one evaluation for its timers. Not at once: after an outage, its DPUs would count as silent.
+        if self.sweeps == 2 {
+            hosts.extend(site.host_ids().into_iter().filter(|host| !self.evaluated.contains_key(host)));
         }
+        hosts.into_iter().for_each(|host| self.queue.push_routine(host));
     }
 }
 

@@ -1,32 +1,63 @@
 //! The queue of hosts to evaluate. For the reconciler alone.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use ahash::{HashMap, HashSet};
 use proto::MachineId;
 
-/// Hosts to evaluate: first in, first out, each at most once, and none while it is already being evaluated.
+/// While both lanes have hosts, one start in so many is a routine one.
+const ROUTINE_EVERY: usize = 4;
+
+/// Hosts to evaluate: each at most once, and none while it is already being evaluated. Hosts that have changed pass
+/// routine ones, which can be all of a large site; within a lane it is first in, first out.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    order: VecDeque<MachineId>,
-    queued: BTreeSet<MachineId>,
-    running: BTreeSet<MachineId>,
+    changed: VecDeque<MachineId>,
+    /// Also has hosts that have moved to the other lane since.
+    routine: VecDeque<MachineId>,
+    queued: HashMap<MachineId, Lane>,
+    running: HashSet<MachineId>,
     /// Marked while being evaluated: what the evaluation has read may be out of date.
-    again: BTreeSet<MachineId>,
+    again: HashSet<MachineId>,
+    starts: usize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Lane {
+    Changed,
+    Routine,
 }
 
 impl Queue {
-    /// Marks a host. If it is queued, it keeps its place; if it is being evaluated, it is queued again afterwards.
+    /// Marks a host that has changed. If it is queued as such, it keeps its place; if it is being evaluated, it is queued
+    /// again afterwards.
     pub(super) fn push(&mut self, host: MachineId) {
         if self.running.contains(&host) {
             self.again.insert(host);
-        } else if self.queued.insert(host.clone()) {
-            self.order.push_back(host);
+        } else if self.queued.insert(host.clone(), Lane::Changed) != Some(Lane::Changed) {
+            self.changed.push_back(host);
         }
     }
 
-    /// Takes the host that has waited longest. It counts as running until [`Queue::finish`].
+    /// Marks a host that can wait for those.
+    pub(super) fn push_routine(&mut self, host: MachineId) {
+        if self.running.contains(&host) {
+            self.again.insert(host);
+        } else if !self.queued.contains_key(&host) {
+            self.queued.insert(host.clone(), Lane::Routine);
+            self.routine.push_back(host);
+        }
+    }
+
+    /// Takes the next host. It counts as running until [`Queue::finish`].
     pub(super) fn start(&mut self) -> Option<MachineId> {
-        let host = self.order.pop_front()?;
+        while self.routine.front().is_some_and(|host| self.queued.get(host) != Some(&Lane::Routine)) {
+            self.routine.pop_front();
+        }
+        self.starts += 1;
+        let is_routine =
+            self.changed.is_empty() || (self.starts.is_multiple_of(ROUTINE_EVERY) && !self.routine.is_empty());
+        let host = if is_routine { self.routine.pop_front() } else { self.changed.pop_front() }?;
         self.queued.remove(&host);
         self.running.insert(host.clone());
         Some(host)
@@ -47,12 +78,14 @@ impl Queue {
 
     /// How many hosts wait for a permit.
     pub(super) fn waiting(&self) -> usize {
-        self.order.len()
+        self.queued.len()
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use proptest::prelude::*;
 
     use super::*;
@@ -75,6 +108,14 @@ mod tests {
     }
 
     #[test]
+    fn changed_hosts_pass_routine_ones_but_do_not_starve_them() {
+        let mut queue = Queue::default();
+        (1..=4).for_each(|n| queue.push_routine(host(n)));
+        [7, 1, 8, 9].into_iter().for_each(|n| queue.push(host(n)));
+        assert_eq!(std::iter::from_fn(|| queue.start()).collect::<Vec<_>>(), [7, 1, 8, 2, 9, 3, 4].map(host));
+    }
+
+    #[test]
     fn a_host_marked_while_worked_on_comes_again_afterwards() {
         let mut queue = Queue::default();
         queue.push(host(1));
@@ -90,6 +131,7 @@ mod tests {
     #[derive(Debug, Clone)]
     enum Operation {
         Push(u8),
+        PushRoutine(u8),
         Start,
         Finish(bool),
     }
@@ -97,12 +139,14 @@ mod tests {
     proptest! {
         #[test]
         fn no_mark_is_lost_and_no_host_is_worked_on_twice_at_once(steps in prop::collection::vec(
-            prop_oneof![(0u8..5).prop_map(Operation::Push), Just(Operation::Start), any::<bool>().prop_map(Operation::Finish)], 0..200)
+            prop_oneof![(0u8..5).prop_map(Operation::Push), (0u8..5).prop_map(Operation::PushRoutine),
+                Just(Operation::Start), any::<bool>().prop_map(Operation::Finish)], 0..200)
         ) {
             let (mut queue, mut running, mut owed) = (Queue::default(), VecDeque::new(), BTreeSet::new());
             for step in steps {
                 match step {
                     Operation::Push(n) => { queue.push(host(n)); owed.insert(host(n)); }
+                    Operation::PushRoutine(n) => { queue.push_routine(host(n)); owed.insert(host(n)); }
                     Operation::Start => if let Some(next) = queue.start() {
                         prop_assert!(!running.contains(&next));
                         prop_assert!(owed.remove(&next));

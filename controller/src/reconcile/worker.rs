@@ -49,7 +49,7 @@ impl Worker {
         Self { context, last: Mutex::default() }
     }
 
-    /// Evaluates a host once. An error is from the database: nothing was decided, and the next sweep tries again.
+    /// Evaluates a host once. An error is from the database: nothing was decided.
     pub(super) async fn evaluate(&self, host: &MachineId, permit: &Permit) -> Result<Evaluated, StoreError> {
         // From here on, unchanged reports mark the host again, until it is known that they make no difference.
         self.context.dirty.settle(host, false);
@@ -80,6 +80,7 @@ impl Worker {
         self.context.counters.undeclared(host, rule_packs::undeclared(&rules, &record).len());
         if !has_other_reasons && let Some(rest) = self.nothing_new(host, &snapshot, &rules) {
             self.context.counters.count(ReconcileEvent::Unchanged);
+            self.archive(&record, &questions).await?;
             return Ok(questions.poll(Evaluated::Stays(rest), &rules).or_after(until_late));
         }
         let mut depends_on_bmcs = false;
@@ -120,6 +121,9 @@ impl Worker {
             Decision::Error(_) => true,
             Decision::Go(_) | Decision::Delete(_) => false,
         };
+        if quiet {
+            self.archive(&record, &questions).await?;
+        }
         let polled = questions.poll(done, &rules).or_after(until_late);
         let last = match done {
             Evaluated::Stays(recheck) if quiet => rules.seen(&snapshot).map(|seen| LastDecision {
@@ -132,6 +136,15 @@ impl Worker {
         };
         self.remember(host, last);
         Ok(polled)
+    }
+
+    /// Archives the past of a host that waits without acting.
+    async fn archive(&self, record: &HostRecord, questions: &Questions) -> Result<(), StoreError> {
+        let last = act::last_to_archive(record, Timestamp::now());
+        let Some(last) = last.filter(|_| *questions == Questions::default()) else { return Ok(()) };
+        let mut tx = self.context.store.write().await?;
+        tx.archive_actions(&record.host.id, last).await?;
+        tx.commit().await
     }
 
     /// Timestamps in the future are from a clock that was ahead. Anything new would count as older than they are.

@@ -37,10 +37,11 @@ impl Judge {
         if snapshot.host.cleaning_due {
             return Some(UNCLEANED.to_owned());
         }
+        let is_healthy = allow_unhealthy || rules.prevented_by(Prevented::Allocation, &snapshot).is_none();
         if let Some(refusal) = occupied(&rules, snapshot) {
             return Some(refusal);
         }
-        if allow_unhealthy { None } else { self.prevented(Prevented::Allocation, host) }
+        if is_healthy { None } else { self.prevented(Prevented::Allocation, host) }
     }
 
     /// Why a request to the host has no effect now; `ask` sets or withdraws it.
@@ -58,10 +59,8 @@ impl Judge {
     }
 
     /// Why a host that looks free cannot be allocated.
-    pub(crate) fn withheld(&self, host: &HostRecord) -> Option<String> {
-        let rules = self.rules.current();
-        let snapshot = self.snapshot(host);
-        if !is_withheld(&rules, host, &snapshot) {
+    pub(crate) fn withheld(&self, host: &HostRecord, snapshot: &Snapshot) -> Option<String> {
+        if !is_withheld(&self.rules.current(), host, snapshot) {
             return None;
         }
         if snapshot.host.cleaning_due {

@@ -29,7 +29,7 @@ pub use shadow::Changed;
 
 use crate::{
     DirtyHosts, Timestamp,
-    store::{self, PackFile, Store, StoreError, StoredPack, Tx},
+    store::{self, PackFile, SiteCache, Store, StoreError, StoredPack, Tx},
 };
 use files::{compile, failing_tests, with_actions};
 use offload::{RejectedPack, examine, offload};
@@ -320,25 +320,23 @@ async fn swap(
     rules: RuleSet,
     files: Vec<PackFile>,
 ) -> Result<Stranded, StoreError> {
-    let mut tx = store.write().await?;
-    let stranded = stranded_by(&mut tx, &rules).await?;
+    let (mut tx, site) = store.write_alone().await?;
+    let stranded = stranded_by(&site, &rules);
     if !stranded.is_empty() {
         return Ok(stranded);
     }
     tx.describe(format!("activated rules {:.12}", rules.hash()));
     keep(&mut tx, &rules, files).await?;
-    let hosts = tx.host_ids().await?;
     let former = in_force.current();
     in_force.swap(Arc::new(rules));
     tx.commit().await.inspect_err(|_| in_force.swap(former))?;
     in_force.took();
-    hosts.into_iter().for_each(|host| dirty.mark(host));
+    dirty.mark_many(site.after("").map(|record| record.host.id.clone()));
     Ok(Vec::new())
 }
 
-async fn stranded_by(tx: &mut Tx, rules: &RuleSet) -> Result<Stranded, StoreError> {
-    let in_use = tx.states_in_use().await?.into_iter();
-    Ok(in_use.filter(|(_, state)| !rules.has_state(state)).map(|(host, state)| (host, state.to_string())).collect())
+fn stranded_by(site: &SiteCache, rules: &RuleSet) -> Stranded {
+    site.after("").filter_map(|record| shadow::stranded(&record, rules)).collect()
 }
 
 /// Loads the last active pack.
@@ -358,8 +356,8 @@ async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<Rule
     if !failing.is_empty() {
         return Err(refuse(format!("{} of their own tests fail:\n{}", failing.len(), failing.join("\n"))));
     }
-    let mut tx = store.write().await?;
-    let stranded = stranded_by(&mut tx, &rules).await?;
+    let (mut tx, site) = store.write_alone().await?;
+    let stranded = stranded_by(&site, &rules);
     if !stranded.is_empty() {
         let hosts: Vec<String> = stranded.iter().map(|(host, state)| format!("{host} in {state}")).collect();
         return Err(refuse(format!("{}:\n{}", lacking(&stranded), hosts.join("\n"))));

@@ -60,9 +60,8 @@ impl Shadow {
     fn compare(&mut self, record: &HostRecord, switches: &rules::Site, now: &RuleSet, then: &RuleSet) {
         let life = &record.life;
         self.hosts += 1;
-        let own = life.dpus.values().map(|own| &own.state);
-        if let Some(lost) = std::iter::once(&life.state).chain(own).find(|state| !then.has_state(state)) {
-            self.stranded.push((record.host.name.clone(), lost.to_string()));
+        if let Some(stranded) = stranded(record, then) {
+            self.stranded.push(stranded);
             return;
         }
         let snapshot = facts::snapshot(record, switches, Timestamp::now());
@@ -79,6 +78,13 @@ impl Shadow {
             self.changes.push(Changed { host, state, before, after, why });
         }
     }
+}
+
+/// The host's name and a state of it, or of one of its DPUs, that the rules lack. A new host has none yet.
+pub(super) fn stranded(record: &HostRecord, rules: &RuleSet) -> Option<(String, String)> {
+    let mut states = std::iter::once(&record.life.state).chain(record.life.dpus.values().map(|own| &own.state));
+    let lost = states.find(|state| !state.as_str().is_empty() && !rules.has_state(state))?;
+    Some((record.host.name.clone(), lost.to_string()))
 }
 
 /// Whether the effects on the host differ. The time of the next evaluation and the name of the gate do not count.

@@ -41,6 +41,9 @@ const LONGEST_REPORT: usize = 2 << 20;
 /// Limit for concurrent calls on one connection.
 const MAX_STREAMS: u32 = 256;
 
+/// Silence on a connection after which it is checked. Longer than agents' interval, so that working ones are never pinged.
+const PING_AFTER: Duration = Duration::from_secs(120);
+
 /// Longest time that one call may take.
 const LONGEST_CALL: Duration = Duration::from_secs(120);
 
@@ -98,6 +101,12 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     tasks.start("database", |heartbeat| database_health::run(store.clone(), health.clone(), heartbeat));
     let interval = config.timing.report_times();
     tasks.start("memory", |heartbeat| memory::run(store.clone(), interval, heartbeat));
+    if let Some(path) = site.unimported.clone() {
+        tasks.once(
+            "site file",
+            open_site::import_later(path, store.clone(), site.network.clone(), Arc::clone(&site.packs)),
+        );
+    }
     if let Some(listener) = metrics_listener {
         info!(address = %local(&listener, config.listen)?, "metrics are served");
         let counters = reconciler.counters();
@@ -176,7 +185,7 @@ fn grpc_server() -> Server {
     Server::builder()
         .max_concurrent_streams(Some(MAX_STREAMS))
         .timeout(LONGEST_CALL)
-        .http2_keepalive_interval(Some(Duration::from_secs(30)))
+        .http2_keepalive_interval(Some(PING_AFTER))
         .http2_keepalive_timeout(Some(Duration::from_secs(10)))
 }
 

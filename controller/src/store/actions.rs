@@ -6,7 +6,7 @@ use proto::{ConfigVersion, MachineId};
 use serde_json::Value;
 
 use super::{
-    Result, StoreError, Tx,
+    Parts, Result, StoreError, Tx,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -109,7 +109,7 @@ impl Tx {
         .bind(target)
         .bind(to_json("arguments", arguments)?)
         .bind(micros(now))
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::JOURNAL))
         .await
         .map_err(failed("writing the action journal"))?;
         sqlx::query(
@@ -119,7 +119,7 @@ impl Tx {
         .bind(host.as_str())
         .bind(i64::from(number) - ACTIONS_KEPT)
         .bind(UNFAILED_KEPT)
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::JOURNAL))
         .await
         .map_err(failed("trimming the action journal"))?;
         Ok(number)
@@ -145,10 +145,24 @@ impl Tx {
         .bind(error)
         .bind(host.as_str())
         .bind(i64::from(number))
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::JOURNAL))
         .await
         .map_err(failed("completing the action journal"))?;
         if done.rows_affected() == 0 { Err(StoreError::missing("action", number)) } else { Ok(()) }
+    }
+
+    /// Takes the lines up to this number out of the host's record. [`Tx::actions`] still has them.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn archive_actions(&mut self, host: &MachineId, last: u32) -> Result<()> {
+        sqlx::query("UPDATE actions SET archived = 1 WHERE host_id = $1 AND number <= $2 AND archived = 0")
+            .bind(host.as_str())
+            .bind(i64::from(last))
+            .execute(self.changing_only(host, Parts::JOURNAL))
+            .await
+            .map_err(failed("archiving the action journal"))?;
+        Ok(())
     }
 
     /// Replaces the stored arguments of an action.
@@ -160,7 +174,7 @@ impl Tx {
             .bind(to_json("arguments", arguments)?)
             .bind(host.as_str())
             .bind(i64::from(number))
-            .execute(self.changing(host))
+            .execute(self.changing_only(host, Parts::JOURNAL))
             .await
             .map_err(failed("writing the action journal"))?;
         Ok(())

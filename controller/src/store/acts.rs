@@ -71,7 +71,7 @@ impl Tx {
         let what = if self.what.is_empty() { author.call } else { std::mem::take(&mut self.what) };
         let mut hosts = BTreeSet::new();
         if self.touched.machines.len() <= MOST_HOSTS {
-            for machine in self.touched.machines.clone() {
+            for machine in self.changed_machines() {
                 hosts.extend(self.host_name(&machine).await?);
             }
         }
@@ -96,7 +96,7 @@ impl Tx {
 
     /// Name of the host with this id, or of this DPU's host. A deleted one is still known in memory.
     async fn host_name(&mut self, machine: &MachineId) -> Result<Option<String>> {
-        let known = self.cache.as_ref().and_then(|cache| cache.host(machine).or_else(|| cache.host_of_dpu(machine)));
+        let known = self.cache.as_ref().and_then(|cache| cache.host_of(machine));
         if let Some(record) = known {
             return Ok(Some(record.host.name.clone()));
         }

@@ -6,7 +6,7 @@ use proto::MachineId;
 use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use super::{
-    Result, StoreError, Tx,
+    PoolId, Result, StoreError, Tx,
     error::failed,
     many::{CHUNK, rows},
     row::{Row, micros},
@@ -41,14 +41,21 @@ pub enum AddressPool {
     VrfLoopback,
 }
 
-impl fmt::Display for AddressPool {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
+impl AddressPool {
+    /// As it is stored and shown.
+    pub(super) fn name(self) -> &'static str {
+        match self {
             Self::Loopback => "loopback",
             Self::Admin => "admin",
             Self::Instance => "instance",
             Self::VrfLoopback => "vrf_loopback",
-        })
+        }
+    }
+}
+
+impl fmt::Display for AddressPool {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
     }
 }
 
@@ -100,6 +107,7 @@ impl Tx {
             self.changing_of(&one.owner);
             if given.contains(&one.address) {
                 self.in_use.claimed(one.address);
+                self.touched.held.push((PoolId::of(one.pool, one.address), 1));
             } else {
                 self.in_use.refused(one.address);
             }
@@ -164,7 +172,7 @@ impl Tx {
     /// If the database fails.
     pub async fn release_address(&mut self, address: IpAddr, owner: &str) -> Result<()> {
         let released = sqlx::query(
-            "DELETE FROM addresses WHERE address = $1 AND owner = $2 AND forgotten_at IS NULL RETURNING address",
+            "DELETE FROM addresses WHERE address = $1 AND owner = $2 AND forgotten_at IS NULL RETURNING address, pool",
         )
         .bind(address.to_string())
         .bind(owner)
@@ -179,17 +187,20 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn release_addresses(&mut self, owner: &str) -> Result<()> {
-        let released = sqlx::query("DELETE FROM addresses WHERE owner = $1 AND forgotten_at IS NULL RETURNING address")
-            .bind(owner)
-            .fetch_all(self.changing_of(owner))
-            .await;
+        let released =
+            sqlx::query("DELETE FROM addresses WHERE owner = $1 AND forgotten_at IS NULL RETURNING address, pool")
+                .bind(owner)
+                .fetch_all(self.changing_of(owner))
+                .await;
         self.released(&released.map_err(failed("releasing addresses"))?)
     }
 
     /// Notes that the addresses of deleted rows are free.
     pub(super) fn released(&mut self, rows: &[AnyRow]) -> Result<()> {
         for row in rows {
-            self.in_use.released(Row(row).parsed::<IpAddr>("address")?);
+            let address: IpAddr = Row(row).parsed("address")?;
+            self.in_use.released(address);
+            self.touched.held.push((PoolId::of(Row(row).parsed("pool")?, address), -1));
         }
         Ok(())
     }
@@ -202,7 +213,7 @@ fn sorted(rows: &[AnyRow]) -> Result<Vec<Address>> {
     Ok(addresses)
 }
 
-pub(super) fn read_address(row: &Row<'_>) -> Result<Address> {
+fn read_address(row: &Row<'_>) -> Result<Address> {
     Ok(Address {
         address: row.parsed("address")?,
         pool: row.parsed("pool")?,

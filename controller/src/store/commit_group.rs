@@ -17,13 +17,8 @@ use tokio::{
 };
 
 use super::{
-    Result, Store, StoreError, Tx,
-    counted::CountedTransaction,
-    credentials::Logins,
-    error::failed,
-    in_use::Changes,
-    open::TIMEOUT,
-    site_cache::{SiteCache, Touched},
+    Result, Store, StoreError, Tx, connections::TIMEOUT, counted::CountedTransaction, credentials::Logins,
+    error::failed, in_use::Changes, site_cache::SiteCache, touched::Touched,
 };
 use crate::Timestamp;
 
@@ -249,6 +244,9 @@ impl Store {
                 cache: Some(group.cache),
             };
             let changed = tx.read_changes().await?;
+            if self.server().is_some() {
+                tx.log_changes(&changed).await?;
+            }
             #[cfg(test)]
             tests::die_if_told("before the commit");
             tx.commit().await?;

@@ -13,7 +13,7 @@ use proto::MachineId;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Bmc, Result, Store, StoreError, Tx,
+    Bmc, HostRecord, Result, Store, StoreError, Tx,
     error::failed,
     login_file::LoginFile,
     row::{Row, to_json},
@@ -103,6 +103,17 @@ impl Credentials {
     /// The login of a machine's BMC; empty if there is none.
     pub(super) fn of(&self, machine: &MachineId) -> Login {
         self.known().logins.get(machine.as_str()).cloned().unwrap_or_default()
+    }
+
+    /// Machines whose login is another one there.
+    pub(super) fn differing_from(&self, other: &Self) -> Vec<MachineId> {
+        let (own, other) = (&self.known().logins, &other.known().logins);
+        if own == other {
+            return Vec::new();
+        }
+        let changed = own.iter().filter(|(machine, login)| other.get(*machine) != Some(login));
+        let deleted = other.iter().filter(|(machine, _)| !own.contains_key(*machine));
+        changed.chain(deleted).filter_map(|(machine, _)| machine.parse().ok()).collect()
     }
 
     /// Stores logins, and deletes those that are empty. They are on disk when this returns the former ones, for undoing
@@ -198,11 +209,15 @@ impl Tx {
         self.logins.insert(machine.to_string(), login);
     }
 
-    /// A BMC's data from a row, with its login.
-    pub(super) fn bmc_of(&self, machine: &MachineId, row: &Row<'_>) -> Result<Bmc> {
-        let mut bmc = row.json("bmc")?;
-        self.login_of(machine).complete(&mut bmc);
-        Ok(bmc)
+    /// Adds its login to a BMC's data from a row.
+    pub(super) fn add_login(&self, machine: &MachineId, bmc: &mut Bmc) {
+        self.login_of(machine).complete(bmc);
+    }
+
+    /// The same for all BMCs of a host.
+    pub(super) fn add_logins(&self, record: &mut HostRecord) {
+        self.add_login(&record.host.id, &mut record.host.bmc);
+        record.dpus.iter_mut().for_each(|dpu| self.add_login(&dpu.id, &mut dpu.bmc));
     }
 
     /// Deletes the login when the transaction is committed.

@@ -8,6 +8,9 @@ use std::{
 use proto::MachineId;
 use tokio::sync::Notify;
 
+/// So many hosts are decided in a moment.
+const FEW: usize = 100;
+
 /// Hosts that have changed. A host that is marked several times is in it once, so it cannot grow beyond the number of
 /// hosts.
 #[derive(Debug, Clone, Default)]
@@ -17,10 +20,16 @@ pub struct DirtyHosts {
 
 #[derive(Debug, Default)]
 struct Shared {
-    hosts: Mutex<Marked>,
-    marked: Notify,
+    changed: Marks,
+    routine: Marks,
     /// Waiting hosts whose decision does not depend on when their DPUs last reported.
     settled: RwLock<HashSet<MachineId>>,
+}
+
+#[derive(Debug, Default)]
+struct Marks {
+    hosts: Mutex<Marked>,
+    marked: Notify,
 }
 
 /// Hosts in the order in which they were first marked.
@@ -33,18 +42,20 @@ struct Marked {
 impl DirtyHosts {
     /// Marks a host that has changed, to be reconciled.
     pub fn mark(&self, host: MachineId) {
-        let mut marked = self.shared.hosts.lock().unwrap_or_else(PoisonError::into_inner);
-        if marked.known.insert(host.clone()) {
-            marked.order.push(host);
+        self.shared.changed.add(host);
+    }
+
+    /// Marks hosts that can be all of the site. Those that are marked one by one do not wait for them.
+    pub(crate) fn mark_many(&self, hosts: impl IntoIterator<Item = MachineId>) {
+        for (place, host) in hosts.into_iter().enumerate() {
+            if place < FEW { &self.shared.changed } else { &self.shared.routine }.add(host);
         }
-        drop(marked);
-        self.shared.marked.notify_one();
     }
 
     /// Marks a host whose DPU has reported the same as before, unless it is settled.
     pub(crate) fn mark_reported(&self, host: &MachineId) {
         if !self.shared.settled.read().unwrap_or_else(PoisonError::into_inner).contains(host) {
-            self.mark(host.clone());
+            self.shared.routine.add(host.clone());
         }
     }
 
@@ -64,12 +75,32 @@ impl DirtyHosts {
 
     /// Waits until at least one host is marked, then takes all of them, oldest mark first. For a single consumer.
     pub async fn take(&self) -> Vec<MachineId> {
+        self.shared.changed.take().await
+    }
+
+    /// The same for hosts that can wait for others.
+    pub async fn take_routine(&self) -> Vec<MachineId> {
+        self.shared.routine.take().await
+    }
+}
+
+impl Marks {
+    fn add(&self, host: MachineId) {
+        let mut marked = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);
+        if marked.known.insert(host.clone()) {
+            marked.order.push(host);
+        }
+        drop(marked);
+        self.marked.notify_one();
+    }
+
+    async fn take(&self) -> Vec<MachineId> {
         loop {
-            let taken = std::mem::take(&mut *self.shared.hosts.lock().unwrap_or_else(PoisonError::into_inner));
+            let taken = std::mem::take(&mut *self.hosts.lock().unwrap_or_else(PoisonError::into_inner));
             if !taken.order.is_empty() {
                 return taken.order;
             }
-            self.shared.marked.notified().await;
+            self.marked.notified().await;
         }
     }
 }

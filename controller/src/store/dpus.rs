@@ -101,6 +101,9 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn dpu(&mut self, id: &MachineId) -> Result<Option<Dpu>> {
+        if let Some((record, _)) = self.remembered(id) {
+            return Ok(record.dpu(id).cloned());
+        }
         let row = sqlx::query("SELECT * FROM dpus WHERE id = $1")
             .bind(id.as_str())
             .fetch_optional(&mut *self.inner)
@@ -152,16 +155,22 @@ impl Tx {
         rows.iter().map(|row| self.read_dpu(&Row(row))).collect()
     }
 
-    pub(super) fn read_dpu(&self, row: &Row<'_>) -> Result<Dpu> {
-        let id = row.parsed("id")?;
-        Ok(Dpu {
-            host: row.parsed("host_id")?,
-            position: row.number("position")?,
-            name: row.text("name")?,
-            bmc: self.bmc_of(&id, row)?,
-            oob_mac: row.text("oob_mac")?,
-            id,
-            host_interface_id: row.text("host_interface_id")?,
-        })
+    fn read_dpu(&self, row: &Row<'_>) -> Result<Dpu> {
+        let mut dpu = read_dpu(row)?;
+        self.add_login(&dpu.id, &mut dpu.bmc);
+        Ok(dpu)
     }
+}
+
+/// Without the login of its BMC.
+pub(super) fn read_dpu(row: &Row<'_>) -> Result<Dpu> {
+    Ok(Dpu {
+        host: row.parsed("host_id")?,
+        position: row.number("position")?,
+        name: row.text("name")?,
+        bmc: row.json("bmc")?,
+        oob_mac: row.text("oob_mac")?,
+        id: row.parsed("id")?,
+        host_interface_id: row.text("host_interface_id")?,
+    })
 }

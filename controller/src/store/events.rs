@@ -6,7 +6,7 @@ use proto::MachineId;
 use serde::{Deserialize, Serialize, de::IntoDeserializer};
 
 use super::{
-    Result, Tx,
+    Parts, Result, Tx,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -94,7 +94,7 @@ impl Tx {
         .bind(event.kind.to_string())
         .bind(micros(event.at))
         .bind(to_json("arguments", &event.arguments)?)
-        .execute(self.changing(machine))
+        .execute(self.changing_only(machine, Parts::EVENTS))
         .await
         .map_err(failed("recording an event"))?;
         if event.kind == EventKind::Cleaned && !event.says_failed() {

@@ -5,7 +5,7 @@ use rules::FactId;
 use serde_json::Value;
 
 use super::{
-    Result, Tx,
+    Parts, Result, Tx,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -117,7 +117,7 @@ impl Tx {
         .bind(&finding.name)
         .bind(to_json("value", &finding.value)?)
         .bind(micros(finding.at))
-        .execute(self.changing(machine))
+        .execute(self.changing_only(machine, Parts::FINDINGS))
         .await
         .map_err(failed("recording a finding"))?;
         Ok(())
@@ -131,7 +131,7 @@ impl Tx {
         let done = sqlx::query("DELETE FROM findings WHERE machine_id = $1 AND name = $2")
             .bind(machine.as_str())
             .bind(id.into().name())
-            .execute(self.changing(machine))
+            .execute(self.changing_only(machine, Parts::FINDINGS))
             .await
             .map_err(failed("forgetting a finding"))?;
         Ok(done.rows_affected() > 0)

@@ -13,8 +13,7 @@ use super::{
 use crate::Timestamp;
 
 /// Data of a machine that is not deleted together with its row.
-const OF_A_MACHINE: [&str; 4] = [
-    "DELETE FROM report_times WHERE dpu_id = $1",
+const OF_A_MACHINE: [&str; 3] = [
     "DELETE FROM health_reports WHERE machine_id = $1",
     "DELETE FROM events WHERE machine_id = $1",
     "DELETE FROM findings WHERE machine_id = $1",
@@ -94,13 +93,15 @@ impl Tx {
     /// If the database fails.
     pub async fn release_forgotten(&mut self, address: IpAddr) -> Result<bool> {
         let doing = "releasing a forgotten address";
-        let freed =
-            sqlx::query("DELETE FROM addresses WHERE address = $1 AND forgotten_at IS NOT NULL RETURNING address")
-                .bind(address.to_string())
-                .fetch_all(&mut *self.inner)
-                .await
-                .map_err(failed(doing))?;
+        let freed = sqlx::query(
+            "DELETE FROM addresses WHERE address = $1 AND forgotten_at IS NOT NULL RETURNING address, pool",
+        )
+        .bind(address.to_string())
+        .fetch_all(&mut *self.inner)
+        .await
+        .map_err(failed(doing))?;
         self.released(&freed)?;
+        self.touched.forgotten = true;
         let numbers = sqlx::query(
             "DELETE FROM pool_numbers WHERE forgotten_at IS NOT NULL \
              AND NOT EXISTS (SELECT 1 FROM addresses WHERE addresses.owner = pool_numbers.owner) \
@@ -118,7 +119,7 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn has_had_dpus(&mut self) -> Result<bool> {
-        let row = sqlx::query("SELECT COUNT(*) AS dpus FROM dpus")
+        let row = sqlx::query("SELECT COUNT(*) AS dpus FROM (SELECT 1 AS one FROM dpus LIMIT 1) known")
             .fetch_one(&mut *self.inner)
             .await
             .map_err(failed("counting DPUs"))?;
@@ -126,6 +127,7 @@ impl Tx {
     }
 
     async fn hold_of(&mut self, owner: &str) -> Result<()> {
+        self.touched.forgotten = true;
         for statement in [
             "UPDATE addresses SET forgotten_at = $1 WHERE owner = $2",
             "UPDATE pool_numbers SET forgotten_at = $1 WHERE owner = $2",
@@ -142,6 +144,7 @@ impl Tx {
 
     /// Gives a machine that comes back its former addresses and numbers.
     pub(super) async fn remember(&mut self, owner: &MachineId) -> Result<()> {
+        self.touched.forgotten = true;
         let statements = [
             "UPDATE addresses SET forgotten_at = NULL WHERE owner = $1",
             "UPDATE pool_numbers SET forgotten_at = NULL WHERE owner = $1",

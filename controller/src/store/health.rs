@@ -6,7 +6,7 @@ use proto::MachineId;
 use types::HealthReport;
 
 use super::{
-    Result, Tx,
+    Parts, Result, Tx,
     error::failed,
     row::{Row, to_json},
 };
@@ -60,7 +60,7 @@ impl Tx {
         if report.mode == ApplyMode::Replace {
             sqlx::query("DELETE FROM health_reports WHERE machine_id = $1 AND mode = 'replace'")
                 .bind(machine.as_str())
-                .execute(self.changing(machine))
+                .execute(self.changing_only(machine, Parts::HEALTH))
                 .await
                 .map_err(failed("replacing a health report"))?;
         }
@@ -74,7 +74,7 @@ impl Tx {
         .bind(report.mode.to_string())
         .bind(to_json("report", &report.report)?)
         .bind(i64::try_from(report.report.alerts.len()).unwrap_or(i64::MAX))
-        .execute(self.changing(machine))
+        .execute(self.changing_only(machine, Parts::HEALTH))
         .await
         .map_err(failed("storing a health report"))?;
         Ok(())
@@ -88,7 +88,7 @@ impl Tx {
         let done = sqlx::query("DELETE FROM health_reports WHERE machine_id = $1 AND source = $2")
             .bind(machine.as_str())
             .bind(source)
-            .execute(self.changing(machine))
+            .execute(self.changing_only(machine, Parts::HEALTH))
             .await
             .map_err(failed("removing a health report"))?;
         Ok(done.rows_affected() > 0)

@@ -1,8 +1,50 @@
 //! How many addresses or numbers somebody has.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt, net::IpAddr};
 
-use super::{Address, Result, row::Row};
+use super::{Address, AddressPool, NumberPool, Result, Tx, error::failed, row::Row};
+
+/// A pool of addresses of one family, or of numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PoolId {
+    /// Its name.
+    pub pool: &'static str,
+    /// `ipv4`, `ipv6`, or empty for numbers.
+    pub family: &'static str,
+}
+
+impl PoolId {
+    /// That of an address.
+    pub(crate) fn of(pool: AddressPool, address: IpAddr) -> Self {
+        Self { pool: pool.name(), family: if address.is_ipv4() { "ipv4" } else { "ipv6" } }
+    }
+}
+
+impl From<NumberPool> for PoolId {
+    fn from(pool: NumberPool) -> Self {
+        Self { pool: pool.name(), family: "" }
+    }
+}
+
+impl Tx {
+    /// Counts the addresses and numbers in use, or only those of forgotten owners, which are few.
+    pub(super) async fn count_pools(&mut self, only_forgotten: bool) -> Result<BTreeMap<PoolId, u64>> {
+        let only = if only_forgotten { "WHERE forgotten_at IS NOT NULL" } else { "" };
+        let count = format!(
+            "SELECT pool, MIN(address) AS address, COUNT(*) AS held FROM addresses {only} GROUP BY pool, address LIKE '%:%' \
+             UNION ALL SELECT pool, NULL, COUNT(*) FROM pool_numbers {only} GROUP BY pool"
+        );
+        let rows = sqlx::query(sqlx::AssertSqlSafe(count)).fetch_all(&mut *self.inner).await;
+        let read = |row: Row<'_>| {
+            let pool = match row.parsed_if_any("address")? {
+                Some(address) => PoolId::of(row.parsed("pool")?, address),
+                None => row.parsed::<NumberPool>("pool")?.into(),
+            };
+            Ok((pool, row.number("held")?))
+        };
+        rows.map_err(failed("counting addresses and numbers"))?.iter().map(Row).map(read).collect()
+    }
+}
 
 /// Addresses or numbers in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -6,7 +6,7 @@ use rules::StatePath;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    FindingId, HostRecord, NewDpu, Result, StoreError, Tx,
+    FindingId, HostRecord, NewDpu, Parts, Result, StoreError, Tx,
     error::{failed, is_taken},
     row::{Row, micros, to_json},
 };
@@ -214,7 +214,7 @@ impl Tx {
         sqlx::query("UPDATE hosts SET network_version = $1 WHERE id = $2")
             .bind(highest.next(now.micros()).to_string())
             .bind(id.as_str())
-            .execute(self.changing(id))
+            .execute(self.changing_only(id, Parts::NETWORK))
             .await
             .map_err(failed("setting a host's network"))?;
         Ok(())
@@ -229,6 +229,9 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn host(&mut self, id: &MachineId) -> Result<Option<Host>> {
+        if let Some(record) = self.unchanged(id, Parts::NETWORK) {
+            return Ok(Some(record.host.clone()));
+        }
         let row = sqlx::query("SELECT * FROM hosts WHERE id = $1")
             .bind(id.as_str())
             .fetch_optional(&mut *self.inner)
@@ -306,7 +309,7 @@ impl Tx {
         .bind(quarantine)
         .bind(host.as_str())
         .bind(read.to_string())
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::NETWORK))
         .await
         .map_err(failed("setting a host's network"))?;
         if done.rows_affected() == 0 {
@@ -315,20 +318,26 @@ impl Tx {
         Ok(next)
     }
 
-    pub(super) fn read_host(&self, row: &Row<'_>) -> Result<Host> {
-        let id = row.parsed("id")?;
-        Ok(Host {
-            name: row.text("name")?,
-            mac: row.text("mac")?,
-            oob_macs: row.json_if_any("oob_macs")?,
-            bmc: self.bmc_of(&id, row)?,
-            added_at: row.timestamp("added_at")?,
-            desired_network_version: row.parsed("network_version")?,
-            use_admin_network: row.int("use_admin_network")? != 0,
-            id,
-            quarantine: row.json_if_any("quarantine")?,
-        })
+    fn read_host(&self, row: &Row<'_>) -> Result<Host> {
+        let mut host = read_host(row)?;
+        self.add_login(&host.id, &mut host.bmc);
+        Ok(host)
     }
+}
+
+/// Without the login of its BMC.
+pub(super) fn read_host(row: &Row<'_>) -> Result<Host> {
+    Ok(Host {
+        name: row.text("name")?,
+        mac: row.text("mac")?,
+        oob_macs: row.json_if_any("oob_macs")?,
+        bmc: row.json("bmc")?,
+        added_at: row.timestamp("added_at")?,
+        desired_network_version: row.parsed("network_version")?,
+        use_admin_network: row.int("use_admin_network")? != 0,
+        id: row.parsed("id")?,
+        quarantine: row.json_if_any("quarantine")?,
+    })
 }
 
 pub(super) fn taken_or_failed(error: &sqlx::Error, what: &'static str, id: &str, doing: &'static str) -> StoreError {

@@ -248,13 +248,15 @@ impl Tx {
     async fn read_ranges(&mut self) -> Result<Ranges> {
         let doing = failed("reading what is in use");
         let mut ranges = Ranges::new();
-        let addresses = sqlx::query("SELECT address FROM addresses").fetch_all(&mut *self.inner).await;
-        for row in &addresses.map_err(&doing)? {
-            set(&mut ranges, &Row(row).parsed::<IpAddr>("address")?.into(), true);
+        // As one text each, which is read much faster than their rows. Other writers wait meanwhile.
+        let addresses = sqlx::query("SELECT COALESCE(STRING_AGG(address, ' '), '') AS list FROM addresses");
+        for address in Row(&addresses.fetch_one(&mut *self.inner).await.map_err(&doing)?).list::<IpAddr>("list")? {
+            set(&mut ranges, &address.into(), true);
         }
-        let numbers = sqlx::query("SELECT pool, number FROM pool_numbers").fetch_all(&mut *self.inner).await;
-        for row in &numbers.map_err(&doing)? {
-            set(&mut ranges, &(Row(row).parsed("pool")?, Row(row).number("number")?).into(), true);
+        let numbers = "SELECT pool, STRING_AGG(CAST(number AS TEXT), ' ') AS list FROM pool_numbers GROUP BY pool";
+        for row in sqlx::query(numbers).fetch_all(&mut *self.inner).await.map_err(&doing)?.iter().map(Row) {
+            let pool = row.parsed("pool")?;
+            row.list("list")?.into_iter().for_each(|number| set(&mut ranges, &(pool, number).into(), true));
         }
         let prefixes = sqlx::query("SELECT prefix, ipv6_prefix FROM vpc_prefixes").fetch_all(&mut *self.inner).await;
         for row in &prefixes.map_err(&doing)? {

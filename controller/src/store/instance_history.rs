@@ -42,12 +42,12 @@ impl Tx {
         now: Timestamp,
     ) -> Result<()> {
         let config = forge::InstanceConfig { os: None, ..instance.config.clone() };
-        sqlx::query(
+        let entry = sqlx::query(
             "INSERT INTO instance_history \
              (host_id, number, instance_id, at, cause, author, config_version, network_version, config) \
              SELECT CAST($1 AS TEXT), COALESCE(MAX(number), 0) + 1, CAST($2 AS TEXT), CAST($3 AS BIGINT), \
              CAST($4 AS TEXT), CAST($5 AS TEXT), CAST($6 AS TEXT), CAST($7 AS TEXT), CAST($8 AS TEXT) \
-             FROM instance_history WHERE host_id = $1",
+             FROM instance_history WHERE host_id = $1 RETURNING number",
         )
         .bind(instance.host.as_str())
         .bind(instance.id.to_string())
@@ -57,19 +57,10 @@ impl Tx {
         .bind(instance.config_version.to_string())
         .bind(instance.desired_instance_version.to_string())
         .bind(to_json("config", &config)?)
-        .execute(&mut *self.inner)
+        .fetch_all(&mut *self.inner)
         .await
         .map_err(failed("writing an instance's history"))?;
-        sqlx::query(
-            "DELETE FROM instance_history WHERE host_id = $1 \
-             AND number <= (SELECT MAX(number) FROM instance_history WHERE host_id = $1) - $2",
-        )
-        .bind(instance.host.as_str())
-        .bind(KEPT)
-        .execute(&mut *self.inner)
-        .await
-        .map_err(failed("trimming an instance's history"))?;
-        Ok(())
+        self.trim("instance_history", &instance.host, &entry, KEPT).await
     }
 
     /// The history of an instance, which may be gone, newest first.

@@ -7,7 +7,7 @@ use proto::{ConfigVersion, MachineId, forge};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Dpu, Finding, Result, StoreError, Tx,
+    Dpu, Finding, Parts, Result, StoreError, Tx,
     error::{failed, is_taken},
     row::{Row, micros, to_json},
 };
@@ -184,7 +184,7 @@ impl Tx {
         .bind(instance.desired_instance_version.to_string())
         .bind(to_json("interfaces", &instance.interfaces)?)
         .bind(micros(instance.created_at))
-        .execute(self.changing(&instance.host))
+        .execute(self.changing_only(&instance.host, Parts::INSTANCE))
         .await
         .map_err(|error| {
             if is_taken(&error) {
@@ -234,6 +234,21 @@ impl Tx {
         rows.iter().map(|row| read_instance(&Row(row))).collect()
     }
 
+    /// Instances whose config names this security group, and perhaps others, oldest first.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub(crate) async fn instances_naming(&mut self, group: &str) -> Result<Vec<Instance>> {
+        // Both databases have `REPLACE`, and it needs no escapes.
+        let rows =
+            sqlx::query("SELECT * FROM instances WHERE REPLACE(config, $1, '') <> config ORDER BY created_at, id")
+                .bind(to_json("config", &group)?)
+                .fetch_all(&mut *self.inner)
+                .await
+                .map_err(failed("listing instances"))?;
+        rows.iter().map(|row| read_instance(&Row(row))).collect()
+    }
+
     /// Stores a changed instance: config, metadata, versions, interfaces, network update, deletion and phone-home time.
     ///
     /// # Errors
@@ -261,7 +276,7 @@ impl Tx {
         .bind(instance.id.to_string())
         .bind(read_config_version.to_string())
         .bind(read_instance_version.to_string())
-        .execute(self.changing(&instance.host))
+        .execute(self.changing_only(&instance.host, Parts::INSTANCE))
         .await
         .map_err(failed("storing an instance"))?;
         if done.rows_affected() == 0 { Err(StoreError::conflict("instance", instance.id)) } else { Ok(()) }
@@ -326,12 +341,12 @@ impl Tx {
              AND host_id = (SELECT host_id FROM instances WHERE id = $1)",
         )
         .bind(id.to_string())
-        .execute(self.changing(&instance.host))
+        .execute(self.changing_only(&instance.host, Parts::REQUESTS))
         .await
         .map_err(failed("ending the requests of an instance"))?;
         let done = sqlx::query("DELETE FROM instances WHERE id = $1")
             .bind(id.to_string())
-            .execute(self.changing(&instance.host))
+            .execute(self.changing_only(&instance.host, Parts::INSTANCE))
             .await
             .map_err(failed("removing an instance"))?;
         if done.rows_affected() == 0 { Err(StoreError::missing("instance", id)) } else { Ok(()) }

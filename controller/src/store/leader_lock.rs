@@ -11,6 +11,7 @@ use tokio::task::JoinSet;
 
 use super::{
     Lead, Result, Store, StoreError,
+    follower::Follower,
     session::{Attempt, Session, SessionId},
 };
 use crate::config::without_passwords;
@@ -34,6 +35,7 @@ enum LockHandle {
     Session {
         id: SessionId,
         watch: JoinSet<StoreError>,
+        since: Instant,
     },
     /// This session had it, and may still have it although it no longer responds.
     Lost(SessionId),
@@ -52,7 +54,7 @@ pub enum Patience {
 const TIMEOUT: Duration = Duration::from_secs(15);
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// The same for a standby.
-const STANDBY_INTERVAL: Duration = Duration::from_secs(1);
+const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Interval of checks whether the session still has the lock, and the time limit of each.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -76,16 +78,20 @@ impl Store {
         sqlx::any::install_default_drivers();
         let lead = Lead::default();
         // A server's lock comes first, because opening migrates the tables that another controller still uses.
-        let session = match server_of(url)? {
-            Some(server) => Some(wait_for_session(&server, url, patience, &lead).await?),
+        let (session, follower) = match server_of(url)? {
+            Some(server) => Some(wait_for_session(&server, url, login_file.as_ref(), patience, &lead).await?),
             None => None,
-        };
+        }
+        .unzip();
         let mut store = Self::open_with(url, login_file).await?;
         store.lead = lead.clone();
         let held = match (session, store.file()) {
             (Some(held), _) => {
                 if let LockHandle::Session { id, .. } = &held {
                     store.begin_term(id).await?;
+                }
+                if let Some(follower) = follower.flatten() {
+                    follower.hand_over(&store).await?;
                 }
                 held
             }
@@ -115,31 +121,36 @@ fn server_of(url: &str) -> Result<Option<AnyConnectOptions>> {
     url.parse().map(Some).map_err(fault)
 }
 
-/// Waits for the lock of a server's database.
+/// Waits for the lock of a server's database. A standby follows the site meanwhile.
 async fn wait_for_session(
     server: &AnyConnectOptions,
     url: &str,
+    login_file: Option<&PathBuf>,
     patience: Patience,
     lead: &Lead,
-) -> Result<LockHandle> {
-    let (started, mut said) = (Instant::now(), String::new());
+) -> Result<(LockHandle, Option<Follower>)> {
+    let (started, mut said, mut follower) = (Instant::now(), String::new(), None);
+    let mut warn_once = |fault: Option<StoreError>| {
+        let fault = fault.map(|fault| fault.to_string()).unwrap_or_default();
+        if !fault.is_empty() && fault != said {
+            tracing::warn!(fault, "this standby waits for the database");
+        }
+        said = fault;
+    };
     loop {
         let checked = Instant::now();
         match (Session::take(server).await, patience) {
-            (Ok(Attempt::Held(session)), _) => return Ok(LockHandle::watching(session, checked, lead)),
-            (Ok(Attempt::HeldBy(_)), Patience::Standby) => said.clear(),
+            (Ok(Attempt::Held(session)), _) => return Ok((LockHandle::watching(session, checked, lead), follower)),
+            (Ok(Attempt::HeldBy(_)), Patience::Standby) => {
+                let stepped = Follower::step(follower.take(), url, login_file.cloned()).await;
+                warn_once(stepped.map(|next| follower = next).err());
+            }
             (Ok(Attempt::HeldBy(_)), Patience::UntilStopped) => {
                 if started.elapsed() > TIMEOUT {
                     return Err(StoreError::taken("database, by another controller:", without_passwords(url)));
                 }
             }
-            (Err(fault), Patience::Standby) if fault.retryable() => {
-                let fault = fault.to_string();
-                if fault != said {
-                    tracing::warn!(fault, "this standby waits for the database");
-                    said = fault;
-                }
-            }
+            (Err(fault), Patience::Standby) if fault.retryable() => warn_once(Some(fault)),
             (Err(fault), _) => {
                 return Err(StoreError::Open { url: without_passwords(url), fault: fault.to_string() });
             }
@@ -163,7 +174,7 @@ impl LockHandle {
             lead.end();
             fault
         });
-        Self::Session { id, watch }
+        Self::Session { id, watch, since: Instant::now() }
     }
 }
 
@@ -171,7 +182,7 @@ impl LeaderLock {
     /// Waits until the lock may be lost, and returns why: its session has ended, e.g. because the database restarted,
     /// or does not respond. That session is dropped. Never returns for locks that only end with the process.
     pub async fn lost(&mut self) -> StoreError {
-        let LockHandle::Session { id, watch } = &mut self.held else { return std::future::pending().await };
+        let LockHandle::Session { id, watch, .. } = &mut self.held else { return std::future::pending().await };
         let fault = match watch.join_next().await {
             Some(Ok(fault)) => fault,
             ended => lock_fault(&format!("the task that checks it has ended: {ended:?}")),
@@ -228,7 +239,8 @@ impl LeaderLock {
     #[must_use]
     pub fn fencing_delay(&self) -> Duration {
         match self.held {
-            LockHandle::Session { .. } | LockHandle::Lost(_) => FENCING_DELAY,
+            LockHandle::Session { since, .. } => FENCING_DELAY.saturating_sub(since.elapsed()),
+            LockHandle::Lost(_) => FENCING_DELAY,
             LockHandle::File { .. } | LockHandle::InMemory => Duration::ZERO,
         }
     }

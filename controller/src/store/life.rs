@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use proto::{ConfigVersion, MachineId};
 use rules::StatePath;
 use serde::{Deserialize, Serialize};
+use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use super::{
-    Result, StoreError, Tx,
+    Parts, Result, StoreError, Tx,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -131,39 +132,12 @@ pub struct TransitionRecord {
 }
 
 impl Tx {
-    /// States of hosts and their DPUs, with the host's name.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub async fn states_in_use(&mut self) -> Result<Vec<(String, StatePath)>> {
-        let rows = sqlx::query("SELECT name, state, dpu_states FROM hosts ORDER BY name")
-            .fetch_all(&mut *self.inner)
-            .await
-            .map_err(failed("reading states of hosts"))?;
-        let mut states = Vec::with_capacity(rows.len());
-        for row in &rows {
-            let (row, mut of_dpus) = (Row(row), Vec::new());
-            for own in row.json::<BTreeMap<String, DpuLife>>("dpu_states")?.into_values() {
-                if !of_dpus.contains(&own.state) {
-                    of_dpus.push(own.state);
-                }
-            }
-            let name = row.text("name")?;
-            let own: StatePath = row.text("state")?.as_str().into();
-            of_dpus.retain(|state| *state != own);
-            states.extend(std::iter::once(own).chain(of_dpus).map(|state| (name.clone(), state)));
-        }
-        // A new host has none yet.
-        states.retain(|(_, state)| !state.as_str().is_empty());
-        Ok(states)
-    }
-
     /// A host's place in its lifecycle.
     ///
     /// # Errors
     /// [`StoreError::Missing`] if the host is not known.
     pub async fn life(&mut self, host: &MachineId) -> Result<Life> {
-        if let Some(record) = self.unchanged(host) {
+        if let Some(record) = self.unchanged(host, Parts::LIFE) {
             return Ok(record.life.clone());
         }
         let row = sqlx::query(
@@ -204,17 +178,17 @@ impl Tx {
         .bind(to_json("outcome", &transition.outcome)?)
         .bind(host.as_str())
         .bind(read.to_string())
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::LIFE))
         .await
         .map_err(failed("moving a host"))?;
         if done.rows_affected() == 0 {
             return Err(StoreError::conflict("state of host", host));
         }
-        sqlx::query(
+        let entry = sqlx::query(
             "INSERT INTO history (host_id, number, from_state, to_state, state_version, at, pack_hash, reason, snapshot) \
              SELECT CAST($1 AS TEXT), COALESCE(MAX(number), 0) + 1, CAST($2 AS TEXT), CAST($3 AS TEXT), \
              CAST($4 AS TEXT), CAST($5 AS BIGINT), CAST($6 AS TEXT), CAST($7 AS TEXT), CAST($8 AS TEXT) \
-             FROM history WHERE host_id = $1",
+             FROM history WHERE host_id = $1 RETURNING number",
         )
         .bind(host.as_str())
         .bind(before.state.as_str())
@@ -224,20 +198,23 @@ impl Tx {
         .bind(&transition.pack_hash)
         .bind(&transition.outcome.reason)
         .bind(&transition.snapshot)
-        .execute(self.changing(host))
+        .fetch_all(&mut *self.inner)
         .await
         .map_err(failed("writing a host's history"))?;
-        sqlx::query(
-            "DELETE FROM history WHERE host_id = $1 \
-             AND number <= (SELECT MAX(number) FROM history WHERE host_id = $1) - $2",
-        )
-        .bind(host.as_str())
-        .bind(HISTORY_KEPT)
-        .execute(self.changing(host))
-        .await
-        .map_err(failed("trimming a host's history"))?;
+        self.trim("history", host, &entry, HISTORY_KEPT).await?;
         self.withdraw_work(host, next, &transition.dpus, now).await?;
         Ok(next)
+    }
+
+    /// Keeps the newest entries of a host in a table, given the `number` of those that were just added.
+    pub(super) async fn trim(&mut self, table: &str, host: &MachineId, added: &[AnyRow], kept: i64) -> Result<()> {
+        let newest = added.last().map(|row| Row(row).int("number")).transpose()?.unwrap_or_default();
+        if newest > kept {
+            let old = sqlx::query(AssertSqlSafe(format!("DELETE FROM {table} WHERE host_id = $1 AND number <= $2")));
+            let old = old.bind(host.as_str()).bind(newest - kept);
+            old.execute(&mut *self.inner).await.map_err(failed("trimming a history"))?;
+        }
+        Ok(())
     }
 
     /// Stores the result of a decision that keeps a host in its state: outcome, DPU states, counters, notes and
@@ -257,7 +234,7 @@ impl Tx {
         .bind(to_json("outcome", &life.outcome)?)
         .bind(host.as_str())
         .bind(life.version.to_string())
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::LIFE))
         .await
         .map_err(failed("storing a host's outcome"))?;
         if done.rows_affected() == 0 { Err(StoreError::conflict("state of host", host)) } else { Ok(()) }

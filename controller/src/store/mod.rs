@@ -8,6 +8,7 @@ mod actions;
 mod acts;
 mod addresses;
 mod commit_group;
+mod connections;
 mod counted;
 mod credentials;
 mod dirty_hosts;
@@ -16,6 +17,7 @@ mod error;
 mod events;
 mod file;
 mod findings;
+mod follower;
 mod forget;
 mod forgotten;
 mod future_timestamps;
@@ -27,12 +29,14 @@ mod in_use;
 mod instance_history;
 mod instances;
 mod interference;
+mod known_hosts;
 mod lead;
 mod leader_lock;
 mod life;
 mod login_file;
 mod machine_address;
 mod many;
+mod networks;
 mod new_hosts;
 mod observations;
 mod open;
@@ -49,6 +53,7 @@ mod session;
 mod site_cache;
 mod site_notes;
 mod stats;
+mod touched;
 mod vpcs;
 mod work_orders;
 mod writing;
@@ -70,7 +75,7 @@ pub use forgotten::DeletedHost;
 pub use health::{AppliedReport, ApplyMode};
 pub(crate) use held::HELD_SOURCE;
 pub use held::HeldVersions;
-pub use holdings::Holdings;
+pub use holdings::{Holdings, PoolId};
 pub use hosts::{Added, Host, NewHost, Quarantine};
 pub use instance_history::InstanceChange;
 pub use instances::{Instance, InstanceInterface, NetworkUpdate, PortFunction, UpdateStage};
@@ -79,6 +84,7 @@ pub use lead::Lead;
 pub use leader_lock::{LeaderLock, Patience};
 pub use life::{DpuLife, FailureRecord, Life, Outcome, OutcomeKind, Transition, TransitionRecord};
 pub(crate) use machine_address::{DPU_MAC, HOST_MAC, MachineAddress, OOB_MACS, addresses_of, addresses_of_host};
+pub(crate) use networks::Networks;
 pub use observations::{Observation, ObservationDetails};
 pub use open::Store;
 pub use packs::{PackFile, PackUse, StoredPack};
@@ -86,7 +92,7 @@ pub use pool_numbers::NumberPool;
 pub use record::{DpuNumbers, HostRecord};
 pub use requests::{Request, RequestKind};
 pub use security_groups::{SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, TrafficProtocol};
-pub(crate) use site_cache::{Networks, SiteCache};
+pub(crate) use site_cache::SiteCache;
 pub use stats::SiteStats;
 pub use types::{HealthAlert, HealthReport, HealthSuccess};
 pub use vpcs::{Virtualization, Vpc, VpcPrefix};
@@ -96,7 +102,7 @@ use commit_group::{Finished, TxConnection};
 use credentials::{Credentials, Logins};
 use error::failed;
 use in_use::Changes;
-use site_cache::Touched;
+use touched::{Parts, Touched};
 
 /// What calls to the store return.
 pub type Result<T> = std::result::Result<T, StoreError>;
@@ -142,7 +148,9 @@ impl Tx {
             return Err(StoreError::Failed { doing, fault });
         }
         // Before the rows, so that no row is without its login.
-        self.touched.machines.extend(self.logins.keys().filter_map(|machine| machine.parse().ok()));
+        for machine in self.logins.keys().filter_map(|machine| machine.parse().ok()) {
+            self.touched.add(machine, Parts::all());
+        }
         let former_logins = self.credentials.keep(std::mem::take(&mut self.logins))?;
         match self.inner {
             TxConnection::Shared(seat) => {

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use proto::{ConfigVersion, MachineId};
+use proto::ConfigVersion;
 use sqlx::AssertSqlSafe;
 use uuid::Uuid;
 
@@ -31,25 +31,6 @@ impl Tx {
         .await
         .map_err(failed("reading forgotten machines"))?;
         found.iter().map(|row| Row(row).text("id")).collect()
-    }
-
-    /// DPUs that lack a loopback, an admin address, or if they need one an AS number, by host and position.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub(crate) async fn dpus_without_addresses(&mut self, with_asn: bool) -> Result<Vec<MachineId>> {
-        let found = sqlx::query(
-            "SELECT id FROM dpus WHERE \
-             NOT EXISTS (SELECT 1 FROM addresses WHERE owner = dpus.id AND pool = 'loopback') OR \
-             NOT EXISTS (SELECT 1 FROM addresses WHERE owner = dpus.id AND pool = 'admin') OR \
-             ($1 = 1 AND NOT EXISTS (SELECT 1 FROM pool_numbers WHERE pool = 'asn' AND owner = dpus.id)) \
-             ORDER BY host_id, position",
-        )
-        .bind(i64::from(with_asn))
-        .fetch_all(&mut *self.inner)
-        .await
-        .map_err(failed("reading DPUs without addresses"))?;
-        found.iter().map(|row| Row(row).parsed("id")).collect()
     }
 
     /// [`Tx::add_host`] for hosts that are new, with their DPUs: neither known nor forgotten.

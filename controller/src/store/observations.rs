@@ -4,7 +4,7 @@ use proto::{ConfigVersion, MachineId, forge};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Result, Tx,
+    Parts, Result, Tx,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -90,7 +90,7 @@ impl Tx {
         .bind(&seen.network_error)
         .bind(seen.certificate_expiry)
         .bind(to_json("details", &seen.details)?)
-        .execute(self.changing(&seen.dpu))
+        .execute(self.changing_only(&seen.dpu, Parts::OBSERVATIONS))
         .await
         .map_err(failed("storing a DPU's report"))?;
         Ok(())

@@ -7,21 +7,20 @@ use std::{
 };
 
 use arc_swap::ArcSwapOption;
-use sqlx::{
-    AnyConnection, AnyPool, Connection as _,
-    any::{AnyConnectOptions, AnyPoolOptions},
-};
+use sqlx::{AnyConnection, AnyPool, Connection as _, any::AnyConnectOptions};
 
 use super::{
     Result, StoreError, Tx,
     commit_group::{Seat, TxConnection, WriterQueue},
+    connections::{TIMEOUT, is_reusable, postgres_pool, set_up_sqlite, sqlite_pool},
     counted::{CountedTransaction, DatabaseLoad},
     credentials::{Credentials, Logins},
     error::failed,
     file::{DatabaseFile, keep_private},
     in_use::{Changes, InUse},
     lead::Lead,
-    site_cache::{SiteCache, Touched},
+    site_cache::SiteCache,
+    touched::Touched,
     writing::Writing,
 };
 
@@ -30,6 +29,8 @@ use super::{
 pub struct Store {
     pub(super) writers: AnyPool,
     readers: AnyPool,
+    /// A copy of the database for lists.
+    replica: Option<AnyPool>,
     backend: Backend,
     /// URL without a password.
     url: String,
@@ -50,10 +51,10 @@ enum Backend {
     Postgres,
 }
 
-/// Time limit for a connection, or for the lock of writers.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
-/// Time limit for checking an idle connection.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
+/// Time limit for a connection to the read replica.
+const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(super) static MIGRATOR: sqlx::migrate::Migrator = sqlx::migrate!();
 
 /// Takes the advisory lock that serialises writers of a PostgreSQL database.
 macro_rules! lock_writers {
@@ -91,34 +92,30 @@ impl Store {
             _ => Err("expected sqlite:PATH, sqlite::memory: or postgres://USER@HOST/DATABASE".to_owned()),
         };
         let fault = |fault| StoreError::Open { url: without_password(url), fault };
-        let mut store = opened.map_err(fault)?;
-        let login_file = login_file.or_else(|| store.file().map(|file| file.with_added_extension("logins")));
-        let shown = login_file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
-        let credentials = Credentials::open(login_file).map_err(|error| fault(format!("{shown}: {error}")))?;
-        store.credentials = Arc::new(credentials);
+        let store = opened.map_err(fault)?.with_logins(login_file)?;
         store.take_logins_out().await?;
         Ok(store)
+    }
+
+    /// A PostgreSQL database that another controller works on, as it is: only for reading.
+    pub(super) fn open_to_follow(url: &str) -> Result<Self> {
+        let fault = |error| StoreError::Open { url: without_password(url), fault: text(error) };
+        let pool = postgres_pool(1).connect_lazy(url).map_err(fault)?;
+        Ok(Self::of([pool.clone(), pool], Backend::Postgres, &without_password(url), false, None))
+    }
+
+    pub(super) fn with_logins(self, file: Option<PathBuf>) -> Result<Self> {
+        let file = file.or_else(|| self.file().map(|file| file.with_added_extension("logins")));
+        let shown = file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
+        let fault = |error| StoreError::Open { url: self.url.clone(), fault: format!("{shown}: {error}") };
+        Ok(Self { credentials: Arc::new(Credentials::open(file).map_err(fault)?), ..self })
     }
 
     /// The database exists only as long as its single connection, so that must never be closed.
     async fn in_memory(url: &str) -> std::result::Result<Self, String> {
         let writers = sqlite_pool(1).connect(url).await.map_err(text)?;
         let new = migrate(&writers).await?;
-        let writing = Arc::new(Writing::new(None));
-        Ok(Self {
-            readers: writers.clone(),
-            writers,
-            backend: Backend::Sqlite,
-            url: url.to_owned(),
-            new,
-            writing,
-            credentials: Arc::default(),
-            cache: Arc::default(),
-            queue: Arc::default(),
-            in_use: Arc::default(),
-            load: Arc::default(),
-            lead: Lead::default(),
-        })
+        Ok(Self::of([writers.clone(), writers], Backend::Sqlite, url, new, None))
     }
 
     /// A single connection for writers, who queue for it instead of competing for SQLite's lock.
@@ -133,53 +130,40 @@ impl Store {
         let new = migrate(&writers).await?;
         let readers = pool(4).connect(url).await.map_err(text)?;
         let file = file_of(url).map(DatabaseFile::of_open).transpose().map_err(text)?;
-        let writing = Arc::new(Writing::new(file));
-        Ok(Self {
-            writers,
-            readers,
-            backend: Backend::Sqlite,
-            url: url.to_owned(),
-            new,
-            writing,
-            credentials: Arc::default(),
-            cache: Arc::default(),
-            queue: Arc::default(),
-            in_use: Arc::default(),
-            load: Arc::default(),
-            lead: Lead::default(),
-        })
+        Ok(Self::of([writers, readers], Backend::Sqlite, url, new, file))
     }
 
     async fn postgres(url: &str) -> std::result::Result<Self, String> {
         let probe = AnyConnection::connect(url).await.map_err(text)?;
         probe.close().await.map_err(text)?;
-        let pool = |connections| {
-            AnyPoolOptions::new()
-                .max_connections(connections)
-                .acquire_timeout(TIMEOUT)
-                .test_before_acquire(false)
-                .after_connect(|connection, _| Box::pin(set_up_postgres(connection)))
-                .before_acquire(|connection, _| Box::pin(answers(connection)))
-                .after_release(|connection, _| Box::pin(is_reusable(connection)))
-        };
-        let writers = pool(2).connect(url).await.map_err(text)?;
+        let writers = postgres_pool(2).connect(url).await.map_err(text)?;
         let new = migrate(&writers).await?;
-        let readers = pool(5).connect(url).await.map_err(text)?;
-        let writing = Arc::new(Writing::new(None));
-        Ok(Self {
+        let readers = postgres_pool(5).connect(url).await.map_err(text)?;
+        Ok(Self::of([writers, readers], Backend::Postgres, &without_password(url), new, None))
+    }
+
+    fn of(
+        [writers, readers]: [AnyPool; 2],
+        backend: Backend,
+        url: &str,
+        new: bool,
+        file: Option<DatabaseFile>,
+    ) -> Self {
+        Self {
             writers,
             readers,
-            backend: Backend::Postgres,
-            url: without_password(url),
+            replica: None,
+            backend,
+            url: url.to_owned(),
             new,
-            writing,
+            writing: Arc::new(Writing::new(file)),
             credentials: Arc::default(),
             cache: Arc::default(),
             queue: Arc::default(),
             in_use: Arc::default(),
             load: Arc::default(),
             lead: Lead::default(),
-        })
+        }
     }
 
     /// Starts a transaction that may write. Writers of all processes are serialised, on any database, so what one reads
@@ -233,12 +217,44 @@ impl Store {
     /// # Errors
     /// [`StoreError::Unavailable`] if no connection becomes free in time.
     pub async fn read(&self) -> Result<Tx> {
+        self.read_from(&self.readers).await
+    }
+
+    /// Has lists read from a replica of the PostgreSQL database, which need not be running yet.
+    ///
+    /// # Errors
+    /// If that is no URL of PostgreSQL, or the database is not PostgreSQL.
+    pub fn with_replica(self, url: &str) -> Result<Self> {
+        let fault = |fault| StoreError::Open { url: without_password(url), fault };
+        if self.backend != Backend::Postgres || !url.starts_with("postgres") {
+            return Err(fault("a read replica and its database have to be PostgreSQL".to_owned()));
+        }
+        let pool = postgres_pool(5).acquire_timeout(REPLICA_TIMEOUT).connect_lazy(url);
+        Ok(Self { replica: Some(pool.map_err(text).map_err(fault)?), ..self })
+    }
+
+    /// [`Store::read`] for what is only shown: from the replica if there is one that responds, so it can be a little
+    /// behind.
+    ///
+    /// # Errors
+    /// As for [`Store::read`].
+    pub(crate) async fn read_for_list(&self) -> Result<Tx> {
+        if let Some(replica) = &self.replica {
+            match self.read_from(replica).await {
+                Ok(tx) => return Ok(tx),
+                Err(error) => tracing::warn!(%error, "the read replica is unavailable: the primary is asked"),
+            }
+        }
+        self.read().await
+    }
+
+    async fn read_from(&self, pool: &AnyPool) -> Result<Tx> {
         self.before_transaction().await;
         let begin = match self.backend {
             Backend::Sqlite => "BEGIN",
             Backend::Postgres => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
         };
-        let inner = self.readers.begin_with(begin).await.map_err(failed("starting a read transaction"))?;
+        let inner = pool.begin_with(begin).await.map_err(failed("starting a read transaction"))?;
         Ok(Tx {
             in_use: Changes::of(&self.in_use),
             inner: TxConnection::Own(CountedTransaction::new(inner, &self.load)),
@@ -309,55 +325,12 @@ impl Store {
 async fn migrate(pool: &AnyPool) -> std::result::Result<bool, String> {
     // Fails if there is no such table, which also means that it is new.
     let before = sqlx::query("SELECT version FROM _sqlx_migrations").fetch_all(pool).await.unwrap_or_default();
-    sqlx::migrate!().run(pool).await.map_err(text)?;
+    MIGRATOR.run(pool).await.map_err(text)?;
     Ok(before.is_empty())
 }
 
 fn file_of(url: &str) -> Option<PathBuf> {
     Some(url.strip_prefix("sqlite:")?.strip_suffix("?mode=rwc")?.into())
-}
-
-/// Whether an idle connection responds in time; otherwise it is replaced.
-async fn answers(connection: &mut AnyConnection) -> std::result::Result<bool, sqlx::Error> {
-    match tokio::time::timeout(CHECK_TIMEOUT, connection.ping()).await {
-        Ok(answer) => answer.map(|()| true),
-        Err(_) => Err(sqlx::Error::PoolTimedOut),
-    }
-}
-
-/// Whether a connection that is returned to the pool can be used again. If its COMMIT or ROLLBACK failed, it still
-/// counts as within a transaction and cannot begin another, so it is closed.
-async fn is_reusable(connection: &mut AnyConnection) -> std::result::Result<bool, sqlx::Error> {
-    // This also rolls back a dropped transaction.
-    Ok(answers(connection).await? && !connection.is_in_transaction())
-}
-
-fn sqlite_pool(connections: u32) -> AnyPoolOptions {
-    AnyPoolOptions::new()
-        .max_connections(connections)
-        .min_connections(1)
-        .idle_timeout(None)
-        .max_lifetime(None)
-        .acquire_timeout(TIMEOUT)
-        .after_connect(|connection, _| Box::pin(set_up_sqlite(connection)))
-}
-
-/// Without this, a client that hangs within a transaction would block all other writers.
-async fn set_up_postgres(connection: &mut AnyConnection) -> std::result::Result<(), sqlx::Error> {
-    sqlx::query("SET idle_in_transaction_session_timeout = '10s'").execute(connection).await.map(drop)
-}
-
-async fn set_up_sqlite(connection: &mut AnyConnection) -> std::result::Result<(), sqlx::Error> {
-    let pragmas = [
-        "PRAGMA busy_timeout = 5000",
-        "PRAGMA journal_mode = WAL",
-        "PRAGMA synchronous = FULL",
-        "PRAGMA foreign_keys = ON",
-    ];
-    for pragma in pragmas {
-        sqlx::query(pragma).execute(&mut *connection).await?;
-    }
-    Ok(())
 }
 
 fn text(error: impl std::fmt::Display) -> String {

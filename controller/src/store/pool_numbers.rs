@@ -84,6 +84,7 @@ impl Tx {
                     return Err(StoreError::taken(pool.name(), number));
                 }
                 self.in_use.claimed((pool, *number));
+                self.touched.held.push((pool.into(), 1));
             }
             for (_, owner) in some {
                 self.changing_of(owner);
@@ -159,6 +160,7 @@ impl Tx {
         for row in rows {
             let pool: NumberPool = Row(row).parsed("pool")?;
             self.in_use.released((pool, Row(row).number::<u32>("number")?));
+            self.touched.held.push((pool.into(), -1));
         }
         Ok(())
     }

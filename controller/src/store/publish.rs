@@ -1,22 +1,22 @@
 //! Keeps the [`SiteCache`] equal to the database: fills it once, and publishes what transactions change.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
 };
 
 use proto::MachineId;
 
 use super::{
-    HostRecord, Result, Store, Tx, Vpc,
-    commit_group::{Turn, TxConnection},
-    counted::CountedTransaction,
+    HostRecord, Parts, Result, Store, Tx, Vpc,
+    commit_group::Turn,
     site_cache::{SiteCache, SiteUpdate},
 };
 use crate::{Timestamp, VpcId};
 
-/// Hosts that are read at a time when the cache is filled.
-const HOSTS_AT_ONCE: usize = 1_000;
+/// Hosts with their records; `None` for those that are not in the database.
+type StoredHosts = Vec<(MachineId, Option<Arc<HostRecord>>)>;
+
 /// Hosts that one check compares.
 const CHECKED_AT_ONCE: usize = 50;
 
@@ -72,116 +72,98 @@ impl Store {
     }
 
     async fn read_site(&self) -> Result<SiteCache> {
-        let cache = SiteCache::default();
         let mut tx = self.read().await?;
-        let vpcs = tx.vpcs().await?.into_iter().map(|vpc| (vpc.id, Some(vpc))).collect();
-        let groups = Some(tx.security_groups().await?);
-        cache.publish(SiteUpdate { vpcs, groups, ..SiteUpdate::default() }, Timestamp::now());
-        for hosts in tx.host_ids().await?.chunks(HOSTS_AT_ONCE) {
-            let records = tx.host_records(hosts).await?;
-            let hosts = records.into_iter().map(|record| (record.host.id.clone(), Some(record))).collect();
-            cache.publish(SiteUpdate { hosts, ..SiteUpdate::default() }, Timestamp::now());
-        }
-        for (dpu, at) in tx.report_times().await? {
-            cache.reported(&dpu, at);
-        }
-        cache.report_times_written(Timestamp::now());
+        let cache = tx.hosts_and_vpcs().await?;
+        tx.complete(&cache).await?;
         Ok(cache)
     }
 }
 
+pub(super) fn stored(record: HostRecord) -> (MachineId, Option<Arc<HostRecord>>) {
+    (record.host.id.clone(), Some(Arc::new(record)))
+}
+
 impl Tx {
-    /// A host's record from memory, in a write transaction that has not changed the host: no other one can.
-    pub(super) fn unchanged(&self, host: &MachineId) -> Option<Arc<HostRecord>> {
-        let TxConnection::Shared(seat) = &self.inner else { return None };
-        let record = seat.cache().host(host).filter(|_| self.logins.is_empty())?;
-        let touched = [&self.touched.machines, &seat.touched_before().machines];
-        let is_changed = |machine: &MachineId| touched.iter().any(|touched| touched.contains(machine));
-        let any = is_changed(host) || record.dpus.iter().any(|dpu| is_changed(&dpu.id));
-        (!any).then_some(record)
+    /// Reads the part of the site that takes long.
+    pub(super) async fn hosts_and_vpcs(&mut self) -> Result<SiteCache> {
+        let vpcs = self.vpcs().await?.into_iter().map(|vpc| (vpc.id, Some(vpc))).collect();
+        let hosts = self.all_records().await?.into_iter().map(stored).collect();
+        let cache = SiteCache::new();
+        cache.publish(SiteUpdate { hosts, vpcs, ..SiteUpdate::default() }, Timestamp::now());
+        Ok(cache)
     }
 
-    /// The same for VPCs, by name.
-    pub(super) fn unchanged_vpcs(&self, ids: &BTreeSet<VpcId>) -> Option<Vec<Vpc>> {
-        let TxConnection::Shared(seat) = &self.inner else { return None };
-        if [&self.touched.vpcs, &seat.touched_before().vpcs].iter().any(|touched| !touched.is_disjoint(ids)) {
-            return None;
-        }
-        let networks = seat.cache().networks();
-        let mut vpcs = ids.iter().map(|id| networks.vpc(*id).cloned()).collect::<Option<Vec<_>>>()?;
-        vpcs.sort_by(|one, other| one.name.cmp(&other.name));
-        Some(vpcs)
-    }
-
-    /// The connection for a statement that changes data of a host or DPU.
-    pub(super) fn changing(&mut self, machine: &MachineId) -> &mut CountedTransaction {
-        self.touched.machines.insert(machine.clone());
-        &mut self.inner
-    }
-
-    /// The same for what an owner was given: a host or DPU, an instance, a VPC.
-    pub(super) fn changing_of(&mut self, owner: &str) -> &mut CountedTransaction {
-        match owner.parse() {
-            Ok(machine) => self.changing(&machine),
-            Err(_) => &mut self.inner,
-        }
-    }
-
-    /// The same for a VPC.
-    pub(super) fn changing_vpc(&mut self, vpc: VpcId) -> &mut CountedTransaction {
-        self.touched.vpcs.insert(vpc);
-        &mut self.inner
-    }
-
-    /// The same for security groups.
-    pub(super) fn changing_groups(&mut self) -> &mut CountedTransaction {
-        self.touched.groups = true;
-        &mut self.inner
+    /// Adds the rest to that, once: security groups, counts of pools, and the times of reports.
+    pub(super) async fn complete(&mut self, cache: &SiteCache) -> Result<()> {
+        let rest = SiteUpdate {
+            groups: Some(self.security_groups().await?),
+            held: self.count_pools(false).await?.into_iter().map(|(pool, held)| (pool, held.cast_signed())).collect(),
+            forgotten: Some(self.count_pools(true).await?),
+            ..SiteUpdate::default()
+        };
+        cache.publish(rest, Timestamp::now());
+        self.read_report_times(cache).await
     }
 
     /// Reads what this transaction has changed, as it will be after the commit.
     pub(super) async fn read_changes(&mut self) -> Result<SiteUpdate> {
         let Some(cache) = self.cache.clone() else { return Ok(SiteUpdate::default()) };
-        let machines = std::mem::take(&mut self.touched.machines);
-        let hosts = self.hosts_of(&cache, &machines).await?;
-        let hosts = self.stored(&hosts).await?;
-        let vpcs: Vec<VpcId> = std::mem::take(&mut self.touched.vpcs).into_iter().collect();
-        let mut stored: HashMap<VpcId, Vpc> =
-            self.vpcs_by_id(&vpcs).await?.into_iter().map(|vpc| (vpc.id, vpc)).collect();
-        let vpcs = vpcs.into_iter().map(|id| (id, stored.remove(&id))).collect();
+        let hosts = self.changed_hosts(&cache).await?;
+        let vpcs = std::mem::take(&mut self.touched.vpcs);
+        let vpcs = self.stored_vpcs(vpcs).await?;
         let groups = if self.touched.groups { Some(self.security_groups().await?) } else { None };
-        let changed = SiteUpdate { hosts, vpcs, groups };
+        let forgotten = if self.touched.forgotten { Some(self.count_pools(true).await?) } else { None };
+        let changed = SiteUpdate { hosts, vpcs, groups, held: std::mem::take(&mut self.touched.held), forgotten };
         #[cfg(debug_assertions)]
         self.check_unchanged(&cache, &changed).await?;
         Ok(changed)
     }
 
-    /// Hosts with their records; `None` for those that are not in the database.
-    async fn stored(&mut self, hosts: &[MachineId]) -> Result<Vec<(MachineId, Option<HostRecord>)>> {
-        let records = self.host_records(hosts).await?.into_iter();
-        let mut stored: HashMap<MachineId, HostRecord> =
-            records.map(|record| (record.host.id.clone(), record)).collect();
-        Ok(hosts.iter().map(|host| (host.clone(), stored.remove(host))).collect())
+    pub(super) async fn stored_vpcs(&mut self, ids: BTreeSet<VpcId>) -> Result<Vec<(VpcId, Option<Vpc>)>> {
+        let ids = Vec::from_iter(ids);
+        let mut found: HashMap<_, _> = self.vpcs_by_id(&ids).await?.into_iter().map(|vpc| (vpc.id, vpc)).collect();
+        Ok(ids.into_iter().map(|id| (id, found.remove(&id))).collect())
     }
 
-    /// The hosts of changed machines: as they were before, and as they are now.
-    async fn hosts_of(&mut self, cache: &SiteCache, machines: &BTreeSet<MachineId>) -> Result<Vec<MachineId>> {
-        let mut hosts = BTreeSet::new();
-        for machine in cache.hosts_of(machines) {
-            match machine.kind() {
-                proto::MachineKind::Dpu => hosts.extend(self.dpu(&machine).await?.map(|dpu| dpu.host)),
-                _ => drop(hosts.insert(machine)),
+    pub(super) async fn stored(&mut self, hosts: &[MachineId]) -> Result<StoredHosts> {
+        let mut found: HashMap<_, _> = self.host_records(hosts).await?.into_iter().map(stored).collect();
+        Ok(hosts.iter().map(|host| (host.clone(), found.remove(host).flatten())).collect())
+    }
+
+    /// The hosts of changed machines, as they are now.
+    async fn changed_hosts(&mut self, cache: &SiteCache) -> Result<StoredHosts> {
+        let mut hosts: BTreeMap<MachineId, Parts> = BTreeMap::new();
+        for (machine, parts) in std::mem::take(&mut self.touched.machines) {
+            let host = match cache.host_of_dpu(&machine) {
+                Some(record) => record.host.id.clone(),
+                // A new DPU has changed its host, too.
+                None if machine.kind() == proto::MachineKind::Dpu => continue,
+                None => machine,
+            };
+            *hosts.entry(host).or_default() |= parts;
+        }
+        let (mut whole, mut in_part) = (Vec::new(), Vec::new());
+        for (host, parts) in hosts {
+            match cache.host(&host).filter(|_| !parts.contains(Parts::MACHINES)) {
+                Some(record) => in_part.push((HostRecord::clone(&record), parts)),
+                None => whole.push(host),
             }
         }
-        Ok(hosts.into_iter().collect())
+        let mut changed = self.stored(&whole).await?;
+        changed.extend(self.refreshed(in_part).await?.into_iter().map(stored));
+        Ok(changed)
     }
 
-    /// Finds statements that change a host or VPC without [`Tx::changing`] or its like: compares one host that should not
-    /// have changed, and the VPCs.
+    /// Finds statements that change a host or VPC without [`Tx::changing`] or its like: compares changed hosts as a whole,
+    /// one that should not have changed, and the VPCs.
     #[cfg(debug_assertions)]
     async fn check_unchanged(&mut self, cache: &SiteCache, changed: &SiteUpdate) -> Result<()> {
         let is_changed = |host: &MachineId| changed.hosts.iter().any(|(changed, _)| changed == host);
         let others: Vec<MachineId> = cache.next_to_check(1).into_iter().filter(|host| !is_changed(host)).collect();
+        for (host, record) in changed.hosts.iter().take(CHECKED_AT_ONCE) {
+            let whole = self.host_records(std::slice::from_ref(host)).await?.pop();
+            debug_assert_eq!(record.as_deref(), whole.as_ref(), "a statement changed a part of a host unnoticed");
+        }
         let differences = self.differences(cache, &others).await?;
         debug_assert!(differences.is_empty(), "a statement changed a host unnoticed: {differences:?}");
         let known = |vpc: &Vpc| cache.networks().vpc(vpc.id) == Some(vpc);
@@ -192,13 +174,9 @@ impl Tx {
     }
 
     /// Those of the hosts that are not the same in memory and in the database, as the database has them.
-    async fn differences(
-        &mut self,
-        cache: &SiteCache,
-        hosts: &[MachineId],
-    ) -> Result<Vec<(MachineId, Option<HostRecord>)>> {
+    async fn differences(&mut self, cache: &SiteCache, hosts: &[MachineId]) -> Result<StoredHosts> {
         let mut stored = self.stored(hosts).await?;
-        stored.retain(|(host, stored)| stored.as_ref() != cache.host(host).as_deref());
+        stored.retain(|(host, stored)| *stored != cache.host(host));
         Ok(stored)
     }
 }

@@ -1,33 +1,33 @@
 //! Reads the records of hosts: one query for each table, however many hosts there are.
 
-use std::collections::{BTreeMap, HashMap};
+use std::{collections::BTreeMap, sync::Arc};
 
+use ahash::{HashMap, HashSet};
 use proto::{MachineId, MachineKind};
-use sqlx::{AssertSqlSafe, any::AnyRow};
+use sqlx::AssertSqlSafe;
+use tokio_stream::StreamExt as _;
 
 use super::{
-    AddressPool, AppliedReport, DpuNumbers, HostRecord, Result, StoreError, Tx,
-    actions::read_action,
-    addresses::read_address,
-    error::failed,
-    events::read_event,
-    findings::read_finding,
-    held::read_held,
-    instances::read_instance,
-    life::read_life,
-    many::{CHUNK, places},
-    observations::read_observation,
-    requests::read_request,
-    row::Row,
-    work_orders,
+    AddressPool, AppliedReport, Dpu, DpuNumbers, Host, HostRecord, Life, Parts, Result, StoreError, Tx,
+    actions::read_action, dpus::read_dpu, error::failed, events::read_event, findings::read_finding, held::read_held,
+    hosts::read_host, instances::read_instance, life::read_life, many::places, observations::read_observation,
+    requests::read_request, row::Row, work_orders,
 };
 
 /// The newest actions of each host, and the newest that have not failed, so that repeated failures do not hide them.
 const RECENT_ACTIONS: &str = "SELECT * FROM (SELECT actions.*, \
      ROW_NUMBER() OVER (PARTITION BY host_id ORDER BY number DESC) AS place, \
      ROW_NUMBER() OVER (PARTITION BY host_id, CASE WHEN status = 'failed' THEN 1 ELSE 0 END ORDER BY number DESC) \
-     AS place_among_like FROM actions WHERE host_id IN ($) ) recent \
+     AS place_among_like FROM actions WHERE archived = 0 AND host_id IN ($) ) recent \
      WHERE place <= 100 OR (status <> 'failed' AND place_among_like <= 100) ORDER BY host_id, number DESC";
+
+const HOSTS: &str = "SELECT * FROM hosts WHERE id IN ($)";
+/// Columns that name a host, and a host or DPU.
+const HOST: &str = "host_id";
+const MACHINE: &str = "machine_id";
+
+/// Ids in one query at most. Fewer are filled up to a power of two, so that there are few statements to prepare.
+const IDS_AT_ONCE: usize = 64;
 
 impl Tx {
     /// Reads the record of a host, given its id or that of one of its DPUs.
@@ -44,8 +44,8 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Missing`] if the host is not known.
     pub async fn host_record(&mut self, id: &MachineId) -> Result<HostRecord> {
-        let record = match self.unchanged(id) {
-            Some(record) => Some((*record).clone()),
+        let record = match self.remembered(id).filter(|(record, _)| record.host.id == *id) {
+            Some((record, changed)) => self.refreshed(vec![(HostRecord::clone(&record), changed)]).await?.pop(),
             None => self.host_records(std::slice::from_ref(id)).await?.pop(),
         };
         let mut record = record.ok_or_else(|| StoreError::missing("host", id))?;
@@ -61,174 +61,266 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn host_records(&mut self, hosts: &[MachineId]) -> Result<Vec<HostRecord>> {
-        let mut records = Vec::with_capacity(hosts.len());
-        for hosts in hosts.chunks(CHUNK) {
-            records.extend(self.records_at_once(hosts).await?);
-        }
-        Ok(records)
+        self.whole_records(Some(hosts)).await
     }
 
-    async fn records_at_once(&mut self, hosts: &[MachineId]) -> Result<impl Iterator<Item = HostRecord>> {
+    /// Reads the records of all hosts, with one scan of each table.
+    pub(super) async fn all_records(&mut self) -> Result<Vec<HostRecord>> {
+        self.whole_records(None).await
+    }
+
+    /// Reads some parts of records again, which must not be [`Parts::MACHINES`].
+    pub(super) async fn refreshed(&mut self, stale: Vec<(HostRecord, Parts)>) -> Result<Vec<HostRecord>> {
         let mut found = Records::default();
-        for row in self.rows_of("SELECT * FROM hosts WHERE id IN ($)", hosts).await? {
-            let (host, life) = (self.read_host(&Row(&row))?, read_life(&Row(&row))?);
-            found.add(HostRecord {
-                life,
-                dpus: Vec::new(),
-                dpu_numbers: BTreeMap::new(),
-                observations: BTreeMap::new(),
-                health: BTreeMap::from([(host.id.clone(), Vec::new())]),
-                instance: None,
-                requests: Vec::new(),
-                events: BTreeMap::from([(host.id.clone(), Vec::new())]),
-                findings: BTreeMap::from([(host.id.clone(), Vec::new())]),
-                actions: Vec::new(),
-                work: Vec::new(),
-                host,
-            });
+        stale.into_iter().for_each(|(record, parts)| found.add(record, parts));
+        self.fill(&mut found, Parts::NETWORK | Parts::LIFE, "id", HOSTS, |record, row| {
+            // The row lacks the login.
+            record.host = Host { bmc: std::mem::take(&mut record.host.bmc), ..read_host(row)? };
+            record.life = read_life(row)?;
+            Ok(())
+        })
+        .await?;
+        self.read_parts(found).await
+    }
+
+    async fn whole_records(&mut self, hosts: Option<&[MachineId]>) -> Result<Vec<HostRecord>> {
+        let mut found = Records { are_all: hosts.is_none(), ..Records::default() };
+        self.each_row(HOSTS, hosts, |row| {
+            found.add(HostRecord::of(read_host(row)?, read_life(row)?), Parts::all());
+            Ok(())
+        })
+        .await?;
+        let dpus = "SELECT * FROM dpus WHERE host_id IN ($)";
+        self.each_row(dpus, hosts, |row| read_dpu(row).map(|dpu| found.add_dpu(dpu))).await?;
+        for record in &mut found.records {
+            self.add_logins(record);
+            record.dpus.sort_by_key(|dpu| dpu.position);
         }
-        let mut dpus = Vec::new();
-        for row in self.rows_of("SELECT * FROM dpus WHERE host_id IN ($) ORDER BY host_id, position", hosts).await? {
-            let dpu = self.read_dpu(&Row(&row))?;
-            dpus.push(dpu.id.clone());
-            found.add_dpu(dpu);
-        }
-        self.read_of_machines(&mut found, &dpus).await?;
-        self.read_of_hosts(&mut found, hosts).await?;
-        self.read_numbers(&mut found, &dpus).await?;
-        Ok(found.records.into_values())
+        self.read_numbers(&mut found).await?;
+        self.read_parts(found).await
+    }
+
+    async fn read_parts(&mut self, mut found: Records) -> Result<Vec<HostRecord>> {
+        found.records.iter_mut().zip(&found.parts).for_each(|(record, parts)| record.clear(*parts));
+        self.read_of_machines(&mut found).await?;
+        self.read_of_hosts(&mut found).await?;
+        Ok(found.records)
     }
 
     /// Reports, events and findings, which hosts and DPUs have.
-    async fn read_of_machines(&mut self, found: &mut Records, dpus: &[MachineId]) -> Result<()> {
-        for row in self.rows_of("SELECT * FROM observations WHERE dpu_id IN ($)", dpus).await? {
-            let seen = read_observation(&Row(&row))?;
-            if let Some(record) = found.of(&seen.dpu) {
-                record.observations.insert(seen.dpu.clone(), Box::new(seen));
+    async fn read_of_machines(&mut self, found: &mut Records) -> Result<()> {
+        let observations = "SELECT * FROM observations WHERE dpu_id IN ($)";
+        self.fill(found, Parts::OBSERVATIONS, "dpu_id", observations, |record, row| {
+            let seen = read_observation(row)?;
+            record.observations.insert(seen.dpu.clone(), Box::new(seen));
+            Ok(())
+        })
+        .await?;
+        let health = "SELECT machine_id, mode, report FROM health_reports WHERE machine_id IN ($)";
+        let mut shared = HashSet::default();
+        self.fill(found, Parts::HEALTH, MACHINE, health, |record, row| {
+            let mut applied = AppliedReport { mode: row.parsed("mode")?, report: row.json("report")? };
+            match shared.get(&applied.report.successes) {
+                Some(same) => applied.report.successes = Arc::clone(same),
+                None => drop(shared.insert(Arc::clone(&applied.report.successes))),
             }
-        }
-        let machines: Vec<MachineId> = found.records.keys().chain(dpus).cloned().collect();
-        let health = "SELECT machine_id, mode, report FROM health_reports WHERE machine_id IN ($) ORDER BY source";
-        for row in self.rows_of(health, &machines).await? {
-            let row = Row(&row);
-            let machine = row.parsed("machine_id")?;
-            let report = AppliedReport { mode: row.parsed("mode")?, report: row.json("report")? };
-            if let Some(reports) = found.of(&machine).and_then(|record| record.health.get_mut(&machine)) {
-                reports.push(report);
-            }
-        }
-        for row in self.rows_of("SELECT * FROM events WHERE machine_id IN ($) ORDER BY kind", &machines).await? {
-            let machine = Row(&row).parsed("machine_id")?;
-            if let Some(event) = read_event(&Row(&row))?
-                && let Some(events) = found.of(&machine).and_then(|record| record.events.get_mut(&machine))
-            {
-                events.push(event);
-            }
-        }
-        for row in self.rows_of("SELECT * FROM findings WHERE machine_id IN ($) ORDER BY name", &machines).await? {
-            let machine = Row(&row).parsed("machine_id")?;
-            let finding = read_finding(&Row(&row))?;
-            if let Some(findings) = found.of(&machine).and_then(|record| record.findings.get_mut(&machine)) {
-                findings.push(finding);
-            }
-        }
-        Ok(())
+            insert(&mut record.health, row, applied, |one, other| one.report.source < other.report.source)
+        })
+        .await?;
+        let events = "SELECT * FROM events WHERE machine_id IN ($)";
+        self.fill(found, Parts::EVENTS, MACHINE, events, |record, row| {
+            let Some(event) = read_event(row)? else { return Ok(()) };
+            insert(&mut record.events, row, event, |one, other| one.kind.to_string() < other.kind.to_string())
+        })
+        .await?;
+        let findings = "SELECT * FROM findings WHERE machine_id IN ($)";
+        self.fill(found, Parts::FINDINGS, MACHINE, findings, |record, row| {
+            insert(&mut record.findings, row, read_finding(row)?, |one, other| one.name < other.name)
+        })
+        .await
     }
 
     /// Instances, requests, actions and work orders, which only hosts have.
-    async fn read_of_hosts(&mut self, found: &mut Records, hosts: &[MachineId]) -> Result<()> {
-        for row in self.rows_of("SELECT * FROM instances WHERE host_id IN ($)", hosts).await? {
-            let instance = read_instance(&Row(&row))?;
-            if let Some(record) = found.of(&instance.host) {
-                record.instance = Some(instance);
-            }
-        }
-        for row in self.rows_of("SELECT * FROM requests WHERE host_id IN ($) ORDER BY kind", hosts).await? {
-            if let Some(request) = read_request(&Row(&row))?
-                && let Some(record) = found.of(&Row(&row).parsed("host_id")?)
-            {
-                record.requests.push(request);
-            }
-        }
-        for row in self.rows_of(RECENT_ACTIONS, hosts).await? {
-            if let Some(record) = found.of(&Row(&row).parsed("host_id")?) {
-                record.actions.push(read_action(&Row(&row))?);
-            }
-        }
-        for row in self.rows_of(work_orders::OPEN_OF_HOSTS, hosts).await? {
-            let order = work_orders::read(&Row(&row))?;
-            if let Some(record) = found.of(&order.host) {
-                record.work.push(order);
-            }
-        }
-        Ok(())
+    async fn read_of_hosts(&mut self, found: &mut Records) -> Result<()> {
+        self.fill(found, Parts::INSTANCE, HOST, "SELECT * FROM instances WHERE host_id IN ($)", |record, row| {
+            read_instance(row).map(|instance| record.instance = Some(instance))
+        })
+        .await?;
+        let requests = "SELECT * FROM requests WHERE host_id IN ($) ORDER BY kind";
+        self.fill(found, Parts::REQUESTS, HOST, requests, |record, row| {
+            read_request(row).map(|request| record.requests.extend(request))
+        })
+        .await?;
+        self.fill(found, Parts::JOURNAL, HOST, RECENT_ACTIONS, |record, row| {
+            read_action(row).map(|line| record.actions.push(line))
+        })
+        .await?;
+        self.fill(found, Parts::JOURNAL, HOST, work_orders::OPEN_OF_HOSTS, |record, row| {
+            work_orders::read(row).map(|order| record.work.push(order))
+        })
+        .await
     }
 
     /// What the site has given DPUs.
-    async fn read_numbers(&mut self, found: &mut Records, dpus: &[MachineId]) -> Result<()> {
-        for row in self.rows_of("SELECT * FROM addresses WHERE owner IN ($)", dpus).await? {
-            let held = read_address(&Row(&row))?;
-            let Some(numbers) = found.numbers_of(&Row(&row).parsed("owner")?) else { continue };
-            match held.pool {
-                AddressPool::Loopback => numbers.loopback = Some(held.address),
-                AddressPool::Admin => numbers.admin_address = Some(held.address),
+    async fn read_numbers(&mut self, found: &mut Records) -> Result<()> {
+        let addresses = "SELECT owner, pool, address FROM addresses WHERE owner IN ($)";
+        self.fill(found, Parts::MACHINES, "owner", addresses, |record, row| {
+            let Some(numbers) = record.dpu_numbers.get_mut(row.borrowed("owner")?) else { return Ok(()) };
+            match row.parsed("pool")? {
+                AddressPool::Loopback => numbers.loopback = Some(row.parsed("address")?),
+                AddressPool::Admin => numbers.admin_address = Some(row.parsed("address")?),
                 AddressPool::Instance | AddressPool::VrfLoopback => {}
             }
-        }
+            Ok(())
+        })
+        .await?;
         let asns = "SELECT owner, number FROM pool_numbers WHERE pool = 'asn' AND owner IN ($)";
-        for row in self.rows_of(asns, dpus).await? {
-            if let Some(numbers) = found.numbers_of(&Row(&row).parsed("owner")?) {
-                numbers.asn = Some(Row(&row).number("number")?);
-            }
-        }
-        for row in self.rows_of("SELECT * FROM held_dpus WHERE dpu_id IN ($)", dpus).await? {
-            if let Some(numbers) = found.numbers_of(&Row(&row).parsed("dpu_id")?) {
-                numbers.held = Some(read_held(&Row(&row))?);
+        self.fill(found, Parts::MACHINES, "owner", asns, |record, row| {
+            let Some(numbers) = record.dpu_numbers.get_mut(row.borrowed("owner")?) else { return Ok(()) };
+            row.number("number").map(|asn| numbers.asn = Some(asn))
+        })
+        .await?;
+        self.fill(found, Parts::MACHINES, "dpu_id", "SELECT * FROM held_dpus WHERE dpu_id IN ($)", |record, row| {
+            let Some(numbers) = record.dpu_numbers.get_mut(row.borrowed("dpu_id")?) else { return Ok(()) };
+            read_held(row).map(|held| numbers.held = Some(held))
+        })
+        .await
+    }
+
+    /// Gives the records that need one of `parts` their rows of a query. The column `key` names the machine.
+    async fn fill(
+        &mut self,
+        found: &mut Records,
+        parts: Parts,
+        key: &'static str,
+        query: &str,
+        mut read: impl FnMut(&mut HostRecord, &Row<'_>) -> Result<()>,
+    ) -> Result<()> {
+        let ids = found.in_need(parts, matches!(key, HOST | "id"));
+        self.each_row(query, ids.as_deref(), |row| {
+            found.of(row.borrowed(key)?).map_or(Ok(()), |record| read(record, row))
+        })
+        .await
+    }
+
+    /// Reads the rows of these machines, or of all; `IN ($)` in the query selects them.
+    async fn each_row(
+        &mut self,
+        query: &str,
+        ids: Option<&[MachineId]>,
+        mut read: impl FnMut(&Row<'_>) -> Result<()>,
+    ) -> Result<()> {
+        let of_some = |some: &[MachineId]| {
+            let count = some.len().next_power_of_two();
+            let query = sqlx::query(AssertSqlSafe(query.replace('$', &places(1, count))));
+            some.iter().cycle().take(count).fold(query, |query, id| query.bind(id.as_str()))
+        };
+        let queries: Vec<_> = match ids {
+            Some(ids) => ids.chunks(IDS_AT_ONCE).map(of_some).collect(),
+            None => vec![sqlx::query(AssertSqlSafe(query.replace("IN ($)", "IS NOT NULL")))],
+        };
+        for query in queries {
+            let mut rows = query.fetch(&mut *self.inner);
+            while let Some(row) = rows.next().await {
+                read(&Row(&row.map_err(failed("reading hosts"))?))?;
             }
         }
         Ok(())
     }
+}
 
-    /// Rows of these machines; `$` in the query stands for their ids.
-    async fn rows_of(&mut self, query: &str, ids: &[MachineId]) -> Result<Vec<AnyRow>> {
-        if ids.is_empty() {
-            return Ok(Vec::new());
+/// Adds something to the ordered list of a row's machine. Most lists are short and stay so, so they get no spare room.
+fn insert<T>(
+    lists: &mut BTreeMap<MachineId, Vec<T>>,
+    row: &Row<'_>,
+    new: T,
+    is_before: fn(&T, &T) -> bool,
+) -> Result<()> {
+    if let Some(list) = lists.get_mut(row.borrowed(MACHINE)?) {
+        list.reserve_exact(1);
+        list.insert(list.partition_point(|known| is_before(known, &new)), new);
+    }
+    Ok(())
+}
+
+impl HostRecord {
+    /// Of a host's row alone.
+    fn of(host: Host, life: Life) -> Self {
+        let (dpus, dpu_numbers, observations, health, requests, events, findings, actions, work) = Default::default();
+        Self {
+            host,
+            life,
+            dpus,
+            dpu_numbers,
+            observations,
+            health,
+            instance: None,
+            requests,
+            events,
+            findings,
+            actions,
+            work,
         }
-        let text = query.replace('$', &places(1, ids.len()));
-        let query = ids.iter().fold(sqlx::query(AssertSqlSafe(text)), |query, id| query.bind(id.as_str()));
-        query.fetch_all(&mut *self.inner).await.map_err(failed("reading hosts"))
+    }
+
+    /// Empties parts that are about to be read.
+    fn clear(&mut self, parts: Parts) {
+        fn for_each<T>(record: &HostRecord) -> BTreeMap<MachineId, Vec<T>> {
+            record.machines().map(|machine| (machine.clone(), Vec::new())).collect()
+        }
+        for part in parts {
+            match part {
+                Parts::OBSERVATIONS => self.observations.clear(),
+                Parts::HEALTH => self.health = for_each(self),
+                Parts::EVENTS => self.events = for_each(self),
+                Parts::FINDINGS => self.findings = for_each(self),
+                Parts::INSTANCE => self.instance = None,
+                Parts::REQUESTS => self.requests.clear(),
+                Parts::JOURNAL => (self.actions, self.work) = Default::default(),
+                // The others are replaced as a whole.
+                _ => {}
+            }
+        }
     }
 }
 
 /// Records while they are being read.
 #[derive(Default)]
 struct Records {
-    records: BTreeMap<MachineId, HostRecord>,
-    /// The host of each DPU.
-    hosts: HashMap<MachineId, MachineId>,
+    records: Vec<HostRecord>,
+    /// What has to be read of each.
+    parts: Vec<Parts>,
+    /// The place of the record of each host and DPU.
+    places: HashMap<MachineId, usize>,
+    /// Whether everything of the whole site is read.
+    are_all: bool,
 }
 
 impl Records {
-    fn add(&mut self, record: HostRecord) {
-        self.records.insert(record.host.id.clone(), record);
+    fn add(&mut self, record: HostRecord, parts: Parts) {
+        self.places.extend(record.machines().map(|machine| (machine.clone(), self.records.len())));
+        self.records.push(record);
+        self.parts.push(parts);
     }
 
-    fn add_dpu(&mut self, dpu: super::Dpu) {
-        let Some(record) = self.records.get_mut(&dpu.host) else { return };
+    fn add_dpu(&mut self, dpu: Dpu) {
+        let Some(&place) = self.places.get(&dpu.host) else { return };
+        self.places.insert(dpu.id.clone(), place);
+        let record = &mut self.records[place];
         record.dpu_numbers.insert(dpu.id.clone(), DpuNumbers::default());
-        record.health.insert(dpu.id.clone(), Vec::new());
-        record.events.insert(dpu.id.clone(), Vec::new());
-        record.findings.insert(dpu.id.clone(), Vec::new());
-        self.hosts.insert(dpu.id.clone(), dpu.host.clone());
-        record.dpus.push(dpu);
+        record.dpus.reserve_exact(1);
+        record.dpus.push(Dpu { host: record.host.id.clone(), ..dpu });
     }
 
     /// The record of a host, or of a DPU's host.
-    fn of(&mut self, machine: &MachineId) -> Option<&mut HostRecord> {
-        self.records.get_mut(self.hosts.get(machine).unwrap_or(machine))
+    fn of(&mut self, machine: &str) -> Option<&mut HostRecord> {
+        self.records.get_mut(*self.places.get(machine)?)
     }
 
-    fn numbers_of(&mut self, dpu: &MachineId) -> Option<&mut DpuNumbers> {
-        self.of(dpu)?.dpu_numbers.get_mut(dpu)
+    /// The machines whose records need one of these parts; `None` for all of the site.
+    fn in_need(&self, parts: Parts, only_hosts: bool) -> Option<Vec<MachineId>> {
+        let records = self.records.iter().zip(&self.parts).filter(|(_, needed)| needed.intersects(parts));
+        let most = if only_hosts { 1 } else { usize::MAX };
+        (!self.are_all).then(|| records.flat_map(|(record, _)| record.machines().take(most)).cloned().collect())
     }
 }

@@ -32,7 +32,7 @@ pub struct HostRecord {
     pub events: BTreeMap<MachineId, Vec<Event>>,
     /// Findings about the host and each DPU.
     pub findings: BTreeMap<MachineId, Vec<Finding>>,
-    /// The action journal, newest first: the newest actions, and the newest that have not failed.
+    /// The action journal, newest first: the newest actions, and the newest that have not failed, unless archived.
     pub actions: Vec<Action>,
     /// Open work orders, oldest first.
     pub work: Vec<WorkOrder>,
@@ -56,6 +56,11 @@ impl HostRecord {
     #[must_use]
     pub fn request(&self, kind: RequestKind) -> Option<&Request> {
         self.requests.iter().find(|request| request.kind == kind)
+    }
+
+    /// Ids of the host and its DPUs.
+    pub(super) fn machines(&self) -> impl Iterator<Item = &MachineId> {
+        std::iter::once(&self.host.id).chain(self.dpus.iter().map(|dpu| &dpu.id))
     }
 
     /// Names of the host and its DPUs.

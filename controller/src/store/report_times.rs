@@ -1,60 +1,55 @@
 //! When DPUs last reported the same as before. Known in memory, and written to the database in batches: after a crash
 //! the times are older than they were, never newer.
 
-use proto::MachineId;
-use sqlx::AssertSqlSafe;
+use std::fmt::Write as _;
 
-use super::{
-    Result, Store, Tx,
-    error::failed,
-    many::{CHUNK, rows},
-    row::{Row, micros},
-};
+use super::{Result, SiteCache, Store, Tx, error::failed, row::Row};
 use crate::Timestamp;
 
-/// DPUs in one transaction, so that other writers do not wait long.
-const IN_ONE_TURN: usize = 5_000;
+/// DPUs in one row. With a row for each, every batch would rewrite pages all over the table.
+const IN_ONE_ROW: usize = 2_000;
 
 impl Store {
-    /// Writes the times that have changed since the last call. Returns how many.
+    /// Writes the times of all DPUs, if one has changed since the last call. Returns how many.
     ///
     /// # Errors
     /// If the database fails; the next call tries again.
     pub async fn write_report_times(&self) -> Result<usize> {
         let cache = self.cached().await?;
         let now = Timestamp::now();
-        let times = cache.report_times_since_written();
-        for some in times.chunks(IN_ONE_TURN) {
-            let mut tx = self.write().await?;
-            for some in some.chunks(CHUNK) {
-                tx.put_report_times(some).await?;
-            }
-            tx.commit().await?;
+        let times = cache.report_times_to_write();
+        if times.is_empty() {
+            return Ok(0);
         }
+        let doing = failed("writing when DPUs reported");
+        let mut tx = self.write().await?;
+        sqlx::query("DELETE FROM packed_report_times").execute(&mut *tx.inner).await.map_err(&doing)?;
+        for some in times.chunks(IN_ONE_ROW) {
+            let mut lines = String::new();
+            for (dpu, at) in some {
+                // Writing to a string does not fail.
+                let _ = writeln!(lines, "{dpu} {}", at.micros());
+            }
+            let insert = sqlx::query("INSERT INTO packed_report_times (lines) VALUES ($1)").bind(lines);
+            insert.execute(&mut *tx.inner).await.map_err(&doing)?;
+        }
+        tx.commit().await?;
         cache.report_times_written(now);
         Ok(times.len())
     }
 }
 
 impl Tx {
-    async fn put_report_times(&mut self, times: &[(MachineId, Timestamp)]) -> Result<()> {
-        let text = format!(
-            "INSERT INTO report_times (dpu_id, at) VALUES {} ON CONFLICT (dpu_id) DO UPDATE SET at = excluded.at",
-            rows(2, times.len())
-        );
-        let insert = times
-            .iter()
-            .fold(sqlx::query(AssertSqlSafe(text)), |insert, (dpu, at)| insert.bind(dpu.as_str()).bind(micros(*at)));
-        insert.execute(&mut *self.inner).await.map_err(failed("writing when DPUs reported"))?;
+    /// Tells the site in memory all written times.
+    pub(super) async fn read_report_times(&mut self, cache: &SiteCache) -> Result<()> {
+        let rows = sqlx::query("SELECT lines FROM packed_report_times").fetch_all(&mut *self.inner).await;
+        for row in rows.map_err(failed("reading when DPUs reported"))?.iter().map(Row) {
+            for (dpu, at) in row.borrowed("lines")?.lines().filter_map(|line| line.split_once(' ')) {
+                // A time that cannot be read leaves the older one of the last changed report.
+                cache.reported(dpu, Timestamp::from_micros(at.parse().unwrap_or_default()));
+            }
+        }
+        cache.report_times_written(Timestamp::now());
         Ok(())
-    }
-
-    /// All written times.
-    pub(super) async fn report_times(&mut self) -> Result<Vec<(MachineId, Timestamp)>> {
-        let rows = sqlx::query("SELECT dpu_id, at FROM report_times")
-            .fetch_all(&mut *self.inner)
-            .await
-            .map_err(failed("reading when DPUs reported"))?;
-        rows.iter().map(|row| Ok((Row(row).parsed("dpu_id")?, Row(row).timestamp("at")?))).collect()
     }
 }

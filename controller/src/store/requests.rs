@@ -6,7 +6,7 @@ use proto::MachineId;
 use serde::{Deserialize, Serialize, de::IntoDeserializer};
 
 use super::{
-    Result, Tx,
+    Parts, Result, Tx,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -92,7 +92,7 @@ impl Tx {
         .bind(request.kind.to_string())
         .bind(micros(request.at))
         .bind(to_json("arguments", &request.arguments)?)
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::REQUESTS))
         .await
         .map_err(failed("recording a request"))?;
         Ok(())
@@ -106,7 +106,7 @@ impl Tx {
         let done = sqlx::query("DELETE FROM requests WHERE host_id = $1 AND kind = $2")
             .bind(host.as_str())
             .bind(kind.to_string())
-            .execute(self.changing(host))
+            .execute(self.changing_only(host, Parts::REQUESTS))
             .await
             .map_err(failed("removing a request"))?;
         Ok(done.rows_affected() > 0)

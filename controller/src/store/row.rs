@@ -16,6 +16,10 @@ impl Row<'_> {
         self.0.try_get(column).map_err(|error| unreadable(column, &error))
     }
 
+    pub(super) fn borrowed(&self, column: &'static str) -> Result<&str> {
+        self.0.try_get(column).map_err(|error| unreadable(column, &error))
+    }
+
     pub(super) fn text_if_any(&self, column: &'static str) -> Result<Option<String>> {
         self.0.try_get(column).map_err(|error| unreadable(column, &error))
     }
@@ -44,7 +48,13 @@ impl Row<'_> {
 
     /// A value that is stored as text and can be parsed.
     pub(super) fn parsed<T: FromStr<Err: Display>>(&self, column: &'static str) -> Result<T> {
-        self.text(column)?.parse().map_err(|error| unreadable(column, &error))
+        self.borrowed(column)?.parse().map_err(|error| unreadable(column, &error))
+    }
+
+    /// Such values with blanks between them.
+    pub(super) fn list<T: FromStr<Err: Display>>(&self, column: &'static str) -> Result<Vec<T>> {
+        let words = self.borrowed(column)?.split_ascii_whitespace();
+        words.map(|word| word.parse().map_err(|error| unreadable(column, &error))).collect()
     }
 
     pub(super) fn parsed_if_any<T: FromStr<Err: Display>>(&self, column: &'static str) -> Result<Option<T>> {
@@ -52,7 +62,7 @@ impl Row<'_> {
     }
 
     pub(super) fn json<T: DeserializeOwned>(&self, column: &'static str) -> Result<T> {
-        serde_json::from_str(&self.text(column)?).map_err(|error| unreadable(column, &error))
+        serde_json::from_str(self.borrowed(column)?).map_err(|error| unreadable(column, &error))
     }
 
     pub(super) fn json_if_any<T: DeserializeOwned>(&self, column: &'static str) -> Result<Option<T>> {

@@ -5,85 +5,61 @@
 //! next start reads the database. Only the time of a DPU's last unchanged report is newer here than there.
 
 use std::{
-    collections::{BTreeSet, HashMap},
-    hash::{DefaultHasher, Hash, Hasher as _},
+    collections::BTreeMap,
+    ops::Bound,
     sync::{
-        Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
-        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
+        Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
 use proto::MachineId;
 
-use super::{Dpu, HostRecord, MachineAddress, Result, SecurityGroup, StoreError, Vpc};
+use super::{
+    HostRecord, MachineAddress, Networks, PoolId, Result, SecurityGroup, SiteStats, StoreError, Vpc,
+    known_hosts::KnownHosts,
+};
 use crate::{InstanceId, Timestamp, VpcId};
+
+/// Hosts that are taken under one lock, so that nobody waits long for it.
+const UNDER_ONE_LOCK: usize = 256;
 
 /// Hosts and networks of the site.
 #[derive(Debug, Default)]
 pub(crate) struct SiteCache {
     hosts: RwLock<KnownHosts>,
     networks: RwLock<Networks>,
+    /// Rises with each change.
+    revision: AtomicU64,
     /// When the times of reports were last written to the database, in microseconds.
     times_written_at: AtomicU64,
-    /// How many hosts have been compared with the database.
-    checked: AtomicUsize,
+    /// Name of the host that was last compared with the database.
+    checked: Mutex<String>,
     in_doubt: AtomicBool,
-}
-
-#[derive(Debug, Default)]
-struct KnownHosts {
-    records: HashMap<MachineId, Arc<HostRecord>>,
-    dpus: HashMap<MachineId, KnownDpu>,
-    /// The host of each instance.
-    instances: HashMap<InstanceId, MachineId>,
-    /// The host of each name and address that only one machine may have, by their hash, which takes less memory.
-    unique: HashMap<u64, MachineId>,
-}
-
-#[derive(Debug)]
-struct KnownDpu {
-    host: MachineId,
-    /// Microseconds since the epoch; 0 if it has never reported.
-    reported_at: AtomicU64,
-}
-
-/// VPCs and security groups.
-#[derive(Debug, Default)]
-pub(crate) struct Networks {
-    vpcs: HashMap<VpcId, Vpc>,
-    groups: HashMap<String, SecurityGroup>,
-}
-
-/// What a transaction has changed.
-#[derive(Debug, Default)]
-pub(super) struct Touched {
-    /// Hosts, or DPUs in place of their host.
-    pub(super) machines: BTreeSet<MachineId>,
-    pub(super) vpcs: BTreeSet<VpcId>,
-    /// Whether security groups have changed.
-    pub(super) groups: bool,
 }
 
 /// Changed data, as it will be after the commit.
 #[derive(Debug, Default)]
 pub(super) struct SiteUpdate {
     /// `None` for hosts that are deleted.
-    pub(super) hosts: Vec<(MachineId, Option<HostRecord>)>,
+    pub(super) hosts: Vec<(MachineId, Option<Arc<HostRecord>>)>,
     /// `None` for VPCs that are deleted.
     pub(super) vpcs: Vec<(VpcId, Option<Vpc>)>,
     /// All security groups, if one has changed.
     pub(super) groups: Option<Vec<SecurityGroup>>,
-}
-
-impl Touched {
-    pub(super) fn append(&mut self, mut other: Self) {
-        self.machines.append(&mut other.machines);
-        self.vpcs.append(&mut other.vpcs);
-        self.groups |= other.groups;
-    }
+    /// How many more addresses and numbers are in use.
+    pub(super) held: Vec<(PoolId, i64)>,
+    /// How many belong to forgotten owners, if that has changed.
+    pub(super) forgotten: Option<BTreeMap<PoolId, u64>>,
 }
 
 impl SiteCache {
+    /// An empty one. Its revisions begin at a random number, so that they differ from those of every other one.
+    pub(super) fn new() -> Self {
+        let (high, low) = uuid::Uuid::new_v4().as_u64_pair();
+        Self { revision: ((high ^ low) >> 1).into(), ..Self::default() }
+    }
+
     fn read(&self) -> RwLockReadGuard<'_, KnownHosts> {
         self.hosts.read().unwrap_or_else(PoisonError::into_inner)
     }
@@ -103,15 +79,18 @@ impl SiteCache {
 
     /// Replaces what has changed. Called in the order of the commits.
     pub(super) fn publish(&self, changed: SiteUpdate, now: Timestamp) {
+        let revision = self.revision.fetch_add(1, Ordering::Relaxed);
         if !changed.vpcs.is_empty() || changed.groups.is_some() {
-            self.networks.write().unwrap_or_else(PoisonError::into_inner).replace(changed.vpcs, changed.groups);
-        }
-        if changed.hosts.is_empty() {
-            return;
+            self.networks.write().unwrap_or_else(PoisonError::into_inner).replace(
+                changed.vpcs,
+                changed.groups,
+                revision,
+            );
         }
         let mut known = self.write();
+        known.stats.count_pools(changed.held, changed.forgotten);
         for (host, record) in changed.hosts {
-            known.replace(&host, record, now);
+            known.replace(&host, record, revision, now);
         }
     }
 
@@ -122,16 +101,27 @@ impl SiteCache {
 
     /// The record of a DPU's host.
     pub(crate) fn host_of_dpu(&self, dpu: &MachineId) -> Option<Arc<HostRecord>> {
-        let known = self.read();
-        known.records.get(&known.dpus.get(dpu)?.host).cloned()
+        self.host_with_revision(dpu).map(|(record, _)| record)
     }
 
-    /// A host's record, given its id or that of one of its DPUs, with the times of the last reports.
+    /// The same, with the revision of the site in which it last changed.
+    pub(crate) fn host_with_revision(&self, dpu: &MachineId) -> Option<(Arc<HostRecord>, u64)> {
+        self.read().dpus.get(dpu).map(|known| (Arc::clone(&known.host), known.revision))
+    }
+
+    /// A host's record, given its id or that of one of its DPUs.
+    pub(crate) fn host_of(&self, machine: &MachineId) -> Option<Arc<HostRecord>> {
+        self.host(machine).or_else(|| self.host_of_dpu(machine))
+    }
+
+    /// The same with the times of the last reports.
     pub(crate) fn current(&self, machine: &MachineId) -> Option<HostRecord> {
+        // Under one lock: the time of a newer report must not be put on an older one.
         let known = self.read();
-        let host = known.dpus.get(machine).map_or(machine, |dpu| &dpu.host);
-        let record = Arc::clone(known.records.get(host)?);
-        Some(known.with_report_times(&record))
+        let record = known.records.get(machine).or_else(|| Some(&known.dpus.get(machine)?.host))?;
+        let mut record = HostRecord::clone(record);
+        known.set_report_times(&mut record);
+        Some(record)
     }
 
     /// The record of the host with this machine id, or otherwise with this name, with the times of the last reports.
@@ -139,18 +129,27 @@ impl SiteCache {
     /// # Errors
     /// [`StoreError::Missing`] if there is none.
     pub(crate) fn find(&self, id_or_name: &str) -> Result<HostRecord> {
+        let is_host = |record: &HostRecord| [record.host.id.as_str(), &record.host.name].contains(&id_or_name);
+        let found = self.find_machine(id_or_name).filter(is_host);
+        found.ok_or_else(|| StoreError::missing("host", id_or_name.escape_default()))
+    }
+
+    /// The same, which can also be the id or name of one of its DPUs.
+    pub(crate) fn find_machine(&self, id_or_name: &str) -> Option<HostRecord> {
+        let by_id = id_or_name.parse().ok().and_then(|id| self.current(&id));
+        by_id.or_else(|| self.current(&self.with_name(id_or_name)?))
+    }
+
+    /// The host that has this name, or a DPU with it.
+    fn with_name(&self, name: &str) -> Option<MachineId> {
         let known = self.read();
-        let by_id = id_or_name.parse().ok().and_then(|id: MachineId| known.records.get(&id));
-        let by_name = || known.with(id_or_name).filter(|record| record.host.name == id_or_name);
-        let found = by_id.or_else(by_name);
-        let record = found.ok_or_else(|| StoreError::missing("host", id_or_name.escape_default()))?;
-        Ok(known.with_report_times(record))
+        let of_dpu = || known.with(name).filter(|record| record.names().any(|known| known == name));
+        known.by_name.get(name).or_else(of_dpu).map(|record| record.host.id.clone())
     }
 
     /// Whether a host or DPU has this name.
     pub(crate) fn has_name(&self, name: &str) -> bool {
-        let known = self.read();
-        known.with(name).is_some_and(|record| record.names().any(|known| known == name))
+        self.with_name(name).is_some()
     }
 
     /// Name of the machine that has an address, with its field, if it is one of the `wanted` ones.
@@ -170,12 +169,25 @@ impl SiteCache {
         self.read().records.values().cloned().collect()
     }
 
-    /// The records of hosts by name, with the times of the last reports.
-    pub(crate) fn list(&self, wanted: impl Fn(&HostRecord) -> bool) -> Vec<HostRecord> {
-        let mut hosts = self.all();
-        hosts.retain(|record| wanted(record));
-        hosts.sort_by(|one, other| one.host.name.cmp(&other.host.name));
-        hosts.iter().filter_map(|record| self.current(&record.host.id)).collect()
+    /// The same by name, from after this name on. They are taken as they are needed, so not all at the same time.
+    pub(crate) fn after(&self, name: &str) -> impl Iterator<Item = Arc<HostRecord>> + use<'_> {
+        let mut last = name.to_owned();
+        let slices = std::iter::from_fn(move || {
+            let known = self.read();
+            let rest = known.by_name.range::<str, _>((Bound::Excluded(last.as_str()), Bound::Unbounded));
+            let slice: Vec<_> = rest.take(UNDER_ONE_LOCK).map(|(_, record)| Arc::clone(record)).collect();
+            last.clone_from(&slice.last()?.host.name);
+            Some(slice)
+        });
+        slices.flatten()
+    }
+
+    /// The next hosts of an endless round over all, each at most once; `last` keeps the place.
+    pub(crate) fn next_in_turn(&self, last: &mut String, most: usize) -> Vec<MachineId> {
+        let before = self.after("").take_while(|record| record.host.name <= *last);
+        let hosts: Vec<_> = self.after(last).chain(before).take(most).collect();
+        *last = hosts.last().map(|record| record.host.name.clone()).unwrap_or_default();
+        hosts.iter().map(|record| record.host.id.clone()).collect()
     }
 
     /// The host of an instance.
@@ -183,9 +195,14 @@ impl SiteCache {
         self.read().instances.get(&id).cloned()
     }
 
-    /// How many DPUs have reported since then.
-    pub(super) fn dpus_heard(&self, since: Timestamp) -> usize {
-        self.read().dpus.values().filter(|dpu| dpu.reported_at() > Some(since)).count()
+    /// The counts of the site, with the DPUs that have reported since then.
+    pub(super) fn stats(&self, since: Timestamp) -> SiteStats {
+        let known = self.read();
+        SiteStats {
+            dpus_heard: known.dpus.values().filter(|dpu| dpu.reported_at() > Some(since)).count() as u64,
+            first_certificate_end: known.dpus.values().filter_map(|dpu| dpu.certificate_expiry).min(),
+            ..known.stats.clone()
+        }
     }
 
     /// Ids of all hosts.
@@ -195,19 +212,13 @@ impl SiteCache {
 
     /// The hosts to compare with the database next, in turns.
     pub(super) fn next_to_check(&self, most: usize) -> Vec<MachineId> {
-        let mut hosts = self.host_ids();
-        hosts.sort_unstable();
-        let most = most.min(hosts.len());
-        let start = self.checked.fetch_add(most, Ordering::Relaxed) % hosts.len().max(1);
-        hosts.rotate_left(start);
-        hosts.truncate(most);
-        hosts
+        self.next_in_turn(&mut self.checked.lock().unwrap_or_else(PoisonError::into_inner), most)
     }
 
     /// Records that a DPU has reported the same as last time.
-    pub(crate) fn reported(&self, dpu: &MachineId, now: Timestamp) {
+    pub(crate) fn reported(&self, dpu: &str, now: Timestamp) {
         if let Some(known) = self.read().dpus.get(dpu) {
-            known.reported_at.fetch_max(now.micros(), Ordering::Relaxed);
+            known.reported(now);
         }
     }
 
@@ -216,12 +227,14 @@ impl SiteCache {
         self.read().set_report_times(record);
     }
 
-    /// DPUs that have reported since the times were last written.
-    pub(super) fn report_times_since_written(&self) -> Vec<(MachineId, Timestamp)> {
+    /// When each DPU last reported; none if no time has changed since they were written.
+    pub(super) fn report_times_to_write(&self) -> Vec<(MachineId, Timestamp)> {
         let written = Timestamp::from_micros(self.times_written_at.load(Ordering::Relaxed));
         let known = self.read();
-        let times = known.dpus.iter().filter_map(|(dpu, known)| Some((dpu.clone(), known.reported_at()?)));
-        times.filter(|(_, at)| *at >= written).collect()
+        if known.dpus.values().all(|known| known.reported_at() < Some(written)) {
+            return Vec::new();
+        }
+        known.dpus.iter().filter_map(|(dpu, known)| Some((dpu.clone(), known.reported_at()?))).collect()
     }
 
     pub(super) fn report_times_written(&self, now: Timestamp) {
@@ -231,120 +244,5 @@ impl SiteCache {
     /// VPCs and security groups. Writers wait while this is held.
     pub(crate) fn networks(&self) -> RwLockReadGuard<'_, Networks> {
         self.networks.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// The hosts of changed machines, as far as they are known here.
-    pub(super) fn hosts_of(&self, machines: &BTreeSet<MachineId>) -> BTreeSet<MachineId> {
-        let known = self.read();
-        machines.iter().map(|id| known.dpus.get(id).map_or(id, |dpu| &dpu.host).clone()).collect()
-    }
-}
-
-impl KnownHosts {
-    fn replace(&mut self, host: &MachineId, record: Option<HostRecord>, now: Timestamp) {
-        let mut reported = HashMap::new();
-        let former = self.records.remove(host);
-        if let Some(instance) = former.as_ref().and_then(|former| former.instance.as_ref()) {
-            self.instances.remove(&instance.id);
-        }
-        for dpu in former.iter().flat_map(|former| &former.dpus) {
-            if let Some(known) = self.dpus.remove(&dpu.id) {
-                // A time in the future is from a clock that was ahead.
-                reported.insert(dpu.id.clone(), known.reported_at.into_inner().min(now.micros()));
-            }
-        }
-        if former.as_ref().map(|former| (&former.host, &former.dpus))
-            != record.as_ref().map(|new| (&new.host, &new.dpus))
-        {
-            for hash in former.iter().flat_map(|former| unique_of(former)) {
-                if self.unique.get(&hash) == Some(host) {
-                    self.unique.remove(&hash);
-                }
-            }
-            let new = record.iter().flat_map(unique_of);
-            self.unique.extend(new.map(|hash| (hash, host.clone())));
-        }
-        let Some(record) = record else { return };
-        for dpu in &record.dpus {
-            let stored = record.observations.get(&dpu.id).map(|seen| seen.observed_at.micros());
-            let reported_at = stored.map_or(0, |stored| stored.max(reported.remove(&dpu.id).unwrap_or_default()));
-            let known = KnownDpu { host: host.clone(), reported_at: reported_at.into() };
-            self.dpus.insert(dpu.id.clone(), known);
-        }
-        if let Some(instance) = &record.instance {
-            self.instances.insert(instance.id, host.clone());
-        }
-        self.records.insert(host.clone(), Arc::new(record));
-    }
-
-    /// The record of the host that is probably the one with a unique name or address.
-    fn with(&self, unique: impl Hash) -> Option<&Arc<HostRecord>> {
-        self.records.get(self.unique.get(&hash_of(unique))?)
-    }
-
-    fn with_report_times(&self, record: &HostRecord) -> HostRecord {
-        let mut record = record.clone();
-        self.set_report_times(&mut record);
-        record
-    }
-
-    fn set_report_times(&self, record: &mut HostRecord) {
-        for (dpu, seen) in &mut record.observations {
-            let Some(at) = self.dpus.get(dpu).and_then(KnownDpu::reported_at) else { continue };
-            let stored = std::mem::replace(&mut seen.observed_at, at);
-            // The health that came with the report.
-            for applied in record.health.get_mut(dpu).into_iter().flatten() {
-                if applied.report.observed_at == Some(stored) {
-                    applied.report.observed_at = Some(at);
-                }
-            }
-        }
-    }
-}
-
-fn hash_of(unique: impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    unique.hash(&mut hasher);
-    hasher.finish()
-}
-
-/// Hashes of what only one machine may have.
-fn unique_of(record: &HostRecord) -> Vec<u64> {
-    let addresses = record.dpus.iter().flat_map(Dpu::addresses).chain(record.host.addresses());
-    addresses.map(|(_, address)| hash_of(address)).chain(record.names().map(hash_of)).collect()
-}
-
-impl KnownDpu {
-    fn reported_at(&self) -> Option<Timestamp> {
-        Some(self.reported_at.load(Ordering::Relaxed)).filter(|at| *at > 0).map(Timestamp::from_micros)
-    }
-}
-
-impl Networks {
-    fn replace(&mut self, vpcs: Vec<(VpcId, Option<Vpc>)>, groups: Option<Vec<SecurityGroup>>) {
-        for (id, vpc) in vpcs {
-            match vpc {
-                Some(vpc) => drop(self.vpcs.insert(id, vpc)),
-                None => drop(self.vpcs.remove(&id)),
-            }
-        }
-        if let Some(groups) = groups {
-            self.groups = groups.into_iter().map(|group| (group.name.clone(), group)).collect();
-        }
-    }
-
-    /// All VPCs, in no order.
-    pub(crate) fn vpcs(&self) -> impl Iterator<Item = &Vpc> {
-        self.vpcs.values()
-    }
-
-    /// A VPC by id.
-    pub(crate) fn vpc(&self, id: VpcId) -> Option<&Vpc> {
-        self.vpcs.get(&id)
-    }
-
-    /// A security group by name.
-    pub(crate) fn group(&self, name: &str) -> Option<&SecurityGroup> {
-        self.groups.get(name)
     }
 }

@@ -1,8 +1,8 @@
-//! Counts over the whole site, for metrics.
+//! Counts over the whole site, for metrics. They are kept up to date with each change of the site in memory.
 
 use std::collections::BTreeMap;
 
-use super::{Holdings, HostRecord, OutcomeKind, Result, Store, error::failed, row::Row};
+use super::{Holdings, HostRecord, OutcomeKind, PoolId, Result, Store};
 use crate::Timestamp;
 
 /// Counts of a site.
@@ -26,64 +26,59 @@ pub struct SiteStats {
     pub first_certificate_end: Option<i64>,
     /// Instances.
     pub instances: u64,
-    /// Addresses and numbers in use, by pool and family: `ipv4`, `ipv6`, or empty for numbers.
-    pub pools: BTreeMap<(String, &'static str), Holdings>,
+    /// Addresses and numbers in use.
+    pub pools: BTreeMap<PoolId, Holdings>,
     /// Open work orders, by action.
     pub work_by_action: BTreeMap<String, u64>,
 }
 
 impl Store {
-    /// Counts everything. Only addresses and numbers are counted by the database, as those of forgotten machines are only there.
+    /// The counts of the site.
     ///
     /// # Errors
-    /// If the database fails.
+    /// If the site is not in memory yet and the database fails.
     pub async fn stats(&self, heard_since: Timestamp) -> Result<SiteStats> {
-        let site = self.cached().await?;
-        let mut stats = SiteStats { dpus_heard: site.dpus_heard(heard_since) as u64, ..SiteStats::default() };
-        for record in site.all() {
-            stats.add(&record);
-        }
-        let mut tx = self.read().await?;
-        let rows = sqlx::query(
-            "SELECT pool, family, COUNT(*) AS held, COUNT(forgotten_at) AS forgotten FROM ( \
-             SELECT pool, forgotten_at, CASE WHEN address LIKE '%:%' THEN 'ipv6' ELSE 'ipv4' END AS family FROM addresses \
-             UNION ALL SELECT pool, forgotten_at, '' AS family FROM pool_numbers) in_use GROUP BY pool, family",
-        )
-        .fetch_all(&mut *tx.inner)
-        .await
-        .map_err(failed("counting addresses and numbers"))?;
-        for row in rows.iter().map(Row) {
-            let family = row.text("family")?;
-            let family = ["ipv4", "ipv6"].into_iter().find(|known| *known == family).unwrap_or_default();
-            stats.pools.insert((row.text("pool")?, family), Holdings::read(&row)?);
-        }
-        Ok(stats)
+        Ok(self.cached().await?.stats(heard_since))
     }
 }
 
 impl SiteStats {
-    fn add(&mut self, record: &HostRecord) {
-        let count = |counts: &mut BTreeMap<String, u64>, name: &str| match counts.get_mut(name) {
-            Some(count) => *count += 1,
-            None => drop(counts.insert(name.to_owned(), 1)),
+    /// Adds a host with `sign` 1, and takes it out again with -1.
+    pub(super) fn count(&mut self, record: &HostRecord, sign: i64) {
+        let add = |count: &mut u64, applies: bool| *count = count.saturating_add_signed(sign * i64::from(applies));
+        let add_named = |counts: &mut BTreeMap<String, u64>, name: &str| {
+            let count = counts.entry(name.to_owned()).or_default();
+            add(count, true);
+            if *count == 0 {
+                counts.remove(name);
+            }
         };
-        count(&mut self.hosts_by_state, record.life.state.as_str());
-        match record.life.outcome.kind {
-            OutcomeKind::Wait => self.waiting += 1,
-            OutcomeKind::Error => self.failing += 1,
-            OutcomeKind::None | OutcomeKind::Go => {}
-        }
-        self.instances += u64::from(record.instance.is_some());
+        add_named(&mut self.hosts_by_state, record.life.state.as_str());
+        add(&mut self.waiting, record.life.outcome.kind == OutcomeKind::Wait);
+        add(&mut self.failing, record.life.outcome.kind == OutcomeKind::Error);
+        add(&mut self.instances, record.instance.is_some());
         for order in &record.work {
-            count(&mut self.work_by_action, &order.line.name);
+            add_named(&mut self.work_by_action, &order.line.name);
         }
         for dpu in &record.dpus {
-            self.dpus += 1;
-            self.dpus_held += u64::from(record.numbers_of(&dpu.id).held.is_some());
+            add(&mut self.dpus, true);
+            add(&mut self.dpus_held, record.numbers_of(&dpu.id).held.is_some());
             let mut reports = record.health.get(&dpu.id).into_iter().flatten();
-            self.dpus_alerting += u64::from(reports.any(|applied| !applied.report.alerts.is_empty()));
-            let end = record.observations.get(&dpu.id).and_then(|seen| seen.certificate_expiry);
-            self.first_certificate_end = self.first_certificate_end.into_iter().chain(end).min();
+            add(&mut self.dpus_alerting, reports.any(|applied| !applied.report.alerts.is_empty()));
+        }
+    }
+
+    /// Notes how many more are `held`, and how many are `forgotten` now if that has changed.
+    pub(super) fn count_pools(&mut self, held: Vec<(PoolId, i64)>, forgotten: Option<BTreeMap<PoolId, u64>>) {
+        for (pool, more) in held {
+            let holdings = self.pools.entry(pool).or_default();
+            holdings.held = holdings.held.saturating_add_signed(more);
+        }
+        self.pools.retain(|_, holdings| holdings.held > 0);
+        if let Some(forgotten) = forgotten {
+            for (pool, holdings) in &mut self.pools {
+                holdings.forgotten = forgotten.get(pool).copied().unwrap_or_default();
+            }
         }
     }
 }

@@ -152,6 +152,9 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub(crate) async fn vpcs_of_prefixes(&mut self, prefixes: &[VpcPrefixId]) -> Result<Vec<Vpc>> {
+        if let Some(vpcs) = self.unchanged_vpcs(prefixes) {
+            return Ok(vpcs);
+        }
         let mut ids = BTreeSet::new();
         for some in prefixes.chunks(CHUNK) {
             let text = format!("SELECT vpc_id FROM vpc_prefixes WHERE id IN ({})", places(1, some.len()));
@@ -159,10 +162,34 @@ impl Tx {
             let rows = query.fetch_all(&mut *self.inner).await.map_err(failed("reading VPC prefixes"))?;
             ids.extend(rows.iter().map(|row| Row(row).parsed::<VpcId>("vpc_id")).collect::<Result<Vec<_>>>()?);
         }
-        match self.unchanged_vpcs(&ids) {
-            Some(vpcs) => Ok(vpcs),
-            None => self.vpcs_by_id(&ids.into_iter().collect::<Vec<_>>()).await,
+        self.vpcs_by_id(&ids.into_iter().collect::<Vec<_>>()).await
+    }
+
+    /// The VPC with this id, or otherwise with this name.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub(crate) async fn find_vpc(&mut self, id_or_name: &str) -> Result<Option<Vpc>> {
+        let select =
+            "SELECT id FROM vpcs WHERE id = $1 OR name = $1 ORDER BY CASE WHEN id = $1 THEN 0 ELSE 1 END LIMIT 1";
+        Ok(self.selected_vpcs(select, id_or_name).await?.pop())
+    }
+
+    /// VPCs that have this security group.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub(crate) async fn vpcs_with_group(&mut self, group: &str) -> Result<Vec<Vpc>> {
+        self.selected_vpcs("SELECT id FROM vpcs WHERE security_group = $1 ORDER BY name", group).await
+    }
+
+    async fn selected_vpcs(&mut self, select: &'static str, text: &str) -> Result<Vec<Vpc>> {
+        // PostgreSQL refuses texts with a NUL byte.
+        if text.contains('\0') {
+            return Ok(Vec::new());
         }
+        let rows = sqlx::query(select).bind(text).fetch_all(&mut *self.inner).await.map_err(failed("reading VPCs"))?;
+        self.vpcs_by_id(&rows.iter().map(|row| Row(row).parsed("id")).collect::<Result<Vec<_>>>()?).await
     }
 
     /// VPCs with these ids, or all.

@@ -6,7 +6,7 @@ use proto::{ConfigVersion, MachineId};
 use serde::{Deserialize, Serialize, de::IntoDeserializer};
 
 use super::{
-    Action, DpuLife, Result, StoreError, Tx,
+    Action, DpuLife, Parts, Result, StoreError, Tx,
     actions::read_action,
     error::failed,
     row::{Row, micros},
@@ -157,7 +157,7 @@ impl Tx {
         .bind(stay.dpu.as_ref().map(MachineId::as_str))
         .bind(micros(stay.since))
         .bind(i64::try_from(limit.as_micros()).unwrap_or(i64::MAX))
-        .execute(self.changing(host))
+        .execute(self.changing_only(host, Parts::JOURNAL))
         .await
         .map_err(failed(WRITING))?;
         self.changes_work = true;
@@ -181,7 +181,7 @@ impl Tx {
         .bind(order.end.map(|end| end.result.to_string()))
         .bind(order.end.map(|end| micros(end.at)))
         .bind(order.id.to_string())
-        .execute(self.changing(&order.host))
+        .execute(self.changing_only(&order.host, Parts::JOURNAL))
         .await
         .map_err(failed(WRITING))?;
         self.changes_work = true;
@@ -203,6 +203,9 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn open_work_of(&mut self, host: &MachineId) -> Result<Vec<WorkOrder>> {
+        if let Some(record) = self.unchanged(host, Parts::JOURNAL) {
+            return Ok(record.work.clone());
+        }
         let open = select!("WHERE work_orders.host_id = $1 AND ended IS NULL ORDER BY actions.number");
         let rows = sqlx::query(open).bind(host.as_str()).fetch_all(&mut *self.inner).await.map_err(failed(READING))?;
         rows.iter().map(|row| read(&Row(row))).collect()

@@ -128,9 +128,10 @@ async fn a_call_costs_the_same_once_the_site_has_grown(database: &Database) {
     let mut site = GrowingSite::start(database).await;
     site.grow(50).await;
     let small = site.costs().await;
-    site.grow(500).await;
+    site.grow(1_000).await;
     let large = site.costs().await;
     assert_eq!(large, small, "statements, rows and decisions of polls, and of unchanged reports");
+    assert_eq!(large, [[0; 3]; 2]);
     let _ = site.stop.send(());
     site.reconciler.await.unwrap();
 }

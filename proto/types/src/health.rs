@@ -1,5 +1,7 @@
 //! Health reports, the type that the rules, the controller and the agent share.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use crate::Timestamp;
@@ -12,8 +14,8 @@ pub struct HealthReport {
     pub source: String,
     /// When it was observed.
     pub observed_at: Option<Timestamp>,
-    /// Probes that found nothing wrong.
-    pub successes: Vec<HealthSuccess>,
+    /// Probes that found nothing wrong. Shared, as they are most of a report, and the same on most DPUs.
+    pub successes: Arc<Vec<HealthSuccess>>,
     /// Probes that found a problem.
     pub alerts: Vec<HealthAlert>,
     /// What triggered the probes.

@@ -53,6 +53,13 @@ impl fmt::Display for MachineId {
     }
 }
 
+/// Maps with ids as keys can be asked with a text.
+impl std::borrow::Borrow<str> for MachineId {
+    fn borrow(&self) -> &str {
+        &self.0
+    }
+}
+
 impl AsRef<str> for MachineId {
     fn as_ref(&self) -> &str {
         &self.0

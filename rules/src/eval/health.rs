@@ -187,7 +187,7 @@ impl Merge {
     fn add(&mut self, part: &Contribution<'_>) {
         if let Content::Stored(report) = part.content {
             self.observed_at = earlier(self.observed_at, report.observed_at);
-            for success in &report.successes {
+            for success in report.successes.iter() {
                 self.successes.insert((success.id.clone(), success.target.clone()), success.clone());
             }
         }
@@ -214,7 +214,7 @@ impl Merge {
         HealthReport {
             source,
             observed_at: self.observed_at,
-            successes: self.successes.into_values().collect(),
+            successes: self.successes.into_values().collect::<Vec<_>>().into(),
             alerts: self.alerts.into_values().collect(),
             triggered_by: None,
         }

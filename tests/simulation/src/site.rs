@@ -168,11 +168,15 @@ impl Site {
 
     /// Hosts that the controller marked are evaluated next.
     async fn take_marks(&mut self) {
-        let marked = tokio::select! {
-            biased;
-            marked = self.controller.dirty.take() => marked,
-            () = ready(()) => return,
-        };
+        let mut marked = Vec::new();
+        loop {
+            tokio::select! {
+                biased;
+                more = self.controller.dirty.take() => marked.extend(more),
+                more = self.controller.dirty.take_routine() => marked.extend(more),
+                () = ready(()) => break,
+            }
+        }
         let now = self.clock.elapsed();
         for host in self.hosts.iter_mut().filter(|host| marked.contains(&host.id)) {
             host.evaluation = host.evaluation.min(now);

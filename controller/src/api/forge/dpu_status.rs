@@ -45,7 +45,7 @@ impl ForgeService {
         let held = Runs::of_report(&observation).never_given(&record.host, record.instance.as_ref(), now);
         let same = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last));
         if held.is_none() && same && former.is_some_and(|former| repeats(&report, former)) {
-            cache.reported(&dpu.id, now);
+            cache.reported(dpu.id.as_str(), now);
             self.dirty.mark_reported(&dpu.host);
             return Ok(());
         }
@@ -67,9 +67,9 @@ impl ForgeService {
     pub(super) async fn all_statuses(&self) -> Result<forge::ManagedHostNetworkStatusResponse, Status> {
         let cache = self.store.cached().await.map_err(from_store)?;
         let mut all = Vec::new();
-        let mut reports: Vec<_> = cache.list(|_| true).into_iter().flat_map(HostRecord::reports_of_dpus).collect();
-        reports.sort_by(|(one, _), (other, _)| one.dpu.cmp(&other.dpu));
-        for (seen, reports) in reports {
+        let records = cache.after("").filter_map(|record| cache.current(&record.host.id));
+        for (seen, reports) in records.flat_map(HostRecord::reports_of_dpus) {
+            tokio::task::consume_budget().await;
             let agent = reports.into_iter().map(|entry| entry.report).find(|report| report.source == AGENT_SOURCE);
             all.push(forge::DpuNetworkStatus {
                 dpu_machine_id: Some((&seen.dpu).into()),
@@ -89,6 +89,7 @@ impl ForgeService {
                 dpu_extension_services: seen.details.extension_services,
             });
         }
+        all.sort_by_cached_key(|status| status.dpu_machine_id.clone().map(|dpu| dpu.id));
         Ok(forge::ManagedHostNetworkStatusResponse { all })
     }
 }

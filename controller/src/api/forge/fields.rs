@@ -1,5 +1,7 @@
 //! Parses fields of requests: ids, versions, short texts. For the handlers of this module.
 
+use std::fmt::Display;
+
 use proto::{ConfigVersion, MachineId, MachineKind, common};
 use tonic::Status;
 
@@ -11,7 +13,7 @@ const LONGEST_NAME: usize = 256;
 /// Limit for descriptions, in bytes.
 const LONGEST_DESCRIPTION: usize = 4_096;
 
-pub(super) fn invalid(field: &str, fault: impl std::fmt::Display) -> Status {
+pub(super) fn invalid(field: &(impl Display + ?Sized), fault: impl Display) -> Status {
     Status::invalid_argument(format!("{field}: {fault}"))
 }
 
@@ -36,7 +38,7 @@ pub(super) fn version(field: &str, text: Option<&str>) -> Result<Option<ConfigVe
 }
 
 /// A short text without control characters.
-pub(super) fn name(field: &str, text: &str) -> Result<String, Status> {
+pub(super) fn name(field: &(impl Display + ?Sized), text: &str) -> Result<String, Status> {
     if text.len() > LONGEST_NAME {
         return Err(invalid(field, format_args!("is longer than {LONGEST_NAME} bytes")));
     }
@@ -55,6 +57,6 @@ pub(super) fn description(field: &str, text: &str) -> Result<(), Status> {
 }
 
 /// A short text that is not empty.
-pub(super) fn required_name(field: &str, text: &str) -> Result<String, Status> {
+pub(super) fn required_name(field: &(impl Display + ?Sized), text: &str) -> Result<String, Status> {
     if text.trim().is_empty() { Err(invalid(field, "is missing")) } else { name(field, text) }
 }

@@ -22,7 +22,6 @@ mod wishes;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use held::Runs;
 use proto::{
     common,
     forge::{self, forge_server::Forge},
@@ -111,8 +110,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ManagedHostNetworkConfigRequest>,
     ) -> ForgeResult<forge::ManagedHostNetworkConfigResponse> {
-        let runs = Runs::of_request(request.metadata());
-        self.network_config(&Caller::of(&request), request.into_inner(), runs).await.map(Response::new)
+        self.network_config(&Caller::of(&request), request.get_ref(), request.metadata()).await
     }
 
     async fn record_dpu_network_status(&self, request: Request<forge::DpuNetworkStatus>) -> ForgeResult<()> {

@@ -1,7 +1,7 @@
 //! `GetManagedHostNetworkConfig`: a DPU's desired configuration, or `NOT_FOUND` if the site does not know the DPU.
 
 use proto::{MachineId, forge};
-use tonic::Status;
+use tonic::{Response, Status, metadata::MetadataMap};
 
 use super::{
     ForgeService,
@@ -20,13 +20,13 @@ impl ForgeService {
     pub(super) async fn network_config(
         &self,
         caller: &Caller,
-        request: forge::ManagedHostNetworkConfigRequest,
-        runs: Runs,
-    ) -> Result<forge::ManagedHostNetworkConfigResponse, Status> {
+        request: &forge::ManagedHostNetworkConfigRequest,
+        metadata: &MetadataMap,
+    ) -> Result<Response<forge::ManagedHostNetworkConfigResponse>, Status> {
         let id = dpu_id("dpu_machine_id", request.dpu_machine_id.as_ref())?;
         caller.speaks_of(&id)?;
         let cache = self.store.cached().await.map_err(from_store)?;
-        let record = cache.host_of_dpu(&id);
+        let (record, revision) = cache.host_with_revision(&id).unzip();
         let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(&id)?))) else {
             return Err(unknown(&self.store, &id).await);
         };
@@ -34,7 +34,7 @@ impl ForgeService {
         if let Some(held) = &numbers.held {
             return Err(refusal(&id, &dpu.name, held));
         }
-        if let Some(held) = runs.never_given(host, instance, Timestamp::now()) {
+        if let Some(held) = Runs::of_request(metadata).never_given(host, instance, Timestamp::now()) {
             let mut tx = self.store.write().await.map_err(from_store)?;
             hold(&mut tx, dpu, &held).await.map_err(from_store)?;
             tx.commit().await.map_err(from_store)?;
@@ -49,7 +49,11 @@ impl ForgeService {
         }
         let networks = cache.networks();
         let (vpcs, groups) = instance.map(|instance| networks_of(instance, &networks)).unwrap_or_default();
-        Ok(desired_config(DesiredInput {
+        // It names all that the configuration is made of; the site's settings change only with a restart.
+        let revisions = (revision.unwrap_or_default(), networks.revision_of(&vpcs, &groups));
+        let tag = format!("{:x}-{:x}", revisions.0, revisions.1);
+        let is_known = metadata.get(proto::CONFIG_TAG).is_some_and(|known| *known == tag);
+        let input = DesiredInput {
             site,
             host,
             dpu,
@@ -59,7 +63,11 @@ impl ForgeService {
             instance,
             vpcs: &vpcs,
             groups: &groups,
-        }))
+        };
+        let mut response = Response::new(if is_known { Default::default() } else { desired_config(input) });
+        let tag = tag.try_into().map_err(|_| Status::internal("the tag of a configuration is no text"))?;
+        response.metadata_mut().insert(proto::CONFIG_TAG, tag);
+        Ok(response)
     }
 }
 

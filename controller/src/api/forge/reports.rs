@@ -98,8 +98,9 @@ pub(super) fn read(
     }
     let mut successes = Vec::with_capacity(report.successes.len());
     for (place, success) in report.successes.into_iter().enumerate() {
-        let field = format!("{field}.successes[{place}]");
-        let id = required_name(&format!("{field}.id"), &success.id)?;
+        // Every report of every DPU has many, so their fields are written out only for a refusal.
+        let field = format_args!("{field}.successes[{place}]");
+        let id = required_name(&format_args!("{field}.id"), &success.id)?;
         bounded_target(&field, success.target.as_deref())?;
         successes.push(HealthSuccess { id, target: success.target });
     }
@@ -107,13 +108,13 @@ pub(super) fn read(
     Ok(HealthReport {
         source,
         observed_at: Some(report.observed_at.map_or(now, past)),
-        successes,
+        successes: successes.into(),
         alerts,
         triggered_by,
     })
 }
 
-fn bounded_target(field: &str, target: Option<&str>) -> Result<(), Status> {
+fn bounded_target(field: &impl std::fmt::Display, target: Option<&str>) -> Result<(), Status> {
     match target {
         Some(target) if target.len() > LONGEST_TARGET => {
             Err(invalid(&format!("{field}.target"), format_args!("is longer than {LONGEST_TARGET} bytes")))

@@ -51,7 +51,8 @@ impl ForgeService {
     ) -> Result<forge::ForgeAgentControlResponse, Status> {
         let id = own_machine(caller, request.machine_id.as_ref())?;
         let now = Timestamp::now();
-        let record = self.store.read().await.map_err(from_store)?.record_of_machine(&id).await.map_err(from_store)?;
+        let record = self.store.cached().await.map_err(from_store)?.current(&id);
+        let record = record.ok_or_else(|| from_store(crate::store::StoreError::missing("host", &id)))?;
         let task = self.judge.scout_task(&record, &id);
         if id != record.host.id {
             return Ok(answer(task, &record));

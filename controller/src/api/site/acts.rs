@@ -19,7 +19,7 @@ impl SiteService {
             seconds => Timestamp::now().before(Duration::from_secs(seconds)),
         };
         let limit = if request.limit == 0 { USUAL } else { request.limit.min(MOST) };
-        let mut tx = self.store.read().await.map_err(from_store)?;
+        let mut tx = self.store.read_for_list().await.map_err(from_store)?;
         let acts = tx.acts(&request.host, &request.author, since, limit).await.map_err(from_store)?;
         Ok(site::ListActsResponse { acts: acts.into_iter().map(view).collect() })
     }

@@ -10,7 +10,7 @@ use crate::network::{PoolUse, pool_uses};
 
 impl SiteService {
     pub(super) async fn addresses(&self) -> Result<site::ListAddressesResponse, Status> {
-        let mut tx = self.store.read().await.map_err(from_store)?;
+        let mut tx = self.store.read_for_list().await.map_err(from_store)?;
         let addresses = tx.addresses().await.map_err(from_store)?;
         let hosts = tx.hosts().await.map_err(from_store)?;
         let dpus = tx.dpus().await.map_err(from_store)?;
@@ -38,7 +38,7 @@ impl SiteService {
         let network = self.network.as_deref().ok_or_else(|| {
             Status::failed_precondition("the site has no network settings: give a site file with `network`")
         })?;
-        let mut tx = self.store.read().await.map_err(from_store)?;
+        let mut tx = self.store.read_for_list().await.map_err(from_store)?;
         let view = |pool: PoolUse| site::Pool {
             pool: pool.pool,
             vpc: pool.vpc.unwrap_or_default(),

@@ -3,20 +3,22 @@
 use proto::site;
 use tonic::Status;
 
-use super::{SiteService, answer::from_store, summary};
-use crate::store::HostRecord;
+use super::{SiteService, answer::from_store, page::page, summary};
+use crate::store::{HostRecord, StoreError};
 
 impl SiteService {
     pub(super) async fn dpus(&self, request: site::ListDpusRequest) -> Result<site::ListDpusResponse, Status> {
         let cache = self.store.cached().await.map_err(from_store)?;
-        let hosts = match request.host.as_str() {
-            "" => cache.list(|_| true),
-            host => vec![cache.find(host).map_err(from_store)?],
-        };
         let of_host = |record: &HostRecord| -> Vec<site::DpuStatus> {
-            record.dpus.iter().map(|dpu| summary::dpu(record, dpu).status).collect()
+            record.dpus.iter().map(|dpu| summary::dpu(record, dpu)).collect()
         };
-        Ok(site::ListDpusResponse { dpus: hosts.iter().flat_map(of_host).collect() })
+        if !request.host.is_empty() {
+            let missing = || from_store(StoreError::missing("host", request.host.escape_default()));
+            let dpus = of_host(&cache.find_machine(&request.host).ok_or_else(missing)?);
+            return Ok(site::ListDpusResponse { dpus, ..site::ListDpusResponse::default() });
+        }
+        let (hosts, next_page_token) = page(&cache, (&request.page_token, request.page_size), |_| true, of_host).await;
+        Ok(site::ListDpusResponse { dpus: hosts.into_iter().flatten().collect(), next_page_token })
     }
 
     pub(super) async fn forget(&self, request: site::ForgetDpuRequest) -> Result<site::ForgetDpuResponse, Status> {

@@ -24,7 +24,7 @@ impl SiteService {
             host: record.host.name.clone(),
             machine_id: record.host.id.to_string(),
             action_error: action_error(&record),
-            withheld: self.judge().withheld(&record).unwrap_or_default(),
+            withheld: self.judge().withheld(&record, &snapshot).unwrap_or_default(),
             undeclared: self.judge().undeclared(&record),
             work: work::of_host(&record),
             config_errors: config_errors(&record),

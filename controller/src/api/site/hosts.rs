@@ -6,6 +6,7 @@ use tonic::Status;
 use super::{
     SiteService, acts,
     answer::from_store,
+    page::page,
     summary::{self, time},
     work,
 };
@@ -53,21 +54,21 @@ impl SiteService {
         drop(tx);
         let counts =
             add_hosts(&self.store, self.network.as_deref(), &hosts, Timestamp::now()).await.map_err(from_store)?;
-        for host in hosts {
-            self.dirty.mark(host.id);
-        }
+        self.dirty.mark_many(hosts.into_iter().map(|host| host.id));
         Ok(site::AddHostsResponse { added: counts.added, changed: counts.changed, unchanged: counts.unchanged })
     }
 
     pub(super) async fn list(&self, request: site::ListHostsRequest) -> Result<site::ListHostsResponse, Status> {
         let cache = self.store.cached().await.map_err(from_store)?;
-        let hosts = cache.list(|record| record.life.state.as_str().starts_with(&request.state_prefix));
-        Ok(site::ListHostsResponse { hosts: hosts.iter().map(|record| self.summary(record)).collect() })
+        let wanted = |record: &HostRecord| record.life.state.as_str().starts_with(&request.state_prefix);
+        let place = (request.page_token.as_str(), request.page_size);
+        let (hosts, next_page_token) = page(&cache, place, wanted, |record| self.summary(record)).await;
+        Ok(site::ListHostsResponse { hosts, next_page_token })
     }
 
     pub(super) async fn detail(&self, request: site::HostRef) -> Result<site::HostDetail, Status> {
         let record = self.store.cached().await.and_then(|site| site.find(&request.host)).map_err(from_store)?;
-        let dpus = record.dpus.iter().map(|dpu| summary::dpu(&record, dpu).status).collect();
+        let dpus = record.dpus.iter().map(|dpu| summary::dpu(&record, dpu)).collect();
         let mut tx = self.store.read().await.map_err(from_store)?;
         let actions = tx.actions(&record.host.id, MAX_LINES).await.map_err(from_store)?;
         drop(tx);
@@ -105,7 +106,7 @@ impl SiteService {
     }
 
     pub(super) async fn history(&self, request: site::HostHistoryRequest) -> Result<site::HostHistory, Status> {
-        let mut tx = self.store.read().await.map_err(from_store)?;
+        let mut tx = self.store.read_for_list().await.map_err(from_store)?;
         let host = tx.find_host(&request.host).await.map_err(from_store)?;
         let limit = if request.limit == 0 { 50 } else { request.limit.min(MAX_LINES) };
         let lines = tx.history(&host.id, limit).await.map_err(from_store)?;
@@ -133,7 +134,7 @@ impl SiteService {
         site::HostSummary {
             above_sla,
             sla_seconds: sla.and_then(|limit| u64::try_from(limit).ok()).unwrap_or_default(),
-            withheld: self.judge().withheld(record).unwrap_or_default(),
+            withheld: self.judge().withheld(record, &snapshot).unwrap_or_default(),
             ..summary::host(record)
         }
     }

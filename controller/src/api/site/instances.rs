@@ -10,7 +10,7 @@ impl SiteService {
     pub(super) async fn instance_history(&self, request: site::InstanceRef) -> Result<site::InstanceHistory, Status> {
         let id: InstanceId =
             request.instance_id.parse().map_err(|error| Status::invalid_argument(format!("instance_id: {error}")))?;
-        let mut tx = self.store.read().await.map_err(from_store)?;
+        let mut tx = self.store.read_for_list().await.map_err(from_store)?;
         let history = tx.instance_history(id).await.map_err(from_store)?;
         if history.is_empty() {
             return Err(Status::not_found(format!("nothing is known of an instance {id}")));

@@ -10,6 +10,7 @@ mod explain;
 mod follow;
 mod hosts;
 mod instances;
+mod page;
 mod requests;
 mod rule_packs;
 mod security_groups;
@@ -84,13 +85,11 @@ impl SiteService {
         Judge::new(Arc::clone(self.packs.rules()), self.switches.clone())
     }
 
-    /// Commits a change that can affect the networks of instances, and marks their hosts.
-    async fn commit_for_tenants(&self, mut tx: Tx) -> Result<(), Status> {
-        let instances = tx.instances().await.map_err(from_store)?;
+    /// Commits a change that can affect the networks of instances, and marks the hosts that it has changed.
+    async fn commit_for_tenants(&self, tx: Tx) -> Result<(), Status> {
+        let hosts = tx.changed_machines();
         tx.commit().await.map_err(from_store)?;
-        for instance in instances {
-            self.dirty.mark(instance.host);
-        }
+        self.dirty.mark_many(hosts);
         Ok(())
     }
 }

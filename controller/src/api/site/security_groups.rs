@@ -40,8 +40,7 @@ impl SiteService {
 
     pub(super) async fn attach_group(&self, request: site::AttachSecurityGroupRequest) -> Result<(), Status> {
         let mut tx = self.store.write().await.map_err(from_store)?;
-        let vpcs = tx.vpcs().await.map_err(from_store)?;
-        let vpc = known(&vpcs, &request.vpc)?;
+        let vpc = &known(&mut tx, &request.vpc).await?;
         let group = Some(request.group.as_str()).filter(|name| !name.is_empty());
         attach_security_group(&mut tx, vpc, group, Timestamp::now()).await.map_err(from_group)?;
         tx.describe(match group {

@@ -21,7 +21,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         OutcomeKind::Wait => "wait",
         OutcomeKind::Error => "error",
     };
-    let ready = record.dpus.iter().filter(|dpu| self::dpu(record, dpu).ready()).count();
+    let ready = record.dpus.iter().filter(|dpu| is_healthy(record, dpu) && unconverged(record, dpu).is_none()).count();
     site::HostSummary {
         name: record.host.name.clone(),
         machine_id: record.host.id.to_string(),
@@ -38,26 +38,19 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
     }
 }
 
-/// A DPU, and whether it runs the desired versions.
-pub(super) struct DpuView {
-    pub(super) status: site::DpuStatus,
-    converged: bool,
+/// A DPU that could not apply its configuration is not healthy, even if all its probes succeed.
+fn is_healthy(record: &HostRecord, dpu: &Dpu) -> bool {
+    let reports = || record.health.get(&dpu.id).into_iter().flatten().map(|applied| &applied.report);
+    reports().any(|report| report.source == facts::AGENT_SOURCE)
+        && reports().all(|report| report.alerts.is_empty())
+        && record.observations.get(&dpu.id).is_none_or(|seen| seen.network_error.is_none())
 }
 
-impl DpuView {
-    fn ready(&self) -> bool {
-        self.converged && self.status.healthy
-    }
-}
-
-pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> DpuView {
+pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
     let seen = record.observations.get(&dpu.id);
     let text = |version: Option<proto::ConfigVersion>| version.map(|version| version.to_string()).unwrap_or_default();
     let (desired, observed) = (NetworkVersions::desired(record, dpu), NetworkVersions::observed(record, dpu));
-    let alerts: Vec<site::Alert> = machine_alerts(record, &dpu.id, &dpu.name);
-    let reported = record.health.get(&dpu.id).into_iter().flatten();
-    let agent = reported.map(|applied| applied.report.source.as_str()).any(|source| source == facts::AGENT_SOURCE);
-    let status = site::DpuStatus {
+    site::DpuStatus {
         name: dpu.name.clone(),
         machine_id: dpu.id.to_string(),
         host: record.host.name.clone(),
@@ -70,11 +63,9 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> DpuView {
         desired_instance_network_config_version: text(desired.instance),
         applied_instance_network_config_version: text(observed.instance),
         network_config_error: seen.and_then(|seen| seen.network_error.clone()).unwrap_or_default(),
-        // A DPU that could not apply its configuration is not healthy, even if all its probes succeed.
-        healthy: agent && alerts.is_empty() && seen.is_none_or(|seen| seen.network_error.is_none()),
-        alerts,
-    };
-    DpuView { status, converged: unconverged(record, dpu).is_none() }
+        healthy: is_healthy(record, dpu),
+        alerts: machine_alerts(record, &dpu.id, &dpu.name),
+    }
 }
 
 /// Alerts of all reports on the host and its DPUs.

@@ -8,7 +8,7 @@ use super::{SiteService, answer::from_store};
 use crate::{
     Timestamp,
     network::{VpcError, create_vpc, delete_vpc, peer_vpcs},
-    store::{Virtualization, Vpc},
+    store::{Networks, Tx, Virtualization, Vpc},
 };
 
 /// Limits for the prefixes of a VPC, and for its name in bytes.
@@ -44,19 +44,21 @@ impl SiteService {
             .map_err(from_vpc)?;
         tx.describe(format!("created VPC {}", vpc.name));
         tx.commit().await.map_err(from_store)?;
-        Ok(view(vpc, &[]))
+        Ok(view(vpc, &Networks::default()))
     }
 
     pub(super) async fn vpcs(&self) -> Result<site::ListVpcsResponse, Status> {
-        let mut tx = self.store.read().await.map_err(from_store)?;
-        let vpcs = tx.vpcs().await.map_err(from_store)?;
-        Ok(site::ListVpcsResponse { vpcs: vpcs.iter().cloned().map(|vpc| view(vpc, &vpcs)).collect() })
+        let site = self.store.cached().await.map_err(from_store)?;
+        let networks = site.networks();
+        let mut vpcs: Vec<_> = networks.vpcs().map(|vpc| view(vpc.clone(), &networks)).collect();
+        drop(networks);
+        vpcs.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(site::ListVpcsResponse { vpcs })
     }
 
     pub(super) async fn peer(&self, request: site::PeerVpcsRequest) -> Result<(), Status> {
         let mut tx = self.store.write().await.map_err(from_store)?;
-        let vpcs = tx.vpcs().await.map_err(from_store)?;
-        let (one, other) = (known(&vpcs, &request.vpc)?, known(&vpcs, &request.peer)?);
+        let (one, other) = (&known(&mut tx, &request.vpc).await?, &known(&mut tx, &request.peer).await?);
         peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await.map_err(from_vpc)?;
         let did = if request.end { "ended the peering of" } else { "peered" };
         tx.describe(format!("{did} VPCs {} and {}", one.name, other.name));
@@ -65,8 +67,7 @@ impl SiteService {
 
     pub(super) async fn remove_vpc(&self, request: site::DeleteVpcRequest) -> Result<(), Status> {
         let mut tx = self.store.write().await.map_err(from_store)?;
-        let vpcs = tx.vpcs().await.map_err(from_store)?;
-        let vpc = known(&vpcs, &request.vpc)?;
+        let vpc = &known(&mut tx, &request.vpc).await?;
         delete_vpc(&mut tx, vpc).await.map_err(from_vpc)?;
         tx.describe(format!("deleted VPC {}", vpc.name));
         tx.commit().await.map_err(from_store)
@@ -74,9 +75,8 @@ impl SiteService {
 }
 
 /// The VPC that a request names by id or name.
-pub(super) fn known<'a>(vpcs: &'a [Vpc], id_or_name: &str) -> Result<&'a Vpc, Status> {
-    let by_id = vpcs.iter().find(|vpc| vpc.id.to_string() == id_or_name);
-    let found = by_id.or_else(|| vpcs.iter().find(|vpc| vpc.name == id_or_name));
+pub(super) async fn known(tx: &mut Tx, id_or_name: &str) -> Result<Vpc, Status> {
+    let found = tx.find_vpc(id_or_name).await.map_err(from_store)?;
     found.ok_or_else(|| Status::not_found(format!("there is no VPC `{}`", id_or_name.escape_default())))
 }
 
@@ -92,15 +92,16 @@ fn from_vpc(error: VpcError) -> Status {
     }
 }
 
-fn view(vpc: Vpc, all: &[Vpc]) -> site::Vpc {
-    let peers = all.iter().filter(|other| vpc.peers.contains(&other.id));
+fn view(vpc: Vpc, all: &Networks) -> site::Vpc {
+    let mut peers: Vec<_> = vpc.peers.iter().filter_map(|peer| Some(all.vpc(*peer)?.name.clone())).collect();
+    peers.sort();
     site::Vpc {
         id: vpc.id.to_string(),
         name: vpc.name,
         tenant_organization_id: vpc.tenant,
         vni: vpc.vni,
         virtualization: vpc.virtualization.to_string(),
-        peers: peers.map(|peer| peer.name.clone()).collect(),
+        peers,
         security_group: vpc.security_group.unwrap_or_default(),
         prefixes: vpc
             .prefixes

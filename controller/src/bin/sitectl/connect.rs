@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use proto::{
     MachineId,
     forge::{VersionRequest, forge_client::ForgeClient},
-    site::{Alert, HostRef, ListDpusRequest, site_client::SiteClient},
+    site::{Alert, DpuStatus, HostRef, HostSummary, ListDpusRequest, ListHostsRequest, site_client::SiteClient},
 };
 use tonic::{
     Request, Status,
@@ -70,8 +70,10 @@ pub(crate) struct Controller {
     pub(crate) forge: ForgeClient<InterceptedService<Channel, Signed>>,
 }
 
-// Large enough for every response of the operator API; the largest request is a pack with its tests.
-const MESSAGE_LIMIT: usize = 32 << 20;
+// Enough for the lists without pages, such as all addresses, of a site with 100,000 hosts.
+const MESSAGE_LIMIT: usize = 256 << 20;
+/// Hosts that are listed with one call.
+const PAGE_SIZE: u32 = 1_000;
 
 impl ControllerArgs {
     /// Connects to the controller: with several addresses, to the first that is not a standby.
@@ -152,10 +154,39 @@ impl Controller {
         }
     }
 
+    /// All hosts whose state path starts with this.
+    pub(crate) async fn hosts(&mut self, state: &str) -> Result<Vec<HostSummary>, Failure> {
+        let pages = all_pages(async |page_token| {
+            let request = ListHostsRequest { state_prefix: state.to_owned(), page_size: PAGE_SIZE, page_token };
+            let page = self.site.list_hosts(request).await?.into_inner();
+            Ok((page.hosts, page.next_page_token))
+        });
+        pages.await.map_err(self.failure())
+    }
+
+    /// A host by id or name.
+    pub(crate) async fn host(&mut self, host: &str) -> Result<Option<HostSummary>, Failure> {
+        match self.site.get_host(HostRef { host: host.to_owned() }).await {
+            Ok(detail) => Ok(detail.into_inner().summary),
+            Err(status) if status.code() == tonic::Code::NotFound => Ok(None),
+            Err(status) => Err(self.failure()(status)),
+        }
+    }
+
+    /// The DPUs of a host or of a DPU's host, or all if that is empty.
+    pub(crate) async fn dpus(&mut self, machine: &str) -> Result<Vec<DpuStatus>, Failure> {
+        let pages = all_pages(async |page_token| {
+            let request = ListDpusRequest { host: machine.to_owned(), page_size: PAGE_SIZE, page_token };
+            let page = self.site.list_dpus(request).await?.into_inner();
+            Ok((page.dpus, page.next_page_token))
+        });
+        pages.await.map_err(self.failure())
+    }
+
     /// The alerts in all reports on a host or DPU.
     pub(crate) async fn alerts(&mut self, machine: &MachineId) -> Result<Vec<Alert>, Failure> {
         let failure = self.failure();
-        let dpus = self.site.list_dpus(ListDpusRequest::default()).await.map_err(&failure)?.into_inner().dpus;
+        let dpus = self.dpus(machine.as_str()).await?;
         let (host, dpu) = match dpus.into_iter().find(|dpu| dpu.machine_id == machine.as_str()) {
             Some(dpu) => (dpu.host, dpu.name),
             None => (machine.to_string(), String::new()),
@@ -169,16 +200,28 @@ impl Controller {
         if let Ok(id) = name.parse() {
             return Ok(id);
         }
-        let failure = self.failure();
-        let text = match self.site.get_host(HostRef { host: name.to_owned() }).await {
-            Ok(host) => host.into_inner().summary.unwrap_or_default().machine_id,
-            Err(status) if status.code() == tonic::Code::NotFound => {
-                let dpus = self.site.list_dpus(ListDpusRequest::default()).await.map_err(&failure)?;
-                let dpu = dpus.into_inner().dpus.into_iter().find(|dpu| dpu.name == name);
+        let text = match self.host(name).await? {
+            Some(host) => host.machine_id,
+            None => {
+                let dpus = match self.dpus(name).await {
+                    Err(Failure::NotFound(_)) => Vec::new(),
+                    dpus => dpus?,
+                };
+                let dpu = dpus.into_iter().find(|dpu| dpu.name == name);
                 dpu.ok_or_else(|| Failure::NotFound(format!("no host or DPU is named `{name}`")))?.machine_id
             }
-            Err(status) => return Err(failure(status)),
         };
         text.parse().map_err(|error| Failure::Refused(format!("invalid machine id of `{name}`: {error}")))
     }
+}
+
+/// Reads a list page by page: `read` takes a token, and returns the page and the next token.
+async fn all_pages<T>(mut read: impl AsyncFnMut(String) -> tonic::Result<(Vec<T>, String)>) -> tonic::Result<Vec<T>> {
+    let (mut all, mut token) = read(String::new()).await?;
+    while !token.is_empty() {
+        let (page, next) = read(token).await?;
+        all.extend(page);
+        token = next;
+    }
+    Ok(all)
 }

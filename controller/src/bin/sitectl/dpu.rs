@@ -7,7 +7,7 @@ use proto::{
         ClearManagedHostQuarantineStateRequest, ManagedHostQuarantineMode, ManagedHostQuarantineState,
         SetManagedHostQuarantineStateRequest,
     },
-    site::{AcceptDpuRequest, DpuStatus, ForgetDpuRequest, ForgetDpuResponse, ListDpusRequest},
+    site::{AcceptDpuRequest, DpuStatus, ForgetDpuRequest, ForgetDpuResponse, ListDpusResponse},
 };
 use types::one_line;
 
@@ -50,7 +50,7 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
     let failure = controller.failure();
     match command {
         DpuCommand::Status { host } => {
-            let answer = controller.site.list_dpus(ListDpusRequest { host }).await.map_err(failure)?.into_inner();
+            let answer = ListDpusResponse { dpus: controller.dpus(&host).await?, ..Default::default() };
             format.answer(&answer, |answer| status(&answer.dpus, SystemTime::now()))
         }
         DpuCommand::Forget { dpu } => {

@@ -6,7 +6,7 @@ use proto::{
     MachineId,
     site::{
         AddHostsRequest, AddHostsResponse, BmcSpec, DpuSpec, HostBmcsRequest, HostDetail, HostEvent, HostHistory,
-        HostHistoryRequest, HostRef, HostRequest, HostSpec, HostSummary, ListHostsRequest, ListHostsResponse, OobMacs,
+        HostHistoryRequest, HostRef, HostRequest, HostSpec, HostSummary, ListHostsResponse, OobMacs,
     },
 };
 
@@ -139,8 +139,7 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             })
         }
         HostCommand::List { state } => {
-            let request = ListHostsRequest { state_prefix: state };
-            format.answer(&site.list_hosts(request).await.map_err(failure)?.into_inner(), list)
+            format.answer(&ListHostsResponse { hosts: controller.hosts(&state).await?, ..Default::default() }, list)
         }
         HostCommand::Show { host, bmc: true, ask } => {
             let answer = site.get_host_bmcs(HostBmcsRequest { host, ask }).await.map_err(failure)?.into_inner();

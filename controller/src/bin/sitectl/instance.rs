@@ -3,7 +3,7 @@
 mod network;
 mod view;
 
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
 use proto::{common, forge, forge::TenantState, site};
 
@@ -151,8 +151,13 @@ pub(crate) async fn run(
         }
         InstanceCommand::List => {
             let instances = all(&mut controller).await?;
-            let hosts = hosts(&mut controller).await?;
-            let views: Vec<View> = instances.into_iter().map(|instance| View::new(instance, &hosts)).collect();
+            let hosts = controller.hosts("").await?;
+            let hosts: HashMap<_, _> = hosts.iter().map(|host| (&host.machine_id, host)).collect();
+            let view = |instance: forge::Instance| {
+                let host = instance.machine_id.as_ref().and_then(|host| hosts.get(&host.id));
+                View::new(instance, host.copied())
+            };
+            let views: Vec<View> = instances.into_iter().map(view).collect();
             format.answer(&views, |views| view::list(views))
         }
     }
@@ -188,7 +193,7 @@ impl Create {
         }
         // The controller may refuse a host that was allocated in the meantime; then the next one is tried.
         let mut refusals = Vec::new();
-        for host in hosts(controller).await? {
+        for host in controller.hosts("").await? {
             if host.state != "Ready" || !host.instance_id.is_empty() || (host.dpus == 0) != self.network.auto {
                 continue;
             }
@@ -229,14 +234,9 @@ async fn until<T>(
     }
 }
 
-async fn hosts(controller: &mut Controller) -> Result<Vec<site::HostSummary>, Failure> {
-    let failure = controller.failure();
-    let answer = controller.site.list_hosts(site::ListHostsRequest::default()).await.map_err(failure)?;
-    Ok(answer.into_inner().hosts)
-}
-
 async fn view(controller: &mut Controller, instance: forge::Instance) -> Result<View, Failure> {
-    Ok(View::new(instance, &hosts(controller).await?))
+    let host = controller.host(&instance.machine_id.clone().unwrap_or_default().id).await?;
+    Ok(View::new(instance, host.as_ref()))
 }
 
 async fn by_ids(
@@ -275,9 +275,7 @@ async fn find(controller: &mut Controller, name: &str) -> Result<forge::Instance
     if uuid::Uuid::try_parse(name).is_ok() {
         return by_id(controller, &common::InstanceId { value: name.to_owned() }).await?.ok_or_else(missing);
     }
-    if let Some(host) =
-        hosts(controller).await?.into_iter().find(|host| host.name == name && !host.instance_id.is_empty())
-    {
+    if let Some(host) = controller.host(name).await?.filter(|host| !host.instance_id.is_empty()) {
         return by_id(controller, &common::InstanceId { value: host.instance_id }).await?.ok_or_else(missing);
     }
     let named = |instance: &forge::Instance| instance.metadata.as_ref().is_some_and(|metadata| metadata.name == name);

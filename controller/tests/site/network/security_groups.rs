@@ -22,6 +22,7 @@ on_each_database!(
     a_vpcs_group_goes_to_interfaces_unless_they_have_their_own,
     a_changed_group_counts_only_once_the_dpus_have_confirmed_it,
     a_group_that_is_in_use_or_another_tenants_is_refused,
+    only_dpus_whose_config_changed_get_it_again,
 );
 
 fn group(name: &str, port: u16) -> SecurityGroup {
@@ -68,6 +69,38 @@ async fn site_in_use(database: &Database) -> (TestSite, Vpc, common::InstanceId)
     let id = site.rent(1, &vpc).await.id.unwrap();
     site.put_in_use().await;
     (site, vpc, id)
+}
+
+/// Polls with the last tag. Returns whether the configuration was sent.
+async fn is_sent(site: &TestSite, host: usize, tag: &mut String) -> bool {
+    let id = dpu(host, 0);
+    let mut request = Request::new(forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&id).into()) });
+    request.metadata_mut().insert(proto::CONFIG_TAG, tag.parse().unwrap());
+    let response = site.forge.get_managed_host_network_config(request).await.unwrap();
+    let former = std::mem::replace(tag, response.metadata().get(proto::CONFIG_TAG).unwrap().to_str().unwrap().into());
+    let expected = if former == *tag { Default::default() } else { site.config(&id).await.unwrap() };
+    assert_eq!(response.into_inner(), expected);
+    former != *tag
+}
+
+async fn only_dpus_whose_config_changed_get_it_again(database: &Database) {
+    let (site, vpc, _) = site_in_use(database).await;
+    let (mut rented, mut free) = Default::default();
+    let mut sent = async |site: &TestSite| [is_sent(site, 1, &mut rented).await, is_sent(site, 2, &mut free).await];
+    assert_eq!(sent(&site).await, [true, true]);
+    site.acknowledge_all(1).await;
+    put(&site, group("web", 443)).await;
+    assert_eq!(sent(&site).await, [false, false]);
+    attach(&site, &vpc, Some("web")).await;
+    assert_eq!(sent(&site).await, [true, false]);
+    put(&site, group("unused", 22)).await;
+    site.vpc("other", &["10.99.0.0/24"]).await;
+    assert_eq!(sent(&site).await, [false, false]);
+    put(&site, group("web", 8443)).await;
+    assert_eq!(sent(&site).await, [true, false]);
+    site.write(async |tx| tx.set_vpc_security_group(vpc.id, None).await.unwrap()).await;
+    assert_eq!(sent(&site).await, [true, false], "also if nothing of the host has changed");
+    assert_eq!(sent(&TestSite::start(&database.url).await).await, [true, true], "the site's settings may be others");
 }
 
 async fn a_vpcs_group_goes_to_interfaces_unless_they_have_their_own(database: &Database) {

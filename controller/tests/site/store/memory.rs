@@ -8,7 +8,7 @@ use controller::{
 };
 use tokio::time::{sleep, timeout};
 
-use crate::support::{Database, TestSite, dpu, healthy, host};
+use crate::support::{Database, TestSite, dpu, healthy, host, new_hosts};
 
 on_each_database! {
     an_unchanged_report_costs_no_statement_and_its_time_counts,
@@ -16,6 +16,7 @@ on_each_database! {
     a_host_that_another_process_changed_is_read_again,
     what_is_not_committed_is_never_seen_in_memory,
     a_caller_that_goes_away_leaves_memory_and_database_the_same,
+    counts_that_follow_changes_are_those_of_a_fresh_start,
 }
 
 async fn last_report(store: &Store) -> Timestamp {
@@ -97,4 +98,35 @@ async fn a_caller_that_goes_away_leaves_memory_and_database_the_same(database: &
     }
     versions.dedup();
     assert!(versions.len() > 1, "some changes were committed");
+}
+
+async fn counts_that_follow_changes_are_those_of_a_fresh_start(database: &Database) {
+    let site = TestSite::start(&database.url).await;
+    let check = async |held: u64, forgotten: u64| {
+        let statements = site.store.load().statements();
+        let kept = site.store.stats(Timestamp::default()).await.unwrap();
+        assert_eq!(site.store.load().statements(), statements);
+        assert_eq!(kept, Store::open(&database.url).await.unwrap().stats(Timestamp::default()).await.unwrap());
+        let sums = kept.pools.values().fold((0, 0), |sums, pool| (sums.0 + pool.held, sums.1 + pool.forgotten));
+        assert_eq!(sums, (held, forgotten));
+    };
+    // A loopback, an admin address and an AS number for each DPU.
+    check(12, 0).await;
+    let vpc = site.vpc("blue", &["10.20.0.0/24", "2001:db8::/64"]).await;
+    site.acknowledge_all(1).await;
+    site.acknowledge_all(2).await;
+    site.rent(1, &vpc).await;
+    let second = site.rent(2, &vpc).await.id.unwrap();
+    check(18, 0).await;
+    site.store.write().await.unwrap().forget_host(&host(1)).await.unwrap();
+    check(18, 0).await;
+    site.drop_instance(&second).await;
+    site.forget_dpu(&dpu(2, 1)).await;
+    check(16, 3).await;
+    site.add(&new_hosts(2)).await;
+    check(16, 0).await;
+    site.forget_host(1).await;
+    check(16, 8).await;
+    assert!(site.write(async |tx| tx.release_forgotten("10.20.0.2".parse().unwrap()).await.unwrap()).await);
+    check(15, 7).await;
 }

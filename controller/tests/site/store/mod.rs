@@ -2,6 +2,7 @@
 
 mod commit_group;
 mod failing_database;
+mod following;
 mod logins;
 mod lost_database;
 mod memory;

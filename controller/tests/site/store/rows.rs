@@ -7,7 +7,7 @@ use controller::{
     InstanceId, Timestamp, add_hosts,
     store::{
         ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, Event, EventKind, Finding, HealthReport,
-        Holdings, NumberPool, OutcomeKind, Stay, Store, StoreError, Transition,
+        Holdings, NumberPool, OutcomeKind, PoolId, Stay, Store, StoreError, Transition,
     },
 };
 use sqlx::Connection;
@@ -273,7 +273,8 @@ async fn everything_is_counted(database: &Database) {
     assert_eq!((stats.dpus, stats.dpus_heard, stats.dpus_alerting), (4, 2, 1));
     assert_eq!(stats.first_certificate_end, Some(-7));
     let four = Holdings { held: 4, forgotten: 0 };
-    let pools = [(("admin".into(), "ipv4"), four), (("asn".into(), ""), four), (("loopback".into(), "ipv4"), four)];
+    let pools =
+        [("admin", "ipv4"), ("asn", ""), ("loopback", "ipv4")].map(|(pool, family)| (PoolId { pool, family }, four));
     assert_eq!(stats.pools, pools.into());
     assert_eq!(site.store.stats(Timestamp::from_micros(i64::MAX as u64)).await.unwrap().dpus_heard, 0);
 }

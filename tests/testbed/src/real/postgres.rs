@@ -34,16 +34,40 @@ impl Postgres {
     /// If it does not come up.
     #[must_use]
     pub fn start() -> Self {
+        Self::start_from("initdb", &["-A", "trust", "--no-sync"])
+    }
+
+    /// Starts a second cluster as a synchronous replica: sessions that begin from now on commit only what it has.
+    ///
+    /// # Panics
+    /// If it does not come up.
+    #[must_use]
+    pub fn start_replica(&self) -> Self {
+        let port = self.port.to_string();
+        let replica = Self::start_from("pg_basebackup", &["-h", "127.0.0.1", "-p", &port, "-R", "-c", "fast", "-N"]);
+        self.sql("postgres", "ALTER ROLE postgres SET synchronous_commit = on");
+        self.sql("postgres", "ALTER SYSTEM SET synchronous_standby_names = '*'");
+        self.sql("postgres", "SELECT pg_reload_conf()");
+        block_until("the replica is synchronous", Duration::from_secs(30), || {
+            let state = self.sql("postgres", "SELECT sync_state FROM pg_stat_replication");
+            if state.trim() == "sync" { Ok(()) } else { Err(state) }
+        });
+        replica
+    }
+
+    /// Has a program make the cluster, and starts its server.
+    fn start_from(maker: &str, arguments: &[&str]) -> Self {
         let directory =
             tempfile::Builder::new().prefix("real-postgres").tempdir_in("/tmp").expect("a directory in /tmp");
         std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755)).expect("permissions");
         let data = directory.path().join("data");
         std::fs::create_dir(&data).expect("a directory");
+        std::fs::set_permissions(&data, std::fs::Permissions::from_mode(0o700)).expect("permissions");
         if root() {
             run(Command::new("chown").args(["postgres:postgres"]).arg(&data).arg(directory.path()));
         }
         let data_text = data.display().to_string();
-        run(&mut as_postgres(&program("initdb"), &["-D", &data_text, "-U", "postgres", "-A", "trust", "--no-sync"]));
+        run(as_postgres(&program(maker), &["-D", &data_text, "-U", "postgres"]).args(arguments));
         // Another process could take this port before the server starts, but that is unlikely.
         let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a free port");
         let mut server = Self { server: None, port: free.port(), databases: AtomicU32::new(0), directory };
@@ -81,10 +105,20 @@ impl Postgres {
 
     /// Stops the server and drops its connections; what is committed stays.
     pub fn pause(&mut self) {
+        // Fast shutdown: a smart one waits for clients.
+        self.end("INT");
+    }
+
+    /// Ends all its processes at once: nothing more is written, or sent to replicas.
+    pub fn crash(&mut self) {
+        // SIGKILL would leave its children and shared memory behind.
+        self.end("QUIT");
+    }
+
+    fn end(&mut self, signal: &str) {
         if let Some(mut server) = self.server.take() {
-            // Fast shutdown: a smart one waits for clients, and a killed server leaves shared memory behind. The server
-            // may have ended already.
-            let _ = server.signal("INT");
+            // It may have ended already.
+            let _ = server.signal(signal);
             server.block_stop();
         }
     }

@@ -104,7 +104,7 @@ impl Site {
     /// # Errors
     /// The controller's error.
     pub async fn dpu_status(&self, host: &HostPlan) -> Result<Vec<DpuStatus>> {
-        let request = ListDpusRequest { host: host.name.clone() };
+        let request = ListDpusRequest { host: host.name.clone(), ..ListDpusRequest::default() };
         Ok(self.operator()?.list_dpus(request).await?.into_inner().dpus)
     }
 

@@ -61,11 +61,9 @@ pub(crate) fn state_name(state: TenantState) -> &'static str {
 }
 
 impl View {
-    /// `hosts` are used to find the host's name.
-    pub(crate) fn new(instance: Instance, hosts: &[HostSummary]) -> Self {
+    pub(crate) fn new(instance: Instance, host: Option<&HostSummary>) -> Self {
         let state = state_name(state_of(&instance));
         let machine_id = instance.machine_id.unwrap_or_default().id;
-        let host = hosts.iter().find(|host| host.machine_id == machine_id);
         let host_state = host.map(|host| match host.reason.as_str() {
             "" => host.state.clone(),
             reason => format!("{}: {reason}", host.state),

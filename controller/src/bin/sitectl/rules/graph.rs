@@ -8,7 +8,6 @@ use layout::{
     std_shapes::shapes::{Arrow, Element, ShapeKind},
     topo::layout::VisualGraph,
 };
-use proto::site::ListHostsRequest;
 use rules::Graph as States;
 
 use super::{Pack, no_state};
@@ -57,9 +56,7 @@ impl Graph {
 }
 
 async fn live(controller: &ControllerArgs) -> Result<BTreeMap<String, u64>, Failure> {
-    let mut controller = controller.connect().await?;
-    let failure = controller.failure();
-    let hosts = controller.site.list_hosts(ListHostsRequest::default()).await.map_err(failure)?.into_inner().hosts;
+    let hosts = controller.connect().await?.hosts("").await?;
     let mut counts = BTreeMap::new();
     for host in hosts {
         *counts.entry(host.state).or_default() += 1;

@@ -1,0 +1,128 @@
+//! A standby's copy of the site in memory, so that it need not read a large site when it takes over. For the leader lock.
+//!
+//! Each commit on PostgreSQL adds to a log which hosts and VPCs it changes, and the standby reads those again. Its copy is
+//! good as long as the log has the entry that it read last, and the tables are those of its release. Otherwise it has
+//! fallen too far behind, or the database was restored or migrated, and it reads everything again.
+
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
+
+use proto::MachineId;
+use uuid::Uuid;
+
+use super::{
+    HostRecord, Result, SiteCache, Store, StoreError, Tx, error::failed, open::MIGRATOR, publish::stored, row::Row,
+    site_cache::SiteUpdate,
+};
+use crate::{Timestamp, VpcId};
+
+/// Entries that the log keeps: those of minutes on the busiest site.
+const KEPT: i64 = 50_000;
+/// Time limits for reading all, and what has changed. The standby does not try to take over meanwhile.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(300);
+const STEP_TIMEOUT: Duration = Duration::from_secs(10);
+
+const DOING: &str = "following the active controller";
+
+/// The site as it was after an entry of the log, without what [`Tx::complete`] adds.
+pub(super) struct Follower {
+    /// Only for reading. Its logins are those of the time when it was opened.
+    store: Store,
+    cache: SiteCache,
+    /// Number and id of the entry.
+    last: (i64, String),
+}
+
+impl Follower {
+    /// Brings a copy up to date, or makes one. `None` if the database is of another release, or the copy no longer fits it.
+    pub(super) async fn step(former: Option<Self>, url: &str, login_file: Option<PathBuf>) -> Result<Option<Self>> {
+        let limit = if former.is_some() { STEP_TIMEOUT } else { LOAD_TIMEOUT };
+        let step = async {
+            let Some(former) = former else { return Self::load(url, login_file).await };
+            let mut tx = former.store.read().await?;
+            former.caught_up(&mut tx).await
+        };
+        let silent = |_| StoreError::Unavailable { doing: DOING, fault: "there is no answer".to_owned() };
+        tokio::time::timeout(limit, step).await.map_err(silent)?
+    }
+
+    async fn load(url: &str, login_file: Option<PathBuf>) -> Result<Option<Self>> {
+        let store = Store::open_to_follow(url)?;
+        if !store.read().await?.is_of_this_release().await? {
+            return Ok(None);
+        }
+        let store = store.with_logins(login_file)?;
+        let mut tx = store.read().await?;
+        let newest = sqlx::query("SELECT number, id FROM change_log ORDER BY number DESC LIMIT 1");
+        let last = entry(&Row(&newest.fetch_one(&mut *tx.inner).await.map_err(failed(DOING))?))?;
+        let cache = tx.hosts_and_vpcs().await?;
+        tracing::info!("this standby has the site in memory");
+        Ok(Some(Self { store, cache, last }))
+    }
+
+    async fn caught_up(mut self, tx: &mut Tx) -> Result<Option<Self>> {
+        if !tx.is_of_this_release().await? {
+            return Ok(None);
+        }
+        let since = sqlx::query("SELECT * FROM change_log WHERE number >= $1 ORDER BY number").bind(self.last.0);
+        let rows = since.fetch_all(&mut *tx.inner).await.map_err(failed(DOING))?;
+        if rows.first().map(|row| entry(&Row(row))).transpose()?.as_ref() != Some(&self.last) {
+            tracing::warn!("this standby has lost its place in the database's log, and reads the site again");
+            return Ok(None);
+        }
+        let (mut hosts, mut vpcs) = (BTreeSet::new(), BTreeSet::new());
+        for row in rows.iter().skip(1).map(Row) {
+            hosts.extend(row.list::<MachineId>("hosts")?);
+            vpcs.extend(row.list::<VpcId>("vpcs")?);
+            self.last = entry(&row)?;
+        }
+        let (hosts, vpcs) = (tx.stored(&Vec::from_iter(hosts)).await?, tx.stored_vpcs(vpcs).await?);
+        self.cache.publish(SiteUpdate { hosts, vpcs, ..SiteUpdate::default() }, Timestamp::now());
+        Ok(Some(self))
+    }
+
+    /// Makes the copy the site in memory of a store whose term has begun, if it still fits the database.
+    pub(super) async fn hand_over(self, store: &Store) -> Result<()> {
+        let _turn = store.turn().await?;
+        let mut tx = store.read().await?;
+        let Some(Self { store: former, cache, .. }) = self.caught_up(&mut tx).await? else { return Ok(()) };
+        for machine in store.credentials.differing_from(&former.credentials) {
+            let Some(mut record) = cache.host_of(&machine).map(|record| HostRecord::clone(&record)) else { continue };
+            tx.add_logins(&mut record);
+            cache.publish(SiteUpdate { hosts: vec![stored(record)], ..SiteUpdate::default() }, Timestamp::now());
+        }
+        tx.complete(&cache).await?;
+        store.cache.store(Some(Arc::new(cache)));
+        Ok(())
+    }
+}
+
+fn entry(row: &Row<'_>) -> Result<(i64, String)> {
+    Ok((row.int("number")?, row.text("id")?))
+}
+
+impl Tx {
+    /// Adds what this transaction has changed to the log.
+    pub(super) async fn log_changes(&mut self, changed: &SiteUpdate) -> Result<()> {
+        if changed.hosts.is_empty() && changed.vpcs.is_empty() {
+            return Ok(());
+        }
+        sqlx::query(
+            "WITH old AS (DELETE FROM change_log WHERE number = (SELECT MAX(number) FROM change_log) - $1) \
+             INSERT INTO change_log (number, id, hosts, vpcs) SELECT COALESCE(MAX(number), 0) + 1, $2, $3, $4 FROM change_log",
+        )
+        .bind(KEPT)
+        .bind(Uuid::new_v4().to_string())
+        .bind(changed.hosts.iter().map(|(id, _)| id.as_str()).collect::<Vec<_>>().join(" "))
+        .bind(changed.vpcs.iter().map(|(id, _)| id.to_string()).collect::<Vec<_>>().join(" "))
+        .execute(&mut *self.inner)
+        .await
+        .map_err(failed("logging changes for standbys"))?;
+        Ok(())
+    }
+
+    async fn is_of_this_release(&mut self) -> Result<bool> {
+        let newest = sqlx::query("SELECT MAX(version) AS version FROM _sqlx_migrations");
+        let newest = Row(&newest.fetch_one(&mut *self.inner).await.map_err(failed(DOING))?).int_if_any("version")?;
+        Ok(newest == MIGRATOR.iter().map(|migration| migration.version).max())
+    }
+}

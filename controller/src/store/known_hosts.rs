@@ -1,0 +1,134 @@
+//! Hosts in memory, with the indexes and counts that follow from them. For the site cache alone.
+
+use std::{
+    collections::BTreeMap,
+    hash::{DefaultHasher, Hash, Hasher as _},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use ahash::HashMap;
+use proto::MachineId;
+
+use super::{Dpu, HostRecord, SiteStats};
+use crate::{InstanceId, Timestamp};
+
+#[derive(Debug, Default)]
+pub(super) struct KnownHosts {
+    pub(super) records: HashMap<MachineId, Arc<HostRecord>>,
+    pub(super) by_name: BTreeMap<String, Arc<HostRecord>>,
+    pub(super) dpus: HashMap<MachineId, KnownDpu>,
+    /// The host of each instance.
+    pub(super) instances: HashMap<InstanceId, MachineId>,
+    /// The host of each name and address that only one machine may have, by their hash, which takes less memory.
+    unique: HashMap<u64, MachineId>,
+    /// Without what has to be counted among `dpus`.
+    pub(super) stats: SiteStats,
+}
+
+#[derive(Debug)]
+pub(super) struct KnownDpu {
+    pub(super) host: Arc<HostRecord>,
+    /// The revision of the site in which its host last changed.
+    pub(super) revision: u64,
+    /// As in its last report; here, so that all are compared quickly.
+    pub(super) certificate_expiry: Option<i64>,
+    /// Microseconds since the epoch; 0 if it has never reported.
+    reported_at: AtomicU64,
+}
+
+impl KnownHosts {
+    /// Replaces, adds or removes a host. Another host can have taken over its name or a DPU just before.
+    pub(super) fn replace(&mut self, host: &MachineId, record: Option<Arc<HostRecord>>, revision: u64, now: Timestamp) {
+        let former = self.records.remove(host);
+        let mut reported = Vec::new();
+        if let Some(former) = &former {
+            self.stats.count(former, -1);
+            if let Some(instance) = former.instance.as_ref().filter(|has| self.instances.get(&has.id) == Some(host)) {
+                self.instances.remove(&instance.id);
+            }
+            if self.by_name.get(&former.host.name).is_some_and(|named| named.host.id == *host) {
+                self.by_name.remove(&former.host.name);
+            }
+            for dpu in &former.dpus {
+                if self.dpus.get(&dpu.id).is_some_and(|known| known.host.host.id == *host) {
+                    reported.extend(self.dpus.remove_entry(&dpu.id));
+                }
+            }
+        }
+        self.replace_unique(host, former.as_deref(), record.as_deref());
+        let Some(record) = record else { return };
+        for dpu in &record.dpus {
+            let seen = record.observations.get(&dpu.id);
+            let later = reported.iter().find(|(id, _)| *id == dpu.id).and_then(|(_, known)| known.reported_at());
+            // A time in the future is from a clock that was ahead.
+            let at = seen.map_or(0, |seen| seen.observed_at.max(later.unwrap_or_default().min(now)).micros());
+            let certificate_expiry = seen.and_then(|seen| seen.certificate_expiry);
+            let known = KnownDpu { host: Arc::clone(&record), revision, certificate_expiry, reported_at: at.into() };
+            self.dpus.insert(dpu.id.clone(), known);
+        }
+        if let Some(instance) = &record.instance {
+            self.instances.insert(instance.id, host.clone());
+        }
+        self.stats.count(&record, 1);
+        self.by_name.insert(record.host.name.clone(), Arc::clone(&record));
+        self.records.insert(host.clone(), record);
+    }
+
+    fn replace_unique(&mut self, host: &MachineId, former: Option<&HostRecord>, new: Option<&HostRecord>) {
+        if former.map(|former| (&former.host, &former.dpus)) == new.map(|new| (&new.host, &new.dpus)) {
+            return;
+        }
+        for hash in former.into_iter().flat_map(unique_of) {
+            if self.unique.get(&hash) == Some(host) {
+                self.unique.remove(&hash);
+            }
+        }
+        self.unique.extend(new.into_iter().flat_map(unique_of).map(|hash| (hash, host.clone())));
+    }
+
+    /// The record of the host that is probably the one with a unique name or address.
+    pub(super) fn with(&self, unique: impl Hash) -> Option<&Arc<HostRecord>> {
+        self.records.get(self.unique.get(&hash_of(unique))?)
+    }
+
+    pub(super) fn set_report_times(&self, record: &mut HostRecord) {
+        for (dpu, seen) in &mut record.observations {
+            let Some(at) = self.dpus.get(dpu).and_then(KnownDpu::reported_at) else { continue };
+            let stored = std::mem::replace(&mut seen.observed_at, at);
+            // The health that came with the report.
+            for applied in record.health.get_mut(dpu).into_iter().flatten() {
+                if applied.report.observed_at == Some(stored) {
+                    applied.report.observed_at = Some(at);
+                }
+            }
+        }
+    }
+}
+
+fn hash_of(unique: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    unique.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// Hashes of what only one machine may have.
+fn unique_of(record: &HostRecord) -> Vec<u64> {
+    let addresses = record.dpus.iter().flat_map(Dpu::addresses).chain(record.host.addresses());
+    addresses.map(|(_, address)| hash_of(address)).chain(record.names().map(hash_of)).collect()
+}
+
+impl KnownDpu {
+    /// It has repeated its last report, if it has one.
+    pub(super) fn reported(&self, at: Timestamp) {
+        if self.reported_at().is_some() {
+            self.reported_at.fetch_max(at.micros(), Ordering::Relaxed);
+        }
+    }
+
+    pub(super) fn reported_at(&self) -> Option<Timestamp> {
+        Some(self.reported_at.load(Ordering::Relaxed)).filter(|at| *at > 0).map(Timestamp::from_micros)
+    }
+}

@@ -1,0 +1,65 @@
+//! VPCs and security groups in memory. The site cache changes them; others read them.
+
+use std::collections::HashMap;
+
+use super::{SecurityGroup, Vpc};
+use crate::{VpcId, VpcPrefixId};
+
+/// VPCs and security groups, each with the revision of the site in which it last changed.
+#[derive(Debug, Default)]
+pub(crate) struct Networks {
+    vpcs: HashMap<VpcId, (Vpc, u64)>,
+    prefixes: HashMap<VpcPrefixId, VpcId>,
+    groups: HashMap<String, (SecurityGroup, u64)>,
+}
+
+impl Networks {
+    pub(super) fn replace(
+        &mut self,
+        vpcs: Vec<(VpcId, Option<Vpc>)>,
+        groups: Option<Vec<SecurityGroup>>,
+        revision: u64,
+    ) {
+        for (id, vpc) in vpcs {
+            for prefix in self.vpcs.remove(&id).into_iter().flat_map(|(former, _)| former.prefixes) {
+                self.prefixes.remove(&prefix.id);
+            }
+            if let Some(vpc) = vpc {
+                self.prefixes.extend(vpc.prefixes.iter().map(|prefix| (prefix.id, id)));
+                self.vpcs.insert(id, (vpc, revision));
+            }
+        }
+        if let Some(groups) = groups {
+            let mut former = std::mem::take(&mut self.groups);
+            for group in groups {
+                let same = former.remove(&group.name).filter(|(former, _)| *former == group);
+                self.groups.insert(group.name.clone(), same.unwrap_or((group, revision)));
+            }
+        }
+    }
+
+    /// All VPCs, in no order.
+    pub(crate) fn vpcs(&self) -> impl Iterator<Item = &Vpc> {
+        self.vpcs.values().map(|(vpc, _)| vpc)
+    }
+
+    /// A VPC by id.
+    pub(crate) fn vpc(&self, id: VpcId) -> Option<&Vpc> {
+        self.vpcs.get(&id).map(|(vpc, _)| vpc)
+    }
+
+    pub(super) fn vpc_of_prefix(&self, prefix: VpcPrefixId) -> Option<&Vpc> {
+        self.vpc(*self.prefixes.get(&prefix)?)
+    }
+
+    /// A security group by name.
+    pub(crate) fn group(&self, name: &str) -> Option<&SecurityGroup> {
+        self.groups.get(name).map(|(group, _)| group)
+    }
+
+    /// The last revision of the site in which one of these changed.
+    pub(crate) fn revision_of(&self, vpcs: &[&Vpc], groups: &[&SecurityGroup]) -> u64 {
+        let vpcs = vpcs.iter().filter_map(|vpc| Some(self.vpcs.get(&vpc.id)?.1));
+        vpcs.chain(groups.iter().filter_map(|group| Some(self.groups.get(&group.name)?.1))).max().unwrap_or_default()
+    }
+}

@@ -1,0 +1,53 @@
+//! Lists of hosts and DPUs, page by page.
+
+use proto::site::{ListDpusRequest, ListHostsRequest, site_server::Site as _};
+use tonic::{Code, Request};
+
+use crate::support::{ManagedSite, dpu, host};
+
+/// Names on a page, and the next token.
+async fn hosts(site: &ManagedSite, state: &str, page_size: u32, page_token: String) -> (String, String) {
+    let request = ListHostsRequest { state_prefix: state.into(), page_size, page_token };
+    let page = site.operators.list_hosts(Request::new(request)).await.unwrap().into_inner();
+    (page.hosts.iter().map(|host| host.name.replace("host-", "")).collect(), page.next_page_token)
+}
+
+#[tokio::test]
+async fn pages_have_each_wanted_host_once() {
+    let site = ManagedSite::start(5, "Ready").await;
+    site.put_in_state(&host(2), "Failed").await;
+    for (state, size, expected) in [
+        ("", 0, &["12345"][..]),
+        ("", 2, &["12", "34", "5"]),
+        ("", 5, &["12345"]),
+        ("Ready", 2, &["13", "45"]),
+        ("Failed", 1, &["2"]),
+        ("Assigned", 1, &[""]),
+    ] {
+        let (mut pages, mut token) = (Vec::new(), String::new());
+        while pages.is_empty() || !token.is_empty() {
+            let (page, next) = hosts(&site, state, size, token).await;
+            pages.push(page);
+            token = next;
+        }
+        assert_eq!(pages, expected, "{state} {size}");
+    }
+    let (_, token) = hosts(&site, "", 2, String::new()).await;
+    site.forget_host(2).await;
+    assert_eq!(hosts(&site, "", 2, token).await.0, "34", "the last host of a page may go");
+}
+
+#[tokio::test]
+async fn dpus_are_listed_by_page_or_by_any_machine_of_their_host() {
+    let site = ManagedSite::start(3, "Ready").await;
+    let list = async |host: &str, page_token: &str| {
+        let request = ListDpusRequest { host: host.into(), page_size: 1, page_token: page_token.into() };
+        site.operators.list_dpus(Request::new(request)).await.map(tonic::Response::into_inner)
+    };
+    let second = list("", "").await.unwrap().next_page_token;
+    for (machine, token) in [("", &*second), ("host-2", ""), ("host-2-dpu1", ""), (dpu(2, 0).as_str(), "")] {
+        let names: Vec<_> = list(machine, token).await.unwrap().dpus.into_iter().map(|dpu| dpu.name).collect();
+        assert_eq!(names, ["host-2-dpu0", "host-2-dpu1"], "{machine}");
+    }
+    assert_eq!(list("host-9", "").await.unwrap_err().code(), Code::NotFound);
+}
