@@ -7,9 +7,10 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use proto::forge::{VersionRequest, forge_client::ForgeClient};
+use proto::forge::{ManagedHostNetworkConfigResponse, VersionRequest, forge_client::ForgeClient};
 use tonic::{
     Code, Status,
+    metadata::AsciiMetadataValue,
     transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
 };
 
@@ -29,6 +30,8 @@ pub(super) struct Controller {
     pub(super) settings: ConnectionSettings,
     connection: Option<Connection>,
     pub(super) own: Option<OwnCertificate>,
+    /// The last configuration, if it came with a tag: the controller does not send it again.
+    pub(super) tagged: Option<(AsciiMetadataValue, Box<ManagedHostNetworkConfigResponse>)>,
 }
 
 pub(super) struct ConnectionSettings {
@@ -59,7 +62,12 @@ impl Controller {
         let secured = controller.iter().any(|address| address.starts_with("https://"));
         let pair = tls.cert.clone().zip(tls.key.clone()).filter(|_| secured);
         let own = pair.map(|(cert, key)| OwnCertificate::new(cert, key));
-        Self { settings: ConnectionSettings { addresses: controller.into(), tls, rpc }, connection: None, own }
+        Self {
+            settings: ConnectionSettings { addresses: controller.into(), tls, rpc },
+            connection: None,
+            own,
+            tagged: None,
+        }
     }
 
     /// The validity of this DPU's own certificate; none without a readable one.
@@ -188,9 +196,9 @@ impl ConnectionSettings {
 pub(super) async fn bounded<T>(
     limit: Duration,
     call: impl Future<Output = Result<tonic::Response<T>, Status>>,
-) -> Result<T, Status> {
+) -> Result<tonic::Response<T>, Status> {
     match tokio::time::timeout(limit, call).await {
-        Ok(response) => response.map(tonic::Response::into_inner),
+        Ok(response) => response,
         Err(_) => Err(Status::deadline_exceeded(format!("no answer within {} s", limit.as_secs_f32()))),
     }
 }

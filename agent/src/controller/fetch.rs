@@ -41,12 +41,15 @@ impl Controller {
             if let Some(runs) = runs.and_then(|marker| marker.versions.as_ref()) {
                 add_versions(request.metadata_mut(), runs);
             }
+            if let Some((tag, _)) = &self.tagged {
+                request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
+            }
             let mut client = match self.client() {
                 Ok(client) => client,
                 Err(fault) => return Response::Failed(Failure { reason: fault.to_string(), reachable: false }),
             };
             let status = match bounded(self.call_limit(), client.get_managed_host_network_config(request)).await {
-                Ok(response) => return Response::Config(Box::new(response)),
+                Ok(response) => return Response::Config(self.config_of(response)),
                 Err(status) if status.code() == Code::NotFound => return Response::NotFound,
                 Err(status) => status,
             };
@@ -61,6 +64,20 @@ impl Controller {
             all => all.iter().map(|(address, reason)| format!("{address}: {reason}")).collect::<Vec<_>>().join("; "),
         };
         Response::Failed(Failure { reason, reachable: false })
+    }
+
+    /// The configuration that a response contains, or stands for by its tag.
+    fn config_of(
+        &mut self,
+        response: tonic::Response<ManagedHostNetworkConfigResponse>,
+    ) -> Box<ManagedHostNetworkConfigResponse> {
+        let tag = response.metadata().get(proto::CONFIG_TAG).cloned();
+        if let Some((_, known)) = self.tagged.as_ref().filter(|(known, _)| Some(known) == tag.as_ref()) {
+            return known.clone();
+        }
+        let config = Box::new(response.into_inner());
+        self.tagged = tag.map(|tag| (tag, config.clone()));
+        config
     }
 }
 

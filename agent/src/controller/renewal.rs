@@ -89,11 +89,13 @@ impl Controller {
             request.metadata_mut().insert_bin(proto::FORMER_CERTIFICATE, MetadataValue::from_bytes(&former));
             self.settings.client(None).map_err(|fault| fault.to_string())?
         };
-        let response =
-            bounded(self.call_limit(), client.renew_machine_certificate(request)).await.map_err(|status| {
+        let response = bounded(self.call_limit(), client.renew_machine_certificate(request))
+            .await
+            .map_err(|status| {
                 self.after(&status);
                 describe(&status)
-            })?;
+            })?
+            .into_inner();
         let new = response.machine_certificate.ok_or("the response holds no certificate")?;
         self.install(&new, &validity)
     }

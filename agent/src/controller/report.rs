@@ -36,7 +36,7 @@ impl Controller {
         let mut client = self.client().map_err(|fault| fault.to_string())?;
         let expiry = self.certificate().map(|validity| validity.end);
         let message = message(id, expiry, report);
-        bounded(self.call_limit(), client.record_dpu_network_status(message)).await.map_err(|status| {
+        bounded(self.call_limit(), client.record_dpu_network_status(message)).await.map(drop).map_err(|status| {
             self.after(&status);
             describe(&status)
         })
