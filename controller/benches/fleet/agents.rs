@@ -13,13 +13,15 @@ use proto::{
 };
 use tokio::task::JoinSet;
 use tonic::{
-    Status,
+    Request, Status,
+    metadata::AsciiMetadataValue,
     transport::{Channel, Endpoint},
 };
 
 /// Calls in flight at most at the fleet's own pace. The controller accepts 256 from one address.
 const MOST_CALLS: usize = 200;
 
+#[derive(Clone)]
 pub(crate) struct Fleet {
     channels: Arc<Vec<Channel>>,
     agents: Arc<Vec<Agent>>,
@@ -29,11 +31,16 @@ struct Agent {
     dpu: MachineId,
     /// What it reports, always the same.
     status: forge::DpuNetworkStatus,
+    /// The tag of its configuration.
+    tag: Option<AsciiMetadataValue>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Call {
+    /// Of an agent that names the configuration that it has.
     Poll,
+    /// Of one that does not.
+    FullPoll,
     Report,
 }
 
@@ -75,12 +82,12 @@ impl Latencies {
 }
 
 impl Fleet {
-    pub(crate) async fn connect(url: &str, dpus: Vec<MachineId>, connections: usize) -> Result<Self> {
+    pub(crate) async fn connect(endpoint: &Endpoint, dpus: Vec<MachineId>, connections: usize) -> Result<Self> {
         let mut channels = Vec::with_capacity(connections);
         for _ in 0..connections.max(1) {
-            channels.push(Endpoint::from_shared(url.to_owned())?.connect().await?);
+            channels.push(endpoint.connect().await?);
         }
-        let agents = dpus.into_iter().map(|dpu| Agent { dpu, status: forge::DpuNetworkStatus::default() });
+        let agents = dpus.into_iter().map(|dpu| Agent { dpu, status: forge::DpuNetworkStatus::default(), tag: None });
         Ok(Self { channels: Arc::new(channels), agents: Arc::new(agents.collect()) })
     }
 
@@ -94,10 +101,11 @@ impl Fleet {
                 for (place, agent) in agents.iter().enumerate().skip(caller).step_by(callers) {
                     let mut client = client(&channels, place);
                     let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
-                    let config = client.get_managed_host_network_config(request).await?.into_inner();
-                    let status = confirmation(&agent.dpu, &config);
+                    let config = client.get_managed_host_network_config(request).await?;
+                    let tag = config.metadata().get(proto::CONFIG_TAG).cloned();
+                    let status = confirmation(&agent.dpu, config.get_ref());
                     client.record_dpu_network_status(status.clone()).await?;
-                    confirmed.push((place, Agent { dpu: agent.dpu.clone(), status }));
+                    confirmed.push((place, Agent { dpu: agent.dpu.clone(), status, tag }));
                 }
                 Ok::<_, Status>(confirmed)
             });
@@ -109,6 +117,16 @@ impl Fleet {
         confirmed.sort_by_key(|(place, _)| *place);
         self.agents = Arc::new(confirmed.into_iter().map(|(_, agent)| agent).collect());
         Ok(())
+    }
+
+    /// Opens more connections, and uses each once. They stay open as long as the result is kept.
+    pub(crate) async fn more_connections(&self, endpoint: &Endpoint, connections: usize) -> Result<Self> {
+        let more = Self::connect(endpoint, Vec::new(), connections).await?;
+        for (place, agent) in self.agents.iter().cycle().take(connections).enumerate() {
+            more.call(Call::FullPoll, place, agent).await?;
+            more.call(Call::Report, place, agent).await?;
+        }
+        Ok(more)
     }
 
     /// One DPU after the other, so many at a time.
@@ -159,8 +177,7 @@ impl Fleet {
     {
         let mut tasks = JoinSet::new();
         for caller in 0..callers {
-            let fleet = Self { channels: Arc::clone(&self.channels), agents: Arc::clone(&self.agents) };
-            tasks.spawn(work(fleet, caller, callers));
+            tasks.spawn(work(self.clone(), caller, callers));
         }
         let mut parts = Vec::new();
         while let Some(part) = tasks.join_next().await {
@@ -172,8 +189,12 @@ impl Fleet {
     async fn call(&self, call: Call, place: usize, agent: &Agent) -> Result<(), Status> {
         let mut client = client(&self.channels, place);
         match call {
-            Call::Poll => {
+            Call::Poll | Call::FullPoll => {
                 let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
+                let mut request = Request::new(request);
+                if let (Call::Poll, Some(tag)) = (call, &agent.tag) {
+                    request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
+                }
                 client.get_managed_host_network_config(request).await.map(drop)
             }
             Call::Report => client.record_dpu_network_status(agent.status.clone()).await.map(drop),
@@ -186,16 +207,39 @@ fn client(channels: &[Channel], place: usize) -> ForgeClient<Channel> {
     ForgeClient::new(channels[place % channels.len()].clone())
 }
 
+/// What the agent of a healthy DPU probes, with targets.
+const PROBES: [(&str, &str); 20] = [
+    ("BgpDaemonEnabled", ""),
+    ("BgpPeeringRouteServer", "10.180.1.1"),
+    ("BgpPeeringRouteServer", "10.180.1.2"),
+    ("BgpPeeringTor", "p0_if"),
+    ("BgpPeeringTor", "p1_if"),
+    ("BgpStats", ""),
+    ("ClientCertificate", ""),
+    ("ContainerExists", ""),
+    ("DhcpServer", ""),
+    ("DpuDiskUtilizationCheck", ""),
+    ("FileExists", "etc/frr/frr.conf"),
+    ("FileExists", "etc/network/interfaces"),
+    ("FileIsValid", "etc/frr/frr.conf"),
+    ("FileIsValid", "etc/network/interfaces"),
+    ("Ifreload", ""),
+    ("RestrictedMode", ""),
+    ("ServiceRunning", "frr"),
+    ("ServiceRunning", "nl2doca"),
+    ("ServiceRunning", "rsyslog"),
+    ("SupervisorctlStatus", ""),
+];
+
 /// A healthy report of what a DPU was told to run.
 fn confirmation(dpu: &MachineId, config: &forge::ManagedHostNetworkConfigResponse) -> forge::DpuNetworkStatus {
-    let passed = |id: &str, target: &str| health::HealthProbeSuccess { id: id.into(), target: Some(target.into()) };
-    let probes = [("BgpPeeringTor", "p0_if"), ("BgpPeeringTor", "p1_if"), ("BgpStats", ""), ("ServiceRunning", "frr")];
+    let passed = |(id, target): (&str, &str)| health::HealthProbeSuccess {
+        id: id.into(),
+        target: (!target.is_empty()).then(|| target.into()),
+    };
     forge::DpuNetworkStatus {
         dpu_agent_version: Some("1.0.0".into()),
-        dpu_health: Some(health::HealthReport {
-            successes: probes.map(|(id, target)| passed(id, target)).into(),
-            ..Default::default()
-        }),
+        dpu_health: Some(health::HealthReport { successes: PROBES.map(passed).into(), ..Default::default() }),
         ..testbed::acknowledgement(dpu, config)
     }
 }

@@ -12,7 +12,10 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use testbed::Process;
+use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
+/// The shipped rules.
+pub(crate) const PACK: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../rules/managed_host");
 /// Longest time for a start, which reads the site file of a large site.
 const START: Duration = Duration::from_secs(3600);
 /// Linux counts CPU time in hundredths of a second, whatever its own clock is.
@@ -21,6 +24,8 @@ const TICKS: f64 = 100.0;
 pub(crate) struct Daemon {
     process: Process,
     dir: PathBuf,
+    /// Where it says that it serves.
+    address_file: PathBuf,
     /// Address of its metrics.
     metrics: SocketAddr,
 }
@@ -54,52 +59,71 @@ impl Usage {
         }
     }
 
-    /// Without what it would have used if nobody had asked.
-    pub(crate) fn without(&self, idle: &Self) -> Self {
-        let less = |own: f64, idle_use: f64| (own - idle_use * self.seconds / idle.seconds).max(0.0);
-        Self {
-            cpu: less(self.cpu, idle.cpu),
-            statements: less(self.statements, idle.statements),
-            rows: less(self.rows, idle.rows),
-            decisions: less(self.decisions, idle.decisions),
-            unchanged: less(self.unchanged, idle.unchanged),
-            written: less(self.written, idle.written),
-            ..*self
-        }
-    }
-
     pub(crate) fn evaluations(&self) -> f64 {
         self.decisions + self.unchanged
     }
 }
 
+/// Makes certificates, which controllers in that directory then ask for. All clients use an operator's.
+pub(crate) fn make_certificates(dir: &Path) -> Result<()> {
+    for words in ["init bench", "issue controller 127.0.0.1", "issue operator client"] {
+        let done =
+            Command::new(env!("CARGO_BIN_EXE_sitectl")).current_dir(dir).arg("pki").args(words.split(' ')).output()?;
+        anyhow::ensure!(done.status.success(), "sitectl pki {words}: {}", String::from_utf8_lossy(&done.stderr));
+    }
+    Ok(())
+}
+
 impl Daemon {
     /// A controller with its files in `dir`, where the site file is already.
-    pub(crate) fn new(dir: &Path) -> Result<Self> {
+    pub(crate) fn new(dir: &Path, name: &str, database: &str) -> Result<Self> {
         // The controller says only where it serves agents, so its metrics get a port that is free now.
         let metrics = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-        let pack = concat!(env!("CARGO_MANIFEST_DIR"), "/../rules/managed_host");
-        // Its sweeps over all hosts would fall into one part of the measurement and not into another.
-        let config = format!(
-            "listen = '127.0.0.1:0'\nmetrics_listen = '{metrics}'\ndatabase = 'sqlite:site.db'\nrules = '{pack}'\n\
-             site_file = 'site.yaml'\naddress_file = 'address'\n[timing]\nsweep_secs = 86400.0\n[site]\nattestation = false\nbom_validation = false\n\
-             dpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\nhardware_health = 'disabled'\n"
+        let standby = database.starts_with("postgres");
+        let mut config = format!(
+            "listen = '127.0.0.1:0'\nmetrics_listen = '{metrics}'\ndatabase = '{database}'\nstandby = {standby}\n\
+             rules = '{PACK}'\nsite_file = 'site.yaml'\naddress_file = '{name}.address'\n[site]\nattestation = false\n\
+             bom_validation = false\ndpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\n\
+             hardware_health = 'disabled'\nmachine_validation = false\n"
         );
-        fs::write(dir.join("config.toml"), config)?;
+        if dir.join("pki").exists() {
+            config += "[tls]\ncert = 'pki/controller.pem'\nkey = 'pki/controller.key'\nclient_ca = 'pki/clients.pem'\n";
+        }
+        let file = |ending| dir.join(name).with_extension(ending);
+        fs::write(file("toml"), config)?;
         let mut command = Command::new(env!("CARGO_BIN_EXE_site-controller"));
-        command.arg("--config").arg(dir.join("config.toml"));
-        let process = Process::new("site-controller", command, dir.join("log"));
-        Ok(Self { process, dir: dir.to_owned(), metrics })
+        command.arg("--config").arg(file("toml"));
+        let process = Process::new("site-controller", command, file("log"));
+        Ok(Self { process, dir: dir.to_owned(), address_file: file("address"), metrics })
     }
 
     pub(crate) async fn start(&mut self, new_site: bool) -> Result<()> {
-        let _ = fs::remove_file(self.dir.join("address"));
+        self.launch(new_site)?;
+        self.serves().await
+    }
+
+    fn launch(&mut self, new_site: bool) -> Result<()> {
+        let _ = fs::remove_file(&self.address_file);
         if new_site {
             self.process.add_once("--new-site");
         }
-        self.process.start()?;
+        self.process.start()
+    }
+
+    /// Starts as a standby, kills the active controller, and returns the seconds until this one serves.
+    pub(crate) async fn replace(&mut self, active: &mut Self) -> Result<f64> {
+        self.launch(false)?;
+        let waits = async || Ok(self.process.log().contains("this standby has the site in memory").then_some(()));
+        testbed::until("the standby", 600.0, waits).await?;
         let began = Instant::now();
-        while !self.dir.join("address").exists() {
+        active.process.kill();
+        self.serves().await?;
+        Ok(began.elapsed().as_secs_f64())
+    }
+
+    async fn serves(&mut self) -> Result<()> {
+        let began = Instant::now();
+        while !self.address_file.exists() {
             if !self.process.is_running() || began.elapsed() > START {
                 bail!("the controller does not start:\n{}", self.process.tail(20));
             }
@@ -112,8 +136,16 @@ impl Daemon {
         if self.process.stop().await { Ok(()) } else { bail!("the controller failed:\n{}", self.process.tail(20)) }
     }
 
-    pub(crate) fn address(&self) -> Result<String> {
-        Ok(format!("http://{}", fs::read_to_string(self.dir.join("address"))?.trim()))
+    pub(crate) fn endpoint(&self) -> Result<Endpoint> {
+        let (address, pki) = (fs::read_to_string(&self.address_file)?, self.dir.join("pki"));
+        if !pki.exists() {
+            return Ok(Endpoint::from_shared(format!("http://{}", address.trim()))?);
+        }
+        let read = |name| fs::read(pki.join(name));
+        let tls = ClientTlsConfig::new()
+            .ca_certificate(Certificate::from_pem(read("ca.pem")?))
+            .identity(Identity::from_pem(read("client.pem")?, read("client.key")?));
+        Ok(Endpoint::from_shared(format!("https://{}", address.trim()))?.tls_config(tls)?)
     }
 
     /// Waits until no host is left to be evaluated.
@@ -149,7 +181,7 @@ impl Daemon {
         Ok(field(&self.proc_file("status")?, "VmRSS:")? as u64)
     }
 
-    fn metrics(&self) -> Result<Metrics> {
+    pub(crate) fn metrics(&self) -> Result<Metrics> {
         let (mut stream, mut text) = (TcpStream::connect(self.metrics)?, String::new());
         stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
         stream.read_to_string(&mut text)?;
@@ -169,7 +201,7 @@ fn field(text: &str, name: &str) -> Result<f64> {
     Ok(line.split_whitespace().next().unwrap_or_default().parse()?)
 }
 
-type Metrics = HashMap<String, f64>;
+pub(crate) type Metrics = HashMap<String, f64>;
 
 fn value(metrics: &Metrics, name: &str) -> Result<f64> {
     metrics.get(name).copied().with_context(|| format!("there is no metric {name}"))

@@ -5,6 +5,7 @@
 
 mod agents;
 mod daemon;
+mod operators;
 mod site;
 mod table;
 mod tenants;
@@ -15,8 +16,13 @@ use agents::{Call, Fleet};
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use daemon::{Daemon, Usage};
-use site::Plan;
+use site::{FreeHost, Plan};
 use table::Figures;
+use testbed::real::Postgres;
+
+// The load is made on the same cores, so it should take as little of them as it can.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Measures a controller with simulated DPUs, two a host.
 #[derive(Debug, Parser)]
@@ -39,9 +45,24 @@ struct Arguments {
     /// Calls in flight while polls and reports are measured as fast as they go.
     #[arg(long, default_value_t = 8)]
     callers: usize,
-    /// Interval in which each DPU polls and reports in the last part.
+    /// Interval in which each DPU polls and reports when the fleet runs at its pace.
     #[arg(long, default_value_t = 30.0)]
     every: f64,
+    /// Length of that part. A minute contains everything that the controller does regularly.
+    #[arg(long, default_value_t = 60.0)]
+    paced_seconds: f64,
+    /// Facts that BMCs have reported of each host: one if it was taken over, dozens if it was set up here.
+    #[arg(long, default_value_t = 1)]
+    findings: usize,
+    /// Further connections, whose memory is measured. Each needs a file descriptor.
+    #[arg(long, default_value_t = 500)]
+    idle_connections: usize,
+    /// Connect with TLS and certificates.
+    #[arg(long)]
+    tls: bool,
+    /// Use a PostgreSQL server that does not wait for its disk, and measure how fast a standby takes over.
+    #[arg(long)]
+    postgres: bool,
     /// What cargo passes to every bench.
     #[arg(long, hide = true)]
     bench: bool,
@@ -53,93 +74,162 @@ enum Instances {
     Half,
 }
 
-#[tokio::main]
+#[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let arguments = Arguments::parse();
     let mut columns = Vec::new();
     for &hosts in &arguments.hosts {
         columns.push(measure(&arguments, hosts).await?);
-        println!("\n{}", table::render(&columns));
     }
+    println!("\n{}", table::render(&columns));
     Ok(())
 }
 
 async fn measure(arguments: &Arguments, hosts: usize) -> Result<Figures> {
     let mut figures = Figures::new(hosts);
-    let plan = Plan { hosts, rented: arguments.instances == Instances::Half, per_vpc: arguments.per_vpc };
-    let dir = tempfile::tempdir()?;
-    plan.write_file(dir.path())?;
+    let rented = arguments.instances == Instances::Half;
+    let plan = Plan { hosts, rented, per_vpc: arguments.per_vpc, findings: arguments.findings };
+    let (dir, server) = (tempfile::tempdir()?, arguments.postgres.then(Postgres::start));
+    let dir = dir.path();
+    let database = server.as_ref().map_or(format!("sqlite:{}", dir.join("site.db").display()), Postgres::new_database);
+    plan.write_file(dir)?;
+    if arguments.tls {
+        daemon::make_certificates(dir)?;
+    }
 
-    progress(hosts, "the site file is read into an empty database");
     let began = Instant::now();
-    let mut daemon = Daemon::new(dir.path())?;
+    let mut daemon = Daemon::new(dir, "active", &database)?;
     daemon.start(true).await?;
     figures.add("host added from the site file", "ms", began.elapsed().as_secs_f64() * 1e3 / hosts as f64);
     daemon.stop().await?;
-    progress(hosts, "VPCs and instances are added");
-    let mut free = plan.add_vpcs(dir.path()).await?;
+    let mut free = plan.add_vpcs(&database).await?;
+    daemon.start(false).await?;
 
+    let mut fleet = Fleet::connect(&daemon.endpoint()?, plan.dpus(), arguments.connections).await?;
+    let began = Instant::now();
+    fleet.confirm(100).await?;
+    daemon.quiet().await?;
+    figures.add("first reports, with their decisions", "a second", 2.0 * hosts as f64 / began.elapsed().as_secs_f64());
+
+    // Again, as only now there is everything that a start has to read.
+    daemon.stop().await?;
     let began = Instant::now();
     daemon.start(false).await?;
     figures.add("start", "s", began.elapsed().as_secs_f64());
-
-    progress(hosts, "each DPU fetches its configuration and confirms it");
-    let mut fleet = Fleet::connect(&daemon.address()?, plan.dpus(), arguments.connections).await?;
-    fleet.confirm(arguments.callers.max(16)).await?;
-    let settled = Instant::now();
+    fleet = Fleet::connect(&daemon.endpoint()?, plan.dpus(), arguments.connections).await?;
+    fleet.confirm(100).await?;
     daemon.quiet().await?;
-    figures.add("until nothing is left to decide", "s", settled.elapsed().as_secs_f64());
-    figures.add("memory a host", "KiB", daemon.resident_kib()? as f64 / hosts as f64);
 
-    let time = Duration::from_secs_f64(arguments.seconds);
-    progress(hosts, "nobody asks");
-    let before = daemon.usage()?;
-    tokio::time::sleep(time).await;
-    let idle = daemon.usage()?.since(&before);
-    figures.add("idle", "% of a core", 100.0 * idle.cpu / idle.seconds);
-    figures.add("idle: hosts looked at", "a second", idle.evaluations() / idle.seconds);
-
-    for (call, name) in [(Call::Poll, "poll"), (Call::Report, "unchanged report")] {
-        progress(hosts, name);
-        let before = daemon.usage()?;
-        let latencies = fleet.as_fast_as_it_goes(call, arguments.callers, time).await?;
-        daemon.quiet().await?;
-        let used = daemon.usage()?.since(&before).without(&idle);
-        per_call(&mut figures, name, &used, latencies.len());
-        figures.add(&format!("{name}: median"), "ms", latencies.quantile(0.5));
-        figures.add(&format!("{name}: p99"), "ms", latencies.quantile(0.99));
-    }
-
-    progress(hosts, "each DPU polls and reports at its pace");
-    let before = daemon.usage()?;
-    let latencies = fleet.at_its_pace(Duration::from_secs_f64(arguments.every), time).await?;
-    let used = daemon.usage()?.since(&before);
-    let name = format!("all, every {} s", arguments.every);
-    figures.add(&format!("{name}: calls"), "a second", latencies.len() as f64 / used.seconds);
-    figures.add(&format!("{name}: CPU"), "cores", used.cpu / used.seconds);
-    figures.add(&format!("{name}: p99"), "ms", latencies.quantile(0.99));
-    figures.add(&format!("{name}: failed"), "calls", latencies.failed as f64);
-
-    // Most are left for many callers, who need them faster.
-    let for_one = free.split_off(free.len() - free.len() / 5);
-    for (callers, free) in [(1, for_one), (16, free)] {
-        let name = format!("allocate, callers: {callers}");
-        progress(hosts, &name);
-        let before = daemon.usage()?;
-        let allocated = tenants::allocate(&daemon.address()?, callers, free, time).await?;
-        figures.add(&name, "a second", allocated.a_second);
-        figures.add(&format!("{name}: p99"), "ms", allocated.latencies.quantile(0.99));
-        figures.add(&format!("{name}: failed"), "calls", allocated.latencies.failed as f64);
-        daemon.quiet().await?;
-        let used = daemon.usage()?.since(&before);
-        per_call(&mut figures, &name, &used, allocated.latencies.len());
-        let released = tenants::release(&daemon.address()?, callers, allocated.answers).await?;
-        figures.add(&format!("release, callers: {callers}"), "a second", released.a_second);
-        figures.add(&format!("release, callers: {callers}: failed"), "calls", released.latencies.failed as f64);
-        daemon.quiet().await?;
+    let mut run = Run { arguments, hosts, daemon: &daemon, fleet, figures };
+    run.single_calls().await?;
+    run.memory().await?;
+    run.paced(free.split_off(free.len() - (free.len() / 5).min(300))).await?;
+    run.lists().await?;
+    run.allocations(free).await?;
+    let mut figures = run.figures;
+    if server.is_some() {
+        let mut standby = Daemon::new(dir, "standby", &database)?;
+        figures.add("takeover after a kill", "s", standby.replace(&mut daemon).await?);
+        daemon = standby;
     }
     daemon.stop().await?;
     Ok(figures)
+}
+
+/// A site that is set up, and what has been measured on it.
+struct Run<'a> {
+    arguments: &'a Arguments,
+    hosts: usize,
+    daemon: &'a Daemon,
+    fleet: Fleet,
+    figures: Figures,
+}
+
+impl Run<'_> {
+    /// Each kind of call by itself, as fast as it goes.
+    async fn single_calls(&mut self) -> Result<()> {
+        let Self { arguments, daemon, fleet, figures, .. } = self;
+        let time = Duration::from_secs_f64(arguments.seconds);
+        let before = daemon.usage()?;
+        tokio::time::sleep(time).await;
+        let idle = daemon.usage()?.since(&before);
+        figures.add("idle", "% of a core", 100.0 * idle.cpu / idle.seconds);
+        for (call, name) in [(Call::Poll, "poll"), (Call::FullPoll, "full poll"), (Call::Report, "unchanged report")] {
+            let before = daemon.usage()?;
+            let latencies = fleet.as_fast_as_it_goes(call, arguments.callers, time).await?;
+            daemon.quiet().await?;
+            per_call(figures, name, &daemon.usage()?.since(&before), latencies.len());
+            figures.add(&format!("{name}: p99"), "ms", latencies.quantile(0.99));
+        }
+        Ok(())
+    }
+
+    async fn memory(&mut self) -> Result<()> {
+        let (before, connections) = (self.daemon.resident_kib()? as f64, self.arguments.idle_connections);
+        self.figures.add("memory a host", "KiB", before / self.hosts as f64);
+        let _open = self.fleet.more_connections(&self.daemon.endpoint()?, connections).await?;
+        let more = self.daemon.resident_kib()? as f64 - before;
+        self.figures.add("memory a connection", "KiB", more / connections as f64);
+        Ok(())
+    }
+
+    /// Each DPU polls and reports at its pace, while tenants allocate hosts, and then while rules are tried.
+    async fn paced(&mut self, free: Vec<FreeHost>) -> Result<()> {
+        let Self { arguments, hosts, daemon, fleet, figures } = self;
+        let [every, time, short] =
+            [arguments.every, arguments.paced_seconds, arguments.seconds].map(Duration::from_secs_f64);
+        let (endpoint, before) = (daemon.endpoint()?, daemon.usage()?);
+        let calls = fleet.at_its_pace(every, time).await?;
+        let used = daemon.usage()?.since(&before);
+        figures.add("paced: calls", "a second", calls.len() as f64 / used.seconds);
+        figures.add("paced: CPU", "cores", used.cpu / used.seconds);
+        figures.add("paced: p99", "ms", calls.quantile(0.99));
+        figures.add("paced: failed", "calls", calls.failed as f64);
+        figures.add("paced: hosts looked at", "a second", used.evaluations() / used.seconds);
+        figures.add("paced: written a report", "bytes", 2.0 * used.written / calls.len() as f64);
+        let (_, decided) =
+            tokio::try_join!(fleet.at_its_pace(every, 2 * short), tenants::until_decided(&endpoint, free, 2 * short))?;
+        figures.add("paced: change to decision, p99", "ms", decided.quantile(0.99));
+        let (calls, tried) =
+            tokio::try_join!(fleet.at_its_pace(every, short), operators::try_rules(&endpoint, *hosts))?;
+        figures.add("paced: rules apply --dry-run", "s", tried);
+        figures.add("paced: p99 meanwhile", "ms", calls.quantile(0.99));
+        Ok(())
+    }
+
+    async fn lists(&mut self) -> Result<()> {
+        let began = Instant::now();
+        self.daemon.metrics()?;
+        self.figures.add("metrics", "ms", began.elapsed().as_secs_f64() * 1e3);
+        operators::list(&self.daemon.endpoint()?, self.hosts, &mut self.figures).await
+    }
+
+    async fn allocations(&mut self, mut free: Vec<FreeHost>) -> Result<()> {
+        let Self { arguments, daemon, figures, .. } = self;
+        let (endpoint, time) = (daemon.endpoint()?, Duration::from_secs_f64(arguments.seconds));
+        // Most are left for many callers, who need them faster.
+        let for_one = free.split_off(free.len() - free.len() / 5);
+        let mut instances = Vec::new();
+        for (callers, free) in [(1, for_one), (16, free)] {
+            let name = format!("allocate, callers: {callers}");
+            let before = daemon.usage()?;
+            let allocated = tenants::allocate(&endpoint, callers, free, time).await?;
+            figures.add(&name, "a second", allocated.a_second);
+            figures.add(&format!("{name}: p99"), "ms", allocated.latencies.quantile(0.99));
+            figures.add(&format!("{name}: failed"), "calls", allocated.latencies.failed as f64);
+            daemon.quiet().await?;
+            let (used, calls) = (daemon.usage()?.since(&before), allocated.latencies.len());
+            figures.add(&format!("{name}: with all decisions"), "a second", calls as f64 / used.seconds);
+            per_call(figures, &name, &used, calls);
+            instances.extend(allocated.answers);
+        }
+        // Last and only some, as their hosts then call BMCs that do not exist.
+        instances.truncate(1_000);
+        let released = tenants::release(&endpoint, 16, instances).await?;
+        figures.add("release, callers: 16", "a second", released.a_second);
+        figures.add("release, callers: 16: failed", "calls", released.latencies.failed as f64);
+        Ok(())
+    }
 }
 
 fn per_call(figures: &mut Figures, name: &str, used: &Usage, calls: usize) {
@@ -148,10 +238,4 @@ fn per_call(figures: &mut Figures, name: &str, used: &Usage, calls: usize) {
     figures.add(&format!("{name}: statements"), "", used.statements / calls);
     figures.add(&format!("{name}: rows"), "", used.rows / calls);
     figures.add(&format!("{name}: decisions"), "", used.decisions / calls);
-    figures.add(&format!("{name}: hosts looked at"), "", used.evaluations() / calls);
-    figures.add(&format!("{name}: written"), "bytes", used.written / calls);
-}
-
-fn progress(hosts: usize, what: &str) {
-    println!("{hosts} hosts: {what}");
 }

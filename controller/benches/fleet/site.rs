@@ -1,15 +1,16 @@
 //! The site that is measured: its files, and the instances on its hosts.
 
-use std::{fmt::Write as _, fs, path::Path};
+use std::{fmt::Write as _, fs, net::Ipv4Addr, path::Path};
 
 use anyhow::{Context, Result};
 use controller::{
     InstanceId, SiteFile, Timestamp, VpcPrefixId,
     network::{DesiredInterface, SiteNetwork, allocate_interfaces, create_vpc},
-    store::{Instance, PortFunction, Store, Tx, Virtualization, Vpc},
+    store::{Finding, Instance, PortFunction, Store, Tx, Virtualization, Vpc},
 };
 use ipnet::Ipv4Subnets;
 use proto::{ConfigVersion, MachineId, forge};
+use sha2::{Digest as _, Sha256};
 
 const DPUS: usize = 2;
 const TENANT: &str = "tenant";
@@ -27,12 +28,44 @@ pub(crate) struct Plan {
     /// Whether each second host has an instance.
     pub(crate) rented: bool,
     pub(crate) per_vpc: usize,
+    /// Facts that BMCs have reported of each host.
+    pub(crate) findings: usize,
+}
+
+const NETWORK: &str = "network:
+  asn: 65001
+  loopback_prefix: 10.0.0.0/12
+  admin: {prefix: 10.16.0.0/12, vlan: 16}
+  vni_pool: {first: 10000, last: 999999}
+  vlan_pool: {first: 100, last: 4094}
+";
+
+/// Ids are hashes, as on a real site: neighbours in the site file are not neighbours in the database's indexes.
+#[allow(clippy::expect_used, reason = "the form is right for every number")]
+fn machine_id(kind: char, number: usize) -> MachineId {
+    let hash = data_encoding::BASE32_DNSSEC.encode(&Sha256::digest(number.to_be_bytes()));
+    format!("fm100{kind}s{hash}").parse().expect("a machine id")
+}
+
+fn host_id(host: usize) -> MachineId {
+    machine_id('h', host)
+}
+
+fn dpu_id(host: usize, place: usize) -> MachineId {
+    machine_id('d', host * DPUS + place)
+}
+
+/// A machine's MAC and BMC in the site file. Nothing listens there: hosts that rest must not need their BMCs.
+fn ports(mac_key: &str, machine: usize) -> String {
+    let [.., a, b, c] = machine.to_be_bytes();
+    let (mac, address) = (format!("{a:02x}:{b:02x}:{c:02x}"), Ipv4Addr::new(127, a, b, c));
+    format!("{mac_key}: '02:00:00:{mac}', bmc: {{url: 'https://{address}:9', mac: '02:00:01:{mac}'}}")
 }
 
 impl Plan {
     pub(crate) fn dpus(&self) -> Vec<MachineId> {
         // The second DPUs come last, so that two reports for one host are never close to each other.
-        (0..DPUS).flat_map(|place| (1..=self.hosts).map(move |host| testbed::dpu_id(host, place))).collect()
+        (0..DPUS).flat_map(|place| (1..=self.hosts).map(move |host| dpu_id(host, place))).collect()
     }
 
     fn has_instance(&self, host: usize) -> bool {
@@ -41,16 +74,14 @@ impl Plan {
 
     /// Writes the site file.
     pub(crate) fn write_file(&self, dir: &Path) -> Result<()> {
-        let mut text =
-            "network:\n  asn: 65001\n  loopback_prefix: 10.0.0.0/12\n  admin: {prefix: 10.16.0.0/12, vlan: 16}\n  \
-                        vni_pool: {first: 10000, last: 999999}\n  vlan_pool: {first: 100, last: 4094}\nhosts:\n"
-                .to_owned();
+        let mut text = format!("{NETWORK}bmc: {{username: root, password: secret}}\nhosts:\n");
         for host in 1..=self.hosts {
             let state = if self.has_instance(host) { "Assigned/Ready" } else { "Ready" };
-            let (name, id) = (testbed::host_name(host), testbed::host_id(host));
-            write!(text, "- {{name: {name}, machine_id: {id}, initial_state: {state}, dpus: [")?;
+            let (name, id, first) = (testbed::host_name(host), host_id(host), host * (DPUS + 1));
+            let own = ports("mac", first + DPUS);
+            write!(text, "- {{name: {name}, machine_id: {id}, initial_state: {state}, {own}, dpus: [")?;
             for place in 0..DPUS {
-                write!(text, "{{machine_id: {}}}, ", testbed::dpu_id(host, place))?;
+                write!(text, "{{machine_id: {}, {}}}, ", dpu_id(host, place), ports("oob_mac", first + place))?;
             }
             text += "]}\n";
         }
@@ -58,12 +89,14 @@ impl Plan {
     }
 
     /// Adds VPCs for all hosts, and puts instances on rented ones, as their allocation does, while no controller runs.
-    pub(crate) async fn add_vpcs(&self, dir: &Path) -> Result<Vec<FreeHost>> {
-        let network = SiteFile::read(dir.join("site.yaml"))?.network.context("no network")?;
-        let store = Store::open(&format!("sqlite:{}", dir.join("site.db").display())).await?;
+    pub(crate) async fn add_vpcs(&self, database: &str) -> Result<Vec<FreeHost>> {
+        let network = SiteFile::parse("site.yaml", NETWORK)?.network.context("no network")?;
+        let store = Store::open(database).await?;
         let (rented, others): (Vec<usize>, Vec<usize>) = (1..=self.hosts).partition(|host| self.has_instance(*host));
         let vpcs: Vec<&[usize]> = rented.chunks(self.per_vpc).chain(others.chunks(self.per_vpc)).collect();
-        let mut subnets = Ipv4Subnets::new("10.64.0.0".parse()?, "10.127.255.255".parse()?, 24);
+        // Room for the hosts, the gateway and both ends.
+        let length = u8::try_from(31 - (self.per_vpc + 3).ilog2())?;
+        let mut subnets = Ipv4Subnets::new("10.64.0.0".parse()?, "10.127.255.255".parse()?, length);
         let mut free = Vec::new();
         for slice in vpcs.chunks((SLICE / self.per_vpc).max(1)) {
             let mut tx = store.write().await?;
@@ -74,7 +107,8 @@ impl Plan {
                 let vpc = create_vpc(&mut tx, &network, &name, TENANT, etv, &[prefix.into()], now).await?;
                 let prefix = vpc.prefixes.first().context("a VPC without a prefix")?.id;
                 for &host in *hosts {
-                    let id = testbed::host_id(host);
+                    let id = host_id(host);
+                    self.add_past(&mut tx, &id).await?;
                     match self.has_instance(host) {
                         true => add_instance(&mut tx, &network, &vpc, prefix, &id).await?,
                         false => free.push(FreeHost { id, prefix }),
@@ -85,6 +119,18 @@ impl Plan {
         }
         store.close().await;
         Ok(free)
+    }
+
+    /// What is known of a host that has been set up.
+    async fn add_past(&self, tx: &mut Tx, host: &MachineId) -> Result<()> {
+        let long_ago = Timestamp::from_micros(1);
+        tx.put_finding(host, &Finding::new(rules::Bmc::vendor, "dell", long_ago)).await?;
+        // Names that the rules do not have cost the same, and decide nothing.
+        for number in 1..self.findings {
+            tx.put_finding(host, &Finding { name: format!("bmc.answer_{number}"), value: true.into(), at: long_ago })
+                .await?;
+        }
+        Ok(())
     }
 }
 

@@ -20,6 +20,8 @@ impl Figures {
     }
 
     pub(crate) fn add(&mut self, what: &str, unit: &'static str, value: f64) {
+        // A large site takes minutes.
+        println!("{} hosts: {what}: {} {unit}", self.hosts, shown(value));
         self.lines.push(Line { what: what.to_owned(), unit, value });
     }
 }

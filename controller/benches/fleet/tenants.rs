@@ -9,6 +9,7 @@ use anyhow::Result;
 use proto::{
     common,
     forge::{self, forge_client::ForgeClient},
+    site::{HostRef, site_client::SiteClient},
 };
 use tokio::task::JoinSet;
 use tonic::{
@@ -30,34 +31,55 @@ pub(crate) struct Done<T> {
 
 /// Allocates the hosts, as many as `callers` can in that time. Each caller has a connection of its own.
 pub(crate) async fn allocate(
-    url: &str,
+    endpoint: &Endpoint,
     callers: usize,
     hosts: Vec<FreeHost>,
     time: Duration,
 ) -> Result<Done<common::InstanceId>> {
-    let allocate = async |mut client: ForgeClient<Channel>, host: FreeHost| {
-        let request = forge::InstanceAllocationRequest {
-            machine_id: Some((&host.id).into()),
-            config: Some(config_of(host.prefix)),
-            ..Default::default()
-        };
-        let instance = client.allocate_instance(request).await?.into_inner();
-        instance.id.ok_or_else(|| Status::internal("an instance without an id"))
+    call_for_each(endpoint, callers, hosts, time, allocate_one).await
+}
+
+async fn allocate_one(mut client: ForgeClient<Channel>, host: FreeHost) -> Result<common::InstanceId, Status> {
+    let request = forge::InstanceAllocationRequest {
+        machine_id: Some((&host.id).into()),
+        config: Some(config_of(host.prefix)),
+        ..Default::default()
     };
-    call_for_each(url, callers, hosts, time, allocate).await
+    let instance = client.allocate_instance(request).await?.into_inner();
+    instance.id.ok_or_else(|| Status::internal("an instance without an id"))
+}
+
+/// Allocates the hosts evenly within a time. Each counts from the request until the host has left `Ready`.
+pub(crate) async fn until_decided(endpoint: &Endpoint, hosts: Vec<FreeHost>, time: Duration) -> Result<Latencies> {
+    let channel = endpoint.connect().await?;
+    let mut operator = SiteClient::new(channel.clone());
+    let (mut latencies, mut pace) = (Latencies::default(), tokio::time::interval(time / hosts.len().max(1) as u32));
+    for host in hosts {
+        let (due, asked) = (pace.tick().await, HostRef { host: host.id.to_string() });
+        allocate_one(ForgeClient::new(channel.clone()), host).await?;
+        while operator.get_host(asked.clone()).await?.into_inner().summary.is_some_and(|host| host.state == "Ready") {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        latencies.note(due.into(), Ok(()));
+    }
+    Ok(Latencies::new(vec![latencies]))
 }
 
 /// Releases the instances.
-pub(crate) async fn release(url: &str, callers: usize, instances: Vec<common::InstanceId>) -> Result<Done<()>> {
+pub(crate) async fn release(
+    endpoint: &Endpoint,
+    callers: usize,
+    instances: Vec<common::InstanceId>,
+) -> Result<Done<()>> {
     let release = async |mut client: ForgeClient<Channel>, id: common::InstanceId| {
         let request = forge::InstanceReleaseRequest { id: Some(id), ..Default::default() };
         client.release_instance(request).await.map(drop)
     };
-    call_for_each(url, callers, instances, Duration::MAX, release).await
+    call_for_each(endpoint, callers, instances, Duration::MAX, release).await
 }
 
 async fn call_for_each<W, T, F>(
-    url: &str,
+    endpoint: &Endpoint,
     callers: usize,
     work: Vec<W>,
     time: Duration,
@@ -71,7 +93,7 @@ where
     let work = Arc::new(Mutex::new(work));
     let mut clients = Vec::new();
     for _ in 0..callers {
-        clients.push(ForgeClient::new(Endpoint::from_shared(url.to_owned())?.connect().await?));
+        clients.push(ForgeClient::new(endpoint.connect().await?));
     }
     let (began, mut tasks) = (Instant::now(), JoinSet::new());
     for client in clients {

@@ -1,0 +1,48 @@
+//! Operators as the controller sees them: they list the site, and try rules on it.
+
+use std::time::Instant;
+
+use anyhow::{Result, ensure};
+use proto::{
+    forge::{ManagedHostNetworkStatusRequest, forge_client::ForgeClient},
+    site::{ApplyRulesRequest, ListHostsRequest, RuleFile, site_client::SiteClient},
+};
+use tonic::transport::Endpoint;
+
+use super::{daemon::PACK, table::Figures};
+
+/// Measures the lists of all hosts and of all DPUs' reports.
+pub(crate) async fn list(endpoint: &Endpoint, hosts: usize, figures: &mut Figures) -> Result<()> {
+    let channel = endpoint.connect().await?;
+    let mut client = SiteClient::new(channel.clone());
+    let (began, mut listed) = (Instant::now(), 0);
+    let mut request = ListHostsRequest { page_size: 1_000, ..ListHostsRequest::default() };
+    loop {
+        let page = client.list_hosts(request.clone()).await?.into_inner();
+        if listed == 0 {
+            figures.add("host list: first page", "ms", began.elapsed().as_secs_f64() * 1e3);
+        }
+        listed += page.hosts.len();
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            break;
+        }
+    }
+    ensure!(listed == hosts, "{listed} of {hosts} hosts were listed");
+    figures.add("host list: all", "s", began.elapsed().as_secs_f64());
+    let (began, mut client) = (Instant::now(), ForgeClient::new(channel).max_decoding_message_size(usize::MAX));
+    let all = client.get_all_managed_host_network_status(ManagedHostNetworkStatusRequest {}).await?.into_inner().all;
+    figures.add("all DPUs' statuses", "s", began.elapsed().as_secs_f64());
+    ensure!(all.len() == 2 * hosts, "{} statuses were listed", all.len());
+    Ok(())
+}
+
+/// Seconds for `rules apply --dry-run` with the shipped rules.
+pub(crate) async fn try_rules(endpoint: &Endpoint, hosts: usize) -> Result<f64> {
+    let files = controller::read_pack_dir(PACK.as_ref())?.into_iter();
+    let files = files.map(|file| RuleFile { path: file.path, text: file.text }).collect();
+    let (mut client, began) = (SiteClient::new(endpoint.connect().await?), Instant::now());
+    let verdict = client.apply_rules(ApplyRulesRequest { files, dry_run: true, force: false }).await?.into_inner();
+    ensure!(verdict.hosts_evaluated as usize == hosts, "the rules were not tried on all hosts: {verdict:?}");
+    Ok(began.elapsed().as_secs_f64())
+}
