@@ -3,7 +3,7 @@
 
 state("WaitingForCleanup/Init")
     .sla(minutes(30))
-    .go("WaitingForCleanup/SecureEraseBoss/UnlockHost").when(|h| h.bmc.vendor == "dell" && h.bmc.boss_controller != "")
+    .go("WaitingForCleanup/SecureEraseBoss/UnlockHost").when(|h| has_boss(h))
     .go("WaitingForCleanup/HostCleanup");
 
 state("WaitingForCleanup/SecureEraseBoss/UnlockHost")
@@ -37,7 +37,7 @@ state("WaitingForCleanup/HostCleanup")
     .go("Failed").when(|h| h.host.cleaned_since_state_change && h.host.cleanup_failed)
         .cause("NVMECleanFailed")
     .go("WaitingForCleanup/CreateBossVolume/CreateBossVolume")
-        .when(|h| h.host.cleaned_since_state_change && h.bmc.vendor == "dell" && h.bmc.boss_controller != "")
+        .when(|h| h.host.cleaned_since_state_change && has_boss(h))
     .go("BomValidating/UpdatingInventory").when(|h| h.host.cleaned_since_state_change)
         .does("redfish.force_restart")
     .steps("recovery_reboots")
@@ -90,4 +90,8 @@ fn boss_job_unknown(h) {
 
 fn boss_exhausted(h) {
     h.counter("boss_recoveries") >= limit("max_boss_job_iterations")
+}
+
+fn has_boss(h) {
+    !h.site.without_boss && h.bmc.vendor == "dell" && h.bmc.boss_controller != ""
 }

@@ -13,6 +13,9 @@ base:
   bmc.boss_controller: BOSS.1
   state.notes: { validation_context: cleanup }
 cases:
+  - name: a site without boot storage does not wait to hear of it
+    facts: { site.without_boss: true, bmc.boss_controller: null }
+    expect: { go: WaitingForCleanup/HostCleanup }
   - name: boot storage of a Dell host is erased first
     expect: { go: WaitingForCleanup/SecureEraseBoss/UnlockHost }
   - name: boot storage of other vendors is the discovery image's

@@ -96,6 +96,8 @@ area! {
             supernics: Reported<bool>,
             /// DPUs can be provisioned by DPF.
             dpf: Reported<bool>,
+            /// No host has Dell's boot storage, so BMCs are not asked for it, and it is never erased.
+            without_boss: bool,
             /// Install DPU images over Redfish with secure boot on.
             dpu_secure_boot: bool,
             /// Reset the BMC to factory settings when an instance is deleted.
