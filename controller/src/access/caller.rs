@@ -68,6 +68,10 @@ const OF_HOSTS: &[&str] = &[
     "/forge.Forge/RebootCompleted",
     "/forge.Forge/MachineValidationCompleted",
     "/forge.Forge/ReportForgeScoutError",
+    "/site.Site/ListWork",
+    "/site.Site/GetWork",
+    "/site.Site/TakeWork",
+    "/site.Site/ReportWork",
 ];
 const OF_TENANTS: &[&str] = &[
     VERSION,
@@ -121,12 +125,13 @@ impl Caller {
         matches!(self, Self::Anybody | Self::Operator | Self::Tenant) && !of_services && !of_a_host
     }
 
-    /// Whether the caller may see and do the work of an action.
-    pub(crate) fn may_work_on(&self, action: &str) -> bool {
+    /// Whether the caller may see and do the work of an action for a host. A host has only that of its discovery image.
+    pub(crate) fn may_work_on(&self, action: &str, host: &MachineId) -> bool {
         match self {
             Self::Anybody | Self::Operator => true,
             Self::Service(scope) => scope.actions.contains(action),
-            Self::Nobody | Self::Machine(_) | Self::Tenant | Self::Observer => false,
+            Self::Machine(own) => own == host && action.starts_with("scout."),
+            Self::Nobody | Self::Tenant | Self::Observer => false,
         }
     }
 

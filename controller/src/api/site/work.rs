@@ -116,14 +116,16 @@ pub(super) async fn open(
     caller: &Caller,
     wanted: &site::ListWorkRequest,
 ) -> Result<Vec<WorkOrder>, Status> {
-    let mut orders = match wanted.host.as_str() {
-        "" => tx.open_work().await.map_err(from_store)?,
-        name => {
+    let mut orders = match (wanted.host.as_str(), caller) {
+        // Whichever it names: it must not find out which others there are.
+        (_, Caller::Machine(own)) => tx.open_work_of(own).await.map_err(from_store)?,
+        ("", _) => tx.open_work().await.map_err(from_store)?,
+        (name, _) => {
             let host = tx.find_host(name).await.map_err(from_store)?;
             tx.open_work_of(&host.id).await.map_err(from_store)?
         }
     };
-    orders.retain(|order| caller.may_work_on(&order.line.name));
+    orders.retain(|order| caller.may_work_on(&order.line.name, &order.host));
     Ok(orders)
 }
 
@@ -131,7 +133,11 @@ pub(super) async fn open(
 async fn find(tx: &mut Tx, caller: &Caller, order: &str) -> Result<WorkOrder, Status> {
     checked("order", order, LONGEST_NAME)?;
     let order = tx.find_work(order).await.map_err(from_store)?;
-    if !caller.may_work_on(&order.line.name) {
+    if !caller.may_work_on(&order.line.name, &order.host) {
+        if let Caller::Machine(_) = caller {
+            // As for one that does not exist.
+            return Err(Status::not_found("there is no such work order"));
+        }
         return Err(Status::permission_denied(format!("{caller} may not do the work of `{}`", order.line.name)));
     }
     Ok(order)

@@ -8,7 +8,7 @@ use proto::site::{
 };
 use tonic::{Code, transport::Channel};
 
-use crate::support::{Guarded, Signer, config, eventually, start, write_tls};
+use crate::support::{Guarded, Signer, config, config_of, eventually, host, start, write_tls};
 
 async fn orders(service: &mut SiteClient<Channel>) -> Vec<WorkOrder> {
     service.list_work(ListWorkRequest::default()).await.unwrap().into_inner().orders
@@ -48,4 +48,39 @@ async fn a_service_does_the_work_that_is_named_for_it_alone() {
     let mut followed = client("operators").follow_work(ListWorkRequest::default()).await.unwrap().into_inner();
     site.daemon.stop().await;
     while followed.message().await.unwrap().is_some() {}
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_does_only_the_work_of_its_own_discovery_image() {
+    let (dir, ca) = (tempfile::tempdir().unwrap(), Signer::new("site-ca"));
+    let pack = dir.path().join("rules");
+    fs::create_dir(&pack).unwrap();
+    let rules = r#"initial("Ready"); action("scout.start_upgrade"); action("attestation.measure");
+        state("Ready").no_sla().go("Done").does("scout.start_upgrade").does("attestation.measure");
+        state("Done").terminal().no_sla().wait("nothing");"#;
+    fs::write(pack.join("all.rhai"), rules).unwrap();
+    let config = controller::Config { rules: Some(pack), ..config_of(dir.path(), 2, write_tls(dir.path(), &ca)) };
+    let site = Guarded { daemon: start(dir.path(), config).await, ca, _dir: dir };
+    let [mut image, mut operator] =
+        [site.ca.machine(&host(1)), site.ca.unit("operators")].map(|pair| SiteClient::new(site.channel(Some(&pair))));
+    let take =
+        |order: &WorkOrder| TakeWorkRequest { order: order.id.clone(), holder: "image".into(), lease_seconds: 60 };
+
+    eventually("an order for each host", async || orders(&mut operator).await.len() == 2).await;
+    let [own] = orders(&mut image).await.try_into().unwrap();
+    assert_eq!((own.action.as_str(), own.host.as_str()), ("scout.start_upgrade", "host-1"));
+    let lease = image.take_work(take(&own)).await.unwrap().into_inner().lease;
+    image
+        .report_work(WorkReport { order: own.id, lease, report: Some(Report::Done(WorkDone::default())) })
+        .await
+        .unwrap();
+
+    // Its own attestation, and the other host's upgrade.
+    eventually("its next order", async || orders(&mut operator).await.len() == 2).await;
+    assert_eq!(orders(&mut image).await, []);
+    for order in orders(&mut operator).await {
+        let refusal = image.take_work(take(&order)).await.unwrap_err();
+        assert_eq!((refusal.code(), refusal.message()), (Code::PermissionDenied, "that is not for a host"));
+    }
+    site.daemon.stop().await;
 }
