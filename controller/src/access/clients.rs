@@ -96,6 +96,10 @@ impl Clients {
         let first = roles.next().ok_or_else(unknown)?.clone();
         Ok(roles.fold(first, Caller::and))
     }
+
+    pub(super) fn has_service_for(&self, action: &str) -> bool {
+        self.others.iter().any(|(role, _)| matches!(role, Caller::Service(scope) if scope.actions.contains(action)))
+    }
 }
 
 impl AccessFault {

@@ -74,6 +74,11 @@ impl Gatekeeper {
         }
     }
 
+    /// Whether a service may do the work of an action. Without certificates, anybody may.
+    pub(crate) fn is_served(&self, action: &str) -> bool {
+        self.clients.as_ref().is_none_or(|clients| clients.has_service_for(action))
+    }
+
     fn known(&self, clients: &Clients, peer: Option<&PeerInfo>) -> Result<Caller, Status> {
         let Some(names) = peer.and_then(|peer| peer.names.as_ref()) else { return Ok(Caller::Nobody) };
         // TLS checks this only when a connection is opened, which can stay open for long.

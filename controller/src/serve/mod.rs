@@ -2,6 +2,7 @@
 
 mod error;
 mod identities;
+mod missing_services;
 mod new_site;
 mod only_leader;
 mod open_site;
@@ -69,6 +70,11 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     } else {
         (opening.await?, listen(config.listen).await?)
     };
+    for missing in
+        missing_services::warnings(&site.packs.rules().current(), &config.site, |work| gatekeeper.is_served(work))
+    {
+        warn!("{missing}");
+    }
     let address = local(&listener, config.listen)?;
     let metrics_listener = match config.metrics_listen {
         Some(address) => Some(listen(address).await?),
