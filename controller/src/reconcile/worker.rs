@@ -81,7 +81,8 @@ impl Worker {
         if !has_other_reasons && let Some(rest) = self.nothing_new(host, &snapshot, &rules) {
             self.context.counters.count(ReconcileEvent::Unchanged);
             self.archive(&record, &questions).await?;
-            return Ok(questions.poll(Evaluated::Stays(rest), &rules).or_after(until_late));
+            let failing = questions.failing_for(&record, Timestamp::now());
+            return Ok(questions.poll(Evaluated::Stays(rest), &rules, failing).or_after(until_late));
         }
         let mut depends_on_bmcs = false;
         // With the BMC's answers, other arms can need facts that were not read yet.
@@ -124,7 +125,8 @@ impl Worker {
         if quiet {
             self.archive(&record, &questions).await?;
         }
-        let polled = questions.poll(done, &rules).or_after(until_late);
+        let polled =
+            questions.poll(done, &rules, questions.failing_for(&record, Timestamp::now())).or_after(until_late);
         let last = match done {
             Evaluated::Stays(recheck) if quiet => rules.seen(&snapshot).map(|seen| LastDecision {
                 settled: self.is_settled(&decision, &record, &rules),

@@ -35,6 +35,8 @@ use question::Question;
 
 /// Time between two reads of the same facts from a BMC, unless the rules set [`POLL_TIMEOUT`].
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
+/// Up to which that time grows for a BMC that fails.
+const LONGEST_BACKOFF: Duration = Duration::from_secs(60);
 /// The `timeout` of the rules that sets this time.
 const POLL_TIMEOUT: &str = "bmc_poll_interval";
 
@@ -66,16 +68,28 @@ impl Questions {
         facts.any(|fact| open.contains(&fact.value) && Question::for_read(fact).is_some())
     }
 
-    /// A host that waits for a fact from a BMC is evaluated again soon, as BMCs send no events.
-    pub(super) fn poll(&self, done: Evaluated, rules: &RuleSet) -> Evaluated {
+    /// A host that waits for a fact from a BMC is evaluated again soon, as BMCs send no events. The longer one has
+    /// been `failing`, the more rarely it is asked.
+    pub(super) fn poll(&self, done: Evaluated, rules: &RuleSet, failing: Duration) -> Evaluated {
         match done {
             Evaluated::Stays(rest) if !self.0.is_empty() => {
                 let set = rules.timeout(POLL_TIMEOUT).and_then(|seconds| u64::try_from(seconds).ok());
                 let interval = set.map_or(POLL_INTERVAL, |seconds| Duration::from_secs(seconds.max(1)));
+                let interval = interval.max((failing / 4).min(LONGEST_BACKOFF));
                 Evaluated::Stays(Some(rest.unwrap_or(interval).min(interval)))
             }
             done => done,
         }
+    }
+
+    /// For how long all BMCs that are asked have been failing in the host's present state.
+    pub(super) fn failing_for(&self, record: &HostRecord, now: Timestamp) -> Duration {
+        let entered = Timestamp::from_micros(record.life.version.micros());
+        let failing = |(machine, _)| {
+            let fault = record.finding(machine, FindingId::BMC_FAULT).filter(|fault| !fault.value.is_null());
+            fault.map_or(Duration::ZERO, |fault| now.since(fault.at.max(entered)))
+        };
+        self.0.iter().flat_map(|question| bmcs(record, *question)).map(failing).min().unwrap_or_default()
     }
 
     /// Asks, and stores the answers as findings in the record and in the database. True if a BMC's reason for missing
@@ -229,8 +243,8 @@ mod tests {
         ] {
             let pack = format!(r#"initial("A"); {set} state("A").terminal().no_sla().wait("nothing");"#);
             let rules = rules::load_files([("a.rhai".to_owned(), pack)], &rules::LoadOptions::default()).unwrap();
-            assert_eq!(questions.poll(stays(rest), &rules), expected, "{set}");
-            assert_eq!(Questions::default().poll(stays(rest), &rules), stays(rest), "nothing is asked");
+            assert_eq!(questions.poll(stays(rest), &rules, Duration::ZERO), expected, "{set}");
+            assert_eq!(Questions::default().poll(stays(rest), &rules, Duration::ZERO), stays(rest), "nothing is asked");
         }
     }
 }

@@ -2,10 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use controller::store::OutcomeKind;
+use controller::{
+    Evaluated, Timestamp,
+    store::{Finding, OutcomeKind},
+};
 use testbed::BMC_PASSWORD;
 
-use crate::support::{ManagedSite, settings};
+use crate::support::{ManagedSite, host, settings};
 
 #[tokio::test]
 async fn a_host_with_a_dead_bmc_waits_with_the_reason_and_alone() {
@@ -85,4 +88,25 @@ async fn a_host_goes_where_the_arm_says_when_its_action_fails() {
     let why = site.why_it_went("Failed").await;
     assert!(why.contains("redfish.power_off failed: ") && why.contains("503"), "{why}");
     running.stop().await;
+}
+
+#[tokio::test]
+async fn a_bmc_that_keeps_failing_is_asked_more_and_more_rarely() {
+    let site = ManagedSite::start(1, "Ready").await;
+    site.bmc(1).set_faults(|faults| faults.down = true);
+    let reconciler = site.reconcile(settings()).kill().await;
+    let ago = |seconds| Timestamp::now().before(Duration::from_secs(seconds));
+    site.put_in_state_at(&host(1), "WaitingForCleanup/Init", ago(1_000)).await;
+    reconciler.evaluate(&host(1)).await.unwrap();
+    for (failing, pause) in [(0, 10), (120, 30), (900, 60)] {
+        for known in site.record(1).await.findings.remove(&host(1)).unwrap() {
+            site.write(async |tx| tx.put_finding(&host(1), &Finding { at: ago(failing), ..known }).await.unwrap())
+                .await;
+        }
+        let before = site.bmc(1).requests();
+        let Evaluated::Stays(Some(rest)) = reconciler.evaluate(&host(1)).await.unwrap() else { panic!("no timer") };
+        assert_eq!(rest.as_secs(), pause, "after {failing} s");
+        let requests = site.bmc(1).requests() - before;
+        assert!((1..=4).contains(&requests), "{requests} requests");
+    }
 }
