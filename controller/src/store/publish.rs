@@ -28,10 +28,8 @@ impl Store {
     pub(crate) async fn cached(&self) -> Result<Arc<SiteCache>> {
         match self.known_site() {
             Some(cache) => Ok(cache),
-            None => {
-                let mut turn = self.turn().await?;
-                self.cached_for_writer(&mut turn).await
-            }
+            // In a box, or every call that reads the site would carry room for this.
+            None => Box::pin(async { self.cached_for_writer(&mut self.turn().await?).await }).await,
         }
     }
 
