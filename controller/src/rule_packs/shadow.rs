@@ -32,7 +32,7 @@ pub(super) struct Shadow {
 }
 
 /// Hosts that are evaluated without a pause.
-const BATCH: usize = 32;
+const BATCH: usize = 48;
 
 /// Evaluates both rule sets for every host, on the same snapshot, without acting.
 pub(super) async fn shadow(
@@ -48,8 +48,8 @@ pub(super) async fn shadow(
         for record in records.filter(|record| !record.life.state.as_str().is_empty()) {
             shadow.compare(&record, switches, now, then);
         }
-        // Others must not wait until the whole site is evaluated.
-        tokio::task::yield_now().await;
+        // Yielding is not enough: on a busy machine, DPUs' calls need the time of this core, too.
+        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
     }
     shadow.changes.sort_by(|one, other| one.host.cmp(&other.host));
     shadow.stranded.sort();
