@@ -6,4 +6,4 @@ CREATE TABLE change_log (
     hosts TEXT NOT NULL,
     vpcs TEXT NOT NULL
 );
-INSERT INTO change_log (number, id, hosts, vpcs) VALUES (0, '', '', '');
+INSERT INTO change_log (number, id, hosts, vpcs) VALUES (0, CAST(RANDOM() AS TEXT), '', '');

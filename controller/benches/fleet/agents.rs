@@ -191,7 +191,7 @@ impl Fleet {
     async fn call(&self, call: Call, place: usize, agent: &Agent) -> Result<(), Status> {
         let mut client = client(&self.channels, place);
         match call {
- Call::Empty => client.version(forge::VersionRequest::default()).await.map(drop),
+            Call::Empty => client.version(forge::VersionRequest::default()).await.map(drop),
             Call::Poll | Call::FullPoll => {
                 let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
                 let mut request = Request::new(request);

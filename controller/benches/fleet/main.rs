@@ -154,7 +154,12 @@ impl Run<'_> {
         tokio::time::sleep(time).await;
         let idle = daemon.usage()?.since(&before);
         figures.add("idle", "% of a core", 100.0 * idle.cpu / idle.seconds);
-        for (call, name) in [(Call::Empty, "empty call"), (Call::Poll, "poll"), (Call::FullPoll, "full poll"), (Call::Report, "unchanged report")] {
+        for (call, name) in [
+            (Call::Empty, "empty call"),
+            (Call::Poll, "poll"),
+            (Call::FullPoll, "full poll"),
+            (Call::Report, "unchanged report"),
+        ] {
             let before = daemon.usage()?;
             let latencies = fleet.as_fast_as_it_goes(call, arguments.callers, time).await?;
             daemon.quiet().await?;

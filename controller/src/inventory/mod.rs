@@ -46,8 +46,7 @@ pub async fn add_hosts(
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
     let (mut tx, site_before) = store.write_alone().await?;
-    let (same, hosts): (Vec<_>, Vec<_>) =
-        hosts.iter().partition(|new| site_before.host(&new.id).is_some_and(|known| tx.is_described(new, &known)));
+    let (same, hosts): (Vec<_>, Vec<_>) = hosts.iter().partition(|new| tx.is_described(new, &site_before));
     refuse_shared(&site_before, &hosts)?;
     let mut known = KnownMachines::new(site_before, &mut tx).await?;
     let (mut counts, mut new, mut others) = (AddedHosts::default(), Vec::new(), Vec::new());

@@ -225,6 +225,8 @@ impl Evaluation<'_> {
 
     async fn stay_with_failure(&self, failure: &ActionError) -> Result<Evaluated, StoreError> {
         let rest = failure.next_try().map(|next| next.since(Timestamp::now()).max(SHORTEST_REST));
+        // On a large site, the sweep itself comes by rarely.
+        let rest = rest.or(Some(self.context.settings.sweep));
         self.stay_with_error(&failure.to_string(), "", rest).await
     }
 

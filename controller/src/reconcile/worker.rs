@@ -51,6 +51,14 @@ impl Worker {
 
     /// Evaluates a host once. An error is from the database: nothing was decided.
     pub(super) async fn evaluate(&self, host: &MachineId, permit: &Permit) -> Result<Evaluated, StoreError> {
+        let done = self.decide(host, permit).await?;
+        // With the work that was offered just now. Nobody reports that its time is up.
+        let record = self.context.store.cached().await?.host(host);
+        let deadline = record.iter().flat_map(|record| &record.work).map(|order| order.deadline()).min();
+        Ok(done.or_after(deadline.map(|deadline| deadline.since(Timestamp::now()) + Duration::from_millis(1))))
+    }
+
+    async fn decide(&self, host: &MachineId, permit: &Permit) -> Result<Evaluated, StoreError> {
         // From here on, unchanged reports mark the host again, until it is known that they make no difference.
         self.context.dirty.settle(host, false);
         let Some(mut record) = self.context.store.cached().await?.current(host) else {
@@ -145,7 +153,7 @@ impl Worker {
         let last = act::last_to_archive(record, Timestamp::now());
         let Some(last) = last.filter(|_| *questions == Questions::default()) else { return Ok(()) };
         let mut tx = self.context.store.write().await?;
-        tx.archive_actions(&record.host.id, last).await?;
+        tx.archive_actions(&record.host.id, last, act::FIND_SKU_MATCH).await?;
         tx.commit().await
     }
 

@@ -107,12 +107,6 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     tasks.start("database", |heartbeat| database_health::run(store.clone(), health.clone(), heartbeat));
     let interval = config.timing.report_times();
     tasks.start("memory", |heartbeat| memory::run(store.clone(), interval, heartbeat));
-    if let Some(path) = site.unimported.clone() {
-        tasks.once(
-            "site file",
-            open_site::import_later(path, store.clone(), site.network.clone(), Arc::clone(&site.packs)),
-        );
-    }
     if let Some(listener) = metrics_listener {
         info!(address = %local(&listener, config.listen)?, "metrics are served");
         let counters = reconciler.counters();

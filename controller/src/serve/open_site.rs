@@ -1,8 +1,8 @@
 //! Opens a site: takes the leader lock of its database, loads the rules, and imports the site file.
 
-use std::{fs, path::PathBuf, sync::Arc};
+use std::{fs, sync::Arc};
 
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 use super::{
     ServeError,
@@ -13,7 +13,7 @@ use crate::{
     Catalogue, Config, DirtyHosts, RulePacks, RuleSettings, SiteFile, SpecFault, Timestamp, add_hosts, check_hosts,
     inventory::give_missing_addresses,
     network::{SiteNetwork, adopt_settings},
-    store::{LeaderLock, Patience, Store},
+    store::{LeaderLock, Patience, Replica, Store},
 };
 
 /// An open site, which only this process changes.
@@ -26,8 +26,6 @@ pub(super) struct OpenSite {
     pub(super) network: Option<Arc<SiteNetwork>>,
     /// Firmware that machines should have.
     pub(super) firmware: Arc<Catalogue>,
-    /// The site file, if its hosts are still to be imported with [`import_later`].
-    pub(super) unimported: Option<PathBuf>,
 }
 
 /// Opens the site; a standby waits for that as long as it takes. The site file is read before the database is opened, so
@@ -37,16 +35,17 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     let (first_written_at, mut site_file, mut firmware) =
         (written_at(), read_site_file(config)?, read_firmware(config)?);
     new_site::refuse_missing(&config.database, site_file.as_ref(), config.new_site)?;
+    // Now, so that a standby does not find a mistake only when it is needed.
+    let replica = config.read_replica.as_ref().map(|url| Replica::of(&config.database, url)).transpose()?;
     let patience = if config.standby { Patience::Standby } else { Patience::UntilStopped };
     let (store, lock) = Store::open_to_lead(&config.database, config.bmc.login_file.clone(), patience).await?;
-    let store = config.read_replica.iter().try_fold(store, |store, url| store.with_replica(url))?;
-    let mut unimported = None;
-    // A standby may have waited for weeks. The same file can only refer to other passwords, which DPUs need not wait for.
+    let store = store.with_replica(replica);
+    let mut is_imported = false;
+    // A standby may have waited for weeks: what it has read must not replace anything.
     if config.standby {
         firmware = read_firmware(config)?;
-        if written_at() == first_written_at && knows_all(&store, site_file.as_ref()).await? {
-            unimported.clone_from(&config.site_file);
-        } else {
+        is_imported = written_at() == first_written_at && has_all_of(&store, site_file.as_ref()).await?;
+        if !is_imported {
             site_file = read_site_file(config)?;
         }
     }
@@ -61,11 +60,11 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     }
     let dirty = DirtyHosts::default();
     let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), rule_settings(config)).await?);
-    import_site_file(&store, network.as_deref(), site_file.as_ref().filter(|_| unimported.is_none()), &packs).await?;
+    import_site_file(&store, network.as_deref(), site_file.as_ref().filter(|_| !is_imported), &packs).await?;
     if !store.read().await?.has_had_dpus().await? {
         warn!("the site knows no DPU at all: it configures none, and makes none isolate its host");
     }
-    Ok(OpenSite { store, lock, packs, dirty, network, firmware, unimported })
+    Ok(OpenSite { store, lock, packs, dirty, network, firmware })
 }
 
 fn read_site_file(config: &Config) -> Result<Option<SiteFile>, ServeError> {
@@ -76,29 +75,12 @@ fn read_firmware(config: &Config) -> Result<Arc<Catalogue>, ServeError> {
     firmware_reload::read(&config.firmware).map(Arc::new).map_err(ServeError::Firmware)
 }
 
-/// Whether the database has all machines of the site file. A DPU that it lacks would isolate its host.
-async fn knows_all(store: &Store, file: Option<&SiteFile>) -> Result<bool, ServeError> {
-    let site = store.cached().await?;
-    let hosts = file.iter().flat_map(|file| &file.hosts);
-    let ids = hosts.flat_map(|host| host.dpus.iter().map(|dpu| &dpu.machine_id).chain([&host.machine_id]));
-    Ok(ids.flatten().all(|id| id.try_into().is_ok_and(|id| site.host_of(&id).is_some())))
-}
-
-/// Imports the hosts of the site file while the site is served. If that fails, they stay as the database has them.
-pub(super) async fn import_later(
-    path: PathBuf,
-    store: Store,
-    network: Option<Arc<SiteNetwork>>,
-    packs: Arc<RulePacks>,
-) {
-    let imported = async {
-        let read = tokio::task::spawn_blocking(|| SiteFile::read(path)).await;
-        let file = read.map_err(|error| ServeError::Hosts(error.to_string()))?.map_err(ServeError::SiteFile)?;
-        import_site_file(&store, network.as_deref(), Some(&file), &packs).await
-    };
-    if let Err(error) = imported.await {
-        error!(%error, "the site file is not imported: hosts and their BMCs' logins stay as they were");
-    }
+/// Whether the site has all hosts as the file describes them.
+async fn has_all_of(store: &Store, file: Option<&SiteFile>) -> Result<bool, ServeError> {
+    let Some(Ok(hosts)) = file.map(|file| check_hosts(&file.hosts, &Default::default())) else { return Ok(false) };
+    let hosts = without_deleted(store, hosts).await?;
+    let (site, tx) = (store.cached().await?, store.read().await?);
+    Ok(hosts.iter().all(|host| tx.is_described(host, &site)))
 }
 
 fn rule_settings(config: &Config) -> RuleSettings {

@@ -151,17 +151,21 @@ impl Tx {
         if done.rows_affected() == 0 { Err(StoreError::missing("action", number)) } else { Ok(()) }
     }
 
-    /// Takes the lines up to this number out of the host's record. [`Tx::actions`] still has them.
+    /// Takes the lines up to this number out of the host's record, except those of one action. [`Tx::actions`] still has
+    /// them.
     ///
     /// # Errors
     /// If the database fails.
-    pub async fn archive_actions(&mut self, host: &MachineId, last: u32) -> Result<()> {
-        sqlx::query("UPDATE actions SET archived = 1 WHERE host_id = $1 AND number <= $2 AND archived = 0")
-            .bind(host.as_str())
-            .bind(i64::from(last))
-            .execute(self.changing_only(host, Parts::JOURNAL))
-            .await
-            .map_err(failed("archiving the action journal"))?;
+    pub async fn archive_actions(&mut self, host: &MachineId, last: u32, except: &str) -> Result<()> {
+        sqlx::query(
+            "UPDATE actions SET archived = 1 WHERE host_id = $1 AND number <= $2 AND name <> $3 AND archived = 0",
+        )
+        .bind(host.as_str())
+        .bind(i64::from(last))
+        .bind(except)
+        .execute(self.changing_only(host, Parts::JOURNAL))
+        .await
+        .map_err(failed("archiving the action journal"))?;
         Ok(())
     }
 

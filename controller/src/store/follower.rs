@@ -4,7 +4,7 @@
 //! good as long as the log has the entry that it read last, and the tables are those of its release. Otherwise it has
 //! fallen too far behind, or the database was restored or migrated, and it reads everything again.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, convert::Infallible, path::PathBuf, sync::Arc, time::Duration};
 
 use proto::MachineId;
 use uuid::Uuid;
@@ -17,9 +17,11 @@ use crate::{Timestamp, VpcId};
 
 /// Entries that the log keeps: those of minutes on the busiest site.
 const KEPT: i64 = 50_000;
-/// Time limits for reading all, and what has changed. The standby does not try to take over meanwhile.
-const LOAD_TIMEOUT: Duration = Duration::from_secs(300);
-const STEP_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time between two looks at the log, and up to which it grows while they fail.
+const INTERVAL: Duration = Duration::from_millis(500);
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// Time limit for reading the whole site.
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 const DOING: &str = "following the active controller";
 
@@ -33,18 +35,33 @@ pub(super) struct Follower {
 }
 
 impl Follower {
-    /// Brings a copy up to date, or makes one. `None` if the database is of another release, or the copy no longer fits it.
-    pub(super) async fn step(former: Option<Self>, url: &str, login_file: Option<PathBuf>) -> Result<Option<Self>> {
-        let limit = if former.is_some() { STEP_TIMEOUT } else { LOAD_TIMEOUT };
-        let step = async {
-            let Some(former) = former else { return Self::load(url, login_file).await };
-            let mut tx = former.store.read().await?;
-            former.caught_up(&mut tx).await
-        };
-        let silent = |_| StoreError::Unavailable { doing: DOING, fault: "there is no answer".to_owned() };
-        tokio::time::timeout(limit, step).await.map_err(silent)?
+    /// Makes a copy, and keeps it up to date. It can be ended at any point.
+    pub(super) async fn follow(copy: &mut Option<Self>, url: &str, login_file: Option<&PathBuf>) -> Infallible {
+        let mut pause = INTERVAL;
+        loop {
+            tokio::time::sleep(pause).await;
+            let silent = |_| Err(StoreError::Unavailable { doing: DOING, fault: "there is no answer".to_owned() });
+            let stepped = tokio::time::timeout(TIMEOUT, Self::step(copy, url, login_file)).await.unwrap_or_else(silent);
+            pause = if stepped.is_ok() { INTERVAL } else { (2 * pause).min(LONGEST_PAUSE) };
+            if let Err(fault) = stepped {
+                tracing::warn!(%fault, "this standby cannot follow the site, so taking over can take longer");
+            }
+        }
     }
 
+    async fn step(copy: &mut Option<Self>, url: &str, login_file: Option<&PathBuf>) -> Result<()> {
+        match copy {
+            None => *copy = Self::load(url, login_file.cloned()).await?,
+            Some(known) => {
+                if !known.catch_up(&mut known.store.read().await?).await? {
+                    *copy = None;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// `None` if the database is of another release.
     async fn load(url: &str, login_file: Option<PathBuf>) -> Result<Option<Self>> {
         let store = Store::open_to_follow(url)?;
         if !store.read().await?.is_of_this_release().await? {
@@ -59,32 +76,37 @@ impl Follower {
         Ok(Some(Self { store, cache, last }))
     }
 
-    async fn caught_up(mut self, tx: &mut Tx) -> Result<Option<Self>> {
+    /// False if the copy no longer fits the database.
+    async fn catch_up(&mut self, tx: &mut Tx) -> Result<bool> {
         if !tx.is_of_this_release().await? {
-            return Ok(None);
+            return Ok(false);
         }
         let since = sqlx::query("SELECT * FROM change_log WHERE number >= $1 ORDER BY number").bind(self.last.0);
         let rows = since.fetch_all(&mut *tx.inner).await.map_err(failed(DOING))?;
         if rows.first().map(|row| entry(&Row(row))).transpose()?.as_ref() != Some(&self.last) {
             tracing::warn!("this standby has lost its place in the database's log, and reads the site again");
-            return Ok(None);
+            return Ok(false);
         }
-        let (mut hosts, mut vpcs) = (BTreeSet::new(), BTreeSet::new());
+        let (mut hosts, mut vpcs, mut last) = (BTreeSet::new(), BTreeSet::new(), self.last.clone());
         for row in rows.iter().skip(1).map(Row) {
             hosts.extend(row.list::<MachineId>("hosts")?);
             vpcs.extend(row.list::<VpcId>("vpcs")?);
-            self.last = entry(&row)?;
+            last = entry(&row)?;
         }
         let (hosts, vpcs) = (tx.stored(&Vec::from_iter(hosts)).await?, tx.stored_vpcs(vpcs).await?);
         self.cache.publish(SiteUpdate { hosts, vpcs, ..SiteUpdate::default() }, Timestamp::now());
-        Ok(Some(self))
+        self.last = last;
+        Ok(true)
     }
 
     /// Makes the copy the site in memory of a store whose term has begun, if it still fits the database.
-    pub(super) async fn hand_over(self, store: &Store) -> Result<()> {
+    pub(super) async fn hand_over(mut self, store: &Store) -> Result<()> {
         let _turn = store.turn().await?;
         let mut tx = store.read().await?;
-        let Some(Self { store: former, cache, .. }) = self.caught_up(&mut tx).await? else { return Ok(()) };
+        if !self.catch_up(&mut tx).await? {
+            return Ok(());
+        }
+        let Self { store: former, cache, .. } = self;
         for machine in store.credentials.differing_from(&former.credentials) {
             let Some(mut record) = cache.host_of(&machine).map(|record| HostRecord::clone(&record)) else { continue };
             tx.add_logins(&mut record);

@@ -6,7 +6,7 @@ use rules::StatePath;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    FindingId, HostRecord, NewDpu, Parts, Result, StoreError, Tx,
+    FindingId, NewDpu, Parts, Result, SiteCache, StoreError, Tx,
     error::{failed, is_taken},
     row::{Row, micros, to_json},
 };
@@ -168,7 +168,8 @@ impl Tx {
     }
 
     /// Whether [`Tx::add_host`] would change nothing, from what is known of the host and its DPUs.
-    pub(crate) fn is_described(&self, new: &NewHost, known: &HostRecord) -> bool {
+    pub(crate) fn is_described(&self, new: &NewHost, site: &SiteCache) -> bool {
+        let Some(known) = site.host(&new.id) else { return false };
         let as_known = |(place, dpu): (usize, &NewDpu)| known.dpu(&dpu.id).is_some_and(|known| known.is_as(place, dpu));
         let is_known = |new: &NewHost| known.host.is_as(new) && new.dpus.iter().enumerate().all(as_known);
         is_known(new) || is_known(&self.up_to_date(new))

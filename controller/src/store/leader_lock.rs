@@ -78,11 +78,14 @@ impl Store {
         sqlx::any::install_default_drivers();
         let lead = Lead::default();
         // A server's lock comes first, because opening migrates the tables that another controller still uses.
-        let (session, follower) = match server_of(url)? {
-            Some(server) => Some(wait_for_session(&server, url, login_file.as_ref(), patience, &lead).await?),
+        let (follows, mut follower) = (patience == Patience::Standby, None);
+        let session = match server_of(url)? {
+            Some(server) => tokio::select! {
+                held = wait_for_session(&server, url, patience, &lead) => Some(held?),
+                never = Follower::follow(&mut follower, url, login_file.as_ref()), if follows => match never {},
+            },
             None => None,
-        }
-        .unzip();
+        };
         let mut store = Self::open_with(url, login_file).await?;
         store.lead = lead.clone();
         let held = match (session, store.file()) {
@@ -90,7 +93,7 @@ impl Store {
                 if let LockHandle::Session { id, .. } = &held {
                     store.begin_term(id).await?;
                 }
-                if let Some(follower) = follower.flatten() {
+                if let Some(follower) = follower {
                     follower.hand_over(&store).await?;
                 }
                 held
@@ -121,36 +124,31 @@ fn server_of(url: &str) -> Result<Option<AnyConnectOptions>> {
     url.parse().map(Some).map_err(fault)
 }
 
-/// Waits for the lock of a server's database. A standby follows the site meanwhile.
+/// Waits for the lock of a server's database.
 async fn wait_for_session(
     server: &AnyConnectOptions,
     url: &str,
-    login_file: Option<&PathBuf>,
     patience: Patience,
     lead: &Lead,
-) -> Result<(LockHandle, Option<Follower>)> {
-    let (started, mut said, mut follower) = (Instant::now(), String::new(), None);
-    let mut warn_once = |fault: Option<StoreError>| {
-        let fault = fault.map(|fault| fault.to_string()).unwrap_or_default();
-        if !fault.is_empty() && fault != said {
-            tracing::warn!(fault, "this standby waits for the database");
-        }
-        said = fault;
-    };
+) -> Result<LockHandle> {
+    let (started, mut said) = (Instant::now(), String::new());
     loop {
         let checked = Instant::now();
         match (Session::take(server).await, patience) {
-            (Ok(Attempt::Held(session)), _) => return Ok((LockHandle::watching(session, checked, lead), follower)),
-            (Ok(Attempt::HeldBy(_)), Patience::Standby) => {
-                let stepped = Follower::step(follower.take(), url, login_file.cloned()).await;
-                warn_once(stepped.map(|next| follower = next).err());
-            }
+            (Ok(Attempt::Held(session)), _) => return Ok(LockHandle::watching(session, checked, lead)),
+            (Ok(Attempt::HeldBy(_)), Patience::Standby) => said.clear(),
             (Ok(Attempt::HeldBy(_)), Patience::UntilStopped) => {
                 if started.elapsed() > TIMEOUT {
                     return Err(StoreError::taken("database, by another controller:", without_passwords(url)));
                 }
             }
-            (Err(fault), Patience::Standby) if fault.retryable() => warn_once(Some(fault)),
+            (Err(fault), Patience::Standby) if fault.retryable() => {
+                let fault = fault.to_string();
+                if fault != said {
+                    tracing::warn!(fault, "this standby waits for the database");
+                    said = fault;
+                }
+            }
             (Err(fault), _) => {
                 return Err(StoreError::Open { url: without_passwords(url), fault: fault.to_string() });
             }

@@ -86,6 +86,7 @@ pub use life::{DpuLife, FailureRecord, Life, Outcome, OutcomeKind, Transition, T
 pub(crate) use machine_address::{DPU_MAC, HOST_MAC, MachineAddress, OOB_MACS, addresses_of, addresses_of_host};
 pub(crate) use networks::Networks;
 pub use observations::{Observation, ObservationDetails};
+pub(crate) use open::Replica;
 pub use open::Store;
 pub use packs::{PackFile, PackUse, StoredPack};
 pub use pool_numbers::NumberPool;

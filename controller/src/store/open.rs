@@ -30,7 +30,7 @@ pub struct Store {
     pub(super) writers: AnyPool,
     readers: AnyPool,
     /// A copy of the database for lists.
-    replica: Option<AnyPool>,
+    replica: Option<Replica>,
     backend: Backend,
     /// URL without a password.
     url: String,
@@ -64,6 +64,24 @@ macro_rules! lock_writers {
 }
 
 pub(super) const BEGIN_ON_SERVER: &str = concat!("BEGIN; ", lock_writers!());
+
+/// A replica of a PostgreSQL database, which need not be running yet.
+#[derive(Debug, Clone)]
+pub(crate) struct Replica(AnyPool);
+
+impl Replica {
+    /// # Errors
+    /// If one of the two is no URL of PostgreSQL.
+    pub(crate) fn of(database: &str, url: &str) -> Result<Self> {
+        sqlx::any::install_default_drivers();
+        let fault =
+            |fault| StoreError::Open { url: without_password(url), fault: format!("read_replica_file: {fault}") };
+        if !database.starts_with("postgres") || !url.starts_with("postgres") {
+            return Err(fault("a replica and its database have to be PostgreSQL".to_owned()));
+        }
+        postgres_pool(5).acquire_timeout(REPLICA_TIMEOUT).connect_lazy(url).map(Self).map_err(text).map_err(fault)
+    }
+}
 
 impl Store {
     /// Opens `sqlite:PATH` (created if missing), `sqlite::memory:` or `postgres://USER@HOST/DATABASE`, and migrates it.
@@ -220,17 +238,9 @@ impl Store {
         self.read_from(&self.readers).await
     }
 
-    /// Has lists read from a replica of the PostgreSQL database, which need not be running yet.
-    ///
-    /// # Errors
-    /// If that is no URL of PostgreSQL, or the database is not PostgreSQL.
-    pub fn with_replica(self, url: &str) -> Result<Self> {
-        let fault = |fault| StoreError::Open { url: without_password(url), fault };
-        if self.backend != Backend::Postgres || !url.starts_with("postgres") {
-            return Err(fault("a read replica and its database have to be PostgreSQL".to_owned()));
-        }
-        let pool = postgres_pool(5).acquire_timeout(REPLICA_TIMEOUT).connect_lazy(url);
-        Ok(Self { replica: Some(pool.map_err(text).map_err(fault)?), ..self })
+    /// Has lists read from a replica.
+    pub(crate) fn with_replica(self, replica: Option<Replica>) -> Self {
+        Self { replica, ..self }
     }
 
     /// [`Store::read`] for what is only shown: from the replica if there is one that responds, so it can be a little
@@ -239,7 +249,7 @@ impl Store {
     /// # Errors
     /// As for [`Store::read`].
     pub(crate) async fn read_for_list(&self) -> Result<Tx> {
-        if let Some(replica) = &self.replica {
+        if let Some(Replica(replica)) = &self.replica {
             match self.read_from(replica).await {
                 Ok(tx) => return Ok(tx),
                 Err(error) => tracing::warn!(%error, "the read replica is unavailable: the primary is asked"),

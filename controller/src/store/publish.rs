@@ -61,12 +61,19 @@ impl Store {
         let mut turn = self.turn().await?;
         let cache = self.cached_for_writer(&mut turn).await?;
         let hosts = self.read().await?.differences(&cache, &cache.next_to_check(CHECKED_AT_ONCE)).await?;
-        let differing = hosts.len();
-        for (host, _) in &hosts {
+        let differing: Vec<_> = hosts.iter().map(|(host, _)| host.clone()).collect();
+        for host in &differing {
             tracing::error!(%host, "the host in memory differed from the database, and was read again");
         }
         cache.publish(SiteUpdate { hosts, ..SiteUpdate::default() }, Timestamp::now());
-        Ok(differing)
+        drop(turn);
+        if !differing.is_empty() {
+            // So that standbys read them again, too.
+            let mut tx = self.write().await?;
+            differing.iter().for_each(|host| tx.touched.add(host.clone(), Parts::all()));
+            tx.commit().await?;
+        }
+        Ok(differing.len())
     }
 
     async fn read_site(&self) -> Result<SiteCache> {

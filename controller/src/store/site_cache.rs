@@ -110,7 +110,7 @@ impl SiteCache {
     }
 
     /// A host's record, given its id or that of one of its DPUs.
-    pub(crate) fn host_of(&self, machine: &MachineId) -> Option<Arc<HostRecord>> {
+    pub(super) fn host_of(&self, machine: &MachineId) -> Option<Arc<HostRecord>> {
         self.host(machine).or_else(|| self.host_of_dpu(machine))
     }
 

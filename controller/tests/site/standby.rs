@@ -7,7 +7,7 @@ use testbed::Process;
 use tonic::{Code, Status, transport::Channel};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 
-use crate::support::{Database, config, dpu, eventually, site_text};
+use crate::support::{Database, config, dpu, eventually, refused, site_text};
 
 /// A controller with an address that is known before it starts.
 struct Controller {
@@ -120,4 +120,13 @@ async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
     eventually("the former leader to end", async || !paused.process.is_running()).await;
     assert!(paused.process.log().contains("another works on the database now"), "{}", paused.process.tail(5));
     standby.wants().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_standby_refuses_a_wrong_replica_before_it_waits() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("replica.url"), "postgres://site:sec/ret@127.0.0.1/site").unwrap();
+    let config = config(dir.path(), "standby = true\nread_replica_file = 'replica.url'");
+    let refusal = refused(controller::Config { database: "postgres://127.0.0.1:9/site".into(), ..config }).await;
+    assert!(refusal.contains("read_replica_file") && !refusal.contains("sec/ret"), "{refusal}");
 }

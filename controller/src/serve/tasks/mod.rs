@@ -71,14 +71,6 @@ impl Tasks {
         });
     }
 
-    /// Starts work that is done only once.
-    pub(super) fn once(&mut self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
-        self.running.spawn(async move {
-            work.await;
-            (name, std::future::pending().await)
-        });
-    }
-
     /// Waits for the signal to stop, or for the first error of a task.
     pub(super) async fn failed(&mut self) -> Result<(), ServeError> {
         loop {

@@ -10,7 +10,12 @@ use crate::support::{ManagedSite, eventually, host, settings};
 #[tokio::test]
 async fn only_the_past_of_a_host_that_rests_is_archived() {
     // Minutes in its state, an action of an earlier state, and the lines that stay in the record.
-    let cases = [(59, "redfish.power_on", 2), (61, "suppress.oob_dhcp", 2), (61, "redfish.power_on", 1)];
+    let cases = [
+        (59, "redfish.power_on", 2),
+        (61, "sku.find_match", 2),
+        (61, "suppress.oob_dhcp", 2),
+        (61, "redfish.power_on", 1),
+    ];
     let site = ManagedSite::start(cases.len(), "Ready").await;
     let ago = |minutes: u64| Timestamp::now().before(Duration::from_secs(60 * minutes));
     for (n, (minutes, action, _)) in (1..).zip(cases) {
@@ -25,7 +30,7 @@ async fn only_the_past_of_a_host_that_rests_is_archived() {
         }
     }
     let running = site.reconcile(settings());
-    eventually("all hosts to wait", async || running.figures().waits >= 3).await;
+    eventually("all hosts to wait", async || running.figures().waits >= 4).await;
     running.stop().await;
     for (n, (_, _, kept)) in (1..).zip(cases) {
         assert_eq!(site.record(n).await.actions.len(), kept, "host {n}");

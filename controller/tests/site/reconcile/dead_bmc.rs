@@ -96,7 +96,8 @@ async fn a_bmc_that_keeps_failing_is_asked_more_and_more_rarely() {
     site.bmc(1).set_faults(|faults| faults.down = true);
     let reconciler = site.reconcile(settings()).kill().await;
     let ago = |seconds| Timestamp::now().before(Duration::from_secs(seconds));
-    site.put_in_state_at(&host(1), "WaitingForCleanup/Init", ago(1_000)).await;
+    site.create_instance(1, &site.create_vpc().await).await;
+    site.put_in_state_at(&host(1), "Assigned/WaitingForRebootToReady", ago(1_000)).await;
     reconciler.evaluate(&host(1)).await.unwrap();
     for (failing, pause) in [(0, 10), (120, 30), (900, 60)] {
         for known in site.record(1).await.findings.remove(&host(1)).unwrap() {

@@ -79,3 +79,12 @@ async fn rules_see_when_a_sku_was_last_searched_for() {
     assert_eq!(seen.validation.match_attempted_at, Some(searched.micros()));
     running.stop().await;
 }
+
+#[tokio::test]
+async fn work_expires_without_a_sweep_or_a_report() {
+    let site = ManagedSite::start(1, "ConfigureAstra").await;
+    let [sweep, work_limit] = [3_600, 1].map(std::time::Duration::from_secs);
+    let running = site.reconcile(controller::ReconcileSettings { sweep, work_limit, ..settings() });
+    site.until(1, "a second offer", |record| record.work.iter().any(|order| order.line.number > 1)).await;
+    running.stop().await;
+}

@@ -29,8 +29,13 @@ async fn both(database: &Database, dir: &Path) -> (Leader, JoinHandle<Leader>, A
     let mut locking = beside.begin().await.unwrap();
     sqlx::query("LOCK TABLE hosts").execute(&mut *locking).await.unwrap();
     let standby = open(Patience::Standby);
-    let waiting = "SELECT 1 FROM pg_locks WHERE NOT granted AND relation = CAST('hosts' AS regclass)";
+    let waiting = "SELECT 1 FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY(pg_blocking_pids(pid))";
     eventually("the standby to read", async || sqlx::query(waiting).fetch_one(&mut *locking).await.is_ok()).await;
+    locking.rollback().await.unwrap();
+    // And it has its copy once it waits for the log again.
+    let mut locking = beside.begin().await.unwrap();
+    sqlx::query("LOCK TABLE change_log").execute(&mut *locking).await.unwrap();
+    eventually("the standby to follow", async || sqlx::query(waiting).fetch_one(&mut *locking).await.is_ok()).await;
     locking.rollback().await.unwrap();
     (leader, standby, beside)
 }
@@ -38,7 +43,9 @@ async fn both(database: &Database, dir: &Path) -> (Leader, JoinHandle<Leader>, A
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_standby_reads_only_what_has_changed() {
     let (Some(database), dir) = (Database::postgres().await, tempfile::tempdir().unwrap()) else { return };
-    let ((leader, lock), standby, _) = both(&database, dir.path()).await;
+    let ((leader, lock), standby, mut beside) = both(&database, dir.path()).await;
+    sqlx::query("UPDATE hosts SET state = 'Failed' WHERE name = 'host-9'").execute(&mut beside).await.unwrap();
+    assert_eq!(leader.check_cache().await.unwrap(), 1, "what the leader mends, the standby does, too");
     let (mut hosts, network, now) = (new_hosts(HOSTS + 1), site_network(), Timestamp::now());
     hosts[0].bmc.password = "changed".into();
     add_hosts(&leader, Some(&network), &hosts, now).await.unwrap();
