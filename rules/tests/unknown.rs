@@ -106,19 +106,27 @@ fn a_default_has_to_be_a_value_of_the_fact() {
     assert!(faults.contains("`ajar`"), "{faults}");
 }
 
-/// Guards over three facts, each of which can be unknown.
-fn guard() -> BoxedStrategy<String> {
-    let leaf = prop::sample::select(vec![
+/// Conditions that say what an unknown fact means.
+const WITH_DEFAULTS: [&str; 5] = [
+    "h.bmc.reachable.or(true)",
+    "h.bmc.reachable.or(false)",
+    "h.bmc.bios_setup.or(\"yes\") == \"yes\"",
+    "h.bmc.boot_order_set.or(\"no\") != \"yes\"",
+    "h.bmc.bios_setup.known",
+];
+
+/// Guards over three facts, each of which can be unknown, and over `more` conditions.
+fn guard(more: &[&'static str]) -> BoxedStrategy<String> {
+    let plain = [
         "h.bmc.bios_setup == \"yes\"",
         "h.bmc.boot_order_set != \"yes\"",
         "h.bmc.reachable",
         "h.dpus.any(|d| d.reachable)",
         "h.dpus.all(|d| d.bios_setup == \"yes\")",
         "h.host.quarantined",
-        "h.bmc.reachable.or(true)",
-        "h.bmc.bios_setup.known",
-    ]);
-    leaf.prop_map(str::to_owned)
+    ];
+    prop::sample::select([&plain, more].concat())
+        .prop_map(str::to_owned)
         .prop_recursive(3, 12, 2, |inner| {
             prop_oneof![
                 (inner.clone(), inner.clone()).prop_map(|(a, b)| format!("({a} && {b})")),
@@ -157,8 +165,7 @@ proptest! {
     /// An answer that is given without a fact stays the same whatever the fact turns out to be: the rule did not guess.
     /// `.or` and `.known` are the rule's own word for what is unknown, so facts asked that way are left alone.
     #[test]
-    fn no_answer_is_a_guess(guard in guard(), host in told(), later in told()) {
-        prop_assume!(!guard.contains(".or(") && !guard.contains(".known"));
+    fn no_answer_is_a_guess(guard in guard(&[]), host in told(), later in told()) {
         let rules = pack(&format!(".go(\"End\").when(|h| {guard}).wait(\"no\")"));
         let before = outcome(&rules, &host);
         prop_assume!(!before.starts_with("Waiting"));
@@ -180,7 +187,7 @@ proptest! {
 
     /// A guard and its negation have an answer for the same hosts, and opposite ones.
     #[test]
-    fn negation_keeps_what_is_unknown(guard in guard(), host in told()) {
+    fn negation_keeps_what_is_unknown(guard in guard(&WITH_DEFAULTS), host in told()) {
         let of = |guard: &str| outcome(&pack(&format!(".go(\"End\").when(|h| {guard}).wait(\"no\")")), &host);
         let (plain, negated) = (of(&guard), of(&format!("!({guard})")));
         let expected = match plain.as_str() {

@@ -78,7 +78,8 @@ impl Expr {
     fn predicate(&self) -> Option<(FactRef, FactPredicate)> {
         let (fact, predicate) = self.predicate_of_known()?;
         let says_what_unknown_means = match self {
-            Self::Apply(Op::Known, _) => true,
+            // The inside of a negation has passed this check.
+            Self::Apply(Op::Known | Op::OrElse | Op::Not, _) => true,
             Self::Apply(_, parts) => matches!(parts.first(), Some(Self::Apply(Op::OrElse | Op::Known, _))),
             _ => false,
         };
@@ -94,6 +95,16 @@ impl Expr {
         };
         match (op, &**parts) {
             (Op::Known, [Self::Fact(fact)]) => Some((*fact, FactPredicate::Known(true))),
+            (Op::OrElse, [Self::Fact(fact), Self::Bool(unknown)]) => {
+                Some((*fact, FactPredicate::Told { value: true, unknown: *unknown }))
+            }
+            (Op::Equal, [Self::Apply(Op::OrElse, known), Self::Text(text)]) => {
+                let [Self::Fact(fact), Self::Text(default)] = &**known else { return None };
+                Some((
+                    *fact,
+                    FactPredicate::OneOf { words: [text.clone()].into(), among: true, absent: default == text },
+                ))
+            }
             (Op::Not, [inner]) => {
                 let (fact, predicate) = inner.predicate()?;
                 Some((fact, predicate.not()?))

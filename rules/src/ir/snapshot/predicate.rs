@@ -92,7 +92,8 @@ impl FactPredicate {
             Self::Known(wanted) => Self::Known(!wanted),
             Self::OneOf { words, among, absent } => Self::OneOf { words, among: !among, absent: !absent },
             Self::Within(prefix, wanted) => Self::Within(prefix, !wanted),
-            Self::Between { .. } | Self::Told { .. } => return None,
+            Self::Told { value, unknown } => Self::Told { value: !value, unknown: !unknown },
+            Self::Between { .. } => return None,
         })
     }
 }
