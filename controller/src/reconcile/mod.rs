@@ -15,6 +15,7 @@ mod observe;
 mod permits;
 mod preconditions;
 mod queue;
+mod settled;
 mod timers;
 mod worker;
 
@@ -308,7 +309,10 @@ impl EventLoop {
     fn due(&mut self) {
         let now = Instant::now();
         while let Some(host) = self.timers.take_due(now) {
-            self.queue.push_routine(host);
+            match self.worker.postponed(&host) {
+                Some(rest) => self.timers.set(&host, Some(now + rest)),
+                None => self.queue.push_routine(host),
+            }
         }
     }
 

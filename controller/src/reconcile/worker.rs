@@ -17,6 +17,7 @@ use super::{
     evaluation::{Evaluation, seconds},
     observe::Questions,
     permits::Permit,
+    settled::Settled,
 };
 use crate::{
     Timestamp, act, facts, rule_packs,
@@ -42,6 +43,8 @@ struct LastDecision {
     questions: Questions,
     /// Whether it stays the same however recently the DPUs have reported.
     settled: bool,
+    /// If it waits for neither BMCs nor services: how long DPUs may be silent, and when something else is due.
+    rests: Option<(Duration, Option<Instant>)>,
 }
 
 impl Worker {
@@ -136,11 +139,15 @@ impl Worker {
         let polled =
             questions.poll(done, &rules, questions.failing_for(&record, Timestamp::now())).or_after(until_late);
         let last = match done {
-            Evaluated::Stays(recheck) if quiet => rules.seen(&snapshot).map(|seen| LastDecision {
-                settled: self.is_settled(&decision, &record, &rules),
-                seen,
-                due: recheck.map(|rest| types::steady_now() + rest),
-                questions,
+            Evaluated::Stays(recheck) if quiet => rules.seen(&snapshot).map(|seen| {
+                let at = |rest| types::steady_now() + rest;
+                let now = Timestamp::from_micros(snapshot.now);
+                let settled = Settled::of(&decision, &record, &rules, &self.context.settings.site, now);
+                let resting = settled.filter(|_| questions == Questions::default() && record.work.is_empty());
+                let rests = resting.and_then(|Settled { silence, other_guard }| {
+                    Some((silence?, other_guard.into_iter().chain(until_late.filter(|_| !late)).min().map(at)))
+                });
+                LastDecision { settled: settled.is_some(), rests, seen, due: recheck.map(at), questions }
             }),
             _ => None,
         };
@@ -212,14 +219,14 @@ impl Worker {
         })
     }
 
-    /// Whether a decision stays the same if all DPUs report once more what they have reported. It does not if it waits
-    /// for a report after a restart, or for a DPU that has fallen silent.
-    fn is_settled(&self, decision: &Decision, record: &HostRecord, rules: &RuleSet) -> bool {
-        let now = Timestamp::now();
-        let mut reported = record.clone();
-        reported.observations.values_mut().for_each(|seen| seen.observed_at = now);
-        let next = rules.decision(&facts::snapshot(&reported, &self.context.settings.site, now));
-        timeless(next) == timeless(decision.clone())
+    /// For a host whose timer is due only because a DPU might have fallen silent, and none has: the time until its next.
+    pub(super) fn postponed(&self, host: &MachineId) -> Option<Duration> {
+        // It is not after an evaluation that failed.
+        self.context.dirty.is_settled(host).then_some(())?;
+        let (silence, until) = self.last.lock().unwrap_or_else(PoisonError::into_inner).get(host)?.rests?;
+        let (oldest, now) = (self.context.store.known_site()?.oldest_report(host)?, Timestamp::now());
+        let other = until.map_or(Duration::MAX, |until| until.saturating_duration_since(types::steady_now()));
+        Some(silence.saturating_sub(now.since(oldest)).min(other)).filter(|rest| !rest.is_zero() && oldest <= now)
     }
 
     fn asked_before(&self, host: &MachineId) -> Questions {
@@ -248,14 +255,4 @@ impl Worker {
         }
         tx.commit().await
     }
-}
-
-/// A decision without the time at which it can change.
-fn timeless(mut decision: Decision) -> Decision {
-    match &mut decision {
-        Decision::Wait(wait) => wait.recheck_after = None,
-        Decision::Error(fault) => fault.recheck_after = None,
-        Decision::Go(_) | Decision::Delete(_) => {}
-    }
-    decision
 }

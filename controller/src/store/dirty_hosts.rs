@@ -54,15 +54,18 @@ impl DirtyHosts {
 
     /// Marks a host whose DPU has reported the same as before, unless it is settled.
     pub(crate) fn mark_reported(&self, host: &MachineId) {
-        if !self.shared.settled.read().unwrap_or_else(PoisonError::into_inner).contains(host) {
+        if !self.is_settled(host) {
             self.shared.routine.add(host.clone());
         }
     }
 
+    pub(crate) fn is_settled(&self, host: &MachineId) -> bool {
+        self.shared.settled.read().unwrap_or_else(PoisonError::into_inner).contains(host)
+    }
+
     /// Notes whether unchanged reports of a host's DPUs can change its decision.
     pub(crate) fn settle(&self, host: &MachineId, settled: bool) {
-        let is_known = |known: &HashSet<MachineId>| known.contains(host) == settled;
-        if is_known(&self.shared.settled.read().unwrap_or_else(PoisonError::into_inner)) {
+        if self.is_settled(host) == settled {
             return;
         }
         let mut hosts = self.shared.settled.write().unwrap_or_else(PoisonError::into_inner);

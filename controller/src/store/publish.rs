@@ -43,7 +43,8 @@ impl Store {
         Ok(cache)
     }
 
-    fn known_site(&self) -> Option<Arc<SiteCache>> {
+    /// The site in memory, unless it has to be read first.
+    pub(crate) fn known_site(&self) -> Option<Arc<SiteCache>> {
         self.cache.load_full().filter(|cache| !cache.is_in_doubt())
     }
 

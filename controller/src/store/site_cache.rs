@@ -222,6 +222,12 @@ impl SiteCache {
         }
     }
 
+    /// The earliest among the last reports of a host's DPUs.
+    pub(crate) fn oldest_report(&self, host: &MachineId) -> Option<Timestamp> {
+        let known = self.read();
+        known.records.get(host)?.dpus.iter().filter_map(|dpu| known.dpus.get(&dpu.id)?.reported_at()).min()
+    }
+
     /// Sets the times of the last reports in a record from the database.
     pub(super) fn set_report_times(&self, record: &mut HostRecord) {
         self.read().set_report_times(record);

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use controller::{
     DirtyHosts, ForgeService, Judge, ReconcileCounters, ReconcileSettings, Reconciler, Redfish, RedfishSettings,
     RulePacks, RuleSettings, SiteFile, Timestamp, add_hosts, check_hosts,
-    store::{NewHost, Store},
+    store::{Event, EventKind, Finding, NewHost, Store},
 };
 
 use tokio::{sync::oneshot, task::JoinHandle};
@@ -36,11 +36,11 @@ struct GrowingSite {
 
 impl GrowingSite {
     /// No hosts yet, and a reconciler that looks at those that are marked.
-    async fn start(database: &Database) -> Self {
+    async fn start(database: &Database, options: rules::LoadOptions) -> Self {
         let store = Store::open(&database.url).await.unwrap();
         let settings = RuleSettings {
             switches: bare_site(),
-            options: rules::LoadOptions::default(),
+            options,
             dir: Some(shipped_pack()),
             changed_share: 0.2,
             replace: false,
@@ -125,7 +125,7 @@ fn large_site(hosts: usize) -> String {
 }
 
 async fn a_call_costs_the_same_once_the_site_has_grown(database: &Database) {
-    let mut site = GrowingSite::start(database).await;
+    let mut site = GrowingSite::start(database, rules::LoadOptions::default()).await;
     site.grow(50).await;
     let small = site.costs().await;
     site.grow(1_000).await;
@@ -134,4 +134,46 @@ async fn a_call_costs_the_same_once_the_site_has_grown(database: &Database) {
     assert_eq!(large, [[0; 3]; 2]);
     let _ = site.stop.send(());
     site.reconciler.await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_is_left_alone_until_a_time_guard_is_really_due() {
+    let timeouts = [("dpu_up_threshold".into(), 3), ("scout_reporting_timeout".into(), 12)].into();
+    let database = Database::sqlite();
+    let mut growing = GrowingSite::start(&database, rules::LoadOptions { timeouts, ..Default::default() }).await;
+    growing.grow(OTHER).await;
+    let (site, now) = (&growing.site, Timestamp::now());
+    site.write(async |tx| {
+        for n in 1..=OTHER {
+            tx.put_finding(&host(n), &Finding::new(rules::Bmc::vendor, "hpe", now)).await.unwrap();
+        }
+        tx.put_event(&host(1), &Event { kind: EventKind::Seen, at: now, arguments: Default::default() }).await.unwrap();
+    })
+    .await;
+    site.dirty.mark(host(2));
+    site.acknowledge_all(1).await;
+    growing.quiet().await;
+    let looks = || growing.counters.figures().decisions + growing.counters.figures().unchanged;
+    let before = looks();
+    eventually("two thresholds to pass", async || {
+        site.acknowledge_all(1).await;
+        Timestamp::now().since(now) > Duration::from_secs(9)
+    })
+    .await;
+    assert_eq!(looks(), before);
+    let is_silent = async |machine| {
+        let reports = site.store.read().await.unwrap().health_reports(&machine).await.unwrap();
+        reports.iter().flat_map(|applied| &applied.report.alerts).any(|alert| alert.id == "HeartbeatTimeout")
+    };
+    eventually("the discovery image's alert", async || {
+        site.acknowledge_all(1).await;
+        is_silent(host(1)).await
+    })
+    .await;
+    eventually("the alert of the one DPU that falls silent", async || {
+        site.acknowledge(&dpu(1, 0)).await;
+        is_silent(dpu(1, 1)).await
+    })
+    .await;
+    assert!(!is_silent(dpu(1, 0)).await);
 }
