@@ -208,7 +208,7 @@ mod tests {
                 "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
                 [false, false, false, false, true, false, false],
             ),
-            ("/site.Site/TakeWork", [false, false, false, false, true, false, true]),
+            ("/site.Site/TakeWork", [false, true, false, false, true, false, true]),
         ] {
             let callers =
                 [&dpu, &host, &Caller::Tenant, &Caller::Observer, &Caller::Operator, &Caller::Nobody, &service];
