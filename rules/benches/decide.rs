@@ -12,6 +12,10 @@ use std::{collections::BTreeMap, path::Path};
 use divan::{Bencher, black_box, counter::ItemsCount};
 use rules::{Decision, RuleSet, Snapshot, load_pack, read_tests, test_snapshots};
 
+/// The controller's.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() {
     agree();
     divan::main();

@@ -86,13 +86,13 @@ impl RuleSet {
             return unknown_state(&snapshot.state.path);
         };
         let env = self.env(snapshot);
-        if prepared.any_arm_may_apply.as_ref().is_none_or(|some| some.to(&env)) {
-            let any = self.run(prepared.any_steps.iter(), &env, None, tracer);
+        if prepared.any.may_apply.as_ref().is_none_or(|some| some.to(&env)) {
+            let any = self.run(prepared.any.steps.iter(), &env, None, tracer);
             if !matches!(any, ArmsOutcome::Nothing) {
                 return self.conclude(any, state, &env);
             }
         } else {
-            tracer.skip(&prepared.any_steps);
+            tracer.skip(&prepared.any.steps);
         }
         if state.of_dpu {
             return self.decide_dpus(state, prepared, &env, tracer);

@@ -39,7 +39,8 @@ pub struct RuleSet {
 impl RuleSet {
     pub(crate) fn new(pack: Pack) -> Self {
         let timed = Timed::of_reports(&pack.reports);
-        let prepared = pack.states.iter().map(|state| PreparedState::of(state, &pack, &timed)).collect();
+        let mut compiled = Vec::new();
+        let prepared = pack.states.iter().map(|state| PreparedState::of(state, &pack, &timed, &mut compiled)).collect();
         Self { pack, prepared }
     }
 

@@ -6,10 +6,11 @@ use crate::{
     eval::{conjunction::Conjunction, env::Env, reported::Unknown, time::Timed},
     ir::{
         answer::Evaluated,
+        expr::Expr,
         guard::{Guard, Polarity},
         health::Reports,
         pack::{Arm, DeclaredState, Pack, Verb, arm_guards},
-        snapshot::predicate::Predicate,
+        snapshot::{State, predicate::Predicate},
         specialise::Specialise,
         state_path::StatePath,
     },
@@ -18,14 +19,23 @@ use crate::{
 /// The compiled arms of one state.
 #[derive(Debug)]
 pub(crate) struct PreparedState {
-    /// Arms of rules for any state, in order.
-    pub(crate) any_steps: Box<[PreparedArm]>,
-    /// Whether any of those may apply, as one closure for the common case that none does.
-    pub(crate) any_arm_may_apply: Option<AnyMayApply>,
+    pub(crate) any: Arc<AnyStateArms>,
     /// Its own arms.
     pub(crate) steps: Box<[PreparedArm]>,
     /// Its expressions that change with time.
     pub(crate) timed: Timed,
+}
+
+/// The compiled arms of rules for any state. Most states share theirs with others.
+#[derive(Debug)]
+pub(crate) struct AnyStateArms {
+    /// The arms in order.
+    pub(crate) steps: Box<[PreparedArm]>,
+    /// Whether any of them may apply, as one closure for the common case that none does.
+    pub(crate) may_apply: Option<AnyMayApply>,
+    timed: Timed,
+    /// What they were compiled from: their numbers, and those guards that read the state's path, specialised for it.
+    source: (Vec<usize>, Vec<Expr>),
 }
 
 /// The context of compilation: the state, if it is known.
@@ -98,22 +108,40 @@ impl Preparing<'_> {
         let may_apply = arms.map(|arm| self.may_apply(arm)).collect::<Option<Vec<_>>>()?;
         Conjunction::one_of(may_apply).into_dpu_predicate(0).ok().map(AnyMayApply)
     }
+
+    /// Compiles arms of rules for any state, unless the same are among the `compiled` ones.
+    fn any_state(&self, numbers: &[usize], compiled: &mut Vec<Arc<AnyStateArms>>) -> Arc<AnyStateArms> {
+        let state = Specialise { path: self.path, reports: self.reports };
+        let arms = numbers.iter().filter_map(|number| self.pack.arms.get(*number));
+        let guards = arms.flat_map(|arm| arm_guards(arm, &self.pack.gates));
+        let of_path = guards.filter(|guard| guard.reads.facts.iter().any(|fact| fact.id == State::path));
+        let source = (numbers.to_vec(), of_path.map(|guard| state.expr(&guard.expr)).collect());
+        if let Some(same) = compiled.iter().find(|arms| arms.source == source) {
+            return Arc::clone(same);
+        }
+        let mut timed = Timed::default();
+        self.timed(numbers, &mut timed);
+        let arms =
+            Arc::new(AnyStateArms { steps: self.arms(numbers), may_apply: self.any_may_apply(numbers), timed, source });
+        compiled.push(Arc::clone(&arms));
+        arms
+    }
 }
 
 impl PreparedState {
-    pub(crate) fn of(state: &DeclaredState, pack: &Pack, timed_reports: &[Timed]) -> Self {
+    pub(crate) fn of(
+        state: &DeclaredState,
+        pack: &Pack,
+        timed_reports: &[Timed],
+        compiled: &mut Vec<Arc<AnyStateArms>>,
+    ) -> Self {
         let in_state = Preparing { path: Some(&state.path), pack, reports: &pack.reports, timed_reports };
         // A DPU can be in another state than its host.
         let own = Preparing { path: Some(&state.path).filter(|_| !state.of_dpu), ..in_state };
-        let mut timed = Timed::default();
-        in_state.timed(&state.any_arms, &mut timed);
+        let any = in_state.any_state(&state.any_arms, compiled);
+        let mut timed = any.timed.clone();
         own.timed(&state.arms, &mut timed);
-        Self {
-            any_steps: in_state.arms(&state.any_arms),
-            any_arm_may_apply: in_state.any_may_apply(&state.any_arms),
-            steps: own.arms(&state.arms),
-            timed,
-        }
+        Self { any, steps: own.arms(&state.arms), timed }
     }
 }
 

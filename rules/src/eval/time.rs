@@ -20,7 +20,7 @@ use crate::{
 const RECHECK_FALLBACK: i64 = 1;
 
 /// Expressions of guards that change with time, without duplicates.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct Timed(Vec<Expr>);
 
 impl Timed {

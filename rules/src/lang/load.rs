@@ -17,7 +17,7 @@ use crate::{
     },
     lang::{
         declare::{Collector, place},
-        lower::names::{Functions, is_closure},
+        lower::names::Functions,
         options::LoadOptions,
         resolve,
         sandbox::{StepBudget, sandbox},
@@ -47,15 +47,16 @@ pub(crate) fn load_sources(sources: BTreeMap<Arc<str>, Arc<str>>, options: &Load
             let message = format!("another file has a function `{name}` as well");
             diagnostics.error("duplicate", &whole, message, "functions are known in all files: keep one of them");
         }
-        // Closures are by far the most functions, and only their own file uses them.
-        library.combine(ast.clone_functions_only_filtered(|_, _, _, name, _| !is_closure(name)));
+        library.combine(ast.clone_functions_only());
     }
-    for (file, ast) in &asts {
-        let mut runnable = library.merge(ast);
-        runnable.set_source(file.as_ref());
+    for (file, mut ast) in asts {
+        // Without functions of its own, a file shares the library instead of copying it.
+        ast.clear_functions();
+        let mut runnable = library.clone();
+        runnable.combine(ast).set_source(file.as_ref());
         let _meter = StepBudget::new(limits::OPERATIONS);
         if let Err(error) = engine.run_ast_with_scope(&mut Scope::new(), &runnable) {
-            runtime_error(file, &error, &engine, &mut diagnostics);
+            runtime_error(&file, &error, &engine, &mut diagnostics);
         }
     }
     let mut declarations = collector.take();

@@ -87,12 +87,16 @@ impl Resolver<'_> {
 
     /// The source of the guard in the parentheses after `place`, with normalised white space.
     fn source_text(&self, place: &Place) -> Arc<str> {
-        let Some(source) = self.sources.get(&place.file) else { return "".into() };
-        let from = source.lines().take(place.line.saturating_sub(1)).map(|line| line.len() + 1).sum::<usize>();
-        let Some(rest) = source.get(from..) else { return "".into() };
+        let rest = self.from_lines.get(&*place.file).and_then(|lines| lines.get(place.line.saturating_sub(1)));
+        let Some(rest) = rest else { return "".into() };
         let skipped = rest.char_indices().nth(place.column.saturating_sub(1)).map_or(0, |(at, _)| at);
         closure(&parenthesised(&rest[skipped..])).into()
     }
+}
+
+/// For each line of a text, the text from there on.
+pub(super) fn from_lines(text: &str) -> Vec<&str> {
+    std::iter::successors(Some(text), |rest| Some(rest.split_once('\n')?.1)).collect()
 }
 
 /// The closure among the arguments, which can follow the name of a gate.
@@ -149,6 +153,11 @@ fn parenthesised(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lines_are_found_whatever_they_end_with() {
+        assert_eq!(from_lines("a\r\nb\nc"), ["a\r\nb\nc", "b\nc", "c"]);
+    }
 
     #[test]
     fn the_text_of_a_guard_is_what_stands_in_its_parentheses() {

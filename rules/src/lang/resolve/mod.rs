@@ -53,6 +53,8 @@ pub(crate) struct Resolver<'a> {
     functions: &'a Functions,
     builtins: &'a HashSet<String>,
     sources: &'a BTreeMap<Arc<str>, Arc<str>>,
+    /// The text of each file from each of its lines on.
+    from_lines: BTreeMap<&'a str, Vec<&'a str>>,
     /// The reports, once they are built.
     reports: Option<Arc<Reports>>,
     diagnostics: &'a mut Diagnostics,
@@ -69,6 +71,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         functions: &functions,
         builtins: &builtins,
         sources: &sources,
+        from_lines: sources.iter().map(|(file, text)| (&**file, guards::from_lines(text))).collect(),
         reports: None,
         diagnostics: &mut found,
         budget: SizeBudget::default(),
