@@ -5,7 +5,7 @@ use std::time::Instant;
 use anyhow::{Result, ensure};
 use proto::{
     forge::{ManagedHostNetworkStatusRequest, forge_client::ForgeClient},
-    site::{ApplyRulesRequest, ListHostsRequest, RuleFile, site_client::SiteClient},
+    site::{ApplyRulesRequest, ListDpusRequest, ListHostsRequest, RuleFile, site_client::SiteClient},
 };
 use tonic::transport::Endpoint;
 
@@ -30,9 +30,18 @@ pub(crate) async fn list(endpoint: &Endpoint, hosts: usize, figures: &mut Figure
     }
     ensure!(listed == hosts, "{listed} of {hosts} hosts were listed");
     figures.add("host list: all", "s", began.elapsed().as_secs_f64());
+    let (began, mut listed) = (Instant::now(), 0);
+    let mut request = ListDpusRequest { page_size: 1_000, ..ListDpusRequest::default() };
+    while listed == 0 || !request.page_token.is_empty() {
+        let page = client.list_dpus(request.clone()).await?.into_inner();
+        ensure!(!page.dpus.is_empty(), "a page has no DPUs");
+        (listed, request.page_token) = (listed + page.dpus.len(), page.next_page_token);
+    }
+    ensure!(listed == 2 * hosts, "{listed} DPUs were listed");
+    figures.add("all DPUs' statuses", "s", began.elapsed().as_secs_f64());
     let (began, mut client) = (Instant::now(), ForgeClient::new(channel).max_decoding_message_size(usize::MAX));
     let all = client.get_all_managed_host_network_status(ManagedHostNetworkStatusRequest {}).await?.into_inner().all;
-    figures.add("all DPUs' statuses", "s", began.elapsed().as_secs_f64());
+    figures.add("all DPUs' whole reports in one message", "s", began.elapsed().as_secs_f64());
     ensure!(all.len() == 2 * hosts, "{} statuses were listed", all.len());
     Ok(())
 }

@@ -122,13 +122,13 @@ where
 
     fn call(&mut self, request: http::Request<Q>) -> Self::Future {
         let (calls, started) = (self.calls.clone(), Instant::now());
-        let path = request.uri().path().to_owned();
+        let uri = request.uri().clone();
         let answer = self.inner.call(request);
         Box::pin(async move {
             let answer = answer.await?;
             // Errors have their status in the headers. A response that has begun counts as a success.
             let status = answer.headers().get("grpc-status");
-            calls.count(&path, status.map_or(Code::Ok, |status| Code::from_bytes(status.as_bytes())), started);
+            calls.count(uri.path(), status.map_or(Code::Ok, |status| Code::from_bytes(status.as_bytes())), started);
             Ok(answer)
         })
     }

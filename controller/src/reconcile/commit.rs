@@ -56,14 +56,17 @@ impl Move<'_> {
         let read = self.record.life.version;
         // The clock can go backwards, but a host's versions must not.
         let now = Timestamp::now().max(Timestamp::from_micros(read.micros().saturating_add(1)));
-        let mut tx = store.write().await?;
-        // The compare-and-set comes first, so that nothing else is tried after a conflict.
-        tx.commit_transition(host, read, &self.transition(now), now).await?;
+        let (transition, changes) = (self.transition(now), row_changes(actions));
+        let mut tx = store.write_batched().await?;
+        if !changes.is_empty() {
+            check_preconditions(&mut tx, self.record).await?;
+        }
+        tx.commit_transition(host, read, &transition, now).await?;
         // Rules are activated in a transaction of their own, so not before this one ends.
         if self.in_force.replaced_since(self.pack_hash) {
             return Err(StoreError::Conflict { what: "rules for host", id: host.to_string() }.into());
         }
-        change(&mut tx, self.record, &row_changes(actions), now).await?;
+        change(&mut tx, self.record, &changes, now).await?;
         tx.commit().await?;
         Ok(())
     }
@@ -75,21 +78,19 @@ fn row_changes<'a>(actions: &[&'a Action]) -> Vec<(&'a Action, &'static ActionSp
     actions.iter().filter_map(|action| Some((*action, spec(action)?))).collect()
 }
 
-/// Changes rows if the decision's preconditions still hold.
+/// A conflict unless the preconditions of a decision on this record still hold.
+async fn check_preconditions(tx: &mut Tx, record: &HostRecord) -> Result<(), StoreError> {
+    let id = &record.host.id;
+    let hold = Preconditions::of(&tx.host_record(id).await?) == Preconditions::of(record);
+    if hold { Ok(()) } else { Err(StoreError::conflict("facts of host", id)) }
+}
+
 async fn change(
     tx: &mut Tx,
     record: &HostRecord,
     changes: &[(&Action, &ActionSpec)],
     now: Timestamp,
 ) -> Result<(), ActionError> {
-    if changes.is_empty() {
-        return Ok(());
-    }
-    let id = &record.host.id;
-    let fresh = tx.host_record(id).await?;
-    if Preconditions::of(&fresh) != Preconditions::of(record) {
-        return Err(StoreError::Conflict { what: "facts of host", id: id.to_string() }.into());
-    }
     for (action, spec) in changes {
         let Some(rows) = spec.rows() else { continue };
         rows.change(tx, record, action, now).await?;
@@ -111,6 +112,7 @@ pub(super) async fn change_rows(store: &Store, record: &HostRecord, actions: &[&
     if tx.life(&record.host.id).await?.version != record.life.version {
         return Err(StoreError::Conflict { what: "state of host", id: record.host.id.to_string() }.into());
     }
+    check_preconditions(&mut tx, record).await?;
     change(&mut tx, record, &changes, Timestamp::now()).await?;
     tx.commit().await?;
     Ok(())

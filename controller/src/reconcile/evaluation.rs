@@ -248,12 +248,12 @@ impl Evaluation<'_> {
     /// Stores what changed for a host that stays. If it was moved meanwhile, the next evaluation stores its state.
     async fn store(&self, life: Option<Life>) -> Result<(), StoreError> {
         let Some(life) = life else { return Ok(()) };
-        let mut tx = self.context.store.write().await?;
-        match tx.store_stay(&self.record.host.id, &life).await {
-            Err(StoreError::Conflict { .. }) => return Ok(()),
-            other => other?,
+        let mut tx = self.context.store.write_batched().await?;
+        tx.store_stay(&self.record.host.id, &life).await?;
+        match tx.commit().await {
+            Err(StoreError::Conflict { .. }) => Ok(()),
+            other => other,
         }
-        tx.commit().await
     }
 
     fn with_bmc_messages(&self, reason: &str) -> Arc<str> {

@@ -28,17 +28,13 @@ pub(super) struct OpenSite {
     pub(super) firmware: Arc<Catalogue>,
 }
 
-/// Opens the site; a standby waits for that as long as it takes. The site file is read before the database is opened, so
-/// that a fault in it leaves nothing behind.
+/// Opens the site; a standby waits for that as long as it takes.
 pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     let written_at = || fs::metadata(config.site_file.as_ref()?).and_then(|file| file.modified()).ok();
-    let (first_written_at, mut site_file, mut firmware) =
-        (written_at(), read_site_file(config)?, read_firmware(config)?);
-    new_site::refuse_missing(&config.database, site_file.as_ref(), config.new_site)?;
+    let (first_written_at, mut firmware) = (written_at(), read_firmware(config)?);
     // Now, so that a standby does not find a mistake only when it is needed.
     let replica = config.read_replica.as_ref().map(|url| Replica::of(&config.database, url)).transpose()?;
-    let patience = if config.standby { Patience::Standby } else { Patience::UntilStopped };
-    let (store, lock) = Store::open_to_lead(&config.database, config.bmc.login_file.clone(), patience).await?;
+    let (mut site_file, (store, lock)) = read_file_and_database(config).await?;
     let store = store.with_replica(replica);
     let mut is_imported = false;
     // A standby may have waited for weeks: what it has read must not replace anything.
@@ -46,7 +42,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
         firmware = read_firmware(config)?;
         is_imported = written_at() == first_written_at && has_all_of(&store, site_file.as_ref()).await?;
         if !is_imported {
-            site_file = read_site_file(config)?;
+            site_file = read_site_file(config).await?;
         }
     }
     let network = site_file.as_ref().and_then(|file| file.network.clone()).map(Arc::new);
@@ -67,8 +63,27 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     Ok(OpenSite { store, lock, packs, dirty, network, firmware })
 }
 
-fn read_site_file(config: &Config) -> Result<Option<SiteFile>, ServeError> {
-    config.site_file.as_ref().map(SiteFile::read).transpose().map_err(ServeError::SiteFile)
+/// Each takes seconds on a large site, so both are read at once. But a fault in the site file must leave nothing behind: it
+/// comes first if the database would be created or migrated, or is on a server, where a standby may wait for it.
+async fn read_file_and_database(config: &Config) -> Result<(Option<SiteFile>, (Store, LeaderLock)), ServeError> {
+    let database = async {
+        let patience = if config.standby { Patience::Standby } else { Patience::UntilStopped };
+        let (store, lock) = Store::open_to_lead(&config.database, config.bmc.login_file.clone(), patience).await?;
+        store.cached().await?;
+        Ok((store, lock))
+    };
+    if config.database.starts_with("sqlite:") && Store::is_up_to_date(&config.database).await {
+        return tokio::try_join!(read_site_file(config), database);
+    }
+    let file = read_site_file(config).await?;
+    new_site::refuse_missing(&config.database, file.as_ref(), config.new_site)?;
+    Ok((file, database.await?))
+}
+
+async fn read_site_file(config: &Config) -> Result<Option<SiteFile>, ServeError> {
+    let path = config.site_file.clone();
+    let read = tokio::task::spawn_blocking(|| path.map(SiteFile::read).transpose()).await;
+    read.map_err(|error| ServeError::Server(error.to_string()))?.map_err(ServeError::SiteFile)
 }
 
 fn read_firmware(config: &Config) -> Result<Arc<Catalogue>, ServeError> {

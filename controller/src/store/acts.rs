@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::{
     Result, Tx,
+    batch::BatchStatement,
     error::failed,
     row::{Row, micros},
 };
@@ -59,6 +60,12 @@ pub(crate) fn author() -> Option<Author> {
     AUTHOR.try_with(Clone::clone).ok()
 }
 
+static ADD: BatchStatement = BatchStatement {
+    text: "INSERT INTO acts (id, at, host, author, what, reason) SELECT * FROM $rows",
+    doing: "recording who changed something",
+    refusal: None,
+};
+
 impl Tx {
     /// Describes the change for [`Act::what`].
     pub(crate) fn describe(&mut self, what: impl Into<String>) {
@@ -80,16 +87,9 @@ impl Tx {
         }
         let (at, id) = (micros(Timestamp::now()), Uuid::new_v4().to_string());
         for host in hosts {
-            sqlx::query("INSERT INTO acts (at, id, host, author, what, reason) VALUES ($1, $2, $3, $4, $5, $6)")
-                .bind(at)
-                .bind(&id)
-                .bind(host)
-                .bind(&author.name)
-                .bind(&what)
-                .bind(&author.reason)
-                .execute(&mut *self.inner)
-                .await
-                .map_err(failed("recording who changed something"))?;
+            self.inner
+                .write(ADD.row(&id).int(at).text(host).text(&author.name).text(&what).text(&author.reason))
+                .await?;
         }
         Ok(())
     }

@@ -7,6 +7,7 @@ use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use super::{
     PoolId, Result, StoreError, Tx,
+    batch::BatchStatement,
     error::failed,
     many::{CHUNK, rows},
     row::{Row, micros},
@@ -73,6 +74,12 @@ impl FromStr for AddressPool {
     }
 }
 
+static CLAIM: BatchStatement = BatchStatement {
+    text: "INSERT INTO addresses (address, pool, owner, since) SELECT * FROM $rows WHERE TRUE ON CONFLICT DO NOTHING",
+    doing: "claiming addresses",
+    refusal: Some(|address| StoreError::taken("address", address)),
+};
+
 impl Tx {
     /// Gives an address to an owner.
     ///
@@ -90,6 +97,14 @@ impl Tx {
     pub(crate) async fn claim_addresses(&mut self, wanted: &[Address]) -> Result<HashSet<IpAddr>> {
         let mut given = HashSet::new();
         for some in wanted.chunks(CHUNK) {
+            if let [one] = some
+                && self.inner.is_batching()
+                && self.in_use.is_free(one.address)
+            {
+                self.inner.write(CLAIM.row(one.address).text(one.pool).text(&one.owner).int(micros(one.since))).await?;
+                given.insert(one.address);
+                continue;
+            }
             let mut query = sqlx::query(AssertSqlSafe(format!(
                 "INSERT INTO addresses (address, pool, owner, since) VALUES {} ON CONFLICT DO NOTHING RETURNING address",
                 rows(4, some.len())

@@ -2,23 +2,22 @@
 //! as long for many changes as for one.
 //!
 //! Writers take turns in one transaction of the database. The first to finish leaves the transaction to the writers that
-//! wait already, and queues again behind them, to commit for all. Each of the others works behind a savepoint, so that
-//! only its own changes are taken back if it fails. Callers hear of success after the commit.
+//! wait already, and queues again behind them, to commit for all. Callers hear of success after the commit.
 
 use std::{
+    collections::BTreeMap,
     ops::{Deref, DerefMut},
     sync::Arc,
 };
 
-use sqlx::AssertSqlSafe;
 use tokio::{
     runtime::Handle,
     sync::{Mutex, OwnedMappedMutexGuard, OwnedMutexGuard, oneshot},
 };
 
 use super::{
-    Result, Store, StoreError, Tx, connections::TIMEOUT, counted::CountedTransaction, credentials::Logins,
-    error::failed, in_use::Changes, site_cache::SiteCache, touched::Touched,
+    PoolId, Result, Store, StoreError, Tx, connections::TIMEOUT, credentials::Logins, error::failed, in_use::Changes,
+    site_cache::SiteCache, touched::Touched, transaction::SharedTransaction,
 };
 use crate::Timestamp;
 
@@ -40,12 +39,10 @@ pub(super) struct CommitGroup {
     finished: Finished,
     /// Where to tell the finished writers how the commit went.
     callers: Vec<oneshot::Sender<Result<()>>>,
-    connection: Box<CountedTransaction>,
+    /// How many more addresses and numbers are in use by each of them.
+    held: Vec<Vec<(PoolId, i64)>>,
+    connection: Box<SharedTransaction>,
     cache: Arc<SiteCache>,
-    /// Number of the last savepoint. The first writer needs none.
-    savepoint: usize,
-    /// Whether the last writer has not finished, so that its changes have to be taken back.
-    is_unfinished: bool,
     /// Whether somebody queues to commit it.
     is_awaited: bool,
 }
@@ -72,18 +69,6 @@ impl Finished {
     }
 }
 
-impl CommitGroup {
-    /// Prepares the transaction for the next writer.
-    async fn make_room(&mut self) -> Result<()> {
-        let statement = if self.is_unfinished { "ROLLBACK TO" } else { "SAVEPOINT" };
-        self.savepoint += usize::from(!self.is_unfinished);
-        self.is_unfinished = true;
-        self.connection.forget_failure();
-        let text = AssertSqlSafe(format!("{statement} writer_{}", self.savepoint));
-        sqlx::raw_sql(text).execute(&mut *self.connection).await.map(drop).map_err(failed(BEGINNING))
-    }
-}
-
 /// A writer's place in the transaction. When it is dropped, it is the next writer's turn.
 #[derive(Debug)]
 pub(super) struct Seat {
@@ -102,11 +87,13 @@ impl Seat {
     }
 
     /// Leaves the changes to be committed. The receiver hears how that went.
-    pub(super) fn finish(mut self, changes: Finished) -> oneshot::Receiver<Result<()>> {
+    pub(super) fn finish(mut self, mut changes: Finished) -> oneshot::Receiver<Result<()>> {
         let (caller, answer) = oneshot::channel();
+        let number = self.group.callers.len();
+        self.group.connection.finish(number);
+        self.group.held.push(std::mem::take(&mut changes.touched.held));
         self.group.finished.append(changes);
         self.group.callers.push(caller);
-        self.group.is_unfinished = false;
         answer
     }
 }
@@ -127,15 +114,15 @@ impl Drop for Seat {
 }
 
 impl Deref for Seat {
-    type Target = CountedTransaction;
+    type Target = SharedTransaction;
 
-    fn deref(&self) -> &CountedTransaction {
+    fn deref(&self) -> &SharedTransaction {
         &self.group.connection
     }
 }
 
 impl DerefMut for Seat {
-    fn deref_mut(&mut self) -> &mut CountedTransaction {
+    fn deref_mut(&mut self) -> &mut SharedTransaction {
         &mut self.group.connection
     }
 }
@@ -163,7 +150,9 @@ impl Store {
     async fn take_seat(&self, alone: bool) -> Result<Seat> {
         let mut turn = self.next_turn().await?;
         let has_room = match &mut *turn {
-            Some(group) if !alone && (1..MOST).contains(&group.callers.len()) => group.make_room().await.is_ok(),
+            Some(group) if !alone && (1..MOST).contains(&group.callers.len()) => {
+                group.connection.next_writer().await.is_ok()
+            }
             _ => false,
         };
         if !has_room {
@@ -190,10 +179,9 @@ impl Store {
                 changes_work: false,
             },
             callers: Vec::new(),
-            connection: CountedTransaction::new(begun, &self.load),
+            held: Vec::new(),
+            connection: SharedTransaction::new(begun, &self.load),
             cache,
-            savepoint: 0,
-            is_unfinished: true,
             is_awaited: false,
         })
     }
@@ -214,24 +202,29 @@ impl Store {
         if let Some(mut group) = turn.take().filter(|group| !group.callers.is_empty()) {
             let callers = std::mem::take(&mut group.callers);
             let done = self.commit_changes(group).await;
-            for caller in callers {
+            for (number, caller) in callers.into_iter().enumerate() {
+                let error = done.as_ref().map_or_else(Some, |refused| refused.get(&number));
                 // It may have gone away.
-                let _ = caller.send(done.clone());
+                let _ = caller.send(error.cloned().map_or(Ok(()), Err));
             }
         }
         turn
     }
 
-    async fn commit_changes(&self, mut group: CommitGroup) -> Result<()> {
+    /// Returns the writers whose rows the database has refused, by their numbers.
+    async fn commit_changes(&self, mut group: CommitGroup) -> Result<BTreeMap<usize, StoreError>> {
         let former_logins = std::mem::take(&mut group.finished.former_logins);
         let cache = Arc::clone(&group.cache);
         let changes_work = group.finished.changes_work;
+        let mut refused = BTreeMap::new();
         let done = async {
-            if group.is_unfinished {
-                // A full disk can end the whole transaction. All can be repeated.
-                let lost =
-                    |error: StoreError| StoreError::Unavailable { doing: "committing", fault: error.to_string() };
-                group.make_room().await.map_err(lost)?;
+            refused = group.connection.close().await?;
+            for (number, held) in group.held.into_iter().enumerate() {
+                if !refused.contains_key(&number) {
+                    group.finished.touched.held.extend(held);
+                } else if !held.is_empty() {
+                    group.finished.in_use.doubted();
+                }
             }
             let mut tx = Tx {
                 in_use: group.finished.in_use,
@@ -266,7 +259,7 @@ impl Store {
         if changes_work {
             self.writing.work_changed();
         }
-        Ok(())
+        Ok(refused)
     }
 }
 
@@ -274,15 +267,15 @@ impl Store {
 #[derive(Debug)]
 pub(super) enum TxConnection {
     /// Only this one does: a reader, or whoever commits for all writers.
-    Own(Box<CountedTransaction>),
+    Own(Box<SharedTransaction>),
     /// A writer, which has its turn.
     Shared(Seat),
 }
 
 impl Deref for TxConnection {
-    type Target = CountedTransaction;
+    type Target = SharedTransaction;
 
-    fn deref(&self) -> &CountedTransaction {
+    fn deref(&self) -> &SharedTransaction {
         match self {
             Self::Own(connection) => connection,
             Self::Shared(seat) => seat,
@@ -291,7 +284,7 @@ impl Deref for TxConnection {
 }
 
 impl DerefMut for TxConnection {
-    fn deref_mut(&mut self) -> &mut CountedTransaction {
+    fn deref_mut(&mut self) -> &mut SharedTransaction {
         match self {
             Self::Own(connection) => connection,
             Self::Shared(seat) => seat,
@@ -303,7 +296,7 @@ impl DerefMut for TxConnection {
 mod tests {
     use std::{env, process::Command};
 
-    use sqlx::Connection as _;
+    use sqlx::{AssertSqlSafe, Connection as _};
     use testbed::real::SITE_TEST_POSTGRES;
     use uuid::Uuid;
 

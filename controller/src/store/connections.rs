@@ -40,6 +40,8 @@ pub(super) fn sqlite_pool(connections: u32) -> AnyPoolOptions {
         .min_connections(1)
         .idle_timeout(None)
         .max_lifetime(None)
+        // There is no server that could have gone away.
+        .test_before_acquire(false)
         .acquire_timeout(TIMEOUT)
         .after_connect(|connection, _| Box::pin(set_up_sqlite(connection)))
 }

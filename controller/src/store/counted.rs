@@ -1,19 +1,16 @@
 //! Counts statements and the rows that they return: what a call costs the database, on any machine. A simulation can
 //! interfere with them here.
 
-use std::{
-    pin::Pin,
-    sync::{
-        Arc, OnceLock,
-        atomic::{AtomicU64, Ordering},
-    },
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicU64, Ordering},
 };
 
+use futures_util::{StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 use sqlx::{
-    Any, Either, Error, Execute, Executor, SqlStr, Transaction,
-    any::{AnyQueryResult, AnyRow, AnyStatement, AnyTypeInfo},
+    Any, Either, Error, Execute, Executor as _, Transaction,
+    any::{AnyQueryResult, AnyRow},
 };
-use tokio_stream::{Stream, StreamExt as _};
 
 use super::interference::{CommitFate, Interference, lost};
 
@@ -53,28 +50,43 @@ impl DatabaseLoad {
     }
 }
 
+/// What a statement returns: rows, and how many it has changed.
+pub(super) type RowStream<'e> = stream::BoxStream<'e, Result<Either<AnyQueryResult, AnyRow>, Error>>;
+
 /// A transaction whose statements are counted.
 #[derive(Debug)]
-pub(super) struct CountedTransaction {
-    inner: Transaction<'static, Any>,
-    load: Arc<DatabaseLoad>,
-    has_failed: bool,
+pub(super) struct Counted {
+    pub(super) inner: Transaction<'static, Any>,
+    pub(super) load: Arc<DatabaseLoad>,
 }
 
-impl CountedTransaction {
-    /// In a box, so that statements run on `&mut *tx.inner` as they do without it.
-    pub(super) fn new(inner: Transaction<'static, Any>, load: &Arc<DatabaseLoad>) -> Box<Self> {
-        Box::new(Self { inner, load: Arc::clone(load), has_failed: false })
+impl Counted {
+    pub(super) fn fetch_many<'e, 'q: 'e>(&'e mut self, query: impl 'q + Execute<'q, Any>) -> RowStream<'e> {
+        let Self { inner, load } = self;
+        if !load.count() {
+            return stream::iter([Err(lost())]).boxed();
+        }
+        let count = |answer: &Either<AnyQueryResult, AnyRow>| {
+            _ = load.rows.fetch_add(answer.is_right().into(), Ordering::Relaxed)
+        };
+        inner.fetch_many(query).inspect_ok(count).boxed()
     }
 
-    /// Whether a statement has failed. PostgreSQL then refuses all others, and a commit takes everything back silently.
-    pub(super) fn has_failed(&self) -> bool {
-        self.has_failed
+    pub(super) async fn fetch_optional<'q>(
+        &mut self,
+        query: impl 'q + Execute<'q, Any>,
+    ) -> Result<Option<AnyRow>, Error> {
+        self.load.count().then_some(()).ok_or_else(lost)?;
+        let row = self.inner.fetch_optional(query).await?;
+        self.load.rows.fetch_add(row.is_some().into(), Ordering::Relaxed);
+        Ok(row)
     }
 
-    /// What has failed is about to be taken back.
-    pub(super) fn forget_failure(&mut self) {
-        self.has_failed = false;
+    pub(super) fn execute<'e, 'q: 'e>(
+        &'e mut self,
+        query: impl 'q + Execute<'q, Any>,
+    ) -> BoxFuture<'e, Result<AnyQueryResult, Error>> {
+        if self.load.count() { self.inner.execute(query) } else { Box::pin(async { Err(lost()) }) }
     }
 
     pub(super) async fn commit(self) -> Result<(), Error> {
@@ -88,63 +100,5 @@ impl CountedTransaction {
         }
         self.load.commits.fetch_add(1, Ordering::Relaxed);
         Ok(())
-    }
-}
-
-type BoxStream<'e, T> = Pin<Box<dyn Stream<Item = Result<T, Error>> + Send + 'e>>;
-type BoxFuture<'e, T> = Pin<Box<dyn Future<Output = Result<T, Error>> + Send + 'e>>;
-
-impl<'c> Executor<'c> for &'c mut CountedTransaction {
-    type Database = Any;
-
-    fn fetch_many<'e, 'q: 'e, E>(self, query: E) -> BoxStream<'e, Either<AnyQueryResult, AnyRow>>
-    where
-        'c: 'e,
-        E: 'q + Execute<'q, Any>,
-    {
-        let CountedTransaction { inner, load, has_failed } = self;
-        if !load.count() {
-            *has_failed = true;
-            return Box::pin(tokio_stream::once(Err(lost())));
-        }
-        Box::pin(inner.fetch_many(query).map(|answer| {
-            if let Ok(Either::Right(_)) = &answer {
-                load.rows.fetch_add(1, Ordering::Relaxed);
-            }
-            *has_failed |= answer.is_err();
-            answer
-        }))
-    }
-
-    fn fetch_optional<'e, 'q: 'e, E>(self, query: E) -> BoxFuture<'e, Option<AnyRow>>
-    where
-        'c: 'e,
-        E: 'q + Execute<'q, Any>,
-    {
-        let CountedTransaction { inner, load, has_failed } = self;
-        if !load.count() {
-            *has_failed = true;
-            return Box::pin(async { Err(lost()) });
-        }
-        let answer = inner.fetch_optional(query);
-        Box::pin(async move {
-            let row = answer.await.inspect_err(|_| *has_failed = true)?;
-            load.rows.fetch_add(row.is_some().into(), Ordering::Relaxed);
-            Ok(row)
-        })
-    }
-
-    fn prepare_with<'e>(self, sql: SqlStr, parameters: &'e [AnyTypeInfo]) -> BoxFuture<'e, AnyStatement>
-    where
-        'c: 'e,
-    {
-        self.inner.prepare_with(sql, parameters)
-    }
-
-    fn describe<'e>(self, sql: SqlStr) -> BoxFuture<'e, sqlx::Describe<Any>>
-    where
-        'c: 'e,
-    {
-        self.inner.describe(sql)
     }
 }

@@ -104,9 +104,19 @@ impl StoreError {
     }
 }
 
+/// An error of the store where sqlx needs one of its own. [`failed`] takes it out again.
+pub(super) fn carried(error: StoreError) -> sqlx::Error {
+    sqlx::Error::AnyDriverError(Box::new(error))
+}
+
 /// Adds what was attempted to an error of the database.
 pub(super) fn failed(doing: &'static str) -> impl Fn(sqlx::Error) -> StoreError {
     move |error| {
+        if let sqlx::Error::AnyDriverError(inner) = &error
+            && let Some(own) = inner.downcast_ref::<StoreError>()
+        {
+            return own.clone();
+        }
         let fault = error.to_string();
         let locked = error.as_database_error().and_then(|error| error.code()).is_some_and(|code| {
             // SQLITE_BUSY, SQLITE_LOCKED and SQLITE_FULL with their extended codes; serialization failure, deadlock,

@@ -10,8 +10,8 @@ use proto::MachineId;
 use uuid::Uuid;
 
 use super::{
-    HostRecord, Result, SiteCache, Store, StoreError, Tx, error::failed, open::MIGRATOR, publish::stored, row::Row,
-    site_cache::SiteUpdate,
+    HostRecord, Result, SiteCache, Store, StoreError, Tx, error::failed, migrations::MIGRATOR, publish::stored,
+    row::Row, site_cache::SiteUpdate,
 };
 use crate::{Timestamp, VpcId};
 

@@ -7,6 +7,7 @@ use types::HealthReport;
 
 use super::{
     Parts, Result, Tx,
+    batch::BatchStatement,
     error::failed,
     row::{Row, to_json},
 };
@@ -50,6 +51,14 @@ pub struct AppliedReport {
     pub report: HealthReport,
 }
 
+static PUT: BatchStatement = BatchStatement {
+    text: "INSERT INTO health_reports (machine_id, source, mode, report, alerts) SELECT * FROM $rows WHERE TRUE \
+           ON CONFLICT (machine_id, source) DO UPDATE SET mode = excluded.mode, report = excluded.report, \
+           alerts = excluded.alerts",
+    doing: "storing a health report",
+    refusal: None,
+};
+
 impl Tx {
     /// Stores a report. It replaces the machine's former report from that source, whatever its mode; a Replace report
     /// also replaces the machine's former Replace report.
@@ -64,20 +73,13 @@ impl Tx {
                 .await
                 .map_err(failed("replacing a health report"))?;
         }
-        sqlx::query(
-            "INSERT INTO health_reports (machine_id, source, mode, report, alerts) VALUES ($1, $2, $3, $4, $5) \
-             ON CONFLICT (machine_id, source) DO UPDATE SET mode = excluded.mode, report = excluded.report, \
-             alerts = excluded.alerts",
-        )
-        .bind(machine.as_str())
-        .bind(&report.report.source)
-        .bind(report.mode.to_string())
-        .bind(to_json("report", &report.report)?)
-        .bind(i64::try_from(report.report.alerts.len()).unwrap_or(i64::MAX))
-        .execute(self.changing_only(machine, Parts::HEALTH))
-        .await
-        .map_err(failed("storing a health report"))?;
-        Ok(())
+        let row = PUT
+            .row(machine)
+            .text(&report.report.source)
+            .text(report.mode)
+            .text(to_json("report", &report.report)?)
+            .int(i64::try_from(report.report.alerts.len()).unwrap_or(i64::MAX));
+        self.changing_only(machine, Parts::HEALTH).write(row).await
     }
 
     /// Removes the report of a source. Returns whether there was one.

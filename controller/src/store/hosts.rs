@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     FindingId, NewDpu, Parts, Result, SiteCache, StoreError, Tx,
+    batch::BatchStatement,
     error::{failed, is_taken},
     row::{Row, micros, to_json},
 };
@@ -91,6 +92,13 @@ pub enum Added {
     /// It was known, and nothing has changed.
     Unchanged,
 }
+
+static SET_NETWORK: BatchStatement = BatchStatement {
+    text: "UPDATE hosts SET network_version = column3, use_admin_network = column4, quarantine = column5 \
+           FROM $rows WHERE id = column1 AND network_version = column2",
+    doing: "setting a host's network",
+    refusal: Some(|host| StoreError::conflict("managed-host network of host", host)),
+};
 
 impl Tx {
     /// Adds a host on the admin network, or updates a known one's BMCs, MACs and names and adds missing DPUs. A known
@@ -301,21 +309,8 @@ impl Tx {
     ) -> Result<ConfigVersion> {
         let next = read.next(now.micros());
         let quarantine = quarantine.map(|quarantine| to_json("quarantine", quarantine)).transpose()?;
-        let done = sqlx::query(
-            "UPDATE hosts SET network_version = $1, use_admin_network = $2, quarantine = $3 \
-             WHERE id = $4 AND network_version = $5",
-        )
-        .bind(next.to_string())
-        .bind(i64::from(use_admin_network))
-        .bind(quarantine)
-        .bind(host.as_str())
-        .bind(read.to_string())
-        .execute(self.changing_only(host, Parts::NETWORK))
-        .await
-        .map_err(failed("setting a host's network"))?;
-        if done.rows_affected() == 0 {
-            return Err(StoreError::conflict("managed-host network of host", host));
-        }
+        let row = SET_NETWORK.row(host).text(read).text(next).int(i64::from(use_admin_network)).text_if_any(quarantine);
+        self.changing_only(host, Parts::NETWORK).write(row).await?;
         Ok(next)
     }
 

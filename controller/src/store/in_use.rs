@@ -130,6 +130,12 @@ impl Changes {
         Self { shared: Arc::clone(shared), done: Vec::new(), end: End::RolledBack }
     }
 
+    /// Whether it is known to be free.
+    pub(super) fn is_free(&self, item: impl Into<Item>) -> bool {
+        let Item { space, range } = item.into();
+        self.shared.ranges().as_ref().is_some_and(|ranges| ranges.get(&space).is_none_or(|used| !used.overlaps(&range)))
+    }
+
     pub(super) fn claimed(&mut self, item: impl Into<Item>) {
         self.change(item.into(), true);
     }

@@ -4,6 +4,7 @@ use proto::{ConfigVersion, forge};
 
 use super::{
     Instance, Result, Tx,
+    batch::BatchStatement,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -29,6 +30,23 @@ pub struct InstanceChange {
     pub config: forge::InstanceConfig,
 }
 
+static ADD: BatchStatement = BatchStatement {
+    text: "INSERT INTO instance_history \
+           (host_id, instance_id, at, cause, author, config_version, network_version, config, number) \
+           SELECT given.*, COALESCE((SELECT MAX(number) FROM instance_history WHERE host_id = column1), 0) + 1 \
+           FROM $rows",
+    doing: "writing an instance's history",
+    refusal: None,
+};
+
+/// Removes the entry that the newest one has pushed out.
+static TRIM: BatchStatement = BatchStatement {
+    text: "DELETE FROM instance_history WHERE (host_id, number) IN \
+           (SELECT column1, (SELECT MAX(number) FROM instance_history WHERE host_id = column1) - column2 FROM $rows)",
+    doing: "trimming an instance's history",
+    refusal: None,
+};
+
 impl Tx {
     /// Adds an entry to the history of an instance as it is now. `author` counts if the call has none by name.
     ///
@@ -42,25 +60,17 @@ impl Tx {
         now: Timestamp,
     ) -> Result<()> {
         let config = forge::InstanceConfig { os: None, ..instance.config.clone() };
-        let entry = sqlx::query(
-            "INSERT INTO instance_history \
-             (host_id, number, instance_id, at, cause, author, config_version, network_version, config) \
-             SELECT CAST($1 AS TEXT), COALESCE(MAX(number), 0) + 1, CAST($2 AS TEXT), CAST($3 AS BIGINT), \
-             CAST($4 AS TEXT), CAST($5 AS TEXT), CAST($6 AS TEXT), CAST($7 AS TEXT), CAST($8 AS TEXT) \
-             FROM instance_history WHERE host_id = $1 RETURNING number",
-        )
-        .bind(instance.host.as_str())
-        .bind(instance.id.to_string())
-        .bind(micros(now))
-        .bind(cause)
-        .bind(super::author().map_or_else(|| author.to_owned(), |caller| caller.name))
-        .bind(instance.config_version.to_string())
-        .bind(instance.desired_instance_version.to_string())
-        .bind(to_json("config", &config)?)
-        .fetch_all(&mut *self.inner)
-        .await
-        .map_err(failed("writing an instance's history"))?;
-        self.trim("instance_history", &instance.host, &entry, KEPT).await
+        let entry = ADD
+            .row(&instance.host)
+            .text(instance.id)
+            .int(micros(now))
+            .text(cause)
+            .text(super::author().map_or_else(|| author.to_owned(), |caller| caller.name))
+            .text(instance.config_version)
+            .text(instance.desired_instance_version)
+            .text(to_json("config", &config)?);
+        self.inner.write(entry).await?;
+        self.inner.write(TRIM.row(&instance.host).int(KEPT)).await
     }
 
     /// The history of an instance, which may be gone, newest first.

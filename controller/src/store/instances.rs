@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Dpu, Finding, Parts, Result, StoreError, Tx,
-    error::{failed, is_taken},
+    batch::BatchStatement,
+    error::failed,
     row::{Row, micros, to_json},
 };
 use crate::{InstanceId, Timestamp, VpcId, VpcPrefixId};
@@ -164,36 +165,32 @@ impl Instance {
     }
 }
 
+/// SQLite needs the `WHERE` to tell `ON CONFLICT` from a join.
+static ADD: BatchStatement = BatchStatement {
+    text: "INSERT INTO instances (host_id, id, tenant, instance_type_id, config, metadata, config_version, \
+           network_version, interfaces, created_at) SELECT * FROM $rows WHERE TRUE ON CONFLICT DO NOTHING",
+    doing: "adding an instance",
+    refusal: Some(|host| StoreError::taken("the instance's id, or its host", host)),
+};
+
 impl Tx {
     /// Adds an instance. Its addresses were claimed in the same transaction.
     ///
     /// # Errors
     /// [`StoreError::Taken`] if the host has one already or the id is in use.
     pub async fn add_instance(&mut self, instance: &Instance) -> Result<()> {
-        sqlx::query(
-            "INSERT INTO instances (id, host_id, tenant, instance_type_id, config, metadata, config_version, \
-             network_version, interfaces, created_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
-        )
-        .bind(instance.id.to_string())
-        .bind(instance.host.as_str())
-        .bind(&instance.tenant)
-        .bind(&instance.instance_type_id)
-        .bind(to_json("config", &instance.config)?)
-        .bind(to_json("metadata", &instance.metadata)?)
-        .bind(instance.config_version.to_string())
-        .bind(instance.desired_instance_version.to_string())
-        .bind(to_json("interfaces", &instance.interfaces)?)
-        .bind(micros(instance.created_at))
-        .execute(self.changing_only(&instance.host, Parts::INSTANCE))
-        .await
-        .map_err(|error| {
-            if is_taken(&error) {
-                StoreError::taken("instance id, or host", format_args!("{}, {}", instance.id, instance.host))
-            } else {
-                failed("adding an instance")(error)
-            }
-        })?;
-        Ok(())
+        let row = ADD
+            .row(&instance.host)
+            .text(instance.id)
+            .text(&instance.tenant)
+            .text_if_any(instance.instance_type_id.as_ref())
+            .text(to_json("config", &instance.config)?)
+            .text(to_json("metadata", &instance.metadata)?)
+            .text(instance.config_version)
+            .text(instance.desired_instance_version)
+            .text(to_json("interfaces", &instance.interfaces)?)
+            .int(micros(instance.created_at));
+        self.changing_only(&instance.host, Parts::INSTANCE).write(row).await
     }
 
     /// An instance by id.

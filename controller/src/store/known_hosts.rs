@@ -78,7 +78,10 @@ impl KnownHosts {
     }
 
     fn replace_unique(&mut self, host: &MachineId, former: Option<&HostRecord>, new: Option<&HostRecord>) {
-        if former.map(|former| (&former.host, &former.dpus)) == new.map(|new| (&new.host, &new.dpus)) {
+        fn source(HostRecord { host, dpus, .. }: &HostRecord) -> impl PartialEq {
+            (&host.name, &host.mac, &host.oob_macs, &host.bmc, dpus)
+        }
+        if former.map(source) == new.map(source) {
             return;
         }
         for hash in former.into_iter().flat_map(unique_of) {

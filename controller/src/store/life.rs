@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use proto::{ConfigVersion, MachineId};
 use rules::StatePath;
 use serde::{Deserialize, Serialize};
-use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use super::{
     Parts, Result, StoreError, Tx,
+    batch::{BatchRow, BatchStatement},
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -131,6 +131,29 @@ pub struct TransitionRecord {
     pub snapshot: Option<String>,
 }
 
+static SET_LIFE: BatchStatement = BatchStatement {
+    text: "UPDATE hosts SET dpu_states = column3, counters = column4, notes = column5, failure = column6, \
+           outcome = column7, state_version = column8, state = COALESCE(column9, state) \
+           FROM $rows WHERE id = column1 AND state_version = column2",
+    doing: "storing a host's state",
+    refusal: Some(|host| StoreError::conflict("state of host", host)),
+};
+
+static ADD_HISTORY: BatchStatement = BatchStatement {
+    text: "INSERT INTO history (host_id, from_state, to_state, state_version, at, pack_hash, reason, snapshot, number) \
+           SELECT given.*, COALESCE((SELECT MAX(number) FROM history WHERE host_id = column1), 0) + 1 FROM $rows",
+    doing: "writing a host's history",
+    refusal: None,
+};
+
+/// Removes the entry that the newest one has pushed out.
+static TRIM_HISTORY: BatchStatement = BatchStatement {
+    text: "DELETE FROM history WHERE (host_id, number) IN \
+           (SELECT column1, (SELECT MAX(number) FROM history WHERE host_id = column1) - column2 FROM $rows)",
+    doing: "trimming a host's history",
+    refusal: None,
+};
+
 impl Tx {
     /// A host's place in its lifecycle.
     ///
@@ -164,57 +187,22 @@ impl Tx {
         now: Timestamp,
     ) -> Result<ConfigVersion> {
         let before = self.life(host).await?;
-        let next = read.next(now.micros());
-        let done = sqlx::query(
-            "UPDATE hosts SET state = $1, state_version = $2, dpu_states = $3, counters = $4, notes = $5, failure = $6, \
-             outcome = $7 WHERE id = $8 AND state_version = $9",
-        )
-        .bind(transition.to.as_str())
-        .bind(next.to_string())
-        .bind(to_json("dpu_states", &transition.dpus)?)
-        .bind(to_json("counters", &transition.counters)?)
-        .bind(to_json("notes", &transition.notes)?)
-        .bind(transition.failure.as_ref().map(|failure| to_json("failure", failure)).transpose()?)
-        .bind(to_json("outcome", &transition.outcome)?)
-        .bind(host.as_str())
-        .bind(read.to_string())
-        .execute(self.changing_only(host, Parts::LIFE))
-        .await
-        .map_err(failed("moving a host"))?;
-        if done.rows_affected() == 0 {
+        if before.version != read {
             return Err(StoreError::conflict("state of host", host));
         }
-        let entry = sqlx::query(
-            "INSERT INTO history (host_id, number, from_state, to_state, state_version, at, pack_hash, reason, snapshot) \
-             SELECT CAST($1 AS TEXT), COALESCE(MAX(number), 0) + 1, CAST($2 AS TEXT), CAST($3 AS TEXT), \
-             CAST($4 AS TEXT), CAST($5 AS BIGINT), CAST($6 AS TEXT), CAST($7 AS TEXT), CAST($8 AS TEXT) \
-             FROM history WHERE host_id = $1 RETURNING number",
-        )
-        .bind(host.as_str())
-        .bind(before.state.as_str())
-        .bind(transition.to.as_str())
-        .bind(next.to_string())
-        .bind(micros(now))
-        .bind(&transition.pack_hash)
-        .bind(&transition.outcome.reason)
-        .bind(&transition.snapshot)
-        .fetch_all(&mut *self.inner)
-        .await
-        .map_err(failed("writing a host's history"))?;
-        self.trim("history", host, &entry, HISTORY_KEPT).await?;
+        let next = read.next(now.micros());
+        let Transition { to, dpus, counters, notes, failure, outcome, pack_hash, snapshot } = transition.clone();
+        let entry = ADD_HISTORY.row(host).text(&before.state).text(&to).text(next).int(micros(now));
+        let entry = entry.text(pack_hash).text(&outcome.reason).text_if_any(snapshot);
+        let life = Life { state: to, version: next, dpus, counters, notes, failure, outcome };
+        self.changing_only(host, Parts::LIFE).write(life_row(host, read, &life)?).await?;
+        self.inner.write(entry).await?;
+        // Each entry has a version of its own.
+        if next.number() > HISTORY_KEPT.unsigned_abs() {
+            self.inner.write(TRIM_HISTORY.row(host).int(HISTORY_KEPT)).await?;
+        }
         self.withdraw_work(host, next, &transition.dpus, now).await?;
         Ok(next)
-    }
-
-    /// Keeps the newest entries of a host in a table, given the `number` of those that were just added.
-    pub(super) async fn trim(&mut self, table: &str, host: &MachineId, added: &[AnyRow], kept: i64) -> Result<()> {
-        let newest = added.last().map(|row| Row(row).int("number")).transpose()?.unwrap_or_default();
-        if newest > kept {
-            let old = sqlx::query(AssertSqlSafe(format!("DELETE FROM {table} WHERE host_id = $1 AND number <= $2")));
-            let old = old.bind(host.as_str()).bind(newest - kept);
-            old.execute(&mut *self.inner).await.map_err(failed("trimming a history"))?;
-        }
-        Ok(())
     }
 
     /// Stores the result of a decision that keeps a host in its state: outcome, DPU states, counters, notes and
@@ -223,21 +211,7 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Conflict`] if `life.version` is no longer the host's state version.
     pub async fn store_stay(&mut self, host: &MachineId, life: &Life) -> Result<()> {
-        let done = sqlx::query(
-            "UPDATE hosts SET dpu_states = $1, counters = $2, notes = $3, failure = $4, outcome = $5 \
-             WHERE id = $6 AND state_version = $7",
-        )
-        .bind(to_json("dpu_states", &life.dpus)?)
-        .bind(to_json("counters", &life.counters)?)
-        .bind(to_json("notes", &life.notes)?)
-        .bind(life.failure.as_ref().map(|failure| to_json("failure", failure)).transpose()?)
-        .bind(to_json("outcome", &life.outcome)?)
-        .bind(host.as_str())
-        .bind(life.version.to_string())
-        .execute(self.changing_only(host, Parts::LIFE))
-        .await
-        .map_err(failed("storing a host's outcome"))?;
-        if done.rows_affected() == 0 { Err(StoreError::conflict("state of host", host)) } else { Ok(()) }
+        self.changing_only(host, Parts::LIFE).write(life_row(host, life.version, life)?).await
     }
 
     /// Transitions of a host, newest first, at most `limit`.
@@ -266,6 +240,20 @@ impl Tx {
             })
             .collect()
     }
+}
+
+/// What replaces a host's life of the version that was `read`. The state changes only with its version.
+fn life_row(host: &MachineId, read: ConfigVersion, life: &Life) -> Result<BatchRow> {
+    Ok(SET_LIFE
+        .row(host)
+        .text(read)
+        .text(to_json("dpu_states", &life.dpus)?)
+        .text(to_json("counters", &life.counters)?)
+        .text(to_json("notes", &life.notes)?)
+        .text_if_any(life.failure.as_ref().map(|failure| to_json("failure", failure)).transpose()?)
+        .text(to_json("outcome", &life.outcome)?)
+        .text(life.version)
+        .text_if_any((life.version != read).then_some(&life.state)))
 }
 
 pub(super) fn read_life(row: &Row<'_>) -> Result<Life> {

@@ -7,6 +7,7 @@
 mod actions;
 mod acts;
 mod addresses;
+mod batch;
 mod commit_group;
 mod connections;
 mod counted;
@@ -36,6 +37,7 @@ mod life;
 mod login_file;
 mod machine_address;
 mod many;
+mod migrations;
 mod networks;
 mod new_hosts;
 mod observations;
@@ -54,6 +56,7 @@ mod site_cache;
 mod site_notes;
 mod stats;
 mod touched;
+mod transaction;
 mod vpcs;
 mod work_orders;
 mod writing;
@@ -147,6 +150,10 @@ impl Tx {
         if self.inner.has_failed() {
             let fault = "one of its statements has failed".to_owned();
             return Err(StoreError::Failed { doing, fault });
+        }
+        if !self.logins.is_empty() {
+            // Logins are not taken back for one writer of a batch.
+            self.inner.catch_up().await?;
         }
         // Before the rows, so that no row is without its login.
         for machine in self.logins.keys().filter_map(|machine| machine.parse().ok()) {

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Parts, Result, Tx,
+    batch::BatchStatement,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -63,37 +64,38 @@ pub struct ObservationDetails {
     pub extension_services: Vec<forge::DpuExtensionServiceStatusObservation>,
 }
 
+static PUT: BatchStatement = BatchStatement {
+    text: "INSERT INTO observations (dpu_id, observed_at, agent_version, network_version, instance_network_version, \
+           instance_config_version, instance_id, network_error, certificate_expiry, details) \
+           SELECT * FROM $rows WHERE TRUE \
+           ON CONFLICT (dpu_id) DO UPDATE SET observed_at = excluded.observed_at, \
+           agent_version = excluded.agent_version, network_version = excluded.network_version, \
+           instance_network_version = excluded.instance_network_version, \
+           instance_config_version = excluded.instance_config_version, instance_id = excluded.instance_id, \
+           network_error = excluded.network_error, certificate_expiry = excluded.certificate_expiry, \
+           details = excluded.details",
+    doing: "storing a DPU's report",
+    refusal: None,
+};
+
 impl Tx {
     /// Stores a DPU's report, which replaces its former one.
     ///
     /// # Errors
     /// If the database fails.
     pub async fn put_observation(&mut self, seen: &Observation) -> Result<()> {
-        sqlx::query(
-            "INSERT INTO observations (dpu_id, observed_at, agent_version, network_version, instance_network_version, \
-             instance_config_version, instance_id, network_error, certificate_expiry, details) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) \
-             ON CONFLICT (dpu_id) DO UPDATE SET observed_at = excluded.observed_at, \
-             agent_version = excluded.agent_version, network_version = excluded.network_version, \
-             instance_network_version = excluded.instance_network_version, \
-             instance_config_version = excluded.instance_config_version, instance_id = excluded.instance_id, \
-             network_error = excluded.network_error, certificate_expiry = excluded.certificate_expiry, \
-             details = excluded.details",
-        )
-        .bind(seen.dpu.as_str())
-        .bind(micros(seen.observed_at))
-        .bind(&seen.agent_version)
-        .bind(seen.observed_network_version.map(|version| version.to_string()))
-        .bind(seen.observed_instance_version.map(|version| version.to_string()))
-        .bind(seen.observed_instance_config_version.map(|version| version.to_string()))
-        .bind(seen.instance.map(|id| id.to_string()))
-        .bind(&seen.network_error)
-        .bind(seen.certificate_expiry)
-        .bind(to_json("details", &seen.details)?)
-        .execute(self.changing_only(&seen.dpu, Parts::OBSERVATIONS))
-        .await
-        .map_err(failed("storing a DPU's report"))?;
-        Ok(())
+        let row = PUT
+            .row(&seen.dpu)
+            .int(micros(seen.observed_at))
+            .text_if_any(seen.agent_version.as_ref())
+            .text_if_any(seen.observed_network_version)
+            .text_if_any(seen.observed_instance_version)
+            .text_if_any(seen.observed_instance_config_version)
+            .text_if_any(seen.instance)
+            .text_if_any(seen.network_error.as_ref())
+            .int(seen.certificate_expiry)
+            .text(to_json("details", &seen.details)?);
+        self.changing_only(&seen.dpu, Parts::OBSERVATIONS).write(row).await
     }
 
     /// A DPU's last report.

@@ -13,14 +13,16 @@ use super::{
     Result, StoreError, Tx,
     commit_group::{Seat, TxConnection, WriterQueue},
     connections::{TIMEOUT, is_reusable, postgres_pool, set_up_sqlite, sqlite_pool},
-    counted::{CountedTransaction, DatabaseLoad},
+    counted::DatabaseLoad,
     credentials::{Credentials, Logins},
     error::failed,
     file::{DatabaseFile, keep_private},
     in_use::{Changes, InUse},
     lead::Lead,
+    migrations::migrate,
     site_cache::SiteCache,
     touched::Touched,
+    transaction::SharedTransaction,
     writing::Writing,
 };
 
@@ -54,8 +56,6 @@ enum Backend {
 /// Time limit for a connection to the read replica.
 const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
 
-pub(super) static MIGRATOR: sqlx::migrate::Migrator = sqlx::migrate!();
-
 /// Takes the advisory lock that serialises writers of a PostgreSQL database.
 macro_rules! lock_writers {
     () => {
@@ -63,7 +63,13 @@ macro_rules! lock_writers {
     };
 }
 
-pub(super) const BEGIN_ON_SERVER: &str = concat!("BEGIN; ", lock_writers!());
+/// Writers find their rows by keys. Without being told so, PostgreSQL keeps the scans that it has planned for batches
+/// while a table was empty.
+pub(super) const BEGIN_ON_SERVER: &str = concat!(
+    "BEGIN; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; ",
+    "SET LOCAL jit = off; ",
+    lock_writers!()
+);
 
 /// A replica of a PostgreSQL database, which need not be running yet.
 #[derive(Debug, Clone)]
@@ -197,6 +203,17 @@ impl Store {
         Ok(self.writer(self.seat(false).await?))
     }
 
+    /// The same for frequent changes, whose rows are written together with those of other callers. So any later call, and
+    /// the commit, can return the error of an earlier one.
+    ///
+    /// # Errors
+    /// [`StoreError::Unavailable`] if it does not get the lock in time.
+    pub async fn write_batched(&self) -> Result<Tx> {
+        let mut tx = self.write().await?;
+        tx.inner.batch();
+        Ok(tx)
+    }
+
     /// The same in a transaction of its own, with the site in memory as this transaction finds it.
     ///
     /// # Errors
@@ -267,7 +284,7 @@ impl Store {
         let inner = pool.begin_with(begin).await.map_err(failed("starting a read transaction"))?;
         Ok(Tx {
             in_use: Changes::of(&self.in_use),
-            inner: TxConnection::Own(CountedTransaction::new(inner, &self.load)),
+            inner: TxConnection::Own(SharedTransaction::new(inner, &self.load)),
             changes_work: false,
             credentials: Arc::clone(&self.credentials),
             logins: Logins::new(),
@@ -329,14 +346,6 @@ impl Store {
             }
         }
     }
-}
-
-/// Migrates the tables. Returns whether there were none.
-async fn migrate(pool: &AnyPool) -> std::result::Result<bool, String> {
-    // Fails if there is no such table, which also means that it is new.
-    let before = sqlx::query("SELECT version FROM _sqlx_migrations").fetch_all(pool).await.unwrap_or_default();
-    MIGRATOR.run(pool).await.map_err(text)?;
-    Ok(before.is_empty())
 }
 
 fn file_of(url: &str) -> Option<PathBuf> {

@@ -45,6 +45,7 @@ impl Tx {
     /// [`StoreError::Missing`] if the host is not known.
     pub async fn host_record(&mut self, id: &MachineId) -> Result<HostRecord> {
         let record = match self.remembered(id).filter(|(record, _)| record.host.id == *id) {
+            Some((record, changed)) if changed.is_empty() => Some(HostRecord::clone(&record)),
             Some((record, changed)) => self.refreshed(vec![(HostRecord::clone(&record), changed)]).await?.pop(),
             None => self.host_records(std::slice::from_ref(id)).await?.pop(),
         };

@@ -90,15 +90,6 @@ impl HostRecord {
         self.dpu_numbers.get(dpu).copied().unwrap_or_default()
     }
 
-    /// The last report of each DPU that has reported, with the health reports on that DPU.
-    pub(crate) fn reports_of_dpus(self) -> impl Iterator<Item = (Observation, Vec<AppliedReport>)> {
-        let mut health = self.health;
-        self.observations.into_values().map(move |seen| {
-            let reports = health.remove(&seen.dpu).unwrap_or_default();
-            (*seen, reports)
-        })
-    }
-
     /// The last finding with this id about the host or one of its DPUs.
     pub(crate) fn finding(&self, machine: &MachineId, id: impl Into<FindingId>) -> Option<&Finding> {
         let id = id.into();

@@ -222,6 +222,15 @@ impl SiteCache {
         }
     }
 
+    /// The DPUs that have reported, each with the time of its last report and its host's record.
+    pub(crate) fn last_reports(&self) -> Vec<(MachineId, Timestamp, Arc<HostRecord>)> {
+        self.read()
+            .dpus
+            .iter()
+            .filter_map(|(dpu, known)| Some((dpu.clone(), known.reported_at()?, Arc::clone(&known.host))))
+            .collect()
+    }
+
     /// The earliest among the last reports of a host's DPUs.
     pub(crate) fn oldest_report(&self, host: &MachineId) -> Option<Timestamp> {
         let known = self.read();

@@ -7,7 +7,7 @@ use std::{
 
 use proto::MachineId;
 
-use super::{HostRecord, Tx, Vpc, commit_group::TxConnection, counted::CountedTransaction, holdings::PoolId};
+use super::{HostRecord, Tx, Vpc, commit_group::TxConnection, holdings::PoolId, transaction::SharedTransaction};
 use crate::{VpcId, VpcPrefixId};
 
 bitflags::bitflags! {
@@ -96,18 +96,18 @@ impl Tx {
     }
 
     /// The connection for a statement that changes any data of a host or DPU.
-    pub(super) fn changing(&mut self, machine: &MachineId) -> &mut CountedTransaction {
+    pub(super) fn changing(&mut self, machine: &MachineId) -> &mut SharedTransaction {
         self.changing_only(machine, Parts::all())
     }
 
     /// The same for a statement that changes only these parts.
-    pub(super) fn changing_only(&mut self, machine: &MachineId, parts: Parts) -> &mut CountedTransaction {
+    pub(super) fn changing_only(&mut self, machine: &MachineId, parts: Parts) -> &mut SharedTransaction {
         self.touched.add(machine.clone(), parts);
         &mut self.inner
     }
 
     /// The same for what an owner was given: a host or DPU, an instance, a VPC.
-    pub(super) fn changing_of(&mut self, owner: &str) -> &mut CountedTransaction {
+    pub(super) fn changing_of(&mut self, owner: &str) -> &mut SharedTransaction {
         match owner.parse() {
             Ok(machine) => self.changing(&machine),
             Err(_) => &mut self.inner,
@@ -115,13 +115,13 @@ impl Tx {
     }
 
     /// The same for a VPC.
-    pub(super) fn changing_vpc(&mut self, vpc: VpcId) -> &mut CountedTransaction {
+    pub(super) fn changing_vpc(&mut self, vpc: VpcId) -> &mut SharedTransaction {
         self.touched.vpcs.insert(vpc);
         &mut self.inner
     }
 
     /// The same for security groups.
-    pub(super) fn changing_groups(&mut self) -> &mut CountedTransaction {
+    pub(super) fn changing_groups(&mut self) -> &mut SharedTransaction {
         self.touched.groups = true;
         &mut self.inner
     }

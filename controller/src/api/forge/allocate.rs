@@ -30,9 +30,11 @@ const LARGEST_CONFIG: usize = 128 << 10;
 const LARGEST_BATCH: usize = 256;
 
 /// A request whose fields are valid by themselves.
+#[derive(Clone)]
 struct Allocation {
     host: MachineId,
-    id: InstanceId,
+    /// If the caller has chosen one.
+    id: Option<InstanceId>,
     tenant: String,
     config: forge::InstanceConfig,
     network: forge::InstanceNetworkConfig,
@@ -54,11 +56,17 @@ impl ForgeService {
         request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, Status> {
         let (wanted, site) = (self.allocation(request)?, self.site()?);
-        let mut tx = self.store.write().await.map_err(from_store)?;
-        let allocated = self.allocate_in(&mut tx, caller, site, wanted, Timestamp::now()).await?;
-        tx.describe(format!("allocated instance {}", allocated.instance.id));
-        tx.commit().await.map_err(from_store)?;
-        Ok(self.shown(allocated))
+        let mut repeated = false;
+        loop {
+            let mut tx = self.store.write_batched().await.map_err(from_store)?;
+            let allocated = self.allocate_in(&mut tx, caller, site, wanted.clone(), Timestamp::now()).await?;
+            tx.describe(format!("allocated instance {}", allocated.instance.id));
+            match tx.commit().await {
+                // Somebody has changed the database directly. What is in memory has been read again since.
+                Err(StoreError::Taken { .. }) if !repeated => repeated = true,
+                done => return done.map(|()| self.shown(allocated)).map_err(from_store),
+            }
+        }
     }
 
     /// Allocates all instances or none. A refusal names the first request that cannot be fulfilled.
@@ -99,10 +107,7 @@ impl ForgeService {
         check_wishes(&config, None, &self.others)?;
         let network = config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
         let metadata = check_metadata(request.metadata.unwrap_or_default())?;
-        let id = match &request.instance_id {
-            Some(id) => instance_id("instance_id", Some(id))?,
-            None => InstanceId::random(),
-        };
+        let id = request.instance_id.as_ref().map(|id| instance_id("instance_id", Some(id))).transpose()?;
         if request.instance_type_id.is_some_and(|wanted| !wanted.is_empty()) {
             return Err(invalid("instance_type_id", "the hosts of this site have no types"));
         }
@@ -132,10 +137,13 @@ impl ForgeService {
             let refusal = self.refusal_for(caller, &record, Prevented::Allocation, refusal);
             return Err(Status::failed_precondition(format!("host {host} cannot be allocated: {refusal}")));
         }
-        if let Some(held) = tx.addresses_of(&id.to_string()).await.map_err(from_store)?.first() {
+        if let Some(id) = id
+            && let Some(held) = tx.addresses_of(&id.to_string()).await.map_err(from_store)?.first()
+        {
             // The id of an existing instance, or of a deleted one that DPUs may still run.
             return Err(Status::already_exists(format!("instance_id: {id} holds address {} already", held.address)));
         }
+        let id = id.unwrap_or_else(InstanceId::random);
         let group = config.network_security_group_id.as_deref();
         check_security_group(tx, group, &tenant).await.map_err(from_group)?;
         let vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await.map_err(from_store)?;

@@ -18,7 +18,7 @@ use crate::{
     Timestamp,
     access::Caller,
     facts::AGENT_SOURCE,
-    store::{AppliedReport, ApplyMode, HealthReport, HostRecord, Observation, ObservationDetails},
+    store::{AppliedReport, ApplyMode, HealthReport, Observation, ObservationDetails},
 };
 
 /// Limit for interfaces, DHCP requests and services in one report.
@@ -49,7 +49,7 @@ impl ForgeService {
             self.dirty.mark_reported(&dpu.host);
             return Ok(());
         }
-        let mut tx = self.store.write().await.map_err(from_store)?;
+        let mut tx = self.store.write_batched().await.map_err(from_store)?;
         if tx.dpu(&dpu.id).await.map_err(from_store)?.is_none() {
             drop(tx);
             return Err(unknown(&self.store, &dpu.id).await);
@@ -66,14 +66,18 @@ impl ForgeService {
 
     pub(super) async fn all_statuses(&self) -> Result<forge::ManagedHostNetworkStatusResponse, Status> {
         let cache = self.store.cached().await.map_err(from_store)?;
-        let mut all = Vec::new();
-        let records = cache.after("").filter_map(|record| cache.current(&record.host.id));
-        for (seen, reports) in records.flat_map(HostRecord::reports_of_dpus) {
+        let mut dpus = cache.last_reports();
+        dpus.sort_unstable_by(|(one, ..), (other, ..)| one.cmp(other));
+        let mut all = Vec::with_capacity(dpus.len());
+        for (dpu, at, record) in dpus {
             tokio::task::consume_budget().await;
-            let agent = reports.into_iter().map(|entry| entry.report).find(|report| report.source == AGENT_SOURCE);
+            let Some(seen) = record.observations.get(&dpu).cloned() else { continue };
+            let mut reports = record.health.get(&dpu).into_iter().flatten().map(|entry| &entry.report);
+            let agent = reports.find(|report| report.source == AGENT_SOURCE);
+            let agent = agent.map(|report| HealthReport { observed_at: Some(at), ..report.clone() });
             all.push(forge::DpuNetworkStatus {
                 dpu_machine_id: Some((&seen.dpu).into()),
-                observed_at: Some(seen.observed_at.into()),
+                observed_at: Some(at.into()),
                 network_config_version: seen.observed_network_version.map(|version| version.to_string()),
                 instance_network_config_version: seen.observed_instance_version.map(|version| version.to_string()),
                 interfaces: seen.details.interfaces,
@@ -89,7 +93,6 @@ impl ForgeService {
                 dpu_extension_services: seen.details.extension_services,
             });
         }
-        all.sort_by_cached_key(|status| status.dpu_machine_id.clone().map(|dpu| dpu.id));
         Ok(forge::ManagedHostNetworkStatusResponse { all })
     }
 }

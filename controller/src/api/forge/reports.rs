@@ -1,6 +1,6 @@
 //! Parses health reports, with limits for every text. For the handlers that accept reports.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use proto::health;
 use tonic::Status;
@@ -96,22 +96,34 @@ pub(super) fn read(
             classifications: alert.classifications,
         });
     }
-    let mut successes = Vec::with_capacity(report.successes.len());
-    for (place, success) in report.successes.into_iter().enumerate() {
-        // Every report of every DPU has many, so their fields are written out only for a refusal.
-        let field = format_args!("{field}.successes[{place}]");
-        let id = required_name(&format_args!("{field}.id"), &success.id)?;
-        bounded_target(&field, success.target.as_deref())?;
-        successes.push(HealthSuccess { id, target: success.target });
-    }
+    let successes = match former.filter(|former| same_successes(&former.successes, &report.successes)) {
+        Some(former) => Arc::clone(&former.successes),
+        None => read_successes(field, report.successes)?.into(),
+    };
     let triggered_by = report.triggered_by.map(|by| name(&format!("{field}.triggered_by"), &by)).transpose()?;
     Ok(HealthReport {
         source,
         observed_at: Some(report.observed_at.map_or(now, past)),
-        successes: successes.into(),
+        successes,
         alerts,
         triggered_by,
     })
+}
+
+/// Nearly all reports repeat theirs, which then need not be checked again.
+fn same_successes(known: &[HealthSuccess], new: &[health::HealthProbeSuccess]) -> bool {
+    known.iter().map(|known| (&known.id, &known.target)).eq(new.iter().map(|new| (&new.id, &new.target)))
+}
+
+fn read_successes(field: &str, successes: Vec<health::HealthProbeSuccess>) -> Result<Vec<HealthSuccess>, Status> {
+    let read = |(place, success): (usize, health::HealthProbeSuccess)| {
+        // There are many, so their fields are written out only for a refusal.
+        let field = format_args!("{field}.successes[{place}]");
+        let id = required_name(&format_args!("{field}.id"), &success.id)?;
+        bounded_target(&field, success.target.as_deref())?;
+        Ok(HealthSuccess { id, target: success.target })
+    };
+    successes.into_iter().enumerate().map(read).collect()
 }
 
 fn bounded_target(field: &impl std::fmt::Display, target: Option<&str>) -> Result<(), Status> {

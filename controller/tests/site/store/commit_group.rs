@@ -1,12 +1,15 @@
 //! Writers that commit together: each hears of its own changes only, and only after the commit.
 
-use std::time::Duration;
+use std::{
+    task::{Context, Poll},
+    time::Duration,
+};
 
 use controller::{
     Timestamp,
-    store::{SecurityGroup, Store, StoreError},
+    store::{AppliedReport, ApplyMode, HealthReport, SecurityGroup, Store, StoreError, Tx},
 };
-use proto::ConfigVersion;
+use proto::{ConfigVersion, MachineId};
 use tokio::{task::JoinSet, time::sleep};
 
 use crate::support::Database;
@@ -14,6 +17,10 @@ use crate::support::Database;
 on_each_database! {
     waiting_writers_share_a_commit_and_keep_only_their_own_changes,
     a_site_that_writes_without_a_break_can_still_be_read_again,
+    rows_of_many_writers_take_one_statement,
+    a_refused_row_fails_only_its_own_writer,
+    a_writer_reads_rows_that_wait,
+    callers_that_go_away_take_nothing_from_others,
 }
 
 fn group(name: &str) -> SecurityGroup {
@@ -92,4 +99,104 @@ async fn a_site_that_writes_without_a_break_can_still_be_read_again(database: &D
         writers.join_next().await.unwrap().unwrap();
     }
     assert_eq!(store.read().await.unwrap().security_groups().await.unwrap().len(), 200);
+}
+
+fn machine() -> MachineId {
+    format!("fm100hs{:0>52}", 1).parse().unwrap()
+}
+
+/// A writer with a report whose row waits for a batch.
+async fn reporting(store: &Store, source: usize) -> Result<Tx, StoreError> {
+    let report = HealthReport { source: source.to_string(), ..HealthReport::default() };
+    let mut tx = store.write_batched().await?;
+    tx.put_health_report(&machine(), &AppliedReport { mode: ApplyMode::Merge, report }).await?;
+    Ok(tx)
+}
+
+async fn sources(tx: &mut Tx) -> Result<Vec<usize>, StoreError> {
+    let reports = tx.health_reports(&machine()).await?;
+    let mut sources: Vec<usize> = reports.iter().map(|applied| applied.report.source.parse().unwrap()).collect();
+    sources.sort_unstable();
+    Ok(sources)
+}
+
+/// Lets so many writers queue in their order for one commit, and returns their results in that order.
+async fn together<T, F>(store: &Store, writers: usize, writer: impl Fn(Store, usize) -> F) -> Vec<T>
+where
+    T: Send + 'static,
+    F: Future<Output = T> + Send + 'static,
+{
+    let (first, mut tasks, mut results) = (store.write().await.unwrap(), Vec::new(), Vec::new());
+    for n in 0..writers {
+        tasks.push(tokio::spawn(writer(store.clone(), n)));
+        sleep(Duration::from_millis(50)).await;
+    }
+    first.commit().await.unwrap();
+    for task in tasks {
+        results.push(task.await.unwrap());
+    }
+    results
+}
+
+async fn rows_of_many_writers_take_one_statement(database: &Database) {
+    let store = Store::open(&database.url).await.unwrap();
+    store.check_cache().await.unwrap();
+    let mut statements = Vec::new();
+    for writers in [1, 13] {
+        let before = store.load().statements();
+        together(&store, writers, async |store, n| reporting(&store, n).await.unwrap().commit().await.unwrap()).await;
+        statements.push(store.load().statements() - before);
+    }
+    assert_eq!(statements[0], statements[1]);
+    assert_eq!(sources(&mut store.read().await.unwrap()).await.unwrap(), Vec::from_iter(0..13));
+}
+
+async fn a_refused_row_fails_only_its_own_writer(database: &Database) {
+    let store = Store::open(&database.url).await.unwrap();
+    let results = together(&store, 6, async |store, n| {
+        // The last replaces the first's report, which PostgreSQL cannot do in one statement.
+        let mut tx = reporting(&store, n % 5).await?;
+        if n == 1 || n == 3 {
+            tx.set_host_network(&machine(), ConfigVersion::first(1), false, None, Timestamp::now()).await.unwrap();
+        }
+        tx.commit().await
+    });
+    let conflicts =
+        results.await.into_iter().map(|done| done.err().map(|error| matches!(error, StoreError::Conflict { .. })));
+    assert_eq!(Vec::from_iter(conflicts), [None, Some(true), None, Some(true), None, None]);
+    assert_eq!(sources(&mut store.read().await.unwrap()).await.unwrap(), [0, 2, 4]);
+}
+
+async fn a_writer_reads_rows_that_wait(database: &Database) {
+    let store = Store::open(&database.url).await.unwrap();
+    // The second gives up before its row is written, the third afterwards.
+    let read = together(&store, 4, async |store, n| {
+        let mut tx = reporting(&store, n).await.unwrap();
+        let read = if n < 2 { Vec::new() } else { sources(&mut tx).await.unwrap() };
+        if n == 0 || n == 3 {
+            tx.commit().await.unwrap();
+        }
+        read
+    });
+    assert_eq!(read.await[2..], [[0, 2], [0, 3]]);
+    assert_eq!(sources(&mut store.read().await.unwrap()).await.unwrap(), [0, 3]);
+}
+
+async fn callers_that_go_away_take_nothing_from_others(database: &Database) {
+    let store = Store::open(&database.url).await.unwrap();
+    // Each odd one goes away a step later while it writes the row of the one before.
+    together(&store, 24, async |store, n| {
+        let mut tx = reporting(&store, n).await.unwrap();
+        if n % 2 == 0 {
+            return tx.commit().await.unwrap();
+        }
+        let (mut reading, mut steps) = (std::pin::pin!(sources(&mut tx)), 0..n / 2);
+        let step = |context: &mut Context<'_>| match (reading.as_mut().poll(context), steps.next()) {
+            (Poll::Pending, Some(_)) => Poll::Pending,
+            _ => Poll::Ready(()),
+        };
+        std::future::poll_fn(step).await;
+    })
+    .await;
+    assert_eq!(sources(&mut store.read().await.unwrap()).await.unwrap(), Vec::from_iter((0..24).step_by(2)));
 }

@@ -1,0 +1,103 @@
+//! Statements that write the rows of several callers at once, for the most frequent changes: a round trip to the database
+//! costs more than a row does. For this module.
+
+use sqlx::AssertSqlSafe;
+
+use super::{Result, StoreError, counted::Counted, error::failed, many};
+
+/// Rows in one statement. Others are filled up to the next of these, so that there are few statements to prepare.
+const SIZES: [usize; 4] = [1, 4, 8, MOST];
+const MOST: usize = 16;
+
+/// A statement for any number of rows. It must not matter whether it runs before or after other kinds of them, unless
+/// it always follows those.
+#[derive(Debug)]
+pub(super) struct BatchStatement {
+    /// `$rows` stands for a table of the rows, with `column1`, `column2` and so on. The first is a text that names the row.
+    pub(super) text: &'static str,
+    /// What it does, for errors.
+    pub(super) doing: &'static str,
+    /// The error for the name of a row that has changed nothing, unless that is in order.
+    pub(super) refusal: Option<fn(&str) -> StoreError>,
+}
+
+/// A row that is to be written.
+#[derive(Debug)]
+pub(super) struct BatchRow {
+    statement: &'static BatchStatement,
+    name: String,
+    values: Vec<Column>,
+}
+
+/// PostgreSQL needs the type even of a NULL.
+#[derive(Debug)]
+enum Column {
+    Text(Option<String>),
+    Int(Option<i64>),
+}
+
+impl BatchStatement {
+    /// A row with its first column.
+    pub(super) fn row(&'static self, name: impl ToString) -> BatchRow {
+        BatchRow { statement: self, name: name.to_string(), values: Vec::new() }
+    }
+
+    async fn run(&self, connection: &mut Counted, rows: &[&BatchRow]) -> Result<()> {
+        let Some(first) = rows.first() else { return Ok(()) };
+        let size = SIZES.into_iter().find(|size| *size >= rows.len()).unwrap_or(rows.len());
+        let places = many::rows(1 + first.values.len(), size);
+        let table = format!("(SELECT * FROM (VALUES {places}) AS filled WHERE column1 IS NOT NULL) AS given");
+        let mut query = sqlx::query(AssertSqlSafe(self.text.replace("$rows", &table)));
+        for place in 0..size {
+            let (row, is_given) = rows.get(place).map_or((first, false), |row| (row, true));
+            query = query.bind(is_given.then_some(row.name.as_str()));
+            for value in &row.values {
+                query = match value {
+                    Column::Text(text) => query.bind(text.as_deref().filter(|_| is_given)),
+                    Column::Int(number) => query.bind(*number),
+                };
+            }
+        }
+        let done = connection.execute(query).await.map_err(failed(self.doing))?;
+        match self.refusal {
+            Some(refusal) if done.rows_affected() != rows.len() as u64 => Err(refusal(&first.name)),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl BatchRow {
+    pub(super) fn text(self, value: impl ToString) -> Self {
+        self.text_if_any(Some(value))
+    }
+
+    pub(super) fn text_if_any(mut self, value: Option<impl ToString>) -> Self {
+        self.values.push(Column::Text(value.map(|value| value.to_string())));
+        self
+    }
+
+    pub(super) fn int(mut self, value: impl Into<Option<i64>>) -> Self {
+        self.values.push(Column::Int(value.into()));
+        self
+    }
+}
+
+/// Writes rows one by one, in their order.
+pub(super) async fn write_each(connection: &mut Counted, rows: &[BatchRow]) -> Result<()> {
+    for row in rows {
+        row.statement.run(connection, &[row]).await?;
+    }
+    Ok(())
+}
+
+/// Writes rows with as few statements as possible. An error does not tell which row it is about, and two rows with the
+/// same key can cause one that [`write_each`] would not.
+pub(super) async fn write_together(connection: &mut Counted, mut rows: Vec<&BatchRow>) -> Result<()> {
+    while let Some(statement) = rows.first().map(|row| row.statement) {
+        let alike: Vec<_> = rows.extract_if(.., |row| std::ptr::eq(row.statement, statement)).collect();
+        for some in alike.chunks(MOST) {
+            statement.run(connection, some).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,221 @@
+//! A transaction of the database in which writers take turns, and only a failed writer's changes are taken back.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+};
+
+use futures_util::{StreamExt as _, TryFutureExt as _, TryStreamExt as _, future::BoxFuture};
+use sqlx::{
+    Any, Error, Execute, Executor, SqlStr, Transaction,
+    any::{AnyRow, AnyStatement, AnyTypeInfo},
+};
+
+use super::{
+    Result, StoreError,
+    batch::{BatchRow, write_each, write_together},
+    counted::{Counted, DatabaseLoad, RowStream},
+    error::carried,
+};
+
+/// A writer's statements run behind a savepoint. A writer that only has [`BatchRow`]s can leave them waiting instead. They
+/// are written together with those of others before the next statement of anybody, so that nobody reads anything older,
+/// or before the commit. If the database refuses such a batch, it is repeated writer by writer.
+#[derive(Debug)]
+pub(super) struct SharedTransaction {
+    connection: Counted,
+    written: Written,
+    /// Whether a statement of the present writer has failed.
+    has_failed: bool,
+    /// Rows of the present writer that are not written yet; `None` if it writes them at once.
+    own: Option<Vec<BatchRow>>,
+    /// Those of finished writers, by their numbers.
+    waiting: VecDeque<(usize, Vec<BatchRow>)>,
+    /// Finished writers whose rows the database has refused.
+    refused: BTreeMap<usize, StoreError>,
+}
+
+/// A caller can go away at any `await`, so this always says what the next one has to clean up.
+#[derive(Debug)]
+enum Written {
+    /// What comes next can be taken back: nothing was written since the last savepoint, or there is only one writer.
+    Saved,
+    /// All that was written is of finished writers.
+    Finished,
+    /// The present writer has run statements since the savepoint.
+    Writing,
+    /// What was written since the savepoint has to be taken back.
+    Spoiled,
+    /// The transaction cannot be committed.
+    Lost(StoreError),
+}
+
+impl SharedTransaction {
+    /// In a box, so that statements run on `&mut *tx.inner` as they do without it.
+    pub(super) fn new(inner: Transaction<'static, Any>, load: &Arc<DatabaseLoad>) -> Box<Self> {
+        let (connection, written) = (Counted { inner, load: Arc::clone(load) }, Written::Saved);
+        let (waiting, refused) = Default::default();
+        Box::new(Self { connection, written, has_failed: false, own: None, waiting, refused })
+    }
+
+    /// Whether a statement has failed. PostgreSQL then refuses all others, and a commit takes everything back silently.
+    pub(super) fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
+    /// Lets the present writer's rows wait, until it runs a statement.
+    pub(super) fn batch(&mut self) {
+        self.own = Some(Vec::new());
+    }
+
+    pub(super) fn is_batching(&self) -> bool {
+        self.own.is_some()
+    }
+
+    /// Writes a row, now or in a batch.
+    pub(super) async fn write(&mut self, row: BatchRow) -> Result<()> {
+        if let Some(own) = &mut self.own {
+            own.push(row);
+            return Ok(());
+        }
+        self.catch_up().await?;
+        let done = write_each(&mut self.connection, &[row]).await;
+        self.has_failed |= matches!(done, Err(StoreError::Failed { .. } | StoreError::Unavailable { .. }));
+        done
+    }
+
+    /// Writes all that waits, so that the present writer can run statements.
+    pub(super) async fn catch_up(&mut self) -> Result<()> {
+        if let Written::Writing = self.written {
+            return Ok(());
+        }
+        let had_failed = std::mem::replace(&mut self.has_failed, true);
+        // In a box, or every statement would carry room for this.
+        Box::pin(self.write_waiting()).await?;
+        self.save().await?;
+        self.written = Written::Writing;
+        write_each(&mut self.connection, &self.own.take().unwrap_or_default()).await?;
+        self.has_failed = had_failed;
+        Ok(())
+    }
+
+    /// Keeps the changes of the present writer, which has this number.
+    pub(super) fn finish(&mut self, writer: usize) {
+        self.waiting.extend(self.own.take().filter(|rows| !rows.is_empty()).map(|rows| (writer, rows)));
+        if let Written::Writing | Written::Saved = self.written {
+            self.written = Written::Finished;
+        }
+    }
+
+    /// Takes back the changes of a writer that has not finished. That must not be the first, which has no savepoint.
+    pub(super) async fn next_writer(&mut self) -> Result<()> {
+        (self.own, self.has_failed) = (None, false);
+        if let Written::Finished = self.written { Ok(()) } else { self.save().await }
+    }
+
+    /// Writes all that finished writers have left, and returns those that failed with it. Whoever commits is the only
+    /// writer from then on.
+    pub(super) async fn close(&mut self) -> Result<BTreeMap<usize, StoreError>> {
+        self.next_writer().await?;
+        self.write_waiting().await?;
+        self.written = Written::Writing;
+        Ok(std::mem::take(&mut self.refused))
+    }
+
+    pub(super) async fn commit(self) -> std::result::Result<(), Error> {
+        self.connection.commit().await
+    }
+
+    /// Ends at a savepoint behind all that is finished. Both statements do no harm if they run twice.
+    async fn save(&mut self) -> Result<()> {
+        let statement = match &self.written {
+            Written::Saved => return Ok(()),
+            Written::Lost(error) => return Err(error.clone()),
+            Written::Finished => "SAVEPOINT writer",
+            Written::Writing | Written::Spoiled => "ROLLBACK TO writer",
+        };
+        if let Err(error) = self.connection.execute(sqlx::raw_sql(statement)).await {
+            // A full disk can end the whole transaction. All can be repeated.
+            return Err(self.lose(StoreError::Unavailable { doing: "using a savepoint", fault: error.to_string() }));
+        }
+        self.written = Written::Saved;
+        Ok(())
+    }
+
+    fn lose(&mut self, error: StoreError) -> StoreError {
+        self.written = Written::Lost(error.clone());
+        error
+    }
+
+    async fn write_waiting(&mut self) -> Result<()> {
+        let mut together = true;
+        while !self.waiting.is_empty() {
+            self.save().await?;
+            self.written = Written::Spoiled;
+            let (writers, done) = match self.waiting.front().filter(|_| !together) {
+                Some((_, rows)) => (1, write_each(&mut self.connection, rows).await),
+                None => {
+                    let rows = self.waiting.iter().flat_map(|(_, rows)| rows).collect();
+                    (self.waiting.len(), write_together(&mut self.connection, rows).await)
+                }
+            };
+            match done {
+                Ok(()) => {
+                    self.waiting.drain(..writers);
+                    self.written = Written::Finished;
+                }
+                Err(error @ StoreError::Unavailable { .. }) => return Err(self.lose(error)),
+                Err(_) if together => together = false,
+                Err(error) => {
+                    self.refused.extend(self.waiting.pop_front().map(|(writer, _)| (writer, error)));
+                    self.save().await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+type SqlFuture<'e, T> = BoxFuture<'e, std::result::Result<T, Error>>;
+
+impl<'c> Executor<'c> for &'c mut SharedTransaction {
+    type Database = Any;
+
+    fn fetch_many<'e, 'q: 'e, E>(self, query: E) -> RowStream<'e>
+    where
+        'c: 'e,
+        E: 'q + Execute<'q, Any>,
+    {
+        let answers = async move {
+            self.catch_up().await.map_err(carried)?;
+            let SharedTransaction { connection, has_failed, .. } = self;
+            Ok(connection.fetch_many(query).inspect_err(move |_| *has_failed = true))
+        };
+        answers.try_flatten_stream().boxed()
+    }
+
+    fn fetch_optional<'e, 'q: 'e, E>(self, query: E) -> SqlFuture<'e, Option<AnyRow>>
+    where
+        'c: 'e,
+        E: 'q + Execute<'q, Any>,
+    {
+        Box::pin(async move {
+            self.catch_up().await.map_err(carried)?;
+            self.connection.fetch_optional(query).await.inspect_err(|_| self.has_failed = true)
+        })
+    }
+
+    fn prepare_with<'e>(self, sql: SqlStr, parameters: &'e [AnyTypeInfo]) -> SqlFuture<'e, AnyStatement>
+    where
+        'c: 'e,
+    {
+        self.connection.inner.prepare_with(sql, parameters)
+    }
+
+    fn describe<'e>(self, sql: SqlStr) -> SqlFuture<'e, sqlx::Describe<Any>>
+    where
+        'c: 'e,
+    {
+        self.connection.inner.describe(sql)
+    }
+}
