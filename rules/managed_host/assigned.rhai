@@ -16,15 +16,15 @@ state("Assigned/WaitingForNetworkSegmentToBeReady")
         .does("nvlink.attach")
     .go("Assigned/WaitingForNetworkConfig").does("network.use_tenant");
 
-// An instance that is to be deleted skips the checks: it only has to reach the state where deletion starts.
+// Deletion skips all checks. Custom iPXE skips only those of health: its script must not run on the admin network.
 state("Assigned/WaitingForNetworkConfig")
     .sla(minutes(30))
     .go("Assigned/WaitingForRebootToReady").when(|h| h.instance.deletion_requested)
     .pass("managed_host_config_synced").when(|h| h.host.associated_dpus > 0)
     .pass("other_nics_synced")
     .pass("instance_config_synced")
-    .pass("no_blocking_health").when(|h| h.host.associated_dpus > 0)
-    .pass("primary_p0_ready")
+    .pass("no_blocking_health").when(|h| h.host.associated_dpus > 0).unless(|h| h.instance.custom_ipxe_requested)
+    .pass("primary_p0_ready").unless(|h| h.instance.custom_ipxe_requested)
     .pass("fabrics_synced")
     .go("Assigned/WaitingForRebootToReady");
 
