@@ -89,6 +89,9 @@ pub struct Config {
     /// Switches of the site, which rules see.
     #[serde(default)]
     pub site: rules::Site,
+    /// Versions of the agent that should be replaced, each with the date since when.
+    #[serde(default)]
+    pub superseded_agents: BTreeMap<String, String>,
     /// Timeouts in seconds, by name; they override those of the rule pack.
     #[serde(default)]
     pub rule_timeouts: BTreeMap<String, i64>,
@@ -148,6 +151,7 @@ impl Default for Config {
             firmware: Firmware::default(),
             instances: Instances::default(),
             site: rules::Site::default(),
+            superseded_agents: BTreeMap::new(),
             rule_timeouts: BTreeMap::new(),
             rule_limits: BTreeMap::new(),
         }
@@ -226,7 +230,7 @@ impl Config {
         // The parser's message quotes the line, which may contain a password.
         let wrong = |fault: String| ConfigError::Wrong { path: path.to_owned(), fault: without_passwords(&fault) };
         let file = toml::Deserializer::parse(text).map_err(|error| wrong(error.to_string()))?;
-        let config: Self = serde_path_to_error::deserialize(file).map_err(|error| {
+        let mut config: Self = serde_path_to_error::deserialize(file).map_err(|error| {
             let key = error.path().to_string();
             let fault = error.into_inner();
             wrong(unknown_key(&key, fault.message()).unwrap_or_else(|| fault.to_string()))
@@ -241,6 +245,12 @@ impl Config {
                 return Err(wrong(format!("{name}: {value} is not within 0.01 and 86400 seconds")));
             }
         }
+        let superseded =
+            config.superseded_agents.iter().map(|(version, date)| match date.parse::<prost_types::Timestamp>() {
+                Ok(since) => Ok((version.clone(), types::Timestamp::from(since).micros())),
+                Err(_) => Err(wrong(format!("superseded_agents.\"{version}\": `{date}` is no date like 2026-01-31"))),
+            });
+        config.site.superseded_agents = superseded.collect::<Result<BTreeMap<_, _>, _>>()?.into();
         let share = config.rules_changed_share;
         if !(0.0..=1.0).contains(&share) {
             return Err(wrong(format!("rules_changed_share: {share} is not a share from 0 to 1")));

@@ -67,7 +67,7 @@ pub(super) fn failure(record: &HostRecord) -> rules::Failure {
     }
 }
 
-pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> rules::Dpu {
+pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::Dpu {
     let found = Findings::of(record, &dpu.id);
     let event = |kinds: &[EventKind]| event_at(record, &dpu.id, kinds);
     let own = record.life.dpus.get(dpu.id.as_str());
@@ -102,6 +102,7 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> rules::Dpu {
         observed_instance_version: seen.and_then(|seen| seen.observed_instance_version),
         config_error: seen.and_then(|seen| seen.network_error.clone()).unwrap_or_default(),
         agent_version: seen.and_then(|seen| seen.agent_version.clone()),
+        agent_superseded_at: seen.and_then(|seen| site.superseded_agents.get(seen.agent_version.as_ref()?)).copied(),
         reprovision_requested: asked,
         reprovision_approved: asked && (record.instance.is_none() || request.is_some_and(approved)),
         restart_retry_pending: asked && restart_failed,

@@ -242,3 +242,23 @@ async fn a_wrong_start_is_refused_with_its_reason() {
     ruleless.database = "sqlite::memory:".into();
     assert!(refused(first(ruleless)).await.contains("no-rules"));
 }
+
+#[tokio::test]
+async fn a_superseded_agent_can_keep_tenants_off_its_host() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut config = config(dir.path(), "[superseded_agents]\n'1.0' = '2020-01-31'\n'2.0' = '2999-01-31'");
+    config.site.stale_agent_prevents_allocations = true;
+    let daemon = start(dir.path(), config).await;
+    for (version, is_stale) in [("1.0", true), ("2.0", false), ("3.0", false)] {
+        for place in 0..2 {
+            let status = forge::DpuNetworkStatus { dpu_agent_version: Some(version.into()), ..healthy(&dpu(1, place)) };
+            daemon.forge().await.record_dpu_network_status(status).await.unwrap();
+        }
+        let listed = daemon.operators().await.list_hosts(proto::site::ListHostsRequest::default()).await.unwrap();
+        let withheld = &listed.get_ref().hosts[0].withheld;
+        assert_eq!(withheld.contains("StaleAgentVersion"), is_stale, "{version}: {withheld}");
+    }
+    daemon.stop().await;
+    let fault = Config::parse("site.toml", "[superseded_agents]\n'1.0' = 'May'").unwrap_err().to_string();
+    assert!(fault.ends_with("superseded_agents.\"1.0\": `May` is no date like 2026-01-31"), "{fault}");
+}

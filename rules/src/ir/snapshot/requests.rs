@@ -109,7 +109,11 @@ area! {
             /// What reports of hardware health monitors mean.
             hardware_health: Reported<HardwareHealth>,
     }
-    raw {}
+    raw {
+        /// When versions of the agent were superseded. Rules read that of each DPU.
+        #[serde(skip)]
+        superseded_agents: std::sync::Arc<std::collections::BTreeMap<String, Micros>>,
+    }
     derived {}
 }
 
