@@ -28,7 +28,7 @@ pub(crate) fn run(settings: Settings) -> anyhow::Result<ExitCode> {
 async fn passes(settings: Settings) -> anyhow::Result<ExitCode> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut hang_up = signal(SignalKind::hangup())?;
+    let mut sighup = signal(SignalKind::hangup())?;
     tracing::info!(
         "dpu-agent {} for {} at {}",
         env!("CARGO_PKG_VERSION"),
@@ -49,7 +49,7 @@ async fn passes(settings: Settings) -> anyhow::Result<ExitCode> {
             biased;
             _ = terminate.recv() => break,
             _ = interrupt.recv() => break,
-            _ = hang_up.recv() => {
+            _ = sighup.recv() => {
                 tracing::info!("SIGHUP: the next pass comes now");
                 agent.retry_now();
             }

@@ -1,4 +1,4 @@
-//! The agent has its certificate renewed, also one that is over.
+//! The agent has its certificate renewed, also an expired one.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, time::Duration};
 

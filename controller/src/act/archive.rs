@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{FIND_SKU_MATCH, failed_work, is_suppression};
 use crate::{Timestamp, store::HostRecord};
 
-/// Time in one state after which what earlier states began is over.
+/// Time in one state after which what earlier states began has expired.
 const REST: Duration = Duration::from_secs(3600);
 
 /// The newest line that can be archived with all before it, for a host that waits without acting or asking BMCs. Those of

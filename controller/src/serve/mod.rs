@@ -81,32 +81,12 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
         None => None,
     };
     let lead = site.store.lead().clone();
-    let redfish = Redfish::new(&RedfishSettings {
-        ca: config.bmc.ca.clone(),
-        timeout: config.bmc.timeout(),
-        uefi_password: config.bmc.uefi_password()?,
-        gate: Gate::new({
-            let lead = lead.clone();
-            move || lead.is_held()
-        }),
-        ..RedfishSettings::default()
-    })?;
     let (runs, calls) = (TaskRuns::default(), Calls::default());
-    let reconciler = reconciler(&config, &site, redfish, &runs);
+    let reconciler = reconciler(&config, &site, redfish(&config, lead.clone())?, &runs);
     let bmc_query = reconciler.bmc_query();
     let mut tasks = Tasks::new(runs.clone(), stop.clone());
-    if let Some(tls) = tls.clone() {
-        tasks.start("tls", |heartbeat| tls_reload::run(tls, heartbeat));
-    }
+    start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
     let (store, rules) = (site.store.clone(), Arc::clone(site.packs.rules()));
-    tasks.start("rules", |heartbeat| rules_reload::run(Arc::clone(&site.packs), heartbeat));
-    if config.firmware.catalogue.is_some() {
-        let (configured, updates) = (config.firmware.clone(), reconciler.firmware());
-        tasks.start("firmware", |heartbeat| firmware_reload::run(configured, updates, heartbeat));
-    }
-    tasks.start("database", |heartbeat| database_health::run(store.clone(), health.clone(), heartbeat));
-    let interval = config.timing.report_times();
-    tasks.start("memory", |heartbeat| memory::run(store.clone(), interval, heartbeat));
     if let Some(listener) = metrics_listener {
         info!(address = %local(&listener, config.listen)?, "metrics are served");
         let counters = reconciler.counters();
@@ -162,6 +142,39 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     store.close().await;
     info!("stopped");
     Ok(())
+}
+
+/// Starts the tasks that reload files and watch the database.
+fn start_upkeep(
+    tasks: &mut Tasks,
+    config: &Config,
+    site: &OpenSite,
+    tls: Option<Arc<TlsFiles>>,
+    reconciler: &Reconciler,
+    health: &HealthReporter,
+) {
+    if let Some(tls) = tls {
+        tasks.start("tls", |heartbeat| tls_reload::run(tls, heartbeat));
+    }
+    tasks.start("rules", |heartbeat| rules_reload::run(Arc::clone(&site.packs), heartbeat));
+    if config.firmware.catalogue.is_some() {
+        let (configured, updates) = (config.firmware.clone(), reconciler.firmware());
+        tasks.start("firmware", |heartbeat| firmware_reload::run(configured, updates, heartbeat));
+    }
+    tasks.start("database", |heartbeat| database_health::run(site.store.clone(), health.clone(), heartbeat));
+    let interval = config.timing.report_times();
+    tasks.start("memory", |heartbeat| memory::run(site.store.clone(), interval, heartbeat));
+}
+
+/// The client of BMCs, which changes nothing unless this controller leads.
+fn redfish(config: &Config, lead: Lead) -> Result<Redfish, ServeError> {
+    Ok(Redfish::new(&RedfishSettings {
+        ca: config.bmc.ca.clone(),
+        timeout: config.bmc.timeout(),
+        uefi_password: config.bmc.uefi_password()?,
+        gate: Gate::new(move || lead.is_held()),
+        ..RedfishSettings::default()
+    })?)
 }
 
 /// The reconciler of the site, with a heartbeat for the metrics.

@@ -25,7 +25,7 @@ use crate::Timestamp;
 pub(super) type WriterQueue = Arc<Mutex<Option<CommitGroup>>>;
 
 /// The turn of one writer, which finds the transaction of those before it.
-pub(super) type Turn = OwnedMutexGuard<Option<CommitGroup>>;
+pub(super) type WritePermit = OwnedMutexGuard<Option<CommitGroup>>;
 
 /// Writers in one transaction at most. PostgreSQL becomes slow with more than 64 savepoints.
 const MOST: usize = 60;
@@ -106,8 +106,8 @@ impl Drop for Seat {
         if let Ok(runtime) = Handle::try_current() {
             let store = self.store.clone();
             runtime.spawn(async move {
-                let turn = Arc::clone(&store.queue).lock_owned().await;
-                drop(store.commit_group(turn).await);
+                let permit = Arc::clone(&store.queue).lock_owned().await;
+                drop(store.commit_group(permit).await);
             });
         }
     }
@@ -129,14 +129,14 @@ impl DerefMut for Seat {
 
 impl Store {
     /// Waits for this process's other writers, and commits what they have finished.
-    pub(super) async fn turn(&self) -> Result<Turn> {
-        let turn = self.next_turn().await?;
-        self.committed(turn).await
+    pub(super) async fn write_permit(&self) -> Result<WritePermit> {
+        let permit = self.next_permit().await?;
+        self.committed(permit).await
     }
 
-    async fn next_turn(&self) -> Result<Turn> {
-        let turn = tokio::time::timeout(TIMEOUT, Arc::clone(&self.queue).lock_owned()).await;
-        turn.map_err(|_| failed(BEGINNING)(sqlx::Error::PoolTimedOut))
+    async fn next_permit(&self) -> Result<WritePermit> {
+        let permit = tokio::time::timeout(TIMEOUT, Arc::clone(&self.queue).lock_owned()).await;
+        permit.map_err(|_| failed(BEGINNING)(sqlx::Error::PoolTimedOut))
     }
 
     /// A place in the transaction of the writers before, or in a new one, always if it has to be `alone`. In a task of its
@@ -148,28 +148,28 @@ impl Store {
     }
 
     async fn take_seat(&self, alone: bool) -> Result<Seat> {
-        let mut turn = self.next_turn().await?;
-        let has_room = match &mut *turn {
+        let mut permit = self.next_permit().await?;
+        let has_room = match &mut *permit {
             Some(group) if !alone && (1..MOST).contains(&group.callers.len()) => {
                 group.connection.next_writer().await.is_ok()
             }
             _ => false,
         };
         if !has_room {
-            turn = self.commit_group(turn).await;
+            permit = self.commit_group(permit).await;
         }
         loop {
-            match OwnedMutexGuard::try_map(turn, Option::as_mut) {
+            match OwnedMutexGuard::try_map(permit, Option::as_mut) {
                 Ok(group) => return Ok(Seat { group, store: self.clone() }),
-                Err(free) => turn = free,
+                Err(free) => permit = free,
             }
-            let group = self.new_group(&mut turn).await?;
-            *turn = Some(group);
+            let group = self.new_group(&mut permit).await?;
+            *permit = Some(group);
         }
     }
 
-    async fn new_group(&self, turn: &mut Turn) -> Result<CommitGroup> {
-        let cache = self.cached_for_writer(turn).await?;
+    async fn new_group(&self, permit: &mut WritePermit) -> Result<CommitGroup> {
+        let cache = self.cached_for_writer(permit).await?;
         let begun = self.writing.noted_if_failed(self.begin_as_leader(self.beginning()).await)?;
         Ok(CommitGroup {
             finished: Finished {
@@ -188,18 +188,18 @@ impl Store {
 
     /// Ends the transaction of the writers before, in a task of its own: a caller that goes away must not separate the
     /// commit from what belongs to it.
-    async fn committed(&self, turn: Turn) -> Result<Turn> {
-        if turn.is_none() {
-            return Ok(turn);
+    async fn committed(&self, permit: WritePermit) -> Result<WritePermit> {
+        if permit.is_none() {
+            return Ok(permit);
         }
         let store = self.clone();
-        let done = tokio::spawn(async move { store.commit_group(turn).await }).await;
+        let done = tokio::spawn(async move { store.commit_group(permit).await }).await;
         done.map_err(|error| StoreError::Failed { doing: BEGINNING, fault: error.to_string() })
     }
 
     /// Commits what is finished, and tells the callers.
-    async fn commit_group(&self, mut turn: Turn) -> Turn {
-        if let Some(mut group) = turn.take().filter(|group| !group.callers.is_empty()) {
+    async fn commit_group(&self, mut permit: WritePermit) -> WritePermit {
+        if let Some(mut group) = permit.take().filter(|group| !group.callers.is_empty()) {
             let callers = std::mem::take(&mut group.callers);
             let done = self.commit_changes(group).await;
             for (number, caller) in callers.into_iter().enumerate() {
@@ -208,7 +208,7 @@ impl Store {
                 let _ = caller.send(error.cloned().map_or(Ok(()), Err));
             }
         }
-        turn
+        permit
     }
 
     /// Returns the writers whose rows the database has refused, by their numbers.
@@ -223,7 +223,7 @@ impl Store {
                 if !refused.contains_key(&number) {
                     group.finished.touched.held.extend(held);
                 } else if !held.is_empty() {
-                    group.finished.in_use.doubted();
+                    group.finished.in_use.invalidate();
                 }
             }
             let mut tx = Tx {

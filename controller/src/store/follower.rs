@@ -101,7 +101,7 @@ impl Follower {
 
     /// Makes the copy the site in memory of a store whose term has begun, if it still fits the database.
     pub(super) async fn hand_over(mut self, store: &Store) -> Result<()> {
-        let _turn = store.turn().await?;
+        let _permit = store.write_permit().await?;
         let mut tx = store.read().await?;
         if !self.catch_up(&mut tx).await? {
             return Ok(());

@@ -155,7 +155,7 @@ impl Changes {
     }
 
     /// The database refused something that counts as free here.
-    pub(super) fn doubted(&self) {
+    pub(super) fn invalidate(&self) {
         self.shared.forget();
     }
 

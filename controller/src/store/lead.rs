@@ -94,7 +94,7 @@ impl Store {
     /// all former ones. What they have written is read again.
     pub(super) async fn begin_term(&self, session: &SessionId) -> Result<()> {
         let doing = "taking over the database";
-        let _turn = self.turn().await?;
+        let _permit = self.write_permit().await?;
         let mut begun = self.writers.begin_with(BEGIN_ON_SERVER).await.map_err(failed(doing))?;
         // Its wait for the writers' lock may have been long enough for another controller to begin.
         if SessionId::of_holder(&mut begun).await?.as_ref() != Some(session) {

@@ -52,21 +52,21 @@ impl LoginFile {
         &self.path
     }
 
-    /// Adds changes to the file, or writes `all` logins anew: if some are deleted, which must not remain in it, and before
+    /// Adds changes to the file, or rewrites `all` logins: if some are deleted, which must not remain in it, and before
     /// most of it is out of date. They are on disk when this returns.
     pub(super) fn write(&mut self, changes: &Logins, before: &Logins, all: &Logins) -> io::Result<()> {
         let replaced = self.replaced + before.values().filter(|login| !login.is_empty()).count();
         let is_deleted =
             |(machine, was): (&String, &super::credentials::Login)| !was.is_empty() && !all.contains_key(machine);
         if !self.can_grow || replaced > all.len() || before.iter().any(is_deleted) {
-            return self.write_anew(all);
+            return self.rewrite(all);
         }
         // Until it is known that all of it has been written.
         self.can_grow = false;
         let mut text = serde_json::to_vec(changes)?;
         text.push(b'\n');
         let mut file = match fs::OpenOptions::new().append(true).open(&self.path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return self.write_anew(all),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return self.rewrite(all),
             file => file?,
         };
         file.write_all(&text)?;
@@ -75,7 +75,7 @@ impl LoginFile {
         Ok(())
     }
 
-    fn write_anew(&mut self, all: &Logins) -> io::Result<()> {
+    fn rewrite(&mut self, all: &Logins) -> io::Result<()> {
         let mut options = atomic_write_file::OpenOptions::new();
         options.mode(0o600);
         let mut file = options.open(&self.path)?;

@@ -174,7 +174,7 @@ impl Tx {
                     && error.as_database_error().is_none()
                 {
                     // The database has not answered, so it may have committed.
-                    cache.doubt();
+                    cache.invalidate();
                 }
                 done.map_err(failed(doing))?;
                 self.in_use.committed();

@@ -80,7 +80,7 @@ impl Tx {
             let given = claimed.iter().map(|row| Row(row).number("number")).collect::<Result<HashSet<u32>>>()?;
             for (number, _) in some {
                 if !given.contains(number) {
-                    self.in_use.doubted();
+                    self.in_use.invalidate();
                     return Err(StoreError::taken(pool.name(), number));
                 }
                 self.in_use.claimed((pool, *number));

@@ -9,7 +9,7 @@ use proto::MachineId;
 
 use super::{
     HostRecord, Parts, Result, Store, Tx, Vpc,
-    commit_group::Turn,
+    commit_group::WritePermit,
     site_cache::{SiteCache, SiteUpdate},
 };
 use crate::{Timestamp, VpcId};
@@ -29,12 +29,12 @@ impl Store {
         match self.known_site() {
             Some(cache) => Ok(cache),
             // In a box, or every call that reads the site would carry room for this.
-            None => Box::pin(async { self.cached_for_writer(&mut self.turn().await?).await }).await,
+            None => Box::pin(async { self.cached_for_writer(&mut self.write_permit().await?).await }).await,
         }
     }
 
     /// The same for a writer whose turn it is: no other one can commit meanwhile.
-    pub(super) async fn cached_for_writer(&self, _turn: &mut Turn) -> Result<Arc<SiteCache>> {
+    pub(super) async fn cached_for_writer(&self, _permit: &mut WritePermit) -> Result<Arc<SiteCache>> {
         if let Some(cache) = self.known_site() {
             return Ok(cache);
         }
@@ -45,7 +45,7 @@ impl Store {
 
     /// The site in memory, unless it has to be read first.
     pub(crate) fn known_site(&self) -> Option<Arc<SiteCache>> {
-        self.cache.load_full().filter(|cache| !cache.is_in_doubt())
+        self.cache.load_full().filter(|cache| !cache.is_invalid())
     }
 
     /// Has the site read again: another process may have changed the database.
@@ -59,15 +59,15 @@ impl Store {
     /// # Errors
     /// If the database fails.
     pub async fn check_cache(&self) -> Result<usize> {
-        let mut turn = self.turn().await?;
-        let cache = self.cached_for_writer(&mut turn).await?;
+        let mut permit = self.write_permit().await?;
+        let cache = self.cached_for_writer(&mut permit).await?;
         let hosts = self.read().await?.differences(&cache, &cache.next_to_check(CHECKED_AT_ONCE)).await?;
         let differing: Vec<_> = hosts.iter().map(|(host, _)| host.clone()).collect();
         for host in &differing {
             tracing::error!(%host, "the host in memory differed from the database, and was read again");
         }
         cache.publish(SiteUpdate { hosts, ..SiteUpdate::default() }, Timestamp::now());
-        drop(turn);
+        drop(permit);
         if !differing.is_empty() {
             // So that standbys read them again, too.
             let mut tx = self.write().await?;

@@ -35,7 +35,7 @@ pub(crate) struct SiteCache {
     times_written_at: AtomicU64,
     /// Name of the host that was last compared with the database.
     checked: Mutex<String>,
-    in_doubt: AtomicBool,
+    invalid: AtomicBool,
 }
 
 /// Changed data, as it will be after the commit.
@@ -69,12 +69,12 @@ impl SiteCache {
     }
 
     /// The database may have changed without this: the site has to be read again.
-    pub(super) fn doubt(&self) {
-        self.in_doubt.store(true, Ordering::Release);
+    pub(super) fn invalidate(&self) {
+        self.invalid.store(true, Ordering::Release);
     }
 
-    pub(super) fn is_in_doubt(&self) -> bool {
-        self.in_doubt.load(Ordering::Acquire)
+    pub(super) fn is_invalid(&self) -> bool {
+        self.invalid.load(Ordering::Acquire)
     }
 
     /// Replaces what has changed. Called in the order of the commits.

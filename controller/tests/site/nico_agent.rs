@@ -111,7 +111,7 @@ async fn site_with_bluefield(more: &str) -> Guarded {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_agent_registers_from_the_dpus_network_and_runs_with_its_certificate() {
+async fn the_agent_registers_and_runs_with_its_certificate() {
     let site = site_with_bluefield("[nico_agent]\nregister_from = ['127.0.0.0/8']\nsite_name = 'pdx01'\n").await;
     // At each start of the agent.
     for _ in 0..2 {

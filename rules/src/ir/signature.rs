@@ -76,7 +76,7 @@ pub struct KnownAction {
 pub struct KnownArgument {
     /// As rules name it.
     pub name: &'static str,
-    /// Its type.
+    /// Which values rules may pass.
     pub kind: ArgumentType<&'static [&'static str]>,
     /// The action cannot be carried out without it.
     pub needed: bool,

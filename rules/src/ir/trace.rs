@@ -27,7 +27,7 @@ pub struct TraceStep {
     pub arm: u32,
     /// Position of the DPU it was tried for, if it was tried for one.
     pub dpu: Option<u16>,
-    /// Its result.
+    /// Whether the arm applied.
     pub result: ArmResult,
 }
 
@@ -75,7 +75,7 @@ pub struct ArmTrace {
     pub at: String,
     /// What it does: `go Assigned/Ready`, `pass primary_p0_ready`, `wait`.
     pub arm: String,
-    /// Its result.
+    /// Whether the arm applied.
     pub result: ArmResult,
     /// Name of the DPU it was tried for, if it was tried for one.
     pub dpu: Option<String>,

@@ -28,9 +28,9 @@ pub struct Graph {
 /// One state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct GraphState {
-    /// Its path.
+    /// As the pack declares it, e.g. `Assigned/Ready`.
     pub path: String,
-    /// Its kind.
+    /// Whether hosts are expected to enter and leave it.
     pub kind: StateKind,
     /// Whether each DPU has its own state.
     pub of_dpu: bool,
@@ -53,7 +53,7 @@ pub struct GraphState {
 /// A rule for any state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct GraphRule {
-    /// Its name.
+    /// As the pack declares it.
     pub name: String,
     /// States it applies to.
     pub states: Vec<String>,
@@ -89,7 +89,7 @@ pub struct GraphArm {
 /// An action of an arm.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct GraphAction {
-    /// Its name.
+    /// As the pack declares it.
     pub name: String,
     /// Its arguments, as text.
     pub args: BTreeMap<String, String>,

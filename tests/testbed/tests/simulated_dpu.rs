@@ -47,21 +47,21 @@ impl Dpu {
         Ok(Self { dir: DpuDir::at(temporary.path().join("dpu"))?, _temporary: temporary })
     }
 
-    fn run(&self, program: &str, arguments: &[&str]) -> Result<Said> {
+    fn run(&self, program: &str, arguments: &[&str]) -> Result<Printed> {
         let output = Command::new(program)
             .args(arguments)
             .env(testbed::DPU_DIR, self.dir.path())
             .stdin(Stdio::null())
             .output()
             .with_context(|| format!("run {program}"))?;
-        Said::of(output)
+        Printed::of(output)
     }
 
-    fn nv(&self, line: &str) -> Result<Said> {
+    fn nv(&self, line: &str) -> Result<Printed> {
         self.run(env!("CARGO_BIN_EXE_nv"), &line.split(' ').collect::<Vec<_>>())
     }
 
-    fn vtysh(&self, command: &str) -> Result<Said> {
+    fn vtysh(&self, command: &str) -> Result<Printed> {
         self.run(env!("CARGO_BIN_EXE_vtysh"), &["-c", command])
     }
 
@@ -71,7 +71,7 @@ impl Dpu {
         Ok(path.display().to_string())
     }
 
-    fn replace(&self, text: &str) -> Result<Said> {
+    fn replace(&self, text: &str) -> Result<Printed> {
         self.nv(&format!("config replace {}", self.file(text)?))
     }
 
@@ -88,13 +88,13 @@ impl Dpu {
 }
 
 #[derive(Debug)]
-struct Said {
+struct Printed {
     code: i32,
     stdout: String,
     stderr: String,
 }
 
-impl Said {
+impl Printed {
     fn of(output: Output) -> Result<Self> {
         Ok(Self {
             code: output.status.code().context("killed")?,

@@ -64,7 +64,7 @@ impl<'a> Journal<'a> {
         self.applied.notes(Note::OnTrial)
     }
 
-    /// The trial's time is over, so NVUE has rolled it back by itself.
+    /// The trial has expired, so NVUE has rolled it back by itself.
     pub(super) fn trial_expired(&self, time: Duration) -> bool {
         self.applied.age(Note::OnTrial).is_some_and(|age| age > time * 2 + Duration::from_secs(10))
     }

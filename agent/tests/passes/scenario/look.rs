@@ -13,7 +13,7 @@ use testbed::{HostSide, Revisions, Tree};
 use super::{Seen, Texts, play::Scene};
 
 /// A pass that ended.
-pub(super) struct Look<'a> {
+pub(super) struct Inspection<'a> {
     pub(super) scene: &'a Scene,
     pub(super) pass: Pass,
     pub(super) took: Duration,
@@ -48,7 +48,7 @@ fn is_probe(command: &str) -> bool {
         .any(|start| command.starts_with(start))
 }
 
-impl Look<'_> {
+impl Inspection<'_> {
     pub(super) fn faults(&self, expected: &Seen) -> Vec<String> {
         let mut faults = Faults::default();
         faults.compare("healthy", expected.healthy.as_ref(), || self.pass.healthy);

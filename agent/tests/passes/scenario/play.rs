@@ -13,7 +13,7 @@ use proto::forge::ManagedHostNetworkConfigResponse;
 use testbed::real::ScriptedController;
 use tonic::Code;
 
-use super::{Answer, Step, Story, look::Look, read};
+use super::{Answer, Step, Story, look::Inspection, read};
 use crate::{answers::answer, sim::Dpu};
 
 /// Most scenarios wait for commands that hang, so more of them run at once than there are cores.
@@ -98,7 +98,7 @@ async fn play(story: &Story) -> Vec<String> {
                 agent.pass().await
             };
             next_in = pass.next_in;
-            let look = Look { scene: &scene, pass, took: begun.elapsed() };
+            let look = Inspection { scene: &scene, pass, took: begun.elapsed() };
             faults.extend(look.faults(&step.then).into_iter().map(|it| format!("step {number}, pass {count}: {it}")));
         }
     }

@@ -1,4 +1,4 @@
-//! New UEFI passwords of hosts and DPUs: sent, put in force by a boot, and then confirmed.
+//! New UEFI passwords of hosts and DPUs: sent, activated by a boot, and then confirmed.
 
 use bmc::BmcClient;
 use rules::{Action, FactId};

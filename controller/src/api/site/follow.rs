@@ -40,11 +40,11 @@ impl SiteService {
         work::open(&mut self.store.read().await.map_err(from_store)?, &caller, &wanted).await?;
         let (sender, receiver) = mpsc::channel(UNREAD);
         let mut stop = self.stop.clone();
-        let follower = Follower { service: self.clone(), caller, wanted, sent: BTreeMap::new(), sender };
+        let subscriber = Subscriber { service: self.clone(), caller, wanted, sent: BTreeMap::new(), sender };
         tokio::spawn(async move {
             let _place = place;
             tokio::select! {
-                () = follower.run() => {}
+                () = subscriber.run() => {}
                 () = tokio::time::sleep(LONGEST_STREAM) => {}
                 // If the sender is gone, this never ends the stream.
                 Ok(_) = stop.wait_for(|stopped| *stopped) => {}
@@ -54,7 +54,7 @@ impl SiteService {
     }
 }
 
-struct Follower {
+struct Subscriber {
     service: SiteService,
     caller: Caller,
     wanted: site::ListWorkRequest,
@@ -63,7 +63,7 @@ struct Follower {
     sender: mpsc::Sender<Result<site::WorkOrder, Status>>,
 }
 
-impl Follower {
+impl Subscriber {
     /// Sends changes until the client disconnects or the database fails.
     async fn run(mut self) {
         let mut changes = self.service.store.work_changes();

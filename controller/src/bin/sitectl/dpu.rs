@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dpu_that_could_not_apply_its_configuration_is_not_shown_as_healthy() {
+    fn a_dpu_with_an_apply_error_is_not_shown_as_healthy() {
         let dpu = DpuStatus {
             name: "d0".into(),
             network_config_error: "network update failed (update)".into(),

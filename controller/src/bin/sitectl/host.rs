@@ -16,8 +16,7 @@ use crate::{
     dpu, explain,
     failure::Failure,
     output::{Format, ago, clock, fields, table},
-    pair::pair,
-    work,
+    pair, work,
 };
 
 #[derive(clap::Subcommand)]

@@ -11,7 +11,6 @@ mod health;
 mod host;
 mod instance;
 mod output;
-mod pair;
 mod pki;
 mod pool;
 mod rules;
@@ -135,6 +134,14 @@ fn print(text: &str) -> ExitCode {
     match writeln!(io::stdout(), "{}", types::printable(text)) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => ExitCode::from(1),
         _ => ExitCode::SUCCESS,
+    }
+}
+
+/// `NAME=VALUE`, for clap.
+fn pair(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err("expected NAME=VALUE".into()),
     }
 }
 

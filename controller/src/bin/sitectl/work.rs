@@ -16,7 +16,7 @@ use crate::{
     connect::Controller,
     failure::Failure,
     output::{Format, ago, clock, fields, table},
-    pair::pair,
+    pair,
 };
 
 #[derive(clap::Subcommand)]

@@ -18,15 +18,15 @@ const LONGEST_WAIT: Duration = Duration::from_secs(2);
 
 /// Waits for SIGHUP forever. If the handler cannot be installed, the controller continues without it.
 pub(in crate::serve) async fn run(packs: Arc<RulePacks>, heartbeat: Heartbeat) -> Result<(), ServeError> {
-    let mut hangups = match signal(SignalKind::hangup()) {
-        Ok(hangups) => hangups,
+    let mut sighups = match signal(SignalKind::hangup()) {
+        Ok(sighups) => sighups,
         Err(error) => {
             error!(%error, "cannot wait for SIGHUP: rules are reloaded by `sitectl rules apply` only");
             return std::future::pending().await;
         }
     };
-    while hangups.recv().await.is_some() {
-        quiet(&mut hangups).await;
+    while sighups.recv().await.is_some() {
+        quiet(&mut sighups).await;
         heartbeat.beat();
         match packs.reload().await {
             Ok(verdict) if verdict.applied => info!(hash = verdict.hash, "rules were reloaded"),
@@ -40,7 +40,7 @@ pub(in crate::serve) async fn run(packs: Arc<RulePacks>, heartbeat: Heartbeat) -
     Ok(())
 }
 
-async fn quiet(hangups: &mut Signal) {
+async fn quiet(sighups: &mut Signal) {
     let latest = Instant::now() + LONGEST_WAIT;
-    while timeout(QUIET, hangups.recv()).await.is_ok() && Instant::now() < latest {}
+    while timeout(QUIET, sighups.recv()).await.is_ok() && Instant::now() < latest {}
 }

@@ -15,7 +15,7 @@ use crate::support::{
 on_each_database! {
     a_live_update_holds_old_and_new_addresses_until_released,
     an_update_that_keeps_an_interface_keeps_its_address,
-    an_interface_keeps_the_address_of_one_family_when_the_other_changes,
+    a_change_of_one_family_keeps_the_other_address,
     a_change_of_metadata_alone_is_no_network_update,
     a_released_instance_keeps_all_until_the_rules_let_go,
     an_alert_against_deletion_refuses_a_release_and_is_named,
@@ -84,7 +84,7 @@ async fn an_update_that_keeps_an_interface_keeps_its_address(database: &Database
     assert_eq!(update.interfaces[1].address.to_string(), "198.51.100.2");
 }
 
-async fn an_interface_keeps_the_address_of_one_family_when_the_other_changes(database: &Database) {
+async fn a_change_of_one_family_keeps_the_other_address(database: &Database) {
     let (site, _) = ready_site(database).await;
     let vpc = site.vpc("dual", &["203.0.113.0/24", "2001:db8::/64"]).await;
     let wanted = |ipv4: &str, ipv6: &str| forge::InstanceInterfaceConfig {

@@ -1,4 +1,4 @@
-//! What BMCs have told can be read, and asked anew.
+//! What BMCs have told can be read, and asked again.
 
 use proto::site::{BiosDifference, BmcAnswers, HostBmcsRequest, site_server::Site as _};
 use tonic::Request;

@@ -51,7 +51,7 @@ pub struct Snapshot {
     pub state: State,
     /// The host as a machine.
     pub host: Host,
-    /// Its BMC.
+    /// What the host's BMC has reported.
     pub bmc: Bmc,
     /// DPUs whose rows loaded, primary first.
     pub dpus: Vec<Dpu>,

@@ -10,7 +10,7 @@ use std::{
 use rules::{Snapshot, StatePath};
 
 use super::{Pack, no_state};
-use crate::{explain, failure::Failure, output::Format, pair::pair};
+use crate::{explain, failure::Failure, output::Format, pair};
 
 #[derive(clap::Args)]
 pub(crate) struct Explain {
