@@ -5,7 +5,7 @@ use std::{fs, net::TcpListener, process::Command};
 
 use anyhow::{Context as _, Result, ensure};
 use testbed::{
-    Binaries, HostSide, Process, SECS, Site, SitePlan, on_prepared,
+    HostSide, Process, SECS, Site, SitePlan, on_site,
     real::{Part, Postgres, missing},
     until,
 };
@@ -13,17 +13,7 @@ use tokio::time::{Duration, sleep};
 
 /// Starts a site whose controller uses `database`, and does something with it.
 async fn on_postgres(database: &str, test: impl AsyncFnOnce(&mut Site) -> Result<()>) -> Result<()> {
-    let binaries = Binaries::ready(false)?;
-    let mut controller = Command::new(binaries.path("site-controller"));
-    let mut site = Site::prepare(SitePlan::new(1, 1), binaries)?;
-    controller.arg("--config").arg(site.directory().join("controller.toml")).args(["--database", database]);
-    site.controller = Process::new("controller", controller, site.directory().join("logs/controller.log"));
-    site.controller.add_once("--new-site");
-    on_prepared(site, async |site| {
-        site.start().await?;
-        test(site).await
-    })
-    .await
+    on_site(SitePlan { database: Some(database.to_owned()), ..SitePlan::new(1, 1) }, test).await
 }
 
 /// A second controller of the site, which waits, and its URL.

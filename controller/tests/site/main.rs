@@ -11,6 +11,7 @@ mod costs;
 mod daemon;
 mod discovery_image;
 mod files;
+mod fuzz;
 mod lists;
 mod network;
 mod nico_agent;

@@ -19,6 +19,8 @@ pub struct SitePlan {
     pub hosts: Vec<HostPlan>,
     /// The rules that the controller starts with.
     pub rules: PathBuf,
+    /// URL of its database; `None` for SQLite in the site's directory.
+    pub database: Option<String>,
     /// Initial state of hosts; empty for the start of their lifecycle.
     pub initial_state: String,
     /// Seconds of an agent's loop.
@@ -79,6 +81,7 @@ impl SitePlan {
         Self {
             hosts: (1..=hosts).map(host).collect(),
             rules: workspace().join("rules/managed_host"),
+            database: None,
             initial_state: "Ready".into(),
             loop_secs: 0.3,
             post_config_check_secs: 1.0,
@@ -209,7 +212,7 @@ impl SiteDir {
             "listen": listen,
             "address_file": self.path("controller.address"),
             "metrics_listen": "127.0.0.1:0",
-            "database": format!("sqlite:{}", self.path("site.db").display()),
+            "database": plan.database.clone().unwrap_or_else(|| format!("sqlite:{}", self.path("site.db").display())),
             "rules": plan.rules,
             "site_file": self.path("site.yaml"),
             "timing": { "sweep_secs": plan.sweep_secs },

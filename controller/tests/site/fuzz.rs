@@ -1,0 +1,56 @@
+//! Fuzzing of calls: a valid request with a few changes is served or refused, and is never an error of the controller.
+//! `PROPTEST_CASES` sets how many are tried.
+
+use proptest::{prelude::*, strategy::ValueTree as _, test_runner::TestRunner};
+use proto::{forge, health};
+use serde::{Serialize, de::DeserializeOwned};
+use testbed::{Mutation, acknowledgement, dpu_id, mutated_json};
+use tonic::{Code, Status};
+
+use crate::support::{Database, alert, allocation, for_virtual, interface, ready_site};
+
+on_each_database! { allocations, reports_of_dpus, }
+
+/// Changed copies of a request. Those that the wire cannot carry are left out.
+fn mutated<T: Serialize + DeserializeOwned>(request: &T) -> Vec<T> {
+    let (mut runner, mutations) = (TestRunner::default(), prop::collection::vec(any::<Mutation>(), 1..4));
+    let cases = (0..runner.config().cases).map(|_| mutations.new_tree(&mut runner).unwrap().current());
+    let request = serde_json::to_value(request).unwrap();
+    cases.filter_map(|mutations| serde_json::from_value(mutated_json(request.clone(), &mutations)).ok()).collect()
+}
+
+fn served<T>(request: &impl std::fmt::Debug, answer: Result<T, Status>) -> Option<T> {
+    let is_refusal = |status: &Status| !matches!(status.code(), Code::Internal | Code::Unavailable | Code::Unknown);
+    answer.inspect_err(|status| assert!(is_refusal(status), "{status} for {request:?}")).ok()
+}
+
+async fn allocations(database: &Database) {
+    let (site, vpc) = ready_site(database).await;
+    let ports = vec![interface(&vpc.prefixes[0]), for_virtual(1, interface(&vpc.prefixes[1]))];
+    let mut allocated = 0;
+    for request in mutated(&allocation(1, ports)) {
+        if let Some(instance) = served(&request, site.allocate(request.clone()).await) {
+            allocated += 1;
+            site.drop_instance(&instance.id.unwrap()).await;
+            site.clean(1).await;
+        }
+        assert_eq!(site.instance_addresses().await, [""; 0], "{request:?}");
+    }
+    assert!(allocated > 1, "all were refused");
+}
+
+async fn reports_of_dpus(database: &Database) {
+    let ((site, vpc), dpu) = (ready_site(database).await, dpu_id(1, 0));
+    let instance = site.rent(1, &vpc).await.id.unwrap();
+    site.put_in_use().await;
+    let alerts = vec![alert("BgpPeeringTor", "p0_if", &["PreventAllocations"])];
+    let status = forge::DpuNetworkStatus {
+        dpu_health: Some(health::HealthReport { alerts, ..Default::default() }),
+        ..acknowledgement(&dpu, &site.config(&dpu).await.unwrap())
+    };
+    for request in mutated(&status) {
+        served(&request, site.report(request.clone()).await);
+        served(&request, site.config(&dpu).await);
+        site.instance(&instance).await;
+    }
+}

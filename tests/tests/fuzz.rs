@@ -1,0 +1,115 @@
+//! Fuzzing: valid inputs with a few changes each are read or refused, and never crash their reader. `PROPTEST_CASES` sets
+//! how many each test tries. Calls to the controller are fuzzed in its own tests.
+#![allow(clippy::unwrap_used, reason = "helpers of tests, which end by panicking")]
+
+use std::{fs, sync::LazyLock};
+
+use agent::render::{self, DhcpServer, DhcpSettings, Environment, NetworkConfig, Templates};
+use proptest::{prelude::*, sample::Index};
+use proto::forge::ManagedHostNetworkConfigResponse;
+use testbed::{Mutation, mutated_json, mutated_text, workspace};
+
+type Files = Vec<(String, String)>;
+
+/// Names and texts of the files in a directory of the workspace.
+fn files(dir: &str, ending: &str) -> Files {
+    let entries = fs::read_dir(workspace().join(dir)).unwrap().map(Result::unwrap);
+    let texts = entries
+        .filter_map(|entry| Some((entry.file_name().into_string().ok()?, fs::read_to_string(entry.path()).ok()?)));
+    let mut files: Files = texts.filter(|(name, _)| name.ends_with(ending)).collect();
+    assert!(!files.is_empty(), "{dir} has no {ending}");
+    files.sort();
+    files
+}
+
+/// An example without its comments, in which changes would be lost.
+fn example(path: &str) -> String {
+    let text = fs::read_to_string(workspace().join(path)).unwrap();
+    let lines = text.lines().filter_map(|line| line.split('#').next()).map(str::trim_end);
+    lines.filter(|line| !line.is_empty()).flat_map(|line| [line, "\n"]).collect()
+}
+
+static OUTPUTS: LazyLock<Files> =
+    LazyLock::new(|| ["bgp", "cases", "commands"].map(|dir| files(&format!("tests/fixtures/{dir}"), "")).concat());
+static RESPONSES: LazyLock<Files> = LazyLock::new(|| files("tests/fixtures/nvue", ".input.json"));
+static PACK: LazyLock<Files> = LazyLock::new(|| files("rules/managed_host", ".rhai"));
+static CASES: LazyLock<Files> = LazyLock::new(|| files("rules/managed_host/tests", ".yaml"));
+static RULES: LazyLock<rules::RuleSet> =
+    LazyLock::new(|| rules::load_files(PACK.clone(), &Default::default()).unwrap());
+static TEMPLATES: LazyLock<Templates> = LazyLock::new(|| Templates::embedded().unwrap());
+
+fn mutations() -> impl Strategy<Value = Vec<Mutation>> {
+    prop::collection::vec(any::<Mutation>(), 1..4)
+}
+
+fn environment(server: Index) -> Environment {
+    let server = *server.get(&[DhcpServer::None, DhcpServer::Kea, DhcpServer::Dhcpd, DhcpServer::Nico]);
+    let dhcp = DhcpSettings { server, provisioning_server: Some([10, 0, 0, 1].into()), ..Default::default() };
+    Environment { dhcp, ..Default::default() }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn outputs_of_commands(file: Index, mutations in mutations()) {
+        let text = mutated_text(&file.get(&OUTPUTS).1, &mutations);
+        for fault in agent::parse::KINDS.iter().filter_map(|kind| kind.read(&text).err()) {
+            prop_assert!((1..=text.split(['\n', '\r']).count() + 1).contains(&fault.line), "{}", fault);
+        }
+    }
+
+    #[test]
+    fn responses_of_the_controller(file: Index, server: Index, mutations in mutations()) {
+        let response = mutated_json(serde_json::from_str(&file.get(&RESPONSES).1)?, &mutations);
+        if let Ok(response) = serde_json::from_value::<ManagedHostNetworkConfigResponse>(response)
+            && let Ok(config) = NetworkConfig::try_from(&response)
+            && let Ok(files) = render::files(&config, &environment(server), &TEMPLATES)
+        {
+            prop_assert_eq!(agent::lint::check(&files.nvue), Ok(()));
+        }
+    }
+
+    #[test]
+    fn templates(template: Index, file: Index, server: Index, mutations in mutations()) {
+        let (dir, (name, text)) = (tempfile::tempdir()?, *template.get(&Vec::from_iter(Templates::shipped())));
+        fs::create_dir_all(dir.path().join(name).parent().unwrap())?;
+        fs::write(dir.path().join(name), mutated_text(text, &mutations))?;
+        let response: ManagedHostNetworkConfigResponse = serde_json::from_str(&file.get(&RESPONSES).1)?;
+        match (Templates::from_dir(dir.path()), NetworkConfig::try_from(&response)) {
+            (Ok(templates), Ok(config)) => drop(render::files(&config, &environment(server), &templates)),
+            (Err(fault), _) => prop_assert!(fault.to_string().contains(name), "{}", fault),
+            _ => {}
+        }
+    }
+
+    #[test]
+    fn site_files_and_settings(mutations in mutations()) {
+        let text = |path| mutated_text(&example(path), &mutations);
+        let site = text("controller/site.example.yaml");
+        prop_assert!(!site.contains("password_command"), "a changed command must not be run");
+        drop(controller::SiteFile::parse("site.yaml", &site));
+        drop(controller::Catalogue::parse("firmware.yaml", &text("controller/firmware.example.yaml")));
+        drop(controller::Config::parse("controller.toml", &text("controller/site-controller.example.toml")));
+        drop(agent::Settings::parse(&text("agent/config.example.toml")));
+    }
+
+    #[test]
+    fn rule_packs(file: Index, cases: Index, mutation: Mutation) {
+        let mut pack = PACK.clone();
+        let (_, text) = file.get_mut(&mut pack);
+        *text = mutated_text(text, &[mutation]);
+        let (name, cases) = cases.get(&CASES);
+        match rules::load_files(pack, &Default::default()) {
+            Ok(rules) => drop(rules.run_tests([(name.as_str(), cases.as_str())])),
+            // Loading catches its own crashes.
+            Err(faults) => prop_assert!(!faults.to_string().contains("loading the pack crashed"), "{}", faults),
+        }
+    }
+
+    #[test]
+    fn tests_of_rule_packs(cases: Index, mutations in mutations()) {
+        let (name, cases) = cases.get(&CASES);
+        drop(RULES.run_tests([(name.as_str(), mutated_text(cases, &mutations).as_str())]));
+    }
+}
