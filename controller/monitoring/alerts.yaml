@@ -50,7 +50,8 @@ groups:
       summary: "{{ $value }} free hosts cannot be allocated"
       description: "`sitectl host list` shows the reasons."
   - alert: WorkNotDone
-    expr: site_controller_work_orders_open > 0
+    # In a large site some host is always being cleaned; the time limits of states watch over that.
+    expr: site_controller_work_orders_open{action!~"scout.(discover|clean|validate|measure|retry)"} > 0
     for: 1h
     labels: {severity: warning}
     annotations:

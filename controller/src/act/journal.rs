@@ -221,12 +221,8 @@ impl<'a> Journal<'a> {
 
     /// The stay in a state that the decision belongs to: the DPU's if one of its arms decided, or else the host's.
     fn stay(&self) -> Stay {
-        let life = &self.record.life;
         let dpu = if self.step.of_dpu { self.action.dpus.first() } else { None };
-        let dpu = dpu.and_then(|id| dpu_of(self.record, id));
-        let own = dpu.and_then(|dpu| life.dpus.get(dpu.id.as_str()));
-        let since = own.map_or_else(|| Timestamp::from_micros(life.version.micros()), |own| own.since);
-        Stay { dpu: dpu.map(|dpu| dpu.id.clone()), since }
+        stay_of(self.record, dpu.and_then(|id| dpu_of(self.record, id)).map(|dpu| &dpu.id))
     }
 
     /// Writes that the action is about to run, and removes the findings that it makes stale.
@@ -311,12 +307,19 @@ impl<'a> Journal<'a> {
     }
 }
 
+/// The present stay of a host, or of one of its DPUs.
+pub(super) fn stay_of(record: &HostRecord, dpu: Option<&MachineId>) -> Stay {
+    let own = dpu.and_then(|dpu| record.life.dpus.get(dpu.as_str()));
+    let since = own.map_or_else(|| Timestamp::from_micros(record.life.version.micros()), |own| own.since);
+    Stay { dpu: dpu.cloned(), since }
+}
+
 fn has_failed(status: ActionStatus) -> bool {
     matches!(status, ActionStatus::Failed | ActionStatus::Unclear)
 }
 
 /// Names for people: the host's, or those of the DPUs that are still open.
-fn target(record: &HostRecord, entry: &JournalEntry) -> String {
+pub(super) fn target(record: &HostRecord, entry: &JournalEntry) -> String {
     if entry.dpus.is_empty() {
         return record.host.name.clone();
     }

@@ -9,6 +9,7 @@ mod arguments;
 mod backoff;
 mod begun_work;
 mod by_hand;
+mod image;
 mod journal;
 mod registry;
 mod release_guard;
@@ -22,6 +23,7 @@ pub use journal::JournalEntry;
 pub(crate) use archive::last_to_archive;
 pub(crate) use begun_work::{FailedWork, failed_work};
 pub(crate) use by_hand::done_by_hand;
+pub(crate) use image::{ImagePlan, event_of_task, image_order};
 pub(crate) use journal::{Journal, PriorRun, Step, forget_stale};
 pub(crate) use registry::{
     ActionSpec, FIND_SKU_MATCH, Kind, RESTART_DPU, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, is_for_service,

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bmc::ResetType;
 use rules::{
-    Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host, Instance, KnownAction, KnownArgument, Validation,
+    Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host, Instance, KnownAction, KnownArgument, ScoutTask,
+    Validation,
 };
 
 use super::{
@@ -35,6 +36,8 @@ pub(crate) struct ActionSpec {
     pub(crate) stales: &'static [FactId],
     /// Further facts that a service can report with the work.
     learns: &'static [FactId],
+    /// What the discovery image is told, if this is its work.
+    pub(super) task: Option<ScoutTask>,
 }
 
 /// Who does an action.
@@ -63,6 +66,7 @@ impl ActionSpec {
             retry: Backoff::from_secs(1),
             stales: &[],
             learns: &[],
+            task: None,
         }
     }
 
@@ -126,6 +130,10 @@ const fn rows(name: &'static str, rows: Rows) -> ActionSpec {
 
 const fn service(name: &'static str) -> ActionSpec {
     ActionSpec::new(name, Kind::Service).within(HOUR)
+}
+
+const fn image(name: &'static str, task: ScoutTask) -> ActionSpec {
+    ActionSpec { task: Some(task), ..service(name) }
 }
 
 const fn nothing(name: &'static str) -> ActionSpec {
@@ -255,6 +263,12 @@ const ACTIONS: &[ActionSpec] = &[
         .stales(&[Dpu::firmware_matches, Dpu::bmc_firmware]),
     service("script.start").within(4 * HOUR).stales(&[Firmware::script]),
     service("scout.start_upgrade").within(4 * HOUR).stales(&[Firmware::scout_upgrade, Firmware::scout_upgrade_overdue]),
+    image("scout.discover", ScoutTask::Discover),
+    // Large disks take many hours, and the image reports no progress.
+    image("scout.clean", ScoutTask::Clean).within(24 * HOUR),
+    image("scout.validate", ScoutTask::Validate).within(24 * HOUR),
+    image("scout.measure", ScoutTask::Measure).within(4 * HOUR),
+    image("scout.retry", ScoutTask::Retry),
     service("nics.enable_astra").stales(&[Host::astra_nics_enabled]),
     service("nics.use_tenant").stales(&[Host::other_nics_synced]),
     service("nics.unlock").stales(&[Host::supernics_unlocked]),
@@ -322,6 +336,16 @@ pub(crate) fn spec(name: &str) -> Option<&'static ActionSpec> {
     ACTIONS.iter().find(|known| known.name == name)
 }
 
+/// The action of a discovery image's task.
+pub(super) fn spec_of_task(task: ScoutTask) -> Option<&'static ActionSpec> {
+    ACTIONS.iter().find(|known| known.task == Some(task))
+}
+
+/// The actions that arms can name: all but the tasks of discovery images.
+fn of_arms() -> impl Iterator<Item = &'static ActionSpec> {
+    ACTIONS.iter().filter(|action| action.task.is_none())
+}
+
 /// Whether a service does the action: then it is done when the service reports it, not when the controller has offered
 /// it. Until then its journal line and its work order are open.
 pub(crate) fn is_for_service(name: &str) -> bool {
@@ -330,13 +354,13 @@ pub(crate) fn is_for_service(name: &str) -> bool {
 
 /// Names of the actions that services do.
 pub(crate) fn service_action_names() -> impl Iterator<Item = &'static str> {
-    ACTIONS.iter().filter(|action| action.kind == Kind::Service).map(|action| action.name)
+    of_arms().filter(|action| action.kind == Kind::Service).map(|action| action.name)
 }
 
 /// The table as the loader of rules checks packs against it.
 pub(crate) fn known_actions() -> Vec<KnownAction> {
     let arguments = |action: &ActionSpec| (action.kind != Kind::Service).then_some(action.arguments);
-    ACTIONS.iter().map(|action| KnownAction { name: action.name, arguments: arguments(action) }).collect()
+    of_arms().map(|action| KnownAction { name: action.name, arguments: arguments(action) }).collect()
 }
 
 #[cfg(test)]

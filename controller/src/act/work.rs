@@ -5,10 +5,13 @@ use std::time::Duration;
 
 use proto::MachineId;
 
-use super::{is_for_service, journal::JournalEntry};
+use super::{event_of_task, is_for_service, journal::JournalEntry, spec};
 use crate::{
     Timestamp,
-    store::{ActionStatus, Finding, HostRecord, Result as Stored, Tx, WorkEnd, WorkLease, WorkOrder, WorkResult},
+    store::{
+        ActionStatus, Event, EventKind, Finding, HostRecord, Result as Stored, Tx, WorkEnd, WorkLease, WorkOrder,
+        WorkResult,
+    },
 };
 
 /// Why an order cannot be taken, or a report is refused. The first words of the text name the kind.
@@ -155,7 +158,23 @@ pub(crate) async fn expire_work(tx: &mut Tx, host: &MachineId, now: Timestamp) -
 async fn end(tx: &mut Tx, order: &WorkOrder, result: WorkResult, reason: &str, now: Timestamp) -> Stored<()> {
     let status = if result == WorkResult::Done { ActionStatus::Done } else { ActionStatus::Failed };
     tx.finish_action(&order.host, order.line.number, status, reason, now).await?;
+    if let Some(event) = reported_event(order, result, reason, now) {
+        tx.put_event(order.machine(), &event).await?;
+    }
     tx.store_work(&WorkOrder { end: Some(WorkEnd { result, at: now }), ..order.clone() }).await
+}
+
+/// What rules learn from the end of a discovery image's order. A failed discovery has found nothing.
+fn reported_event(order: &WorkOrder, result: WorkResult, reason: &str, at: Timestamp) -> Option<Event> {
+    let kind = event_of_task(spec(&order.line.name)?.task?)?;
+    let arguments = match result {
+        WorkResult::Done => [].into(),
+        WorkResult::Failed if kind != EventKind::Discovered => {
+            [("failed".to_owned(), "true".to_owned()), ("error".to_owned(), reason.to_owned())].into()
+        }
+        _ => return None,
+    };
+    Some(Event { kind, at, arguments })
 }
 
 /// Ends an action's work for one machine on a report without a lease: as done, or as failed if there is a reason. Work

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rules::{Decision, RuleSet};
 
 use super::evaluation::seconds;
-use crate::{Timestamp, facts, store::HostRecord};
+use crate::{Timestamp, facts, rule_packs::without_timer, store::HostRecord};
 
 /// What time alone can do to such a decision.
 #[derive(Debug, Clone, Copy)]
@@ -30,7 +30,7 @@ impl Settled {
         let (decision, _) = without_timer(decision.clone());
         let timer_if_same = |snapshot: &rules::Snapshot| {
             let (other, timer) = without_timer(rules.decision(snapshot));
-            (other == decision).then_some(timer)
+            (other == decision).then_some(seconds(timer))
         };
         let mut reported = record.clone();
         reported.observations.values_mut().for_each(|seen| seen.observed_at = now);
@@ -41,14 +41,4 @@ impl Settled {
         let others = timer_if_same(&snapshot);
         Some(Self { silence: others.and(silence), other_guard: others.flatten() })
     }
-}
-
-/// A decision, and apart from it the time after which it can change.
-fn without_timer(mut decision: Decision) -> (Decision, Option<Duration>) {
-    let timer = match &mut decision {
-        Decision::Wait(wait) => wait.recheck_after.take(),
-        Decision::Error(fault) => fault.recheck_after.take(),
-        Decision::Go(_) | Decision::Delete(_) => None,
-    };
-    (decision, seconds(timer))
 }

@@ -84,6 +84,7 @@ impl Worker {
         let has_other_reasons = questions.ask(&self.context, permit, &mut record).await?;
         let snapshot_of = |record: &HostRecord| facts::snapshot(record, &self.context.settings.site, Timestamp::now());
         let mut snapshot = snapshot_of(&record);
+        let pause = self.order_image_work(&mut record, &rules, &snapshot).await?;
         let until_late = facts::until_overdue(&snapshot, &rules);
         let late = until_late == Some(Duration::ZERO);
         self.context.counters.overdue(host, late.then_some(&record.life.state));
@@ -93,7 +94,7 @@ impl Worker {
             self.context.counters.count(ReconcileEvent::Unchanged);
             self.archive(&record, &questions).await?;
             let failing = questions.failing_for(&record, Timestamp::now());
-            return Ok(questions.poll(Evaluated::Stays(rest), &rules, failing).or_after(until_late));
+            return Ok(questions.poll(Evaluated::Stays(rest), &rules, failing).or_after(until_late).or_after(pause));
         }
         let mut depends_on_bmcs = false;
         // With the BMC's answers, other arms can need facts that were not read yet.
@@ -136,14 +137,17 @@ impl Worker {
         if quiet {
             self.archive(&record, &questions).await?;
         }
-        let polled =
-            questions.poll(done, &rules, questions.failing_for(&record, Timestamp::now())).or_after(until_late);
+        let polled = questions
+            .poll(done, &rules, questions.failing_for(&record, Timestamp::now()))
+            .or_after(until_late)
+            .or_after(pause);
         let last = match done {
             Evaluated::Stays(recheck) if quiet => rules.seen(&snapshot).map(|seen| {
                 let at = |rest| types::steady_now() + rest;
                 let now = Timestamp::from_micros(snapshot.now);
                 let settled = Settled::of(&decision, &record, &rules, &self.context.settings.site, now);
-                let resting = settled.filter(|_| questions == Questions::default() && record.work.is_empty());
+                let has_no_work = record.work.is_empty() && pause.is_none();
+                let resting = settled.filter(|_| questions == Questions::default() && has_no_work);
                 let rests = resting.and_then(|Settled { silence, other_guard }| {
                     Some((silence?, other_guard.into_iter().chain(until_late.filter(|_| !late)).min().map(at)))
                 });
@@ -153,6 +157,28 @@ impl Worker {
         };
         self.remember(host, last);
         Ok(polled)
+    }
+
+    /// Gives the discovery images the orders that the rules ask for. Returns the time until one can be offered again.
+    async fn order_image_work(
+        &self,
+        record: &mut HostRecord,
+        rules: &RuleSet,
+        snapshot: &Snapshot,
+    ) -> Result<Option<Duration>, StoreError> {
+        let plan = act::ImagePlan::of(record, rules, snapshot);
+        if plan.is_empty() {
+            return Ok(plan.pause);
+        }
+        let settings = &self.context.settings;
+        let mut tx = self.context.store.write().await?;
+        // The work may have been reported meanwhile.
+        let (fresh, now) = (tx.host_record(&record.host.id).await?, Timestamp::now());
+        let plan = act::ImagePlan::of(&fresh, rules, &facts::snapshot(&fresh, &settings.site, now));
+        plan.write(&mut tx, &fresh, settings.work_limit, now).await?;
+        record.work = tx.open_work_of(&record.host.id).await?;
+        tx.commit().await?;
+        Ok(plan.pause)
     }
 
     /// Archives the past of a host that waits without acting.

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use proto::{MachineId, site};
-use rules::{Decision, Prevented, RuleSet, ScoutTask, Snapshot, TenantState};
+use proto::site;
+use rules::{Decision, Prevented, RuleSet, Snapshot, TenantState};
 
 use crate::{
     ActiveRules, Timestamp, facts,
@@ -121,10 +121,13 @@ impl Judge {
         Some(alert.tenant_message.unwrap_or_default())
     }
 
-    /// The task of the discovery image on a host or one of its DPUs.
-    pub(crate) fn scout_task(&self, host: &HostRecord, machine: &MachineId) -> Option<ScoutTask> {
-        let dpu = Some(machine.as_str()).filter(|id| *id != host.host.id.as_str());
-        self.rules.current().scout_task(&self.snapshot(host), dpu)
+    /// Whether a sign of life of the host's discovery image changes what the rules decide. The first one does: from then
+    /// on, it can fall silent.
+    pub(crate) fn misses_image(&self, host: &HostRecord) -> bool {
+        let (rules, mut snapshot) = (self.rules.current(), self.snapshot(host));
+        let (before, _) = without_timer(rules.decision(&snapshot));
+        let is_first = snapshot.host.scout_seen_at.replace(snapshot.now).is_none();
+        is_first || without_timer(rules.decision(&snapshot)).0 != before
     }
 
     /// The state that the tenant of the host's instance sees, with a reason if the state is not enough.
@@ -207,4 +210,14 @@ pub(crate) fn undeclared(rules: &RuleSet, host: &HostRecord) -> Vec<String> {
         }
     }
     found
+}
+
+/// A decision, and apart from it the seconds after which it can change.
+pub(crate) fn without_timer(mut decision: Decision) -> (Decision, Option<i64>) {
+    let timer = match &mut decision {
+        Decision::Wait(wait) => wait.recheck_after.take(),
+        Decision::Error(fault) => fault.recheck_after.take(),
+        Decision::Go(_) | Decision::Delete(_) => None,
+    };
+    (decision, timer)
 }

@@ -24,7 +24,7 @@ pub use active_rules::{ActiveRules, Offers};
 pub use draw::draw_faults;
 pub use files::{PackReadError, load_pack_dir, read_pack_dir};
 pub use judge::Judge;
-pub(crate) use judge::{is_withheld, undeclared};
+pub(crate) use judge::{is_withheld, undeclared, without_timer};
 pub use shadow::Changed;
 
 use crate::{

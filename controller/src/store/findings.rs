@@ -34,8 +34,6 @@ impl FindingId {
     pub const FACTORY_RESET: Self = Self("requested.factory_reset");
     /// MAC addresses whose DHCP requests were refused, each with the time in microseconds.
     pub const DHCP_ACKNOWLEDGED: Self = Self("acknowledged.dhcp");
-    /// The last task of the discovery image, and when its host had entered its state.
-    pub const SCOUT_TOLD: Self = Self("told.scout");
     /// The site has forgotten a DPU of the host, so the host is not one without DPUs.
     pub const DPU_FORGOTTEN: Self = Self("forgotten.dpu");
     /// The host has left management: no logins are stored for its BMCs.

@@ -12,7 +12,7 @@ use std::{
 use ahash::HashMap;
 use proto::MachineId;
 
-use super::{Dpu, HostRecord, SiteStats};
+use super::{Dpu, Event, EventKind, HostRecord, SiteStats};
 use crate::{InstanceId, Timestamp};
 
 #[derive(Debug, Default)]
@@ -20,6 +20,8 @@ pub(super) struct KnownHosts {
     pub(super) records: HashMap<MachineId, Arc<HostRecord>>,
     pub(super) by_name: BTreeMap<String, Arc<HostRecord>>,
     pub(super) dpus: HashMap<MachineId, KnownDpu>,
+    /// When the discovery image of a host last asked for work, in microseconds since the epoch.
+    pub(super) polls: HashMap<MachineId, AtomicU64>,
     /// The host of each instance.
     pub(super) instances: HashMap<InstanceId, MachineId>,
     /// The host of each name and address that only one machine may have, by their hash, which takes less memory.
@@ -59,7 +61,13 @@ impl KnownHosts {
             }
         }
         self.replace_unique(host, former.as_deref(), record.as_deref());
-        let Some(record) = record else { return };
+        let Some(record) = record else {
+            self.polls.remove(host);
+            return;
+        };
+        if let Some(polled) = self.polls.get(host) {
+            polled.fetch_min(now.micros(), Ordering::Relaxed);
+        }
         for dpu in &record.dpus {
             let seen = record.observations.get(&dpu.id);
             let later = reported.iter().find(|(id, _)| *id == dpu.id).and_then(|(_, known)| known.reported_at());
@@ -98,6 +106,14 @@ impl KnownHosts {
     }
 
     pub(super) fn set_report_times(&self, record: &mut HostRecord) {
+        if let (Some(polled), Some(events)) = (self.polls.get(&record.host.id), record.events.get_mut(&record.host.id))
+        {
+            let at = Timestamp::from_micros(polled.load(Ordering::Relaxed));
+            match events.iter_mut().find(|event| event.kind == EventKind::Seen) {
+                Some(seen) => seen.at = seen.at.max(at),
+                None => events.push(Event { kind: EventKind::Seen, at, arguments: BTreeMap::new() }),
+            }
+        }
         for (dpu, seen) in &mut record.observations {
             let Some(at) = self.dpus.get(dpu).and_then(KnownDpu::reported_at) else { continue };
             let stored = std::mem::replace(&mut seen.observed_at, at);

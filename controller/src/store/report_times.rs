@@ -1,5 +1,5 @@
-//! When DPUs last reported the same as before. Known in memory, and written to the database in batches: after a crash
-//! the times are older than they were, never newer.
+//! When DPUs last reported the same as before, and discovery images last asked for work. Known in memory, and written to
+//! the database in batches: after a crash the times are older than they were, never newer.
 
 use std::fmt::Write as _;
 
@@ -44,9 +44,11 @@ impl Tx {
     pub(super) async fn read_report_times(&mut self, cache: &SiteCache) -> Result<()> {
         let rows = sqlx::query("SELECT lines FROM packed_report_times").fetch_all(&mut *self.inner).await;
         for row in rows.map_err(failed("reading when DPUs reported"))?.iter().map(Row) {
-            for (dpu, at) in row.borrowed("lines")?.lines().filter_map(|line| line.split_once(' ')) {
+            for (machine, at) in row.borrowed("lines")?.lines().filter_map(|line| line.split_once(' ')) {
                 // A time that cannot be read leaves the older one of the last changed report.
-                cache.reported(dpu, Timestamp::from_micros(at.parse().unwrap_or_default()));
+                let Ok(at) = at.parse().map(Timestamp::from_micros) else { continue };
+                cache.reported(machine, at);
+                cache.polled(machine, at);
             }
         }
         cache.report_times_written(Timestamp::now());

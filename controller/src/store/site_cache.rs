@@ -2,7 +2,8 @@
 //!
 //! The database stays authoritative: writers note which machines they change; whoever commits for them reads those again
 //! before, and publishes them here afterwards, before the next transaction begins. A crash in between loses nothing, as the
-//! next start reads the database. Only the time of a DPU's last unchanged report is newer here than there.
+//! next start reads the database. Only the times of a DPU's last unchanged report and of a discovery image's last poll are
+//! newer here than there.
 
 use std::{
     collections::BTreeMap,
@@ -231,6 +232,17 @@ impl SiteCache {
             .collect()
     }
 
+    /// Records that a host's discovery image has asked for work. Any other id is ignored.
+    pub(crate) fn polled(&self, host: &str, now: Timestamp) {
+        let known = self.read();
+        if let Some(polled) = known.polls.get(host) {
+            polled.fetch_max(now.micros(), Ordering::Relaxed);
+        } else if let Some(host) = known.records.get(host).map(|record| record.host.id.clone()) {
+            drop(known);
+            self.write().polls.insert(host, now.micros().into());
+        }
+    }
+
     /// The earliest among the last reports of a host's DPUs.
     pub(crate) fn oldest_report(&self, host: &MachineId) -> Option<Timestamp> {
         let known = self.read();
@@ -242,14 +254,16 @@ impl SiteCache {
         self.read().set_report_times(record);
     }
 
-    /// When each DPU last reported; none if no time has changed since they were written.
+    /// When each DPU and discovery image last reported; none if no time has changed since they were written.
     pub(super) fn report_times_to_write(&self) -> Vec<(MachineId, Timestamp)> {
         let written = Timestamp::from_micros(self.times_written_at.load(Ordering::Relaxed));
         let known = self.read();
-        if known.dpus.values().all(|known| known.reported_at() < Some(written)) {
+        let polls = known.polls.iter().map(|(host, at)| (host, Timestamp::from_micros(at.load(Ordering::Relaxed))));
+        let times = known.dpus.iter().filter_map(|(dpu, known)| Some((dpu, known.reported_at()?))).chain(polls);
+        if times.clone().all(|(_, at)| at < written) {
             return Vec::new();
         }
-        known.dpus.iter().filter_map(|(dpu, known)| Some((dpu.clone(), known.reported_at()?))).collect()
+        times.map(|(machine, at)| (machine.clone(), at)).collect()
     }
 
     pub(super) fn report_times_written(&self, now: Timestamp) {

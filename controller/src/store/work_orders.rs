@@ -99,6 +99,11 @@ impl WorkOrder {
         self.line.intended_at.after(self.limit)
     }
 
+    /// The host or DPU whose stay it belongs to.
+    pub(crate) fn machine(&self) -> &MachineId {
+        self.stay.dpu.as_ref().unwrap_or(&self.host)
+    }
+
     /// The lease, if it is valid at `now`.
     #[must_use]
     pub fn holder(&self, now: Timestamp) -> Option<&WorkLease> {
@@ -220,7 +225,11 @@ impl Tx {
         if beginning.is_empty() {
             return Err(missing());
         }
-        let found = select!("WHERE SUBSTR(work_orders.id, 1, LENGTH(CAST($1 AS TEXT))) = $1 LIMIT 2");
+        // Only a whole id is found by the index.
+        let found = match beginning.parse::<WorkOrderId>() {
+            Ok(_) => select!("WHERE work_orders.id = $1"),
+            Err(_) => select!("WHERE SUBSTR(work_orders.id, 1, LENGTH(CAST($1 AS TEXT))) = $1 LIMIT 2"),
+        };
         let rows = sqlx::query(found).bind(beginning).fetch_all(&mut *self.inner).await.map_err(failed(READING))?;
         match rows.as_slice() {
             [row] => read(&Row(row)),

@@ -115,7 +115,9 @@ impl Program {
                 _ => {}
             }
             for order in self.operators.list_work(site::ListWorkRequest::default()).await.unwrap().into_inner().orders {
-                self.event(&order.host, "work_done", &[("action", &order.action)]).await;
+                if !order.action.starts_with("scout.") {
+                    self.event(&order.host, "work_done", &[("action", &order.action)]).await;
+                }
             }
             if host == "host-2" {
                 self.acknowledge().await;

@@ -1,5 +1,5 @@
-//! Calls of the discovery image (scout) on a host or a DPU: it asks for its task and reports the result. The rules
-//! define the task. A result counts only if the image got the task after the host entered its current state.
+//! Calls of the discovery image (scout) on a host or a DPU, as calls about its work order: asking for a task takes the
+//! order, and a result ends it. A result counts only for an open order that the image has taken.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,7 @@ use proto::{
     forge::{self, forge_agent_control_response as control, machine_cleanup_info::CleanupResult},
 };
 use rules::ScoutTask;
-use serde::{Deserialize, Serialize};
 use tonic::Status;
-use uuid::Uuid;
 
 use super::{
     ForgeService,
@@ -20,72 +18,72 @@ use super::{
 use crate::{
     Timestamp,
     access::Caller,
-    store::{Event, EventKind, Finding, FindingId, HostRecord, Tx},
+    act,
+    store::{Event, EventKind, HostRecord, StoreError, Tx, WorkLease, WorkOrder},
 };
 
-/// A call with the same task is not stored again within this many seconds.
-const FRESH: u64 = 10;
-
-/// The last task that the image got, and the version of the host's state then.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct AssignedTask {
-    task: Option<ScoutTask>,
-    run: String,
-}
-
-impl AssignedTask {
-    fn of(record: &HostRecord, task: Option<ScoutTask>) -> Self {
-        Self { task, run: record.life.version.to_string() }
-    }
-
-    fn last(record: &HostRecord) -> Option<Self> {
-        serde_json::from_value(record.finding(&record.host.id, FindingId::SCOUT_TOLD)?.value.clone()).ok()
-    }
-}
+/// The image as the holder of a lease.
+const IMAGE: &str = "the discovery image";
 
 impl ForgeService {
+    /// Writes only to take an order.
     pub(super) async fn scout_control(
         &self,
         caller: &Caller,
         request: forge::ForgeAgentControlRequest,
     ) -> Result<forge::ForgeAgentControlResponse, Status> {
         let id = own_machine(caller, request.machine_id.as_ref())?;
-        let now = Timestamp::now();
-        let record = self.store.cached().await.map_err(from_store)?.current(&id);
-        let record = record.ok_or_else(|| from_store(crate::store::StoreError::missing("host", &id)))?;
-        let task = self.judge.scout_task(&record, &id);
-        if id != record.host.id {
-            return Ok(answer(task, &record));
+        let site = self.store.cached().await.map_err(from_store)?;
+        let record = site.current(&id).ok_or_else(|| from_store(StoreError::missing("host", &id)))?;
+        if id == record.host.id {
+            site.polled(id.as_str(), Timestamp::now());
+            if self.judge.misses_image(&record) {
+                self.dirty.mark(id.clone());
+            }
         }
-        let told = AssignedTask::of(&record, task);
-        let news = AssignedTask::last(&record).as_ref() != Some(&told);
-        let events = record.events.get(&id).into_iter().flatten();
-        let seen = events.filter(|event| event.kind == EventKind::Seen).map(|event| event.at.micros()).max();
-        if news || seen.is_none_or(|seen| now.micros().saturating_sub(seen) > FRESH * 1_000_000) {
-            let value = serde_json::to_value(&told).map_err(|error| Status::internal(error.to_string()))?;
-            let mut tx = self.store.write().await.map_err(from_store)?;
-            tx.put_finding(&id, &Finding::new(FindingId::SCOUT_TOLD, value, now)).await.map_err(from_store)?;
-            let seen = Event { kind: EventKind::Seen, at: now, arguments: BTreeMap::new() };
-            self.record_event(tx, id, &record.host.id, seen).await?;
+        let work = leased(&record, &id);
+        if work.as_ref().is_none_or(|(order, _)| record.work.contains(order)) {
+            return Ok(answer(work));
         }
-        Ok(answer(task, &record))
+        let (mut tx, record, id) = self.machine_of(caller, request.machine_id.as_ref()).await?;
+        let work = leased(&record, &id);
+        if let Some((order, _)) = &work {
+            tx.store_work(order).await.map_err(from_store)?;
+            tx.commit().await.map_err(from_store)?;
+        }
+        Ok(answer(work))
     }
 
+    /// An image may report the hardware unasked, when it starts. That only shows that it runs.
     pub(super) async fn scout_discovered(
         &self,
         caller: &Caller,
         request: forge::MachineDiscoveryCompletedRequest,
     ) -> Result<forge::MachineDiscoveryCompletedResponse, Status> {
-        self.scout_event(caller, request.machine_id.as_ref(), EventKind::Discovered, BTreeMap::new()).await?;
+        let (tx, record, id) = self.machine_of(caller, request.machine_id.as_ref()).await?;
+        if let Some((order, ScoutTask::Discover)) = taken(&record, &id) {
+            self.end_order(tx, order, None).await?;
+        } else {
+            let kind = if id == record.host.id { EventKind::Seen } else { EventKind::Booted };
+            self.record_event(tx, &record, &id, kind, BTreeMap::new()).await?;
+        }
         Ok(forge::MachineDiscoveryCompletedResponse {})
     }
 
+    /// The image that had the order is gone with the restart, so its lease ends.
     pub(super) async fn scout_rebooted(
         &self,
         caller: &Caller,
         request: forge::MachineRebootCompletedRequest,
     ) -> Result<forge::MachineRebootCompletedResponse, Status> {
-        self.scout_event(caller, request.machine_id.as_ref(), EventKind::Rebooted, BTreeMap::new()).await?;
+        let (mut tx, record, id) = self.machine_of(caller, request.machine_id.as_ref()).await?;
+        if let Some((order, _)) = taken(&record, &id) {
+            let lease =
+                order.lease.clone().map(|lease| WorkLease { until: lease.until.min(Timestamp::now()), ..lease });
+            tx.store_work(&WorkOrder { lease, progress: String::new(), ..order.clone() }).await.map_err(from_store)?;
+        }
+        let kind = if id == record.host.id { EventKind::Rebooted } else { EventKind::Booted };
+        self.record_event(tx, &record, &id, kind, BTreeMap::new()).await?;
         Ok(forge::MachineRebootCompletedResponse {})
     }
 
@@ -103,17 +101,16 @@ impl ForgeService {
             ("ib", &request.ib),
             ("hdd", &request.hdd),
         ];
-        let mut faults = BTreeMap::new();
+        let mut faults = Vec::new();
         for (name, step) in steps {
             if let Some(step) = step.as_ref().filter(|step| step.result != ok) {
                 description(name, &step.message)?;
-                faults.insert(name.to_owned(), step.message.clone());
+                faults.push(format!("{name}: {}", step.message));
             }
         }
-        if !faults.is_empty() || request.result != ok {
-            faults.insert("failed".to_owned(), "true".to_owned());
-        }
-        self.scout_event(caller, request.machine_id.as_ref(), EventKind::Cleaned, faults).await?;
+        let fault = (!faults.is_empty() || request.result != ok).then(|| faults.join("; "));
+        let (tx, record, id) = self.machine_of(caller, request.machine_id.as_ref()).await?;
+        self.end_order(tx, taken_by_host(&record, &id, ScoutTask::Clean)?, fault.as_deref()).await?;
         Ok(forge::MachineCleanupResult {})
     }
 
@@ -122,25 +119,21 @@ impl ForgeService {
         caller: &Caller,
         request: forge::MachineValidationCompletedRequest,
     ) -> Result<forge::MachineValidationCompletedResponse, Status> {
-        let mut faults = BTreeMap::new();
-        if let Some(error) = request.machine_validation_error {
-            description("machine_validation_error", &error)?;
-            faults.extend([("failed".to_owned(), "true".to_owned()), ("error".to_owned(), error)]);
-        }
+        let fault = request.machine_validation_error.as_deref();
+        description("machine_validation_error", fault.unwrap_or_default())?;
         let (tx, record, id) = self.machine_of(caller, request.machine_id.as_ref()).await?;
-        check_is_host(&record, &id)?;
-        check_assigned(&record, ScoutTask::Validate)?;
-        if request.validation_id != Some(validation_id(&record)) {
+        let order = taken_by_host(&record, &id, ScoutTask::Validate)?;
+        if request.validation_id != Some(validation_id(order)) {
             return Err(Status::failed_precondition(format!(
                 "validation_id: is not that of {}'s last",
                 record.host.name
             )));
         }
-        let validated = Event { kind: EventKind::Validated, at: Timestamp::now(), arguments: faults };
-        self.record_event(tx, id, &record.host.id, validated).await?;
+        self.end_order(tx, order, fault).await?;
         Ok(forge::MachineValidationCompletedResponse {})
     }
 
+    /// An error is for people, who see it with the order. The image may still complete the work.
     pub(super) async fn scout_error(
         &self,
         caller: &Caller,
@@ -148,31 +141,28 @@ impl ForgeService {
     ) -> Result<forge::ForgeScoutErrorReportResult, Status> {
         description("error", &request.error)?;
         let error = BTreeMap::from([("error".to_owned(), request.error.clone())]);
-        let host = self.scout_event(caller, request.machine_id.as_ref(), EventKind::ScoutError, error).await?;
+        let (mut tx, record, id) = self.machine_of(caller, request.machine_id.as_ref()).await?;
+        if let Some((order, _)) = taken(&record, &id) {
+            tx.store_work(&WorkOrder { progress: request.error.clone(), ..order.clone() }).await.map_err(from_store)?;
+        }
+        self.record_event(tx, &record, &id, EventKind::ScoutError, error).await?;
+        let host = &record.host.name;
         tracing::warn!(%host, error = %request.error.escape_debug(), "the discovery image reports a fault");
         Ok(forge::ForgeScoutErrorReportResult {})
     }
 
-    /// Records an event that the image reports. Returns the host's name.
-    async fn scout_event(
-        &self,
-        caller: &Caller,
-        machine: Option<&common::MachineId>,
-        kind: EventKind,
-        arguments: BTreeMap<String, String>,
-    ) -> Result<String, Status> {
-        let (tx, record, id) = self.machine_of(caller, machine).await?;
-        let kind = match kind {
-            EventKind::Cleaned => {
-                check_is_host(&record, &id)?;
-                check_assigned(&record, ScoutTask::Clean)?;
-                kind
-            }
-            EventKind::Rebooted if id != record.host.id => EventKind::Booted,
-            kind => kind,
-        };
-        self.record_event(tx, id, &record.host.id, Event { kind, at: Timestamp::now(), arguments }).await?;
-        Ok(record.host.name)
+    /// Ends an order: as done, or as failed if there is a fault.
+    async fn end_order(&self, mut tx: Tx, order: &WorkOrder, fault: Option<&str>) -> Result<(), Status> {
+        let now = Timestamp::now();
+        match fault {
+            None => act::work_is_done(&mut tx, order, &[], now).await,
+            Some("") => act::work_has_failed(&mut tx, order, "the discovery image does not say why", now).await,
+            Some(fault) => act::work_has_failed(&mut tx, order, fault, now).await,
+        }
+        .map_err(from_store)?;
+        tx.commit().await.map_err(from_store)?;
+        self.dirty.mark(order.host.clone());
+        Ok(())
     }
 
     /// The machine that the caller reports for, its host's record, and an open transaction.
@@ -187,10 +177,17 @@ impl ForgeService {
         Ok((tx, record, id))
     }
 
-    async fn record_event(&self, mut tx: Tx, machine: MachineId, host: &MachineId, event: Event) -> Result<(), Status> {
-        tx.put_event(&machine, &event).await.map_err(from_store)?;
+    async fn record_event(
+        &self,
+        mut tx: Tx,
+        record: &HostRecord,
+        machine: &MachineId,
+        kind: EventKind,
+        arguments: BTreeMap<String, String>,
+    ) -> Result<(), Status> {
+        tx.put_event(machine, &Event { kind, at: Timestamp::now(), arguments }).await.map_err(from_store)?;
         tx.commit().await.map_err(from_store)?;
-        self.dirty.mark(host.clone());
+        self.dirty.mark(record.host.id.clone());
         Ok(())
     }
 }
@@ -202,42 +199,53 @@ fn own_machine(caller: &Caller, machine: Option<&common::MachineId>) -> Result<M
     Ok(id)
 }
 
-/// Refuses DPUs: the image has nothing to clean or validate there.
-fn check_is_host(record: &HostRecord, machine: &MachineId) -> Result<(), Status> {
-    if *machine == record.host.id {
-        return Ok(());
+/// The machine's order as it is once its image has it; `None` if there is none, or somebody else has it. The image
+/// cannot extend a lease, so it gets one until the deadline.
+fn leased(record: &HostRecord, machine: &MachineId) -> Option<(WorkOrder, ScoutTask)> {
+    let (order, task) = act::image_order(record, machine)?;
+    let lease = act::lease(order, IMAGE, order.limit, Timestamp::now()).ok()?;
+    Some((WorkOrder { lease: Some(lease), ..order.clone() }, task))
+}
+
+/// The machine's open order, if its image was the last to take it.
+fn taken<'a>(record: &'a HostRecord, machine: &MachineId) -> Option<(&'a WorkOrder, ScoutTask)> {
+    act::image_order(record, machine)
+        .filter(|(order, _)| order.lease.as_ref().is_some_and(|lease| lease.holder == IMAGE))
+}
+
+/// The order that a host's result is for. Refuses DPUs, and results that nobody waits for, e.g. late ones.
+fn taken_by_host<'a>(record: &'a HostRecord, machine: &MachineId, task: ScoutTask) -> Result<&'a WorkOrder, Status> {
+    if *machine != record.host.id {
+        return Err(invalid("machine_id", format_args!("`{machine}` is a DPU, not a host")));
     }
-    Err(invalid("machine_id", format_args!("`{machine}` is a DPU, not a host")))
+    taken(record, machine).filter(|(_, taken)| *taken == task).map(|(order, _)| order).ok_or_else(|| {
+        let (name, life) = (&record.host.name, &record.life);
+        Status::failed_precondition(format!(
+            "{name} was not told to {} since it is in {} ({}), or that order has ended: ask for the next task",
+            task.name(),
+            life.state,
+            life.version
+        ))
+    })
 }
 
-/// Refuses a result whose task the image did not get in the host's current state, e.g. a late one.
-fn check_assigned(record: &HostRecord, task: ScoutTask) -> Result<(), Status> {
-    if AssignedTask::last(record) == Some(AssignedTask::of(record, Some(task))) {
-        return Ok(());
-    }
-    let (name, life) = (&record.host.name, &record.life);
-    let fault = format!("{name} was not told to {} since it is in {} ({})", task.name(), life.state, life.version);
-    Err(Status::failed_precondition(fault))
+/// A validation is known by its order.
+fn validation_id(order: &WorkOrder) -> common::MachineValidationId {
+    common::MachineValidationId { value: order.id.to_string() }
 }
 
-/// Identifies a validation: one per stay of the host in a state.
-fn validation_id(record: &HostRecord) -> common::MachineValidationId {
-    let run = record.life.version;
-    common::MachineValidationId { value: Uuid::from_u64_pair(run.micros(), run.number()).to_string() }
-}
-
-fn answer(task: Option<ScoutTask>, record: &HostRecord) -> forge::ForgeAgentControlResponse {
+fn answer(work: Option<(WorkOrder, ScoutTask)>) -> forge::ForgeAgentControlResponse {
     use control::{Action, LegacyAction};
-    let (legacy, action) = match task {
+    let (legacy, action) = match work {
         None => (LegacyAction::Noop, Action::Noop(control::Noop {})),
-        Some(ScoutTask::Discover) => (LegacyAction::Discovery, Action::Discovery(control::Discovery {})),
-        Some(ScoutTask::Clean) => (LegacyAction::Reset, Action::Reset(control::Reset {})),
-        Some(ScoutTask::Measure) => (LegacyAction::Measure, Action::Measure(control::Measure {})),
-        Some(ScoutTask::Retry) => (LegacyAction::Retry, Action::Retry(control::Retry {})),
-        Some(ScoutTask::Validate) => {
+        Some((_, ScoutTask::Discover)) => (LegacyAction::Discovery, Action::Discovery(control::Discovery {})),
+        Some((_, ScoutTask::Clean)) => (LegacyAction::Reset, Action::Reset(control::Reset {})),
+        Some((_, ScoutTask::Measure)) => (LegacyAction::Measure, Action::Measure(control::Measure {})),
+        Some((_, ScoutTask::Retry)) => (LegacyAction::Retry, Action::Retry(control::Retry {})),
+        Some((order, ScoutTask::Validate)) => {
             let run = control::MachineValidation {
                 is_enabled: true,
-                validation_id: Some(validation_id(record)),
+                validation_id: Some(validation_id(&order)),
                 ..Default::default()
             };
             (LegacyAction::MachineValidation, Action::MachineValidation(run))

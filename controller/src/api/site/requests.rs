@@ -156,7 +156,7 @@ impl SiteService {
                     _ => end_work(&mut tx, &record, &machine, &arguments, now).await?,
                 }
             }
-            Some(kind) => tx.put_event(&machine, &Event { kind, at: now, arguments }).await.map_err(from_store)?,
+            Some(kind) => record_event(&mut tx, caller, &machine, &Event { kind, at: now, arguments }).await?,
             None => {
                 let finding = reported_fact(&event.kind, &arguments, machine == host.id, now)?;
                 tx.put_finding(&machine, &finding).await.map_err(from_store)?;
@@ -167,6 +167,25 @@ impl SiteService {
         self.dirty.mark(host.id);
         Ok(())
     }
+}
+
+/// Records an event. One that is the result of the discovery image's open order ends that order; a host itself can
+/// report no other results.
+async fn record_event(tx: &mut Tx, caller: &Caller, machine: &MachineId, event: &Event) -> Result<(), Status> {
+    let record = tx.record_of_machine(machine).await.map_err(from_store)?;
+    let is_result = matches!(event.kind, EventKind::Cleaned | EventKind::Validated);
+    match act::image_order(&record, machine).filter(|(_, task)| act::event_of_task(*task) == Some(event.kind)) {
+        Some((order, _)) if event.says_failed() => {
+            act::work_has_failed(tx, order, &format!("the event `{}` says so", event.kind), event.at).await
+        }
+        Some((order, _)) => act::work_is_done(tx, order, &[], event.at).await,
+        None if is_result && matches!(caller, Caller::Machine(_)) => {
+            let (name, kind) = (&record.host.name, event.kind);
+            return Err(Status::failed_precondition(format!("{name} has no open work order whose result is `{kind}`")));
+        }
+        None => tx.put_event(machine, event).await,
+    }
+    .map_err(from_store)
 }
 
 /// A fact that an observer reports by its name, with the argument `value`, for a machine that can have it.

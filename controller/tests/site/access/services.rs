@@ -75,6 +75,9 @@ async fn a_host_does_only_the_work_of_its_own_discovery_image() {
         .await
         .unwrap();
 
+    let cleaned = proto::site::HostEvent { host: "host-1".into(), kind: "cleaned".into(), ..Default::default() };
+    assert_eq!(image.report_host_event(cleaned).await.unwrap_err().code(), Code::FailedPrecondition, "nobody asked");
+
     // Its own attestation, and the other host's upgrade.
     eventually("its next order", async || orders(&mut operator).await.len() == 2).await;
     assert_eq!(orders(&mut image).await, []);

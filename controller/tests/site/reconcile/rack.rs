@@ -49,7 +49,8 @@ impl Rack {
         loop {
             sleep(Duration::from_millis(200)).await;
             let open = operators.list_work(Request::new(site::ListWorkRequest::default())).await.unwrap().into_inner();
-            for order in open.orders.into_iter().filter(|order| order.status == "offered") {
+            let own = open.orders.into_iter().filter(|order| !order.action.starts_with("scout."));
+            for order in own.filter(|order| order.status == "offered") {
                 let take = site::TakeWorkRequest { order: order.id, holder: "service".into(), lease_seconds: 60 };
                 let Ok(taken) = operators.take_work(Request::new(take)).await else { continue };
                 let taken = taken.into_inner();

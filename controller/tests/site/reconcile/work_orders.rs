@@ -33,13 +33,13 @@ async fn site(database: &Database, state: &str) -> ManagedSite {
 }
 
 impl ManagedSite {
-    async fn orders(&self) -> Vec<WorkOrder> {
+    pub(crate) async fn orders(&self) -> Vec<WorkOrder> {
         let all = site::ListWorkRequest::default();
         self.operators.list_work(Request::new(all)).await.unwrap().into_inner().orders
     }
 
     /// The first open order for a machine, once there is one that nobody has.
-    async fn offered(&self, action: &str, target: &str) -> WorkOrder {
+    pub(crate) async fn offered(&self, action: &str, target: &str) -> WorkOrder {
         let fits = |order: &WorkOrder| {
             let target = if order.dpus.is_empty() { order.host == target } else { order.dpus == [target] };
             order.action == action && order.status == "offered" && target
@@ -47,23 +47,23 @@ impl ManagedSite {
         until("an order", PATIENCE, async || Ok(self.orders().await.into_iter().find(fits))).await.unwrap()
     }
 
-    async fn order(&self, order: &WorkOrder) -> WorkOrder {
+    pub(crate) async fn order(&self, order: &WorkOrder) -> WorkOrder {
         let id = site::WorkRef { order: order.id.clone() };
         self.operators.get_work(Request::new(id)).await.unwrap().into_inner()
     }
 
-    async fn take(&self, order: &WorkOrder, holder: &str, lease_seconds: u32) -> Result<WorkOrder, Status> {
+    pub(crate) async fn take(&self, order: &WorkOrder, holder: &str, lease_seconds: u32) -> Result<WorkOrder, Status> {
         let request = site::TakeWorkRequest { order: order.id.clone(), holder: holder.into(), lease_seconds };
         self.operators.take_work(Request::new(request)).await.map(tonic::Response::into_inner)
     }
 
-    async fn say(&self, order: &WorkOrder, report: Report) -> Result<WorkOrder, Status> {
+    pub(crate) async fn say(&self, order: &WorkOrder, report: Report) -> Result<WorkOrder, Status> {
         let report = site::WorkReport { order: order.id.clone(), lease: order.lease, report: Some(report) };
         self.operators.report_work(Request::new(report)).await.map(tonic::Response::into_inner)
     }
 
     /// Does the work for the first host once it is offered, as a service would.
-    pub(super) async fn serve(&self, action: &str, facts: &[(&str, &str)]) {
+    pub(crate) async fn serve(&self, action: &str, facts: &[(&str, &str)]) {
         let taken = self.take(&self.offered(action, "host-1").await, "service", 60).await.unwrap();
         self.say(&taken, done(facts)).await.unwrap();
     }

@@ -200,8 +200,12 @@ impl ManagedSite {
         Self { site, operators, bmcs, dpu_bmcs: Vec::new(), vendors: Vec::new(), packs, database, drain }
     }
 
-    /// Starts a reconciler.
-    pub(crate) fn reconcile(&self, settings: ReconcileSettings) -> Running {
+    /// Evaluates the first host once.
+    pub(crate) async fn evaluate(&self, settings: ReconcileSettings) {
+        self.reconciler(settings).evaluate(&host(1)).await.unwrap();
+    }
+
+    fn reconciler(&self, settings: ReconcileSettings) -> Reconciler {
         let bmc = Redfish::new(&RedfishSettings {
             timeout: Duration::from_secs(5),
             uefi_password: Some(Secret::new(UEFI_PASSWORD)),
@@ -209,7 +213,12 @@ impl ManagedSite {
         })
         .unwrap();
         let rules = Arc::clone(self.packs.rules());
-        let reconciler = Reconciler::new(self.store.clone(), self.dirty.clone(), rules, Arc::new(bmc), settings);
+        Reconciler::new(self.store.clone(), self.dirty.clone(), rules, Arc::new(bmc), settings)
+    }
+
+    /// Starts a reconciler.
+    pub(crate) fn reconcile(&self, settings: ReconcileSettings) -> Running {
+        let reconciler = self.reconciler(settings);
         let (counters, bmc_query) = (reconciler.counters(), reconciler.bmc_query());
         let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(reconciler.clone().run(async {
