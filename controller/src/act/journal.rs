@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     Timestamp,
-    store::{self, ActionStatus, HostRecord, Stay, Store, StoreError, Tx},
+    store::{self, ActionStatus, HostRecord, Origin, Stay, Store, StoreError, Tx},
 };
 
 /// What the journal stores about an action besides its name.
@@ -225,7 +225,7 @@ impl<'a> Journal<'a> {
         stay_of(self.record, dpu.and_then(|id| dpu_of(self.record, id)).map(|dpu| &dpu.id))
     }
 
-    /// Writes that the action is about to run, and removes the findings that it makes stale.
+    /// Writes that the action is about to run, and takes over the facts that it makes stale.
     pub(crate) async fn begin(&self, progress: &Progress) -> Result<u32, StoreError> {
         let mut tx = self.store.write().await?;
         let number = self.intend(&mut tx, progress).await?;
@@ -257,7 +257,7 @@ impl<'a> Journal<'a> {
         let host = &self.record.host.id;
         let now = Timestamp::now();
         let number = tx.intend_action(host, self.version(), self.spec.name, &target, &entry.stored()?, now).await?;
-        forget_stale(tx, self.record, self.spec, self.action).await?;
+        await_results(tx, self.record, self.spec, self.action, Some(number), now).await?;
         Ok(number)
     }
 
@@ -296,7 +296,8 @@ impl<'a> Journal<'a> {
             tx.put_action_arguments(host, number, &entry.stored()?).await?;
         }
         for found in &progress.findings {
-            tx.put_finding(&found.machine, &found.at(now)).await?;
+            let origin = Origin::new(self.spec.name, Some(number), &self.record.life, &found.machine);
+            tx.put_result(&found.machine, &found.at(now), &origin).await?;
         }
         tx.commit().await?;
         Ok(now)
@@ -328,18 +329,21 @@ pub(super) fn target(record: &HostRecord, entry: &JournalEntry) -> String {
     open.map(name).collect::<Vec<_>>().join(" ")
 }
 
-/// Removes the findings about an action's machines that the action makes stale.
-pub(crate) async fn forget_stale(
+/// The facts that an action makes stale become unknown, and belong to it from now on; `number` is its journal line.
+pub(crate) async fn await_results(
     tx: &mut Tx,
     record: &HostRecord,
     spec: &ActionSpec,
     action: &Action,
+    number: Option<u32>,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     for machine in machines(record, action) {
+        let origin = Origin::new(spec.name, number, &record.life, &machine);
         for fact in spec.stales {
             // A service's work for a DPU can have findings about the host.
             let machine = if spec.kind == Kind::Service { machine_of(*fact, record, &machine) } else { &machine };
-            tx.remove_finding(machine, *fact).await?;
+            tx.await_result(machine, (*fact).into(), &origin, now).await?;
         }
     }
     Ok(())

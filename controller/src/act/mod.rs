@@ -24,14 +24,16 @@ pub(crate) use archive::last_to_archive;
 pub(crate) use begun_work::{FailedWork, failed_work};
 pub(crate) use by_hand::done_by_hand;
 pub(crate) use image::{ImagePlan, event_of_task, image_order};
-pub(crate) use journal::{Journal, PriorRun, Step, forget_stale};
+pub(crate) use journal::{Journal, PriorRun, Step, await_results};
 pub(crate) use registry::{
     ActionSpec, FIND_SKU_MATCH, Kind, RESTART_DPU, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, is_for_service,
     is_latest_suppression, is_suppression, known_actions, service_action_names, spec,
 };
 pub(crate) use remote::{BmcContext, NewPasswords, Progress, Remote};
 pub(crate) use target::is_of_dpu;
-pub(crate) use work::{WorkFault, check_report, end_work_of, expire_work, lease, work_has_failed, work_is_done};
+pub(crate) use work::{
+    WorkFault, check_report, end_work_of, expire_work, lease, origin_of, work_has_failed, work_is_done,
+};
 
 use bmc::BmcError;
 

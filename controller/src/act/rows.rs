@@ -8,7 +8,9 @@ use super::{
 };
 use crate::{
     Timestamp,
-    store::{AppliedReport, ApplyMode, Finding, FindingId, HealthAlert, HealthReport, HostRecord, RequestKind, Tx},
+    store::{
+        AppliedReport, ApplyMode, Finding, FindingId, HealthAlert, HealthReport, HostRecord, Origin, RequestKind, Tx,
+    },
 };
 
 /// Who decides, in the history of instances.
@@ -123,7 +125,7 @@ impl Rows {
             Self::Note(fact) | Self::Deny(fact) => {
                 let finding = Finding::new(fact, matches!(self, Self::Note(_)), now);
                 for machine in machines(record, action) {
-                    tx.put_finding(&machine, &finding).await?;
+                    tx.put_result(&machine, &finding, &Origin::new(&action.name, None, &record.life, &machine)).await?;
                 }
             }
             Self::BeginDecommissioning => {

@@ -9,7 +9,7 @@ use super::{event_of_task, is_for_service, journal::JournalEntry, spec};
 use crate::{
     Timestamp,
     store::{
-        ActionStatus, Event, EventKind, Finding, HostRecord, Result as Stored, Tx, WorkEnd, WorkLease, WorkOrder,
+        ActionStatus, Event, EventKind, HostRecord, Life, Origin, Result as Stored, Tx, WorkEnd, WorkLease, WorkOrder,
         WorkResult,
     },
 };
@@ -122,16 +122,14 @@ pub(crate) fn check_report(order: &WorkOrder, lease: u32) -> Result<&WorkLease, 
     }
 }
 
-/// Ends an order that is done, with its findings about machines.
-pub(crate) async fn work_is_done(
-    tx: &mut Tx,
-    order: &WorkOrder,
-    findings: &[(MachineId, Finding)],
-    now: Timestamp,
-) -> Stored<()> {
-    for (machine, finding) in findings {
-        tx.put_finding(machine, finding).await?;
-    }
+/// What the results of an open order belong to.
+pub(crate) async fn origin_of(tx: &mut Tx, order: &WorkOrder) -> Stored<Origin> {
+    let life = Life { version: order.line.state_version, ..tx.life(&order.host).await? };
+    Ok(Origin::new(&order.line.name, Some(order.line.number), &life, order.machine()))
+}
+
+/// Ends an order that is done.
+pub(crate) async fn work_is_done(tx: &mut Tx, order: &WorkOrder, now: Timestamp) -> Stored<()> {
     end(tx, order, WorkResult::Done, "", now).await
 }
 
@@ -159,7 +157,8 @@ async fn end(tx: &mut Tx, order: &WorkOrder, result: WorkResult, reason: &str, n
     let status = if result == WorkResult::Done { ActionStatus::Done } else { ActionStatus::Failed };
     tx.finish_action(&order.host, order.line.number, status, reason, now).await?;
     if let Some(event) = reported_event(order, result, reason, now) {
-        tx.put_event(order.machine(), &event).await?;
+        let origin = origin_of(tx, order).await?;
+        tx.put_result_event(order.machine(), &event, &origin).await?;
     }
     tx.store_work(&WorkOrder { end: Some(WorkEnd { result, at: now }), ..order.clone() }).await
 }

@@ -18,7 +18,7 @@ pub(super) struct Findings<'a> {
 }
 
 impl<'a> Findings<'a> {
-    /// The findings about a machine. Stale ones are not among them: they were removed when the action began.
+    /// The findings about a machine. Stale ones are not among them: an action takes them over when it begins.
     pub(super) fn of(record: &'a HostRecord, machine: &MachineId) -> Self {
         Self::by_area(record.findings.get(machine))
     }

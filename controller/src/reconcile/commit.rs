@@ -94,9 +94,9 @@ async fn change(
     for (action, spec) in changes {
         let Some(rows) = spec.rows() else { continue };
         rows.change(tx, record, action, now).await?;
-        // For work that begins at a BMC, the journal has already removed the stale facts.
+        // For work that begins at a BMC, the journal has already done this.
         if let Kind::Rows(_) = spec.kind {
-            act::forget_stale(tx, record, spec, action).await?;
+            act::await_results(tx, record, spec, action, None, now).await?;
         }
     }
     Ok(())

@@ -86,14 +86,25 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn put_event(&mut self, machine: &MachineId, event: &Event) -> Result<()> {
+        self.write_event(machine, event, None).await
+    }
+
+    pub(super) async fn write_event(
+        &mut self,
+        machine: &MachineId,
+        event: &Event,
+        origin: Option<String>,
+    ) -> Result<()> {
         sqlx::query(
-            "INSERT INTO events (machine_id, kind, at, arguments) VALUES ($1, $2, $3, $4) \
-             ON CONFLICT (machine_id, kind) DO UPDATE SET at = excluded.at, arguments = excluded.arguments",
+            "INSERT INTO events (machine_id, kind, at, arguments, origin) VALUES ($1, $2, $3, $4, $5) \
+             ON CONFLICT (machine_id, kind) DO UPDATE SET at = excluded.at, arguments = excluded.arguments, \
+             origin = excluded.origin",
         )
         .bind(machine.as_str())
         .bind(event.kind.to_string())
         .bind(micros(event.at))
         .bind(to_json("arguments", &event.arguments)?)
+        .bind(origin)
         .execute(self.changing_only(machine, Parts::EVENTS))
         .await
         .map_err(failed("recording an event"))?;

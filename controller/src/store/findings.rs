@@ -102,19 +102,30 @@ impl Finding {
 }
 
 impl Tx {
-    /// Records a finding; the last of each name is kept.
+    /// Records a finding; the last of each name is kept. If an action has made the fact stale, it belongs to that.
     ///
     /// # Errors
     /// If the database fails.
     pub async fn put_finding(&mut self, machine: &MachineId, finding: &Finding) -> Result<()> {
+        self.write_finding(machine, finding, None).await
+    }
+
+    pub(super) async fn write_finding(
+        &mut self,
+        machine: &MachineId,
+        finding: &Finding,
+        origin: Option<String>,
+    ) -> Result<()> {
         sqlx::query(
-            "INSERT INTO findings (machine_id, name, value, at) VALUES ($1, $2, $3, $4) \
-             ON CONFLICT (machine_id, name) DO UPDATE SET value = excluded.value, at = excluded.at",
+            "INSERT INTO findings (machine_id, name, value, at, origin) VALUES ($1, $2, $3, $4, $5) \
+             ON CONFLICT (machine_id, name) DO UPDATE SET value = excluded.value, at = excluded.at, awaited = 0, \
+             origin = COALESCE(excluded.origin, CASE WHEN findings.asked_at IS NOT NULL THEN findings.origin END)",
         )
         .bind(machine.as_str())
         .bind(&finding.name)
         .bind(to_json("value", &finding.value)?)
         .bind(micros(finding.at))
+        .bind(origin)
         .execute(self.changing_only(machine, Parts::FINDINGS))
         .await
         .map_err(failed("recording a finding"))?;
@@ -140,11 +151,12 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn findings(&mut self, machine: &MachineId) -> Result<Vec<Finding>> {
-        let rows = sqlx::query("SELECT name, value, at FROM findings WHERE machine_id = $1 ORDER BY name")
-            .bind(machine.as_str())
-            .fetch_all(&mut *self.inner)
-            .await
-            .map_err(failed("reading findings"))?;
+        let rows =
+            sqlx::query("SELECT name, value, at FROM findings WHERE machine_id = $1 AND awaited = 0 ORDER BY name")
+                .bind(machine.as_str())
+                .fetch_all(&mut *self.inner)
+                .await
+                .map_err(failed("reading findings"))?;
         rows.iter().map(|row| read_finding(&Row(row))).collect()
     }
 }

@@ -128,13 +128,13 @@ impl Tx {
             insert(&mut record.health, row, applied, |one, other| one.report.source < other.report.source)
         })
         .await?;
-        let events = "SELECT * FROM events WHERE machine_id IN ($)";
+        let events = "SELECT machine_id, kind, at, arguments FROM events WHERE machine_id IN ($)";
         self.fill(found, Parts::EVENTS, MACHINE, events, |record, row| {
             let Some(event) = read_event(row)? else { return Ok(()) };
             insert(&mut record.events, row, event, |one, other| one.kind.to_string() < other.kind.to_string())
         })
         .await?;
-        let findings = "SELECT * FROM findings WHERE machine_id IN ($)";
+        let findings = "SELECT machine_id, name, value, at FROM findings WHERE awaited = 0 AND machine_id IN ($)";
         self.fill(found, Parts::FINDINGS, MACHINE, findings, |record, row| {
             insert(&mut record.findings, row, read_finding(row)?, |one, other| one.name < other.name)
         })

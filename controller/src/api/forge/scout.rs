@@ -155,7 +155,7 @@ impl ForgeService {
     async fn end_order(&self, mut tx: Tx, order: &WorkOrder, fault: Option<&str>) -> Result<(), Status> {
         let now = Timestamp::now();
         match fault {
-            None => act::work_is_done(&mut tx, order, &[], now).await,
+            None => act::work_is_done(&mut tx, order, now).await,
             Some("") => act::work_has_failed(&mut tx, order, "the discovery image does not say why", now).await,
             Some(fault) => act::work_has_failed(&mut tx, order, fault, now).await,
         }

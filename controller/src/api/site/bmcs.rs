@@ -19,18 +19,19 @@ impl SiteService {
             let told = bmc_query.ask(&record).await;
             record.findings.extend(told);
         }
+        let results = if request.ask { Vec::new() } else { self.results(&record).await.unwrap_or_default() };
         let host = (&record.host.name, &record.host.id, &record.host.bmc);
         let machines = [host].into_iter().chain(record.dpus.iter().map(|dpu| (&dpu.name, &dpu.id, &dpu.bmc)));
         let machines = machines.filter(|(_, _, bmc)| !bmc.url.is_empty());
         let bmcs = machines.map(|(name, id, bmc)| {
             let found = record.findings.get(id).map(Vec::as_slice).unwrap_or_default();
-            answers(name, bmc, found)
+            answers(name, bmc, found, &results)
         });
         Ok(site::HostBmcs { bmcs: bmcs.collect() })
     }
 }
 
-fn answers(machine: &str, bmc: &Bmc, found: &[Finding]) -> site::BmcAnswers {
+fn answers(machine: &str, bmc: &Bmc, found: &[Finding], results: &[site::ActionResult]) -> site::BmcAnswers {
     let one = |id: FindingId| found.iter().find(|finding| finding.is(id));
     let fault = one(FindingId::BMC_FAULT).map(|fault| (reasons_for_missing(&text(&fault.value)), fault.at));
     let fault = fault.filter(|(fault, _)| !fault.is_empty());
@@ -38,6 +39,10 @@ fn answers(machine: &str, bmc: &Bmc, found: &[Finding]) -> site::BmcAnswers {
     let is_current = one(rules::Bmc::bios_setup.into()).or(one(rules::Dpu::bios_setup.into())).is_some();
     let differences = one(FindingId::BIOS_DIFFERENCES).filter(|_| is_current);
     let mut answers: Vec<_> = found.iter().filter_map(answer).collect();
+    for answer in &mut answers {
+        let result = results.iter().find(|result| result.machine == machine && result.name == answer.name);
+        answer.belongs_to = result.map(|result| result.belongs_to.clone()).unwrap_or_default();
+    }
     answers.sort_by(|one, other| one.name.cmp(&other.name));
     site::BmcAnswers {
         machine: machine.to_owned(),
@@ -66,10 +71,11 @@ fn answer(found: &Finding) -> Option<site::BmcAnswer> {
         _ => return None,
     };
     let (value, learned_at) = (text(&found.value), found.at.to_string());
-    Some(site::BmcAnswer { name: name.to_owned(), value, learned_at })
+    Some(site::BmcAnswer { name: name.to_owned(), value, learned_at, belongs_to: String::new() })
 }
 
-fn text(value: &Value) -> String {
+/// A finding's value for people.
+pub(super) fn text(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::String(text) => text.clone(),

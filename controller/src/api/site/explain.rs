@@ -39,7 +39,10 @@ impl SiteService {
         let held = summary::alerts(&record).into_iter().filter(|alert| alert.source == HELD_SOURCE);
         let untold: Vec<_> = held.filter(|alert| !answer.alerts.contains(alert)).collect();
         answer.alerts.extend(untold);
-        Ok(answer)
+        // Only the database has these; the explanation is worth having without them.
+        let mut results = self.results(&record).await.unwrap_or_default();
+        results.retain(|result| answer.arms.iter().flat_map(|arm| &arm.facts).any(|read| read.name == result.name));
+        Ok(site::Explanation { results, ..answer })
     }
 }
 

@@ -72,6 +72,7 @@ impl SiteService {
         let mut tx = self.store.read().await.map_err(from_store)?;
         let actions = tx.actions(&record.host.id, MAX_LINES).await.map_err(from_store)?;
         drop(tx);
+        let results = self.results(&record).await.map_err(from_store)?;
         let status = |action: &Action| match action.status {
             // Other open work belongs to a state that the host, or its DPU, has left.
             ActionStatus::Intended if act::is_for_service(&action.name) => {
@@ -81,6 +82,7 @@ impl SiteService {
             status => status.to_string(),
         };
         let actions = actions.into_iter().map(|action| site::Action {
+            number: action.number,
             status: status(&action),
             name: action.name,
             target: action.target,
@@ -100,6 +102,7 @@ impl SiteService {
             mac: record.host.mac.clone(),
             actions: actions.collect(),
             undeclared: self.judge().undeclared(&record),
+            results,
             work: work::of_host(&record),
             quarantine_reason: record.host.quarantine.and_then(|quarantine| quarantine.reason).unwrap_or_default(),
         })

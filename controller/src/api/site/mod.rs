@@ -12,6 +12,7 @@ mod hosts;
 mod instances;
 mod page;
 mod requests;
+mod results;
 mod rule_packs;
 mod security_groups;
 mod summary;

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt::Display, str::FromStr};
 use proto::{MachineId, site};
 use tonic::Status;
 
-use super::{SiteService, answer::from_store};
+use super::{SiteService, answer::from_store, results, work};
 use crate::{
     Timestamp,
     access::Caller,
@@ -158,8 +158,13 @@ impl SiteService {
             }
             Some(kind) => record_event(&mut tx, caller, &machine, &Event { kind, at: now, arguments }).await?,
             None => {
+                let order = arguments.remove("order");
                 let finding = reported_fact(&event.kind, &arguments, machine == host.id, now)?;
-                tx.put_finding(&machine, &finding).await.map_err(from_store)?;
+                let order = match order {
+                    Some(order) => Some(work::asking_for(&mut tx, &order, &finding.name, &host.id, &machine).await?),
+                    None => None,
+                };
+                results::record(&mut tx, &machine, &finding, order.as_ref()).await?;
             }
         }
         tx.describe(format!("reported {}", event.kind));
@@ -178,7 +183,7 @@ async fn record_event(tx: &mut Tx, caller: &Caller, machine: &MachineId, event: 
         Some((order, _)) if event.says_failed() => {
             act::work_has_failed(tx, order, &format!("the event `{}` says so", event.kind), event.at).await
         }
-        Some((order, _)) => act::work_is_done(tx, order, &[], event.at).await,
+        Some((order, _)) => act::work_is_done(tx, order, event.at).await,
         None if is_result && matches!(caller, Caller::Machine(_)) => {
             let (name, kind) = (&record.host.name, event.kind);
             return Err(Status::failed_precondition(format!("{name} has no open work order whose result is `{kind}`")));

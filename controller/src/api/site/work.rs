@@ -6,13 +6,13 @@ use proto::{MachineId, site};
 use rules::Argument;
 use tonic::Status;
 
-use super::{SiteService, answer::from_store, summary::time};
+use super::{SiteService, answer::from_store, results, summary::time};
 use crate::{
     Timestamp,
     access::Caller,
     act::{self, JournalEntry, WorkFault},
     facts,
-    store::{Dpu, Finding, Host, HostRecord, Tx, WorkLease, WorkOrder},
+    store::{Dpu, Finding, Host, HostRecord, Tx, WorkLease, WorkOrder, WorkResult},
 };
 
 /// Length of a lease in seconds if the request names none.
@@ -84,11 +84,11 @@ impl SiteService {
                 tx.store_work(&order).await
             }
             Some(Report::Done(done)) => {
-                let mut findings = Vec::new();
                 for fact in &done.facts {
-                    findings.push(finding(&mut tx, &order, fact, now).await?);
+                    let (machine, found) = finding(&mut tx, &order, fact, now).await?;
+                    results::record(&mut tx, &machine, &found, Some(&order)).await?;
                 }
-                act::work_is_done(&mut tx, &order, &findings, now).await
+                act::work_is_done(&mut tx, &order, now).await
             }
             Some(Report::Failed(failed)) => {
                 if failed.reason.trim().is_empty() {
@@ -200,6 +200,28 @@ async fn finding(
     };
     let missing = || wrong(format!("`{}` needs `dpu`, one of those that the work is for", fact.name));
     Ok((dpu.ok_or_else(missing)?.id, found))
+}
+
+/// The order that an observer names with a fact about a machine of this host: one that is open or done, and tells it.
+pub(super) async fn asking_for(
+    tx: &mut Tx,
+    order: &str,
+    fact: &str,
+    host: &MachineId,
+    machine: &MachineId,
+) -> Result<WorkOrder, Status> {
+    let order = tx.find_work(order).await.map_err(from_store)?;
+    let dpus = JournalEntry::of(&order.line).dpus;
+    let is_for_it = machine == host || dpus.is_empty() || dpus.iter().any(|id| id == machine.as_str());
+    if order.host != *host || !is_for_it || !tells(&order).contains(&fact) {
+        return Err(Status::invalid_argument(format!("order {} does not ask for `{fact}` of this machine", order.id)));
+    }
+    match order.end.filter(|end| end.result != WorkResult::Done) {
+        Some(end) => {
+            Err(refused(WorkFault::Late { work: format!("order {}", order.id), result: end.result, at: end.at }))
+        }
+        None => Ok(order),
+    }
 }
 
 fn tells(order: &WorkOrder) -> Vec<&'static str> {

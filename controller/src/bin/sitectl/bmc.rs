@@ -26,10 +26,10 @@ fn one(bmc: &BmcAnswers, now: SystemTime) -> String {
     ])];
     let row = |answer: &BmcAnswer| {
         let value = if answer.value.is_empty() { "unknown" } else { &answer.value };
-        [answer.name.clone(), value.to_owned(), ago(&answer.learned_at, now)]
+        [answer.name.clone(), value.to_owned(), ago(&answer.learned_at, now), answer.belongs_to.clone()]
     };
     let none = "nothing has been read yet: use --ask";
-    parts.push(table(["ANSWER", "VALUE", "LEARNED"], bmc.answers.iter().map(row).collect(), none));
+    parts.push(table(["ANSWER", "VALUE", "LEARNED", "BELONGS TO"], bmc.answers.iter().map(row).collect(), none));
     if !bmc.bios_differences.is_empty() {
         let rows = bmc.bios_differences.iter();
         let rows = rows.map(|found| [found.attribute.clone(), found.is.clone(), found.should_be.clone()]);

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, SystemTime};
 
-use proto::site::{Alert, ArmTrace, Explanation, FactSeen};
+use proto::site::{ActionResult, Alert, ArmTrace, Explanation, FactSeen};
 
 use types::one_line;
 
 use crate::{
-    output::{ago, clock, fields, span},
+    output::{ago, clock, fields, span, table},
     work,
 };
 
@@ -29,6 +29,9 @@ pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
     }
     if !answer.facts.is_empty() {
         parts.push(format!("because\n{}", facts(&answer.facts)));
+    }
+    if !answer.results.is_empty() {
+        parts.push(results(&answer.results, now));
     }
     if !answer.alerts.is_empty() {
         parts.push(alerts(&answer.alerts, now));
@@ -54,6 +57,14 @@ pub(crate) fn since(at: &str, limit_seconds: u64, exceeded: bool, now: SystemTim
     };
     let late = if exceeded { " EXCEEDED" } else { "" };
     format!("{}  ({}{limit}{late})", clock(at), ago(at, now))
+}
+
+/// Results with their actions.
+pub(crate) fn results(results: &[ActionResult], now: SystemTime) -> String {
+    let row = |it: &ActionResult| {
+        [it.name.clone(), it.machine.clone(), one_line(&it.value), ago(&it.learned_at, now), it.belongs_to.clone()]
+    };
+    table(["RESULT", "OF", "VALUE", "LEARNED", "BELONGS TO"], results.iter().map(row).collect(), "")
 }
 
 /// Names that are ignored, one per line.

@@ -271,11 +271,21 @@ fn show(host: &HostDetail) -> String {
     if !host.undeclared.is_empty() {
         parts.push(explain::undeclared(&host.undeclared));
     }
+    if !host.results.is_empty() {
+        parts.push(explain::results(&host.results, now));
+    }
     if !host.actions.is_empty() {
         let rows = host.actions.iter().map(|action| {
-            [clock(&action.at), action.name.clone(), action.target.clone(), action.status.clone(), action.error.clone()]
+            [
+                action.number.to_string(),
+                clock(&action.at),
+                action.name.clone(),
+                action.target.clone(),
+                action.status.clone(),
+                action.error.clone(),
+            ]
         });
-        parts.push(table(["AT", "ACTION", "TARGET", "STATUS", "ERROR"], rows.collect(), ""));
+        parts.push(table(["#", "AT", "ACTION", "TARGET", "STATUS", "ERROR"], rows.collect(), ""));
     }
     parts.join("\n\n")
 }

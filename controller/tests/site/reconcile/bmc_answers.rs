@@ -62,6 +62,13 @@ async fn what_rules_asked_for_stays_to_be_read() {
     .await;
     let known = answers(&site, &running, false).await;
     assert!(known.answers.iter().all(|answer| !answer.learned_at.is_empty()));
+    let job = known.answers.iter().find(|answer| answer.name == "bmc.bios_job_state").unwrap();
+    let last = site.record(1).await.actions.into_iter().find(|line| line.name == "redfish.machine_setup").unwrap();
+    let (number, stay) = (last.number, last.state_version.number());
+    assert_eq!(
+        job.belongs_to,
+        format!("redfish.machine_setup #{number} in HostInit/WaitingForPlatformConfiguration (V{stay})")
+    );
     running.stop().await;
 }
 

@@ -19,6 +19,7 @@ mod power_cycle;
 mod rack;
 mod reports;
 mod restarts;
+mod results;
 mod services;
 mod tenants;
 mod vendors;

@@ -74,7 +74,7 @@ impl ManagedSite {
     }
 }
 
-fn done(facts: &[(&str, &str)]) -> Report {
+pub(super) fn done(facts: &[(&str, &str)]) -> Report {
     let fact = |(name, value): &(&str, &str)| site::ReportedFact {
         name: (*name).into(),
         value: (*value).into(),

@@ -1,0 +1,119 @@
+//! Which action of which stay a finding or an event belongs to.
+//!
+//! An action takes over the facts that it makes stale when it begins: their values are gone, and what is learned next
+//! belongs to it. So every stored value counts, and records in memory need no origins.
+
+use std::fmt;
+
+use proto::MachineId;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{
+    Event, Finding, FindingId, Life, Parts, Result, Tx,
+    error::failed,
+    events::read_event,
+    row::{Row, micros, to_json},
+};
+use crate::Timestamp;
+
+/// One run of an action.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Origin {
+    pub(crate) action: String,
+    /// Its line in the host's journal; actions that only change rows have none.
+    pub(crate) number: Option<u32>,
+    state: String,
+    /// Number of the host's state version.
+    version: u64,
+}
+
+impl Origin {
+    /// A run in the present stay of a host, or of one of its DPUs.
+    pub(crate) fn new(action: &str, number: Option<u32>, life: &Life, machine: &MachineId) -> Self {
+        let state = life.dpus.get(machine.as_str()).map_or(&life.state, |own| &own.state);
+        Self { action: action.to_owned(), number, state: state.to_string(), version: life.version.number() }
+    }
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let number = self.number.map(|number| format!(" #{number}")).unwrap_or_default();
+        write!(f, "{}{number} in {} (V{})", self.action, self.state, self.version)
+    }
+}
+
+/// A fact or an event that belongs to an action.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct ActionResult {
+    pub(crate) name: String,
+    /// Null while it is unknown.
+    pub(crate) value: Value,
+    pub(crate) at: Timestamp,
+    pub(crate) origin: Origin,
+    /// When an action last made it stale.
+    pub(crate) asked_at: Option<Timestamp>,
+}
+
+const WRITING: &str = "recording the result of an action";
+
+impl Tx {
+    /// Makes a fact unknown; its next values belong to this action.
+    pub(crate) async fn await_result(
+        &mut self,
+        machine: &MachineId,
+        id: FindingId,
+        origin: &Origin,
+        now: Timestamp,
+    ) -> Result<()> {
+        sqlx::query(
+            "INSERT INTO findings (machine_id, name, value, at, origin, asked_at, awaited) \
+             VALUES ($1, $2, 'null', $3, $4, $3, 1) ON CONFLICT (machine_id, name) DO UPDATE \
+             SET value = 'null', at = excluded.at, origin = excluded.origin, asked_at = excluded.at, awaited = 1",
+        )
+        .bind(machine.as_str())
+        .bind(id.name())
+        .bind(micros(now))
+        .bind(to_json("origin", origin)?)
+        .execute(self.changing_only(machine, Parts::FINDINGS))
+        .await
+        .map_err(failed(WRITING))?;
+        Ok(())
+    }
+
+    /// Records what an action has found.
+    pub(crate) async fn put_result(&mut self, machine: &MachineId, finding: &Finding, origin: &Origin) -> Result<()> {
+        self.write_finding(machine, finding, Some(to_json("origin", origin)?)).await
+    }
+
+    /// Records the event with which an action has ended.
+    pub(crate) async fn put_result_event(&mut self, machine: &MachineId, event: &Event, origin: &Origin) -> Result<()> {
+        self.write_event(machine, event, Some(to_json("origin", origin)?)).await
+    }
+
+    /// The results about a host or DPU, by name, also those that are still awaited.
+    pub(crate) async fn results(&mut self, machine: &MachineId) -> Result<Vec<ActionResult>> {
+        let reading = failed("reading the results of actions");
+        let mut results = Vec::new();
+        let findings = sqlx::query("SELECT * FROM findings WHERE machine_id = $1 AND origin IS NOT NULL");
+        let findings = findings.bind(machine.as_str()).fetch_all(&mut *self.inner).await.map_err(&reading)?;
+        for row in findings.iter().map(Row) {
+            results.push(ActionResult {
+                name: row.text("name")?,
+                value: row.json("value")?,
+                at: row.timestamp("at")?,
+                origin: row.json("origin")?,
+                asked_at: row.timestamp_if_any("asked_at")?,
+            });
+        }
+        let events = sqlx::query("SELECT * FROM events WHERE machine_id = $1 AND origin IS NOT NULL");
+        let events = events.bind(machine.as_str()).fetch_all(&mut *self.inner).await.map_err(&reading)?;
+        for row in events.iter().map(Row) {
+            let Some(event) = read_event(&row)? else { continue };
+            let (name, value) = (event.kind.to_string(), if event.says_failed() { "failed" } else { "done" }.into());
+            results.push(ActionResult { name, value, at: event.at, origin: row.json("origin")?, asked_at: None });
+        }
+        results.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(results)
+    }
+}
