@@ -103,7 +103,8 @@ pub(crate) fn finding_of(name: &str, text: &str, at: Timestamp) -> Result<Findin
         .into_iter()
         .find(|fact| name.split_once('.').is_some_and(|(area, rest)| fact.area == area && fact.name == rest));
     let fact = fact.ok_or_else(|| FindingFault::Unknown { name: short(name) })?;
-    if fact.derived || fact.supplier.is_own() {
+    // Those of the discovery image follow from its events.
+    if fact.derived || fact.supplier.is_own() || fact.supplier == Supplier::DiscoveryImage {
         return Err(FindingFault::Own { name: name.to_owned(), supplier: fact.supplier });
     }
     let value = match fact.kind {

@@ -87,6 +87,7 @@ impl<K: Copy + Display> Signature<K> {
                         did_you_mean(&short, values)
                     )
                 }
+                Some(value) if *needed && value.trim().is_empty() => " not to be empty".to_owned(),
                 None if *needed && !values.is_empty() => did_you_mean("", values),
                 None if *needed => String::new(),
                 _ => continue,

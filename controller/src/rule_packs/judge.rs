@@ -8,7 +8,7 @@ use rules::{Decision, Prevented, RuleSet, Snapshot, TenantState};
 
 use crate::{
     ActiveRules, Timestamp, facts,
-    store::{HELD_SOURCE, HealthReport, HostRecord},
+    store::{HELD_SOURCE, HealthReport, HostRecord, Request},
 };
 
 /// Why a host that may still have data of its last tenant is refused.
@@ -56,6 +56,13 @@ impl Judge {
         }
         let instance = if host.instance.is_some() { " with an instance" } else { "" };
         Some(format!("the rules do not do that in state {}{instance}", snapshot.state.path))
+    }
+
+    /// Whether the host's lifecycle has ended in a state that ignores this request, so that no later one can serve it.
+    pub(crate) fn never_serves(&self, host: &HostRecord, request: &Request) -> bool {
+        let rules = self.rules.current();
+        let with = |requests| without_timer(rules.decision(&self.snapshot(&HostRecord { requests, ..host.clone() }))).0;
+        rules.is_terminal(&host.life.state) && with(Vec::new()) == with(vec![request.clone()])
     }
 
     /// Why a host that looks free cannot be allocated.

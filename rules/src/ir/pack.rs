@@ -157,6 +157,12 @@ impl Pack {
         self.state(path).is_some_and(|state| state.of_dpu)
     }
 
+    /// Whether a host's lifecycle ends in this state.
+    #[must_use]
+    pub fn is_terminal(&self, path: &StatePath) -> bool {
+        self.state(path).is_some_and(|state| state.kind == StateKind::Terminal)
+    }
+
     /// Names of the actions that arms may call.
     pub fn actions(&self) -> impl Iterator<Item = &str> {
         self.actions.keys().map(|name| &**name)

@@ -30,16 +30,20 @@ impl SiteService {
         }
         let mut tx = self.store.write().await.map_err(from_store)?;
         let host = tx.find_host(&request.host).await.map_err(from_store)?;
-        if !request.withdraw {
+        if request.withdraw {
+            tx.remove_request(&host.id, wanted.kind).await.map_err(from_store)?;
+        } else {
             let record = tx.host_record(&host.id).await.map_err(from_store)?;
             if let Some(why) = self.why_ineffective(&record, wanted.kind, &arguments) {
                 return Err(Status::failed_precondition(format!("{} {why}", host.name)));
             }
-        }
-        if request.withdraw {
-            tx.remove_request(&host.id, wanted.kind).await.map_err(from_store)?;
-        } else {
             let asked = Request { kind: wanted.kind, at: Timestamp::now(), arguments };
+            if asked.kind != RequestKind::ForceDelete && self.judge().never_serves(&record, &asked) {
+                let (name, state, kind) = (&host.name, &record.life.state, asked.kind);
+                return Err(Status::failed_precondition(format!(
+                    "{name} has ended in {state}, where the rules do no `{kind}`"
+                )));
+            }
             tx.put_request(&host.id, &asked).await.map_err(from_store)?;
         }
         let did = if request.withdraw { "withdrew the request" } else { "requested" };
@@ -178,6 +182,15 @@ impl SiteService {
 /// report no other results.
 async fn record_event(tx: &mut Tx, caller: &Caller, machine: &MachineId, event: &Event) -> Result<(), Status> {
     let record = tx.record_of_machine(machine).await.map_err(from_store)?;
+    let is_read = match event.kind {
+        EventKind::Discovered => true,
+        EventKind::Booted => *machine != record.host.id,
+        _ => *machine == record.host.id,
+    };
+    if !is_read {
+        let fault = if *machine == record.host.id { "needs the argument `dpu`" } else { "is not an event of a DPU" };
+        return Err(Status::invalid_argument(format!("event `{}` {fault}", event.kind)));
+    }
     let is_result = matches!(event.kind, EventKind::Cleaned | EventKind::Validated);
     match act::image_order(&record, machine).filter(|(_, task)| act::event_of_task(*task) == Some(event.kind)) {
         Some((order, _)) if event.says_failed() => {
@@ -250,6 +263,15 @@ async fn record_dhcp_suppressed(
             let fault =
                 format!("order {} does not ask for addresses of {} to be refused now", order.id, record.host.name);
             return Err(Status::failed_precondition(fault));
+        }
+        let mac = arguments.get("mac").map(String::as_str).unwrap_or_default();
+        let mut bmcs = std::iter::once(&record.host.bmc).chain(record.dpus.iter().map(|dpu| &dpu.bmc));
+        if bmcs.any(|bmc| bmc.mac.eq_ignore_ascii_case(mac)) != (order.line.name == act::SUPPRESS_BMC_DHCP) {
+            return Err(Status::invalid_argument(format!(
+                "`{}` is not for MAC `{}`",
+                order.line.name,
+                mac.escape_default()
+            )));
         }
     }
     record_mac(tx, record, arguments, DhcpReport::Refused(now.micros()), now).await.map(drop)

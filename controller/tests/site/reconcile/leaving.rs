@@ -101,6 +101,8 @@ async fn a_refusal_for_an_earlier_order_does_not_count() {
     .await;
     let refused = site.event("dhcp_suppressed", &[("mac", &mac), ("request", &former)]).await.unwrap_err();
     assert!(refused.message().contains("does not ask for addresses of host-1 to be refused now"), "{refused:?}");
+    let refused = site.event("dhcp_suppressed", &[("mac", "02:00:00:01:01:01"), ("request", &order().await)]).await;
+    assert_eq!(refused.unwrap_err().message(), "`suppress.oob_dhcp` is not for MAC `02:00:00:01:01:01`");
     site.event("dhcp_suppressed", &[("mac", &mac), ("request", &order().await)]).await.unwrap();
     running.stop().await;
 }
@@ -116,4 +118,15 @@ async fn a_host_with_unknown_macs_does_not_begin_to_leave() {
     let refused = site.request("decommission", &[]).await.unwrap_err();
     let unknown = "out-of-band MACs of host-1, host-1-dpu0, host-1-dpu1 and BMC MACs of host-1-dpu0, host-1-dpu1";
     assert!(refused.message().contains(unknown), "{refused:?}");
+}
+
+#[tokio::test]
+async fn a_host_that_has_left_can_only_be_deleted() {
+    let site = ManagedSite::start(1, "Decommissioning/Decommissioned").await;
+    for kind in ["host_reprovision", "dpu_reprovision", "machine_validation", "boot_configuration", "decommission"] {
+        let told = format!("host-1 has ended in Decommissioning/Decommissioned, where the rules do no `{kind}`");
+        assert_eq!(site.request(kind, &[]).await.unwrap_err().message(), told);
+    }
+    site.request("force_delete", &[]).await.unwrap();
+    assert_eq!(site.explain(1).await.next_state, "ForceDeletion");
 }

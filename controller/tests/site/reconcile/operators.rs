@@ -36,6 +36,12 @@ async fn events_facts_and_requests_are_known_by_name_or_refused() {
         ("validated", vec![("failed", "no")], "to be true or false, not `no`"),
         ("validated", vec![("result", "bad")], "event `validated` has no argument `result`"),
         ("rebooted", vec![("failed", "true")], "event `rebooted` has no argument `failed`: it has none"),
+        ("failure.cause", vec![("value", "Discovery")], "fact `failure.cause` is supplied by the controller's records"),
+        ("host.cleanup_failed", vec![("value", "true")], "is supplied by the discovery image and cannot be reported"),
+        ("validation.failed", vec![("value", "true")], "is supplied by the discovery image and cannot be reported"),
+        ("cleaned", vec![("dpu", "host-1-dpu0")], "event `cleaned` is not an event of a DPU"),
+        ("booted", vec![], "event `booted` needs the argument `dpu`"),
+        ("work_failed", vec![("action", "scout.clean"), ("reason", "")], "the argument `reason` not to be empty"),
         ("dhcp_suppressed", vec![], "needs the argument `mac`"),
     ] {
         let status = site.event(kind, &arguments).await.unwrap_err();
