@@ -26,7 +26,8 @@ state("Decommissioning/DeconfiguringHost/RebootAfterLockdown")
 
 state("Decommissioning/DeconfiguringHost/ClearSuperNicLockdown")
     .sla(minutes(40))
-    .go("Decommissioning/DeconfiguringHost/WaitForSuperNicLockdown").when(|h| h.host.supernics_managed)
+    .go("Decommissioning/DeconfiguringHost/WaitForSuperNicLockdown")
+        .when(|h| h.host.supernics_managed || h.site.supernics)
         .does("nics.unlock")
     .go("Decommissioning/DeconfiguringHost/ResetUefiSettings");
 

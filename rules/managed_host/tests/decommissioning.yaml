@@ -44,6 +44,9 @@ cases:
   - name: no SuperNICs
     facts: { state.path: Decommissioning/DeconfiguringHost/ClearSuperNicLockdown }
     expect: { go: Decommissioning/DeconfiguringHost/ResetUefiSettings, does: [] }
+  - name: the site does not say whether it has SuperNICs
+    facts: { state.path: Decommissioning/DeconfiguringHost/ClearSuperNicLockdown, site.supernics: null }
+    expect: { wait: site.supernics }
   - name: SuperNICs are told to unlock
     facts: { state.path: Decommissioning/DeconfiguringHost/ClearSuperNicLockdown, host.supernics_managed: true }
     expect: { go: Decommissioning/DeconfiguringHost/WaitForSuperNicLockdown, does: [nics.unlock] }
