@@ -49,6 +49,11 @@ async fn a_forgotten_task_is_looked_at_from_the_other_side() {
             None => site.until(1, "the next step", |record| !record.life.outcome.reason.contains("image")).await,
             Some(why) => site.until(1, "the reason", |record| record.life.outcome.reason.ends_with(why)).await,
         }
+        let status = if ends.is_some() { ActionStatus::Failed } else { ActionStatus::Done };
+        assert_eq!(journal(&site, INSTALL).await, (status, ends.unwrap_or_default().to_owned()));
+        if ends.is_none() {
+            site.until_state(1, "DPUInit/Init").await;
+        }
         running.stop().await;
     }
 }

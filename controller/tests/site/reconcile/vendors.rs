@@ -248,6 +248,8 @@ async fn a_host_that_is_taken_over_in_ready_is_left_alone() {
         tokio::time::sleep(Duration::from_secs(2)).await;
         let bmc = site.vendor();
         assert_eq!((site.state(1).await.as_str(), bmc.boots(), bmc.changes()), ("Ready", 0, Vec::new()), "{vendor}");
+        let mut found = site.record(1).await.findings.into_values().flatten();
+        assert_eq!(found.find(|found| found.name == "host.bios_password_set"), None, "{vendor}: nobody has told");
         running.stop().await;
     }
 }
@@ -294,5 +296,16 @@ async fn a_bios_that_takes_no_settings_fails_after_three_recoveries() {
     // It does not cure itself: the BIOS is still wrong.
     tokio::time::sleep(Duration::from_secs(2)).await;
     assert_eq!(site.state(1).await, "Failed");
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_failed_job_costs_one_recovery() {
+    let site = ManagedSite::of_vendor("dell", false, "HostInit/WaitingForPlatformConfiguration").await;
+    site.vendor().set_faults(|faults| faults.failing_jobs = 1);
+    let running = site.reconcile(settings());
+    with_discovery_image(&site, "Ready").await;
+    let path = site.path(1).await;
+    assert_eq!(path.iter().filter(|state| state.ends_with("HandleBiosJobFailure")).count(), 1, "{path:#?}");
     running.stop().await;
 }

@@ -10,7 +10,7 @@ use proto::{
 use tonic::{Code, Request, Status};
 
 use crate::support::{
-    Database, TestSite, config, dpu, healthy, host, new_hosts, ready_site, refused, site_text, start,
+    Database, TestSite, config, dpu, eventually, healthy, host, new_hosts, ready_site, refused, site_text, start,
 };
 
 on_each_database! {
@@ -219,6 +219,14 @@ async fn a_deleted_host_stays_deleted_though_the_site_file_has_it() {
     tx.forget_host(&host(1)).await.unwrap();
     tx.commit().await.unwrap();
     store.close().await;
+
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_site-controller"));
+    command.arg("--config").arg(dir.path().join("config.toml"));
+    let mut program = testbed::Process::new("controller", command, dir.path().join("log"));
+    program.start().unwrap();
+    let said = "still stands in the site file: it stays deleted until `sitectl host restore host-1`";
+    eventually("the start to name it", async || program.log().contains(said)).await;
+    program.stop().await;
 
     let daemon = start(dir.path(), config(dir.path(), "")).await;
     let mut site = daemon.operators().await;
