@@ -1,6 +1,6 @@
 //! Facts about host, DPUs, BMCs, firmware and health. For [`super::snapshot`] alone.
 
-use super::{AGENT_SOURCE, events::event_at, findings::Findings, journal};
+use super::{AGENT_SOURCE, findings::Findings, journal};
 use crate::{
     Timestamp, act,
     store::{AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind},
@@ -11,7 +11,7 @@ fn micros(at: Option<Timestamp>) -> Option<u64> {
 }
 
 pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
-    let event = |kinds: &[EventKind]| micros(event_at(record, &record.host.id, kinds));
+    let event = |kinds: &[EventKind]| micros(record.event_at(&record.host.id, kinds));
     let events = record.events.get(&record.host.id).into_iter().flatten();
     let cleanup_failed = events.filter(|event| event.kind == EventKind::Cleaned).any(Event::says_failed);
     // A DPU that the instance needs counts even if the site knows none at its position.
@@ -48,7 +48,7 @@ pub(super) fn bmc(found: &Findings<'_>) -> rules::Bmc {
 }
 
 pub(super) fn firmware(record: &HostRecord, found: &Findings<'_>) -> rules::Firmware {
-    let event = |kinds: &[EventKind]| micros(event_at(record, &record.host.id, kinds));
+    let event = |kinds: &[EventKind]| micros(record.event_at(&record.host.id, kinds));
     rules::Firmware {
         explored_at: event(&[EventKind::Explored]).max(micros(found.at(FindingId::FIRMWARE_READ))),
         failed_at: event(&[EventKind::UpgradeFailed]),
@@ -69,7 +69,7 @@ pub(super) fn failure(record: &HostRecord) -> rules::Failure {
 
 pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::Dpu {
     let found = Findings::of(record, &dpu.id);
-    let event = |kinds: &[EventKind]| event_at(record, &dpu.id, kinds);
+    let event = |kinds: &[EventKind]| record.event_at(&dpu.id, kinds);
     let own = record.life.dpus.get(dpu.id.as_str());
     let since = own.map_or_else(|| Timestamp::from_micros(record.life.version.micros()), |own| own.since);
     let seen = record.observations.get(&dpu.id);

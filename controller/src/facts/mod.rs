@@ -7,7 +7,6 @@
 
 mod compact;
 mod decommission;
-mod events;
 mod findings;
 mod journal;
 mod kinds;

@@ -61,11 +61,16 @@ pub(super) fn validation(record: &HostRecord, found: &Findings<'_>) -> rules::Va
     let events = record.events.get(&record.host.id);
     let run =
         events.into_iter().flatten().find(|event| event.kind == EventKind::Validated && event.at.micros() > entered);
+    let mut reported: rules::Validation = found.area();
+    // They were those of an earlier inventory.
+    if found.at(rules::Validation::sku_differences) < record.event_at(&record.host.id, &[EventKind::Discovered]) {
+        reported.sku_differences = Default::default();
+    }
     rules::Validation {
         completed: run.is_some(),
         failed: run.is_some_and(Event::says_failed),
         verify_requested_at: record.request(RequestKind::BomValidation).map(|request| request.at.micros()),
         match_attempted_at: journal::last_begun(record, act::FIND_SKU_MATCH).map(Timestamp::micros),
-        ..found.area()
+        ..reported
     }
 }

@@ -5,9 +5,10 @@ use std::{collections::BTreeMap, net::IpAddr};
 use proto::MachineId;
 
 use super::{
-    Action, AppliedReport, Dpu, Event, Finding, FindingId, HeldVersions, Host, Instance, Life, Observation, Request,
-    RequestKind, WorkOrder,
+    Action, AppliedReport, Dpu, Event, EventKind, Finding, FindingId, HeldVersions, Host, Instance, Life, Observation,
+    Request, RequestKind, WorkOrder,
 };
+use crate::Timestamp;
 
 /// All data of one host at one point in time.
 #[derive(Debug, Clone, PartialEq)]
@@ -88,6 +89,11 @@ impl HostRecord {
     /// What the site has given a DPU.
     pub(crate) fn numbers_of(&self, dpu: &MachineId) -> DpuNumbers {
         self.dpu_numbers.get(dpu).copied().unwrap_or_default()
+    }
+
+    /// When the latest event of these kinds happened on the host or one of its DPUs.
+    pub(crate) fn event_at(&self, machine: &MachineId, kinds: &[EventKind]) -> Option<Timestamp> {
+        self.events.get(machine)?.iter().filter(|event| kinds.contains(&event.kind)).map(|event| event.at).max()
     }
 
     /// The last finding with this id about the host or one of its DPUs.

@@ -67,6 +67,7 @@ cases:
     facts:
       failure.cause: MeasurementsCAValidationFailed
       attestation.ek_cert_verified: true
+      attestation.signature_bad: false
       state.notes: { measuring_for: release }
     expect:
       go: PostAssignedMeasuring/WaitingForMeasurements

@@ -97,6 +97,7 @@
     bmc.boot_order_job: JID_2
     bmc.uefi_password_job: JID_3
     attestation.ek_cert_verified: true
+    attestation.signature_bad: false
     validation.sku_assigned: false
     validation.sku_match_found: false
     validation.sku_exists: false

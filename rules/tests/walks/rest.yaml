@@ -2,7 +2,7 @@
 
 - name: measurements that are no longer good
   start: Ready
-  facts: { site.attestation: true, attestation.redo: true, attestation.ek_cert_verified: true }
+  facts: { site.attestation: true, attestation.redo: true, attestation.ek_cert_verified: true, attestation.signature_bad: false }
   steps:
     - { then: Measuring/WaitingForMeasurements }
     - { facts: { attestation.measurement: pending_bundle, attestation.redo: false }, then: Measuring/PendingBundle }
@@ -11,7 +11,7 @@
 
 - name: a retired bundle, until it is replaced
   start: Measuring/WaitingForMeasurements
-  facts: { site.attestation: true, attestation.ek_cert_verified: true, attestation.measurement: retired }
+  facts: { site.attestation: true, attestation.ek_cert_verified: true, attestation.signature_bad: false, attestation.measurement: retired }
   steps:
     - { then: Failed, wait: operator }
     - { facts: { attestation.measurement: measured }, then: Ready, by: [Measuring/WaitingForMeasurements] }
@@ -21,11 +21,11 @@
   facts: { site.attestation: true, attestation.measurement: measured, attestation.ek_cert_verified: false }
   steps:
     - { then: Failed, by: [HostInit/Measuring/WaitingForMeasurements], wait: operator }
-    - { facts: { attestation.ek_cert_verified: true }, then: HostInit/WaitingForDiscovery }
+    - { facts: { attestation.ek_cert_verified: true, attestation.signature_bad: false }, then: HostInit/WaitingForDiscovery }
 
 - name: measurements that never come need an operator
   start: Measuring/WaitingForMeasurements
-  facts: { site.attestation: true, attestation.ek_cert_verified: true }
+  facts: { site.attestation: true, attestation.ek_cert_verified: true, attestation.signature_bad: false }
   steps:
     - { after: 14400, then: Failed }
     - { facts: { attestation.measurement: measured }, then: Failed, wait: operator }

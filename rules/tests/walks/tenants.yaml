@@ -115,7 +115,7 @@
     - after: 300
       then: Assigned/BootingWithDiscoveryImage
       by: [Assigned/WaitingForDpusToUp]
-    - facts: { instance.extension_services_terminated: true, attestation.ek_cert_verified: true }
+    - facts: { instance.extension_services_terminated: true, attestation.ek_cert_verified: true, attestation.signature_bad: false }
       now: [host.rebooted_at]
       then: PostAssignedMeasuring/WaitingForMeasurements
       by: [Assigned/WaitingForNetworkReconfig]

@@ -5,8 +5,12 @@ use controller::ReconcileSettings;
 use super::firmware::until_reason;
 use crate::support::{ManagedSite, bare_site, host, settings};
 
-const MEASURED: [(&str, &str); 3] =
-    [("attestation.measurement", "measured"), ("attestation.ek_cert_verified", "true"), ("attestation.redo", "false")];
+const MEASURED: [(&str, &str); 4] = [
+    ("attestation.measurement", "measured"),
+    ("attestation.ek_cert_verified", "true"),
+    ("attestation.redo", "false"),
+    ("attestation.signature_bad", "false"),
+];
 
 fn with_attestation() -> ReconcileSettings {
     ReconcileSettings { site: rules::Site { attestation: true.into(), ..bare_site() }, ..settings() }
@@ -68,5 +72,31 @@ async fn managers_of_fabrics_attach_and_detach_a_tenants_host() {
     site.serve("nvlink.detach", &[]).await;
     site.serve("infiniband.detach", &[("instance.infiniband_detached", "yes")]).await;
     site.until_state(1, "WaitingForCleanup/HostCleanup").await;
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_signature_that_nobody_has_checked_is_not_good() {
+    let site = ManagedSite::start(1, "Measuring/WaitingForMeasurements").await;
+    let running = site.reconcile(with_attestation());
+    site.serve("attestation.measure", &MEASURED[..3]).await;
+    until_reason(&site, "the service's report lacks facts").await;
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_new_inventory_is_compared_with_the_sku_again() {
+    let site = ManagedSite::start(1, "BomValidating/UpdatingInventory").await;
+    for (fact, value) in [("sku_assigned", "true"), ("sku_exists", "true"), ("sku_differences", "0")] {
+        site.event(&format!("validation.{fact}"), &[("value", value)]).await.unwrap();
+    }
+    site.event("discovered", &[]).await.unwrap();
+    let running = site.reconcile(ReconcileSettings {
+        site: rules::Site { bom_validation: true.into(), ..bare_site() },
+        ..settings()
+    });
+    until_reason(&site, "Waiting for `validation.sku_differences`").await;
+    site.event("validation.sku_differences", &[("value", "2")]).await.unwrap();
+    site.until_state(1, "BomValidating/SkuVerificationFailed").await;
     running.stop().await;
 }
