@@ -58,11 +58,11 @@ impl Judge {
         Some(format!("the rules do not do that in state {}{instance}", snapshot.state.path))
     }
 
-    /// Whether the host's lifecycle has ended in a state that ignores this request, so that no later one can serve it.
+    /// Whether the host's lifecycle is ending, and neither its state nor a later one serves this request.
     pub(crate) fn never_serves(&self, host: &HostRecord, request: &Request) -> bool {
         let rules = self.rules.current();
         let with = |requests| without_timer(rules.decision(&self.snapshot(&HostRecord { requests, ..host.clone() }))).0;
-        rules.is_terminal(&host.life.state) && with(Vec::new()) == with(vec![request.clone()])
+        rules.is_ending(&host.life.state) && with(Vec::new()) == with(vec![request.clone()])
     }
 
     /// Why a host that looks free cannot be allocated.

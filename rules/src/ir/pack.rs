@@ -12,6 +12,7 @@ use crate::ir::{
     health::Reports,
     read_set::ReadSet,
     signature::Signature,
+    snapshot::{Area as _, Requests},
     state_path::StatePath,
     view::Views,
 };
@@ -157,10 +158,26 @@ impl Pack {
         self.state(path).is_some_and(|state| state.of_dpu)
     }
 
-    /// Whether a host's lifecycle ends in this state.
+    /// Whether a host's lifecycle ends from this state on: it leads to a terminal one, and no state on the way has an
+    /// arm of its own that reads a request.
     #[must_use]
-    pub fn is_terminal(&self, path: &StatePath) -> bool {
-        self.state(path).is_some_and(|state| state.kind == StateKind::Terminal)
+    pub fn is_ending(&self, path: &StatePath) -> bool {
+        let (mut ahead, mut place, mut ends) = (Vec::from_iter(self.by_path.get(path.as_str()).copied()), 0, false);
+        while let Some(state) = ahead.get(place).and_then(|number| self.states.get(*number)) {
+            for arm in state.arms.iter().filter_map(|arm| self.arms.get(*arm)) {
+                if arm_guards(arm, &self.gates)
+                    .flat_map(|guard| &guard.reads.facts)
+                    .any(|fact| fact.area == Requests::NAME)
+                {
+                    return false;
+                }
+                let new: Vec<_> = targets(arm, self).into_iter().filter(|target| !ahead.contains(target)).collect();
+                ahead.extend(new);
+            }
+            ends |= state.kind == StateKind::Terminal;
+            place += 1;
+        }
+        ends
     }
 
     /// Names of the actions that arms may call.

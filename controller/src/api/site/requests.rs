@@ -41,7 +41,7 @@ impl SiteService {
             if asked.kind != RequestKind::ForceDelete && self.judge().never_serves(&record, &asked) {
                 let (name, state, kind) = (&host.name, &record.life.state, asked.kind);
                 return Err(Status::failed_precondition(format!(
-                    "{name} has ended in {state}, where the rules do no `{kind}`"
+                    "{name} is in {state}, from where the rules do no `{kind}`"
                 )));
             }
             tx.put_request(&host.id, &asked).await.map_err(from_store)?;
@@ -285,10 +285,6 @@ async fn record_dhcp_unused(
     arguments: &BTreeMap<String, String>,
     now: Timestamp,
 ) -> Result<(), Status> {
-    if !record.actions.iter().any(|line| act::is_suppression(&line.name)) {
-        let fault = format!("{} does not leave management: nobody waits for its addresses to end", record.host.name);
-        return Err(Status::failed_precondition(fault));
-    }
     let text = |name: &str| arguments.get(name).cloned().unwrap_or_default();
     let (reason, by) = (text("reason"), text("by"));
     let said = format!("{reason} ({by})");
@@ -312,6 +308,10 @@ async fn record_mac(
     let mut known = of_dpus.chain([&host.mac, &host.bmc.mac]).chain(host.oob_macs.iter().flatten());
     if mac.is_empty() || !known.any(|known| known.eq_ignore_ascii_case(&mac)) {
         return Err(Status::invalid_argument(format!("{} has no MAC address `{}`", host.name, mac.escape_default())));
+    }
+    if !record.actions.iter().any(|line| act::is_suppression(&line.name)) {
+        let fault = format!("{} does not leave management: nobody waits for its addresses to end", record.host.name);
+        return Err(Status::failed_precondition(fault));
     }
     let known = record.finding(&host.id, FindingId::DHCP_ACKNOWLEDGED).map(|finding| finding.value.clone());
     let mut words: DhcpReports = known.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default();

@@ -35,6 +35,12 @@ async fn an_acknowledgement_counts_from_when_it_was_asked_for() {
         }
     };
     // Of an earlier time of leaving.
+    let life = site.record(1).await.life;
+    let (earlier, none) = (life.version.next(1), serde_json::json!({}));
+    site.write(async |tx| {
+        tx.intend_action(&host(1), earlier, "suppress.bmc_dhcp", "", &none, Default::default()).await.unwrap()
+    })
+    .await;
     acknowledge().await;
     let running = site.reconcile(settings());
     site.until_intended(1, "suppress.oob_dhcp").await;
@@ -121,12 +127,15 @@ async fn a_host_with_unknown_macs_does_not_begin_to_leave() {
 }
 
 #[tokio::test]
-async fn a_host_that_has_left_can_only_be_deleted() {
-    let site = ManagedSite::start(1, "Decommissioning/Decommissioned").await;
-    for kind in ["host_reprovision", "dpu_reprovision", "machine_validation", "boot_configuration", "decommission"] {
-        let told = format!("host-1 has ended in Decommissioning/Decommissioned, where the rules do no `{kind}`");
-        assert_eq!(site.request(kind, &[]).await.unwrap_err().message(), told);
+async fn a_host_that_leaves_can_only_be_deleted() {
+    for state in ["Decommissioning/SuppressingSiteExplorer", "Decommissioning/Decommissioned"] {
+        let site = ManagedSite::start(1, state).await;
+        for kind in ["host_reprovision", "dpu_reprovision", "machine_validation", "boot_configuration", "decommission"]
+        {
+            let told = format!("host-1 is in {state}, from where the rules do no `{kind}`");
+            assert_eq!(site.request(kind, &[]).await.unwrap_err().message(), told);
+        }
+        site.request("force_delete", &[]).await.unwrap();
+        assert_eq!(site.explain(1).await.next_state, "ForceDeletion");
     }
-    site.request("force_delete", &[]).await.unwrap();
-    assert_eq!(site.explain(1).await.next_state, "ForceDeletion");
 }

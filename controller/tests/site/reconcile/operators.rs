@@ -17,7 +17,6 @@ async fn events_facts_and_requests_are_known_by_name_or_refused() {
         ("discovered", vec![("dpu", "host-1-dpu1")]),
         ("bmc.lockdown", vec![("value", "enabled")]),
         ("dpu.secure_boot", vec![("dpu", "host-1-dpu0"), ("value", "disabled")]),
-        ("dhcp_suppressed", vec![("mac", "02:00:00:00:01:01")]),
     ] {
         site.event(kind, &arguments).await.unwrap();
     }

@@ -227,8 +227,8 @@ async fn a_host_that_leaves_is_unlocked_and_without_a_password() {
         let site = ManagedSite::of_vendor(vendor, false, "HostInit/EnableIpmiOverLan").await;
         let running = site.reconcile(settings());
         with_discovery_image(&site, "Ready").await;
-        // One from before: of another time.
-        site.event("dhcp_suppressed", &[("mac", "9c:63:c0:a1:b2:c3")]).await.unwrap();
+        let unasked = site.event("dhcp_suppressed", &[("mac", "9c:63:c0:a1:b2:c3")]).await.unwrap_err();
+        assert_eq!(unasked.message(), "host-1 does not leave management: nobody waits for its addresses to end");
         site.request("decommission", &[]).await.unwrap();
         site.until_intended(1, "suppress.oob_dhcp").await;
         site.event("work_done", &[("action", "suppress.oob_dhcp")]).await.unwrap();
