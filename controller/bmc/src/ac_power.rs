@@ -18,7 +18,7 @@ pub(crate) async fn cycle(machine: &Machine<'_>) -> Result<(), BmcError> {
         }
     };
     let resource = match machine.class {
-        Class::Grace => machine.call.get("/redfish/v1/Chassis/BMC_0").await?,
+        Class::Grace => machine.call.get(&machine.call.chassis("BMC_0").await?).await?,
         _ => machine.system().await?,
     };
     let action = machine.action(&resource, name).await?;

@@ -5,10 +5,6 @@ use serde_json::json;
 
 use crate::{Access, BmcError, Class, Redfish, machine::Machine, password, vendors};
 
-const ACCOUNTS: &str = "/redfish/v1/AccountService/Accounts";
-/// Refused without a login, and to users who have to change their password first.
-const NEEDS_LOGIN: &str = "/redfish/v1/Managers";
-
 /// Makes sure that a user with a default password gets the site's. A login that the BMC accepted is not checked again,
 /// and a default password that it refused is not tried again.
 pub(crate) async fn secure(redfish: &Redfish, machine: &Machine<'_>, access: &Access) -> Result<(), BmcError> {
@@ -17,7 +13,8 @@ pub(crate) async fn secure(redfish: &Redfish, machine: &Machine<'_>, access: &Ac
     if machine.call.was_accepted() == Some(true) {
         return Ok(());
     }
-    let refused = match machine.call.get(NEEDS_LOGIN).await {
+    // Anything but the root needs a login.
+    let refused = match machine.call.get(&machine.call.service("Managers").await?).await {
         Err(refused @ BmcError::Unauthorized { .. }) => refused,
         Err(gone) if gone.is_silence() => return Err(gone),
         _ => return Ok(()),
@@ -37,37 +34,45 @@ pub(crate) async fn secure(redfish: &Redfish, machine: &Machine<'_>, access: &Ac
     }
 }
 
+/// Nothing but the account may be open yet, so it is tried at the vendor's usual path before any link is followed.
 async fn change(machine: &Machine<'_>, access: &Access) -> Result<(), BmcError> {
-    let id = match machine.class {
-        Class::LenovoXcc => "1",
-        Class::Ami | Class::LenovoAmi | Class::Viking => "2",
-        Class::BlueField | Class::Grace => &access.username,
-        _ => {
-            return machine
-                .patch(&found(machine, access).await?, &json!({ "Password": access.password }))
-                .await
-                .map(drop);
+    let body = json!({ "Password": access.password });
+    if let Some(id) = vendors::account(machine.class) {
+        match machine.patch(&usual(machine, id).await?, &body).await {
+            Err(BmcError::Refused { status: 404, .. } | BmcError::PasswordChangeRequired { .. }) => {}
+            changed => return changed.map(drop),
         }
+    }
+    let account = match found(machine, access).await {
+        Err(BmcError::PasswordChangeRequired { account: Some(account), .. }) => account,
+        // An iDRAC comes with its user in the second slot.
+        Err(BmcError::PasswordChangeRequired { .. }) if machine.class == Class::Dell => usual(machine, "2").await?,
+        account => account?,
     };
-    machine.patch(&format!("{ACCOUNTS}/{id}"), &json!({ "Password": access.password })).await.map(drop)
+    machine.patch(&account, &body).await.map(drop)
+}
+
+async fn usual(machine: &Machine<'_>, id: &str) -> Result<String, BmcError> {
+    Ok(format!("{}/Accounts/{id}", machine.call.service("AccountService").await?))
 }
 
 /// Changes the password of the user who is logged in.
 pub(crate) async fn change_own(machine: &Machine<'_>, access: &Access, new: &str) -> Result<(), BmcError> {
-    let account = match machine.class {
-        Class::BlueField | Class::Grace => format!("{ACCOUNTS}/{}", access.username),
-        _ => found(machine, access).await?,
-    };
+    let account = found(machine, access).await?;
     let changed = machine.patch(&account, &json!({ "Password": new })).await;
     changed.map(drop).map_err(|error| password::without(error, &[new, &access.password]))
 }
 
 /// Path of the user's account.
 async fn found(machine: &Machine<'_>, access: &Access) -> Result<String, BmcError> {
-    for path in machine.call.members(ACCOUNTS).await? {
+    let accounts = machine.call.of_service("AccountService", "Accounts").await?;
+    if matches!(machine.class, Class::BlueField | Class::Grace) {
+        return machine.call.member(&accounts, &access.username).await;
+    }
+    for path in machine.call.members(&accounts).await? {
         if machine.call.get(&path).await?.body["UserName"].as_str() == Some(&access.username) {
             return Ok(path);
         }
     }
-    Err(machine.call.unexpected(format!("{ACCOUNTS} has no user `{}`", access.username)))
+    Err(machine.call.unexpected(format!("{accounts} has no user `{}`", access.username)))
 }

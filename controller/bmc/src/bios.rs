@@ -5,9 +5,9 @@ use serde_json::{Map, Value, json};
 use crate::{
     BmcError, Class, bluefield,
     boot::job_id,
-    firmware::UPDATE,
+    firmware, idrac,
     lockdown::{self, Lockdown},
-    machine::{Machine, link},
+    machine::Machine,
     setup::{self, Difference},
     transport::Resource,
     vendors::{self, dell},
@@ -20,21 +20,10 @@ fn attributes<'r>(machine: &Machine<'_>, resource: &'r Resource) -> Result<&'r M
 }
 
 /// The id of the network function with this MAC. Only for iDRACs, whose BIOS settings need it.
-async fn boot_nic(machine: &Machine<'_>, mac: Option<&str>) -> Result<Option<String>, BmcError> {
+async fn boot_nic(machine: &Machine<'_>, bios: &Resource, mac: Option<&str>) -> Result<Option<String>, BmcError> {
     let (Class::Dell, Some(mac)) = (machine.class, mac) else { return Ok(None) };
-    let adapters = "/redfish/v1/Chassis/System.Embedded.1/NetworkAdapters";
-    for adapter in machine.call.members(adapters).await? {
-        let adapter = machine.call.get(&adapter).await?;
-        let Some(functions) = link(&adapter.body["NetworkDeviceFunctions"]) else { continue };
-        for path in machine.call.members(&functions).await? {
-            let function = machine.call.get(&path).await?.body;
-            let own = function["Ethernet"]["MACAddress"].as_str().unwrap_or_default();
-            if own.eq_ignore_ascii_case(mac) {
-                return Ok(function["Id"].as_str().map(str::to_owned));
-            }
-        }
-    }
-    Err(machine.call.unexpected(format!("no network function below {adapters} has the MAC {mac}")))
+    let present = bios.body["Attributes"]["HttpDev1Interface"].as_str().unwrap_or_default();
+    idrac::nic(machine, mac, present).await.map(Some)
 }
 
 /// Writes the settings that the class needs, for the next boot. Returns the job that applies them, if there is one.
@@ -46,11 +35,11 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
         return Err(machine.call.unexpected("it is locked, and accepts no settings until it is unlocked".into()));
     }
     let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("BIOS settings"))?;
-    let nic = boot_nic(machine, mac).await?;
+    let nic = boot_nic(machine, &bios, mac).await?;
     let desired = setup::desired(machine.class, attributes(machine, &bios)?, nic.as_deref());
     if machine.class == Class::Dell {
         // A pending job blocks all further ones.
-        clear_jobs(machine).await?;
+        idrac::clear_jobs(machine).await?;
     }
     let path = match machine.class {
         Class::Supermicro => bios.path.clone(),
@@ -65,7 +54,7 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     if machine.class == Class::Dell {
         let attributes: Map<String, Value> =
             dell::MANAGER.iter().map(|(name, value)| ((*name).to_owned(), (*value).into())).collect();
-        let path = lockdown::dell_attributes(machine).await?;
+        let path = idrac::attributes(machine).await?.path;
         machine.patch(&path, &json!({ "Attributes": attributes })).await?;
         if job.is_none() {
             return Err(machine.call.unexpected("the iDRAC accepted the BIOS settings but returned no job".into()));
@@ -73,22 +62,12 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     }
     if machine.class == Class::Grace {
         let system = machine.system().await?;
-        machine.patch(&format!("{}/SecureBoot", system.path), &json!({ "SecureBootEnable": false })).await?;
+        machine.patch(&system.below("SecureBoot"), &json!({ "SecureBootEnable": false })).await?;
     }
     if machine.class == Class::BlueField {
         bluefield::close(machine).await?;
     }
     Ok(job)
-}
-
-async fn clear_jobs(machine: &Machine<'_>) -> Result<(), BmcError> {
-    let manager = machine.manager().await?;
-    let target = format!("{}/Oem/Dell/DellJobService/Actions/DellJobService.DeleteJobQueue", manager.path);
-    match machine.post(&target, &json!({ "JobID": "JID_CLEARALL" })).await {
-        // An iDRAC without this service has no queue to clear.
-        Err(BmcError::Refused { status: 404, .. }) => Ok(()),
-        done => done.map(drop),
-    }
 }
 
 /// Active settings that differ from what the class needs; an error if the BMC shows none of them.
@@ -102,15 +81,14 @@ pub(crate) async fn differences(machine: &Machine<'_>, mac: Option<&str>) -> Res
         let none = format!("{} has none of the attributes that show whether it is set up", bios.path);
         return Err(machine.call.unexpected(none));
     }
-    let nic = boot_nic(machine, mac).await?;
+    let nic = boot_nic(machine, &bios, mac).await?;
     let mut found = setup::differences(machine.class, known, nic.as_deref());
     if machine.class == Class::Dell {
-        let resource = machine.call.get(&lockdown::dell_attributes(machine).await?).await?;
+        let resource = idrac::attributes(machine).await?;
         found.extend(setup::manager_differences(attributes(machine, &resource)?));
     }
     if machine.class == Class::Grace {
-        let system = machine.system_path().await?;
-        let secure_boot = machine.call.get(&format!("{system}/SecureBoot")).await?.body;
+        let secure_boot = machine.call.get(&machine.part_of_system("SecureBoot").await?).await?.body;
         found.extend(setup::not_off(&secure_boot));
     }
     if machine.class == Class::BlueField {
@@ -122,9 +100,10 @@ pub(crate) async fn differences(machine: &Machine<'_>, mac: Option<&str>) -> Res
 /// Resets all settings to their defaults, from the next boot on.
 pub(crate) async fn reset(machine: &Machine<'_>) -> Result<(), BmcError> {
     if machine.class == Class::Viking {
-        let service = machine.call.get(UPDATE).await?;
+        let service = firmware::service(machine).await?;
         let action = machine.action(&service, "NvidiaUpdateService.ClearNVRAM").await?;
-        let body = json!({ "Targets": [format!("{UPDATE}/FirmwareInventory/HostBIOS_0")] });
+        let target = machine.call.member(&service.below("FirmwareInventory"), "HostBIOS_0").await?;
+        let body = json!({ "Targets": [target] });
         return machine.post(&action.target, &body).await.map(drop);
     }
     let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("BIOS settings"))?;

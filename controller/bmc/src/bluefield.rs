@@ -8,16 +8,14 @@ const OFF: &str = "Disabled";
 
 /// The resource that shows it; `None` on DPUs that cannot switch it.
 async fn switch(machine: &Machine<'_>) -> Result<Option<Resource>, BmcError> {
-    match machine.call.get(&format!("{}/Oem/Nvidia", machine.system_path().await?)).await {
-        Err(BmcError::Refused { status: 404, .. }) => Ok(None),
-        found => Ok(Some(found?).filter(|found| found.body["HostRshim"].is_string())),
-    }
+    let found = machine.call.find(&machine.part_of_system("Oem/Nvidia").await?).await?;
+    Ok(found.filter(|found| found.body["HostRshim"].is_string()))
 }
 
 /// Switches it off.
 pub(crate) async fn close(machine: &Machine<'_>) -> Result<(), BmcError> {
     let Some(switch) = switch(machine).await?.filter(|switch| switch.body["HostRshim"] != OFF) else { return Ok(()) };
-    machine.post(&format!("{}/Actions/HostRshim.Set", switch.path), &json!({ "HostRshim": OFF })).await.map(drop)
+    machine.post(&machine.target(&switch.path, "HostRshim.Set").await?, &json!({ "HostRshim": OFF })).await.map(drop)
 }
 
 /// The difference if it is on.
@@ -29,7 +27,7 @@ pub(crate) async fn left_open(machine: &Machine<'_>) -> Result<Option<Difference
 
 /// Restarts the root of trust.
 pub(crate) async fn reset_root_of_trust(machine: &Machine<'_>) -> Result<(), BmcError> {
-    let chassis = machine.call.get("/redfish/v1/Chassis/Bluefield_ERoT").await?;
+    let chassis = machine.call.get(&machine.call.chassis("Bluefield_ERoT").await?).await?;
     let action = machine.action(&chassis, "Chassis.Reset").await?;
     machine.post(&action.target, &json!({ "ResetType": "GracefulRestart" })).await.map(drop)
 }

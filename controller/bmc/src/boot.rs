@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use crate::{
     BmcError, Class,
-    machine::{Machine, link},
-    transport::{Answer, Resource},
+    machine::Machine,
+    transport::{Answer, Resource, id_of, link},
 };
 
 /// A Redfish boot option.
@@ -83,7 +83,10 @@ fn first_of<'o>(class: Class, system: &Resource, options: &'o [BootOption]) -> O
     options.iter().find(|option| option.reference == first)
 }
 
-const LENOVO_NETWORK: &str = "Oem/Lenovo/BootSettings/BootOrder.NetworkBootOrder";
+/// Path of the order of a Lenovo's NICs.
+async fn lenovo_network(machine: &Machine<'_>, system: &Resource) -> Result<String, BmcError> {
+    machine.call.member(&system.below("Oem/Lenovo/BootSettings"), "BootOrder.NetworkBootOrder").await
+}
 
 fn lenovo_option(option: &str, mac: &str) -> bool {
     let option = option.to_uppercase();
@@ -91,7 +94,7 @@ fn lenovo_option(option: &str, mac: &str) -> bool {
 }
 
 async fn lenovo_is_first(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<bool, BmcError> {
-    let order = machine.call.get(&format!("{}/{LENOVO_NETWORK}", system.path)).await?.body;
+    let order = machine.call.get(&lenovo_network(machine, system).await?).await?.body;
     Ok(order["BootOrderNext"].get(0).and_then(Value::as_str).is_some_and(|first| lenovo_option(first, mac)))
 }
 
@@ -129,7 +132,7 @@ pub(crate) async fn put_first(machine: &Machine<'_>, mac: Option<&str>) -> Resul
 
 /// For Supermicros without `BootOrder`: they order kinds of devices, and then the network devices.
 async fn fixed_order(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<(), BmcError> {
-    let path = format!("{}/Oem/Supermicro/FixedBootOrder", system.path);
+    let path = system.below("Oem/Supermicro/FixedBootOrder");
     let present = machine.call.get(&path).await?.body;
     let first = |name: &str, wanted: &dyn Fn(&str) -> bool| -> Vec<String> {
         let all: Vec<String> =
@@ -152,7 +155,7 @@ async fn fixed_order(machine: &Machine<'_>, system: &Resource, mac: &str) -> Res
 }
 
 async fn lenovo_first(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<(), BmcError> {
-    let path = format!("{}/{LENOVO_NETWORK}", system.path);
+    let path = lenovo_network(machine, system).await?;
     let order = machine.call.get(&path).await?.body;
     let all = |name: &str| -> Vec<String> {
         order[name].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
@@ -214,7 +217,7 @@ pub(crate) async fn once_over_http(machine: &Machine<'_>) -> Result<(), BmcError
 
 /// The id of a job from its path.
 pub(crate) fn job_id(path: &str) -> String {
-    path.trim_end_matches('/').rsplit('/').next().unwrap_or(path).to_owned()
+    id_of(path).to_owned()
 }
 
 #[cfg(test)]

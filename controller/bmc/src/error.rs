@@ -70,6 +70,8 @@ pub enum BmcError {
         bmc: String,
         /// What was attempted.
         doing: &'static str,
+        /// Path of the account to change it at, if the BMC names it.
+        account: Option<String>,
     },
     /// The BMC answered with an error.
     #[error("BMC {bmc} answered {status} while {doing}{}", after_colon(.message))]

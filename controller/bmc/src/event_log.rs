@@ -2,10 +2,7 @@
 
 use serde_json::Value;
 
-use crate::{
-    BmcError,
-    machine::{Machine, link},
-};
+use crate::{BmcError, machine::Machine, transport::link};
 
 /// Ids of logs with events of the machine. Others, such as dumps and journals, are large and say nothing of restarts.
 const LOGS: [&str; 7] = ["eventlog", "iel", "lclog", "log1", "platformlog", "sel", "standardlog"];

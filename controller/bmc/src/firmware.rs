@@ -2,9 +2,11 @@
 
 use serde_json::Value;
 
-use crate::{BmcError, Class, machine::Machine};
-
-pub(crate) const UPDATE: &str = "/redfish/v1/UpdateService";
+use crate::{
+    BmcError, Class,
+    machine::Machine,
+    transport::{Resource, id_of},
+};
 
 /// Vendor and model of a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,10 +59,15 @@ pub fn inventory_of(class: Class, component: &str) -> Option<&'static str> {
     }
 }
 
+/// The update service.
+pub(crate) async fn service(machine: &Machine<'_>) -> Result<Resource, BmcError> {
+    machine.call.get(&machine.call.service("UpdateService").await?).await
+}
+
 /// Paths of the inventory's members whose ids match one of these patterns.
 pub(crate) async fn members(machine: &Machine<'_>, wanted: &[String]) -> Result<Vec<String>, BmcError> {
-    let paths = machine.call.members(&format!("{UPDATE}/FirmwareInventory")).await?;
-    Ok(paths.into_iter().filter(|path| wanted.iter().any(|pattern| fits(pattern, id(path)))).collect())
+    let paths = machine.call.members(&machine.call.of_service("UpdateService", "FirmwareInventory").await?).await?;
+    Ok(paths.into_iter().filter(|path| wanted.iter().any(|pattern| fits(pattern, id_of(path)))).collect())
 }
 
 /// Vendor and model of the machine.
@@ -79,17 +86,13 @@ pub(crate) async fn read(machine: &Machine<'_>, wanted: &[String]) -> Result<Vec
     for path in members(machine, wanted).await? {
         let told = machine.call.get(&path).await?.body["Version"].clone();
         let version = plain_version(machine.class, text(&told)).to_owned();
-        installed.push(InstalledFirmware { id: id(&path).to_owned(), version });
+        installed.push(InstalledFirmware { id: id_of(&path).to_owned(), version });
     }
     Ok(installed)
 }
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default().trim()
-}
-
-fn id(path: &str) -> &str {
-    path.trim_end_matches('/').rsplit('/').next().unwrap_or(path)
 }
 
 /// A version without the vendor's additions: the build on Lenovo, the machine on Grace, family and date on HPE.

@@ -7,10 +7,10 @@ use types::Timestamp;
 
 use crate::{
     BmcError, Class, TaskState,
-    firmware::{UPDATE, members},
+    firmware::{members, service},
     machine::Machine,
     task::{self, Task},
-    transport::{Answer, Call},
+    transport::{Answer, Call, id_of},
 };
 
 /// A firmware image for a component.
@@ -36,15 +36,13 @@ pub enum ImageSource {
 /// Number of newest tasks to check.
 const TASKS_READ: usize = 10;
 
-const TASKS: &str = "/redfish/v1/TaskService/Tasks";
-
 /// Has the BMC install an image; returns the path of the update task.
 pub(crate) async fn update(machine: &Machine<'_>, image: &FirmwareImage) -> Result<String, BmcError> {
     let began = Timestamp::now();
     let targets = targets(machine, image).await?;
     let answer = match &image.source {
         ImageSource::File(file) => {
-            let service = machine.call.get(UPDATE).await?.body;
+            let service = service(machine).await?.body;
             match (service["MultipartHttpPushUri"].as_str(), service["HttpPushUri"].as_str()) {
                 (Some(link), _) => {
                     let parameters = parameters(machine.class, &image.component, &targets);
@@ -61,8 +59,11 @@ pub(crate) async fn update(machine: &Machine<'_>, image: &FirmwareImage) -> Resu
         return Ok(task);
     }
     // iLO has no task; its update service shows the progress. Some BMCs accept an update without returning its task.
-    let task =
-        if machine.class == Class::Hpe { Some(UPDATE.to_owned()) } else { task_since(machine, Some(began)).await? };
+    let task = if machine.class == Class::Hpe {
+        Some(machine.call.service("UpdateService").await?)
+    } else {
+        task_since(machine, Some(began)).await?
+    };
     task.ok_or_else(|| machine.call.unexpected("no task to follow".into()))
 }
 
@@ -73,8 +74,9 @@ pub(crate) async fn fetch(machine: &Machine<'_>, url: &str, targets: &[String]) 
     if !targets.is_empty() {
         body["Targets"] = json!(targets);
     }
-    let target = match machine.call.get(UPDATE).await {
-        Ok(service) => {
+    let path = machine.call.service("UpdateService").await?;
+    let target = match machine.call.find(&path).await? {
+        Some(service) => {
             let action = machine.action(&service, "UpdateService.SimpleUpdate").await?;
             if let Some(protocol) = &protocol
                 && action.with("TransferProtocol", &[protocol]).is_none()
@@ -83,8 +85,7 @@ pub(crate) async fn fetch(machine: &Machine<'_>, url: &str, targets: &[String]) 
             }
             action.target
         }
-        Err(BmcError::Refused { status: 404, .. }) => format!("{UPDATE}/Actions/UpdateService.SimpleUpdate"),
-        Err(error) => return Err(error),
+        None => format!("{path}/Actions/UpdateService.SimpleUpdate"),
     };
     if let Some(protocol) = protocol {
         body["TransferProtocol"] = protocol.into();
@@ -94,15 +95,15 @@ pub(crate) async fn fetch(machine: &Machine<'_>, url: &str, targets: &[String]) 
 
 /// `Targets` of an update, for vendors whose BMCs do not take them from the image.
 async fn targets(machine: &Machine<'_>, image: &FirmwareImage) -> Result<Vec<String>, BmcError> {
-    let fixed = match (machine.class, &*image.component) {
+    let target = match (machine.class, &*image.component) {
         (Class::Dell | Class::Hpe | Class::LenovoXcc | Class::BlueField, _) => return Ok(Vec::new()),
-        (Class::Supermicro, "bmc") => "/redfish/v1/Managers/1",
-        (Class::Supermicro, "uefi") => "/redfish/v1/Systems/1/Bios",
-        (Class::Grace, "bmc") => "/redfish/v1/Chassis/BMC_0",
-        (Class::Grace, _) => "/redfish/v1/Chassis/HGX_Chassis_0",
+        (Class::Supermicro, "bmc") => machine.manager().await?.path,
+        (Class::Supermicro, "uefi") => machine.part_of_system("Bios").await?,
+        (Class::Grace, "bmc") => machine.call.chassis("BMC_0").await?,
+        (Class::Grace, _) => machine.call.chassis("HGX_Chassis_0").await?,
         _ => return members(machine, std::slice::from_ref(&image.inventory)).await,
     };
-    Ok(vec![fixed.to_owned()])
+    Ok(vec![target])
 }
 
 /// `UpdateParameters` of the multipart form. Existing settings are preserved.
@@ -131,8 +132,8 @@ fn parameters(class: Class, component: &str, targets: &[String]) -> Value {
 
 /// Progress of an update. On iDRAC the task ends when a job takes over.
 pub(crate) async fn progress(call: &Call<'_>, path: &str) -> Result<Task, BmcError> {
-    if path == UPDATE {
-        return Ok(of_ilo(&call.get(UPDATE).await?.body));
+    if id_of(path) == "UpdateService" {
+        return Ok(of_ilo(&call.get(path).await?.body));
     }
     let read = task::read(call, path).await?;
     if read.state != TaskState::Completed {
@@ -171,13 +172,10 @@ fn of_ilo(service: &Value) -> Task {
 /// Path of the newest update task that is still running or started at `since` or later.
 pub(crate) async fn task_since(machine: &Machine<'_>, since: Option<Timestamp>) -> Result<Option<String>, BmcError> {
     if machine.class == Class::Hpe {
-        let runs = of_ilo(&machine.call.get(UPDATE).await?.body).state == TaskState::Running;
-        return Ok(runs.then(|| UPDATE.to_owned()));
+        let service = service(machine).await?;
+        return Ok((of_ilo(&service.body).state == TaskState::Running).then_some(service.path));
     }
-    let tasks = match machine.call.members(TASKS).await {
-        Err(BmcError::Refused { status: 404, .. }) => return Ok(None),
-        tasks => tasks?,
-    };
+    let tasks = machine.call.members_if_any(&machine.call.of_service("TaskService", "Tasks").await?).await?;
     // BMCs report whole seconds.
     let since = since.map(|since| Timestamp::from_micros(since.micros() / 1_000_000 * 1_000_000));
     for path in tasks.into_iter().rev().take(TASKS_READ) {

@@ -17,6 +17,7 @@ mod event_log;
 mod firmware;
 mod firmware_update;
 mod gate;
+mod idrac;
 mod lockdown;
 mod login;
 mod machine;

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::{
-    BmcError, Class,
+    BmcError, Class, idrac,
     machine::Machine,
     transport::Resource,
     vendors::{self, Part, Place},
@@ -22,45 +22,45 @@ pub enum Lockdown {
     Unsupported,
 }
 
-const CONFIG_BMC: &str = "Oem/ConfigBMC";
-
-/// The resources that have the parts as properties, each read once.
-struct Resources<'m> {
-    machine: &'m Machine<'m>,
-    read: Vec<(Place, Resource)>,
+/// A part that a machine has.
+struct Found {
+    part: &'static Part,
+    /// Where it is changed.
+    path: String,
+    value: Value,
 }
 
-impl<'m> Resources<'m> {
-    async fn of(&mut self, place: Place) -> Result<&Resource, BmcError> {
-        if let Some(at) = self.read.iter().position(|(known, _)| *known == place) {
-            return Ok(&self.read[at].1);
-        }
-        let machine = self.machine;
-        let resource = match place {
-            Place::Bios => machine.bios().await?.ok_or_else(|| machine.call.unsupported("a BIOS"))?,
-            Place::DellAttributes => machine.call.get(&dell_attributes(machine).await?).await?,
-            Place::Manager => machine.manager().await?,
-            Place::System => machine.system().await?,
-            Place::HostInterface(below) => below_manager(machine, below).await?,
-            Place::ConfigBmc => below_manager(machine, CONFIG_BMC).await?,
-        };
-        self.read.push((place, resource));
-        let (_, resource) = self.read.last().ok_or_else(|| machine.call.unexpected("nothing was read".into()))?;
-        Ok(resource)
+/// The resources at a place; none if the machine lacks it.
+async fn resources(machine: &Machine<'_>, place: Place) -> Result<Vec<Resource>, BmcError> {
+    let call = &machine.call;
+    let paths = match place {
+        Place::Bios => return Ok(vec![machine.bios().await?.ok_or_else(|| call.unsupported("a BIOS"))?]),
+        Place::DellAttributes => return Ok(vec![idrac::attributes(machine).await?]),
+        Place::Manager => return Ok(vec![machine.manager().await?]),
+        Place::System => return Ok(vec![machine.system().await?]),
+        Place::ConfigBmc => return Ok(vec![call.get(&machine.manager().await?.below("Oem/ConfigBMC")).await?]),
+        Place::OfManager(name) => vec![machine.manager().await?.below(name)],
+        Place::HostInterfaces => call.members_if_any(&machine.manager().await?.below("HostInterfaces")).await?,
+        Place::Ethernet(id) => vec![call.member(&machine.manager().await?.below("EthernetInterfaces"), id).await?],
+    };
+    let mut resources = Vec::new();
+    for path in paths {
+        resources.extend(call.find(&path).await?);
     }
+    Ok(resources)
 }
 
-async fn below_manager(machine: &Machine<'_>, below: &str) -> Result<Resource, BmcError> {
-    let manager = machine.manager().await?;
-    machine.call.get(&format!("{}/{below}", manager.path)).await
-}
-
-/// Path of the attributes of an iDRAC.
-pub(crate) async fn dell_attributes(machine: &Machine<'_>) -> Result<String, BmcError> {
-    let manager = machine.manager().await?;
-    let links = manager.body["Links"]["Oem"]["Dell"]["DellAttributes"].as_array().into_iter().flatten();
-    let own = links.filter_map(|link| link["@odata.id"].as_str()).find(|path| path.contains("iDRAC.Embedded"));
-    Ok(own.map_or_else(|| format!("{}/Oem/Dell/DellAttributes/iDRAC.Embedded.1", manager.path), str::to_owned))
+/// Those of these parts that the machine has, in the same order.
+async fn find(machine: &Machine<'_>, parts: Vec<&'static Part>) -> Result<Vec<Found>, BmcError> {
+    let mut found = Vec::new();
+    for part in parts {
+        for resource in resources(machine, part.place).await? {
+            let Some(value) = value(part, &resource).cloned() else { continue };
+            let path = if part.place == Place::Bios { Machine::settings_path(&resource) } else { resource.path };
+            found.push(Found { part, path, value });
+        }
+    }
+    Ok(found)
 }
 
 fn value<'r>(part: &Part, resource: &'r Resource) -> Option<&'r Value> {
@@ -98,80 +98,66 @@ fn spelled(value: Option<&Value>, word: &str) -> Value {
 pub(crate) async fn read(machine: &Machine<'_>) -> Result<Lockdown, BmcError> {
     let parts: Vec<&Part> =
         vendors::lockdown(machine.known_class("whether it is locked")?).iter().filter(|part| part.is_read).collect();
-    let mut resources = Resources { machine, read: Vec::new() };
-    let (mut locked, mut unlocked, mut known) = (0, 0, 0);
-    for part in &parts {
-        let resource = match resources.of(part.place).await {
-            Ok(resource) => resource,
-            Err(BmcError::Refused { status: 404, .. }) if matches!(part.place, Place::HostInterface(_)) => continue,
-            Err(error) => return Err(error),
-        };
-        let Some(value) = value(part, resource) else { continue };
-        known += 1;
-        locked += usize::from(is(value, part.locked));
-        unlocked += usize::from(is(value, part.unlocked));
+    if parts.is_empty() {
+        return Ok(Lockdown::Unsupported);
     }
-    Ok(match (parts.len(), known) {
-        (0, _) => Lockdown::Unsupported,
+    let found = find(machine, parts).await?;
+    Ok(match found.as_slice() {
         // Older ones have none of the parts, and cannot be locked.
-        (_, 0) if machine.class == Class::Viking => Lockdown::Disabled,
-        // While a machine boots, attributes of its BIOS can be missing.
-        (_, 0) => return Err(machine.call.unexpected("none of the lockdown's settings is there".into())),
-        _ if locked == known => Lockdown::Enabled,
-        _ if unlocked == known => Lockdown::Disabled,
+        [] if machine.class == Class::Viking => Lockdown::Disabled,
+        [] => return Err(machine.call.unexpected("none of the lockdown's settings is there".into())),
+        all if all.iter().all(|found| found.is(true)) => Lockdown::Enabled,
+        all if all.iter().all(|found| found.is(false)) => Lockdown::Disabled,
         _ => Lockdown::Partial,
     })
 }
 
 /// Locks or unlocks, part by part. The part that blocks the others is locked last and unlocked first.
 pub(crate) async fn set(machine: &Machine<'_>, on: bool) -> Result<(), BmcError> {
-    let mut parts: Vec<&Part> = vendors::lockdown(machine.known_class("what locks it")?).iter().collect();
+    let mut found = find(machine, vendors::lockdown(machine.known_class("what locks it")?).iter().collect()).await?;
     if !on {
-        parts.reverse();
+        found.reverse();
     }
-    let mut resources = Resources { machine, read: Vec::new() };
-    let word = |part: &Part| if on { part.locked } else { part.unlocked };
-    let mut bios = Map::new();
-    let mut config = Map::new();
-    for part in parts {
-        let resource = match resources.of(part.place).await {
-            Ok(resource) => resource,
-            Err(BmcError::Refused { status: 404, .. }) if matches!(part.place, Place::HostInterface(_)) => continue,
-            Err(error) => return Err(error),
+    // These are written together, and even if they are so already: in a BIOS, the opposite may be pending.
+    let (together, single): (Vec<_>, Vec<_>) =
+        found.into_iter().partition(|found| matches!(found.part.place, Place::Bios | Place::ConfigBmc));
+    for found in single {
+        if !found.is(on) {
+            found.write(machine, on).await?;
+        }
+    }
+    let Some(first) = together.first() else { return Ok(()) };
+    let values: Map<String, Value> =
+        together.iter().map(|found| (found.part.name.trim_start_matches('/').to_owned(), found.wanted(on))).collect();
+    match first.part.place {
+        Place::Bios => machine.patch(&first.path, &json!({ "Attributes": values })).await.map(drop),
+        _ => machine.post(&first.path, &Value::Object(values)).await.map(drop),
+    }
+}
+
+impl Found {
+    fn word(&self, locked: bool) -> &'static str {
+        if locked { self.part.locked } else { self.part.unlocked }
+    }
+
+    fn is(&self, locked: bool) -> bool {
+        is(&self.value, self.word(locked))
+    }
+
+    fn wanted(&self, locked: bool) -> Value {
+        spelled(Some(&self.value), self.word(locked))
+    }
+
+    async fn write(&self, machine: &Machine<'_>, locked: bool) -> Result<(), BmcError> {
+        let body = match self.part.place {
+            Place::DellAttributes => json!({
+                "@Redfish.SettingsApplyTime": { "ApplyTime": "Immediate" },
+                "Attributes": { self.part.name: self.wanted(locked) },
+            }),
+            _ => nested(self.part.name, self.wanted(locked)),
         };
-        let present = value(part, resource);
-        // Skips what the machine lacks or already has, except in the BIOS, where the opposite may be pending.
-        let Some(known) = present else { continue };
-        if is(known, word(part)) && part.place != Place::Bios {
-            continue;
-        }
-        let wanted = spelled(present, word(part));
-        match part.place {
-            Place::Bios => drop(bios.insert(part.name.to_owned(), wanted)),
-            Place::ConfigBmc => drop(config.insert(part.name.trim_start_matches('/').to_owned(), wanted)),
-            Place::DellAttributes => {
-                let body = json!({
-                    "@Redfish.SettingsApplyTime": { "ApplyTime": "Immediate" },
-                    "Attributes": { part.name: wanted },
-                });
-                let path = resource.path.clone();
-                machine.patch(&path, &body).await?;
-            }
-            Place::Manager | Place::System | Place::HostInterface(_) => {
-                let path = resource.path.clone();
-                machine.patch(&path, &nested(part.name, wanted)).await?;
-            }
-        }
+        machine.patch(&self.path, &body).await.map(drop)
     }
-    if !bios.is_empty() {
-        let path = Machine::settings_path(resources.of(Place::Bios).await?);
-        machine.patch(&path, &json!({ "Attributes": bios })).await?;
-    }
-    if !config.is_empty() {
-        let path = resources.of(Place::ConfigBmc).await?.path.clone();
-        machine.post(&path, &Value::Object(config)).await?;
-    }
-    Ok(())
 }
 
 /// An object with one value at a JSON pointer.

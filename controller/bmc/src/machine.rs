@@ -9,12 +9,9 @@ use serde_json::{Value, json};
 
 use crate::{
     BmcError, Class,
-    transport::{Answer, Call, Resource},
+    transport::{Answer, Call, Resource, id_of, link},
     wire::{Wire, WireError},
 };
-
-pub(crate) const SYSTEMS: &str = "/redfish/v1/Systems";
-const MANAGERS: &str = "/redfish/v1/Managers";
 
 /// One operation on a BMC whose class is known.
 pub(crate) struct Machine<'a> {
@@ -34,8 +31,9 @@ impl<'a> Machine<'a> {
     }
 
     async fn member(&self, collection: &'static str, wanted: Option<&str>) -> Result<String, BmcError> {
-        let paths = self.call.members(collection).await?;
-        let named = |name: &str| paths.iter().find(|path| path.rsplit('/').next() == Some(name)).cloned();
+        let collection = self.call.service(collection).await?;
+        let paths = self.call.members(&collection).await?;
+        let named = |name: &str| paths.iter().find(|path| id_of(path) == name).cloned();
         if let Some(name) = wanted {
             return named(name).ok_or_else(|| self.call.unexpected(format!("{collection} has no `{name}`")));
         }
@@ -49,7 +47,7 @@ impl<'a> Machine<'a> {
     /// The host's system: the one in the site file, or the usual one of this class; never just the first.
     pub(crate) async fn system_path(&self) -> Result<String, BmcError> {
         let named = Some(self.call.system_id()).filter(|id| !id.is_empty());
-        self.member(SYSTEMS, named.or(self.class.members().0)).await
+        self.member("Systems", named.or(self.class.members().0)).await
     }
 
     pub(crate) async fn system(&self) -> Result<Resource, BmcError> {
@@ -58,7 +56,7 @@ impl<'a> Machine<'a> {
 
     /// The usual manager of this class, or the only one; else the one that the system names as its own.
     pub(crate) async fn manager(&self) -> Result<Resource, BmcError> {
-        let path = match self.member(MANAGERS, self.class.members().1).await {
+        let path = match self.member("Managers", self.class.members().1).await {
             Err(unclear @ BmcError::Unexpected { .. }) => {
                 link(&self.system().await?.body["Links"]["ManagedBy"][0]).ok_or(unclear)?
             }
@@ -69,17 +67,12 @@ impl<'a> Machine<'a> {
 
     /// Where the system links to under this name; the standard path if it has no such link.
     pub(crate) async fn part_of_system(&self, name: &str) -> Result<String, BmcError> {
-        let system = self.system().await?;
-        Ok(link(&system.body[name]).unwrap_or_else(|| format!("{}/{name}", system.path)))
+        Ok(self.system().await?.below(name))
     }
 
     /// The system's BIOS; none if it has none.
     pub(crate) async fn bios(&self) -> Result<Option<Resource>, BmcError> {
-        let path = self.part_of_system("Bios").await?;
-        match self.call.get(&path).await {
-            Err(BmcError::Refused { status: 404, .. }) => Ok(None),
-            bios => bios.map(Some),
-        }
+        self.call.find(&self.part_of_system("Bios").await?).await
     }
 
     /// Where to write changes of a resource: its settings object, or itself.
@@ -87,19 +80,20 @@ impl<'a> Machine<'a> {
         link(&resource.body["@Redfish.Settings"]["SettingsObject"]).unwrap_or_else(|| resource.path.clone())
     }
 
-    /// The BMC with nv-redfish's workarounds for its class.
+    /// The BMC with nv-redfish's workarounds for its class, for one change.
     fn bmc(&self, headers: HeaderMap) -> CompatBmc<HttpBmc<Wire>> {
+        self.call.forget_resources();
         CompatBmc::new(Arc::new(self.call.bmc(headers)), Arc::new(self.class.quirks()))
     }
 
     /// Changes a resource. nv-redfish sends the `If-Match` that the class accepts; after 412 or 428 the current ETag is
     /// tried once.
     pub(crate) async fn patch(&self, path: &str, body: &Value) -> Result<Answer, BmcError> {
-        let (bmc, id) = (self.bmc(HeaderMap::new()), self.call.id(path)?);
-        let mut done = bmc.update(&id, None, body).await.map_err(WireError::from);
+        let id = self.call.id(path)?;
+        let mut done = self.bmc(HeaderMap::new()).update(&id, None, body).await.map_err(WireError::from);
         if done.as_ref().is_err_and(WireError::wants_etag) {
             let etag = self.call.get(path).await?.etag;
-            done = bmc.update(&id, etag.as_ref(), body).await.map_err(WireError::from);
+            done = self.bmc(HeaderMap::new()).update(&id, etag.as_ref(), body).await.map_err(WireError::from);
         }
         done.map(Answer).map_err(|error| self.call.failed(error))
     }
@@ -126,7 +120,9 @@ impl<'a> Machine<'a> {
         let actions = &resource.body["Actions"];
         // Some BMCs put the schema's version in front.
         let named = |(key, _): &(&String, &Value)| key.strip_suffix(name).is_some_and(|front| front.ends_with('#'));
-        let declared = [actions, &actions["Oem"]].into_iter().filter_map(Value::as_object);
+        // NVIDIA has some in `Actions.Oem.Nvidia`, and HPE has its own in `Oem.Hpe.Actions`.
+        let places = [actions, &actions["Oem"], &actions["Oem"]["Nvidia"], &resource.body["Oem"]["Hpe"]["Actions"]];
+        let declared = places.into_iter().filter_map(Value::as_object);
         let action = declared.flatten().find(named).map(|(_, action)| action);
         let action = action.ok_or_else(|| self.call.unsupported(name))?;
         let target = action["target"].as_str().unwrap_or_default();
@@ -135,16 +131,29 @@ impl<'a> Machine<'a> {
             target => self.call.own_path(target)?,
         };
         let mut allowed = action.clone();
-        if let Some(info) = action["@Redfish.ActionInfo"].as_str() {
-            let info = self.call.get(info).await?.body;
-            for parameter in info["Parameters"].as_array().into_iter().flatten() {
-                if let Some(name) = parameter["Name"].as_str() {
+        if let Some(info) = action["@Redfish.ActionInfo"].as_str()
+            && let Some(info) = self.call.find(info).await?
+        {
+            for parameter in info.body["Parameters"].as_array().into_iter().flatten() {
+                if let Some(name) = parameter["Name"].as_str().filter(|_| parameter["AllowableValues"].is_array()) {
                     let values = parameter["AllowableValues"].clone();
                     allowed[format!("{name}@Redfish.AllowableValues")] = values;
                 }
             }
         }
         Ok(Action { target, allowed })
+    }
+
+    /// The target of an action that a vendor has even where it is not declared. `usual` is its path below the `Actions`
+    /// of the resource at `path`, and ends with its name.
+    pub(crate) async fn target(&self, path: &str, usual: &str) -> Result<String, BmcError> {
+        if let Some(resource) = self.call.find(path).await? {
+            match self.action(&resource, id_of(usual)).await {
+                Err(BmcError::Unsupported { .. }) => {}
+                action => return Ok(action?.target),
+            }
+        }
+        Ok(format!("{path}/Actions/{usual}"))
     }
 }
 
@@ -174,9 +183,4 @@ impl Action {
     pub(crate) fn declares(&self, parameter: &str) -> bool {
         self.values(parameter).is_some()
     }
-}
-
-/// The path that a property links to.
-pub(crate) fn link(value: &Value) -> Option<String> {
-    value["@odata.id"].as_str().map(|path| path.trim_end_matches('/').to_owned())
 }

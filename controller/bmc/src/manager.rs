@@ -4,11 +4,9 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::{
-    BmcError, Class, PowerState, ResetType, System,
-    firmware::UPDATE,
-    firmware_update,
-    machine::{Machine, link},
-    transport::Resource,
+    BmcError, Class, PowerState, ResetType, System, firmware, firmware_update,
+    machine::Machine,
+    transport::{Resource, link},
     vendors,
 };
 
@@ -171,7 +169,7 @@ pub(crate) async fn enable_rshim(machine: &Machine<'_>) -> Result<(), BmcError> 
         return Err(machine.call.unsupported("rshim"));
     }
     let manager = machine.manager().await?;
-    let path = format!("{}/Oem/Nvidia", manager.path);
+    let path = manager.below("Oem/Nvidia");
     machine.patch(&path, &json!({ "BmcRShim": { "BmcRShimEnabled": true } })).await?;
     match machine.call.get(&path).await?.body["BmcRShim"]["BmcRShimEnabled"].as_bool() {
         Some(true) => Ok(()),
@@ -181,8 +179,7 @@ pub(crate) async fn enable_rshim(machine: &Machine<'_>) -> Result<(), BmcError> 
 
 /// The inventory member that images are installed to, if the BMC lists it.
 async fn image_target(machine: &Machine<'_>) -> Result<Option<String>, BmcError> {
-    let inventory = machine.call.members(&format!("{UPDATE}/FirmwareInventory")).await?;
-    Ok(inventory.into_iter().find(|path| path.ends_with("/DPU_OS")))
+    Ok(firmware::members(machine, &["DPU_OS".to_owned()]).await?.pop())
 }
 
 /// Version of the image that is installed, if the BMC reports it.

@@ -6,6 +6,7 @@ use serde_json::json;
 use crate::{
     BmcError, Class,
     boot::job_id,
+    idrac,
     machine::{Action, Machine},
     transport::{Answer, Resource},
     vendors,
@@ -70,12 +71,10 @@ async fn of_dell(machine: &Machine<'_>, bios: &Resource, new: &str, former: &[&s
 
 /// The job that applies the BIOS's pending settings at the next boot.
 async fn job_for(machine: &Machine<'_>, bios: &Resource) -> Result<String, BmcError> {
-    let manager = machine.manager().await?;
+    let [jobs, other] = idrac::jobs(machine).await?;
     let body = json!({ "TargetSettingsURI": Machine::settings_path(bios) });
-    let answer = match machine.post(&format!("{}/Jobs", manager.path), &body).await {
-        Err(BmcError::Refused { status: 404 | 405, .. }) => {
-            machine.post(&format!("{}/Oem/Dell/Jobs", manager.path), &body).await
-        }
+    let answer = match machine.post(&jobs, &body).await {
+        Err(BmcError::Refused { status: 404 | 405, .. }) => machine.post(&other, &body).await,
         answer => answer,
     };
     // The password is accepted already, and another job may apply it.

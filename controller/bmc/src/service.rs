@@ -6,10 +6,8 @@ use types::Timestamp;
 
 use crate::{
     Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, InstalledFirmware, Model, Redfish, ResetType,
-    SecureBoot, System, Task, TaskState, ac_power, account, bios, bluefield, boot, event_log, firmware,
-    firmware_update, lockdown,
-    machine::{Machine, SYSTEMS},
-    manager, password, storage, task,
+    SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, firmware, firmware_update, idrac,
+    lockdown, machine::Machine, manager, password, storage, task,
 };
 
 impl Redfish {
@@ -23,7 +21,7 @@ impl Redfish {
         let mut machine = Machine { call, class: if needs_systems { Class::Viking } else { class } };
         account::secure(self, &machine, access).await?;
         if needs_systems {
-            let systems = machine.call.members(SYSTEMS).await?;
+            let systems = machine.call.members(&machine.call.service("Systems").await?).await?;
             machine.class = Class::of(&root, systems.iter().any(|path| path.ends_with("/DGX")));
         }
         Ok(machine)
@@ -58,7 +56,9 @@ impl BmcClient for Redfish {
 
     async fn has_platform_key(&self, access: &Access) -> Result<bool, BmcError> {
         let machine = self.open(access, "looking for the platform key").await?;
-        let keys = format!("{}/SecureBootDatabases/PK/Certificates", machine.part_of_system("SecureBoot").await?);
+        let call = &machine.call;
+        let databases = call.below(&machine.part_of_system("SecureBoot").await?, "SecureBootDatabases").await?;
+        let keys = call.below(&call.member(&databases, "PK").await?, "Certificates").await?;
         Ok(!machine.call.members(&keys).await?.is_empty())
     }
 
@@ -72,16 +72,11 @@ impl BmcClient for Redfish {
 
     async fn job(&self, access: &Access, id: &str) -> Result<Task, BmcError> {
         let machine = self.open(access, "reading a job").await?;
-        if machine.class != Class::Dell {
-            return task::read(&machine.call, &format!("/redfish/v1/TaskService/Tasks/{id}")).await;
-        }
-        let manager = machine.manager().await?.path;
-        match task::read(&machine.call, &format!("{manager}/Jobs/{id}")).await? {
-            Task { state: TaskState::Missing, .. } => {
-                task::read(&machine.call, &format!("{manager}/Oem/Dell/Jobs/{id}")).await
-            }
-            job => Ok(job),
-        }
+        let collections = match machine.class {
+            Class::Dell => idrac::jobs(&machine).await?.to_vec(),
+            _ => vec![machine.call.of_service("TaskService", "Tasks").await?],
+        };
+        task::by_id(&machine.call, &collections, id).await
     }
 
     async fn firmware_version(&self, access: &Access) -> Result<Option<String>, BmcError> {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use types::Timestamp;
 
-use crate::{BmcError, Class, TaskState, boot::job_id, machine::Machine, task};
+use crate::{BmcError, Class, TaskState, boot::job_id, idrac, machine::Machine, task};
 
 /// Number of newest jobs to check.
 const JOBS_READ: usize = 10;
@@ -13,14 +13,13 @@ pub(crate) async fn controller(machine: &Machine<'_>) -> Result<Option<String>, 
     if machine.class != Class::Dell {
         return Ok(None);
     }
-    let system = machine.system_path().await?;
-    let members = machine.call.members(&format!("{system}/Storage")).await?;
+    let members = machine.call.members(&machine.part_of_system("Storage").await?).await?;
     Ok(members.iter().map(|path| job_id(path)).find(|id| id.contains("BOSS")))
 }
 
 async fn path(machine: &Machine<'_>) -> Result<String, BmcError> {
     let id = controller(machine).await?.ok_or_else(|| machine.call.unsupported("boot storage"))?;
-    Ok(format!("{}/Storage/{id}", machine.system_path().await?))
+    machine.call.member(&machine.part_of_system("Storage").await?, &id).await
 }
 
 /// The newest job for the boot storage that is still running or started at `since` or later.
@@ -28,9 +27,14 @@ pub(crate) async fn job_since(machine: &Machine<'_>, since: Timestamp) -> Result
     let Some(controller) = controller(machine).await? else { return Ok(None) };
     let manager = machine.manager().await?;
     let offset = manager.body["DateTimeLocalOffset"].as_str().unwrap_or("Z");
+    let [jobs, other] = idrac::jobs(machine).await?;
+    let jobs = match machine.call.members(&jobs).await {
+        Err(BmcError::Refused { status: 404, .. }) => machine.call.members(&other).await?,
+        jobs => jobs?,
+    };
     // Jobs are listed oldest first.
-    for path in machine.call.members(&format!("{}/Jobs", manager.path)).await?.into_iter().rev().take(JOBS_READ) {
-        let job = machine.call.get(&path).await?.body;
+    for path in jobs.into_iter().rev().take(JOBS_READ) {
+        let Some(job) = machine.call.find(&path).await?.map(|job| job.body) else { continue };
         if is_of(&job, &controller) && (began(&job, offset) >= Some(since) || is_under_way(&job)) {
             return Ok(Some(job_id(&path)));
         }
@@ -61,7 +65,7 @@ fn began(job: &Value, offset: &str) -> Option<Timestamp> {
 /// Erases the drives. Returns the job.
 pub(crate) async fn erase(machine: &Machine<'_>) -> Result<String, BmcError> {
     let path = path(machine).await?;
-    let target = format!("{path}/Actions/Oem/DellStorage.ControllerDrivesDecommission");
+    let target = machine.target(&path, "Oem/DellStorage.ControllerDrivesDecommission").await?;
     let answer = machine.post(&target, &json!({ "@Redfish.OperationApplyTime": "Immediate" })).await?;
     let job = answer.task(&machine.call).map(|path| job_id(&path));
     job.ok_or_else(|| machine.call.unexpected("the iDRAC named no job for erasing the boot storage".into()))
@@ -70,9 +74,9 @@ pub(crate) async fn erase(machine: &Machine<'_>) -> Result<String, BmcError> {
 /// Creates one volume of all drives. Returns the job.
 pub(crate) async fn create_volume(machine: &Machine<'_>) -> Result<String, BmcError> {
     let path = path(machine).await?;
-    let drives = machine.call.get(&path).await?.body["Drives"].clone();
-    let body = json!({ "Name": "VD_0", "RAIDType": "RAID1", "Drives": drives });
-    let answer = machine.post(&format!("{path}/Volumes"), &body).await?;
+    let storage = machine.call.get(&path).await?;
+    let body = json!({ "Name": "VD_0", "RAIDType": "RAID1", "Drives": storage.body["Drives"] });
+    let answer = machine.post(&storage.below("Volumes"), &body).await?;
     let job = answer.task(&machine.call).map(|path| job_id(&path));
     job.ok_or_else(|| machine.call.unexpected("the iDRAC named no job for the boot volume".into()))
 }

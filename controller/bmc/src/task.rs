@@ -1,4 +1,4 @@
-//! Progress of Redfish tasks and iDRAC jobs. Pure except for [`read`].
+//! Progress of Redfish tasks and iDRAC jobs.
 
 use nv_redfish::core::ModificationResponse;
 use serde_json::Value;
@@ -44,7 +44,7 @@ pub(crate) async fn read(call: &Call<'_>, path: &str) -> Result<Task, BmcError> 
     let plain = |state, message: &str| Task { state, percent: 0, message: message.to_owned() };
     let body = match call.poll(path).await {
         Err(BmcError::Refused { status: 404, .. }) => {
-            return Ok(plain(TaskState::Missing, "the BMC does not know the task"));
+            return Ok(missing());
         }
         Ok(ModificationResponse::Empty) => return Ok(Task { percent: 100, ..plain(TaskState::Completed, "") }),
         Ok(ModificationResponse::Task(running)) => match running.task.map(|task| task.to_string()) {
@@ -61,6 +61,21 @@ pub(crate) async fn read(call: &Call<'_>, path: &str) -> Result<Task, BmcError> 
     }
     task.message = call.without_password(&task.message);
     Ok(task)
+}
+
+fn missing() -> Task {
+    Task { state: TaskState::Missing, percent: 0, message: "the BMC does not know the task".to_owned() }
+}
+
+/// Reads the task or job with this id from the first collection that has it.
+pub(crate) async fn by_id(call: &Call<'_>, collections: &[String], id: &str) -> Result<Task, BmcError> {
+    for collection in collections {
+        let task = read(call, &call.member(collection, id).await?).await?;
+        if task.state != TaskState::Missing {
+            return Ok(task);
+        }
+    }
+    Ok(missing())
 }
 
 /// A task or job from its resource.

@@ -1,8 +1,15 @@
 //! Requests to one BMC, with their limits and errors. For the rest of this crate.
 
+mod links;
 mod upload;
 
-use std::{fmt::Display, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    fmt::Display,
+    path::PathBuf,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use nv_redfish::{
     bmc_http::{BmcCredentials, CacheSettings, HttpBmc, HttpClient},
@@ -17,6 +24,7 @@ use crate::{
     wire::{Wire, WireError, path_and_query},
     words,
 };
+pub(crate) use links::{id_of, link};
 
 /// Settings for requests to BMCs.
 #[derive(Debug, Clone)]
@@ -138,7 +146,7 @@ impl Redfish {
             access: access.clone(),
             gate: self.gate.clone(),
         };
-        Ok(Call { redfish: self, access, wire, base, name, doing })
+        Ok(Call { redfish: self, access, wire, base, name, doing, read: Mutex::default() })
     }
 }
 
@@ -150,6 +158,8 @@ pub(crate) struct Call<'a> {
     base: Url,
     pub(crate) name: String,
     doing: &'static str,
+    /// What this operation has read since its last change, by path. Many links are reached over the same resources.
+    read: Mutex<HashMap<String, Resource>>,
 }
 
 /// The response to a successful modification or action. Only the status counts, because iLOs report success in an
@@ -157,6 +167,7 @@ pub(crate) struct Call<'a> {
 pub(crate) struct Answer(pub(crate) ModificationResponse<Value>);
 
 /// A resource and its ETag, which some BMCs require for changes.
+#[derive(Clone)]
 pub(crate) struct Resource {
     pub(crate) path: String,
     pub(crate) body: Value,
@@ -212,12 +223,26 @@ impl Call<'_> {
         self.own_path(link).map(ODataId::from)
     }
 
+    fn read(&self) -> MutexGuard<'_, HashMap<String, Resource>> {
+        self.read.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Forgets what was read, because a change is about to be sent.
+    pub(crate) fn forget_resources(&self) {
+        self.read().clear();
+    }
+
     pub(crate) async fn get(&self, path: &str) -> Result<Resource, BmcError> {
+        if let Some(known) = self.read().get(path) {
+            return Ok(known.clone());
+        }
         let (bmc, id) = (self.bmc(HeaderMap::new()), self.id(path)?);
         let raw = bmc.get::<Raw>(&id).await.map_err(|error| self.failed(error))?;
         let etag = raw.etag().cloned();
         let body = Arc::try_unwrap(raw).map_or_else(|raw| raw.value().clone(), Raw::into_value);
-        Ok(Resource { path: id.to_string().trim_end_matches('/').to_owned(), body, etag })
+        let resource = Resource { path: id.to_string().trim_end_matches('/').to_owned(), body, etag };
+        self.read().insert(path.to_owned(), resource.clone());
+        Ok(resource)
     }
 
     /// Polls a task, a job or a task monitor.
@@ -232,29 +257,20 @@ impl Call<'_> {
 
     /// The service root. It needs no login, so a wrong password counts as one failure, not two.
     pub(crate) async fn root(&self) -> Result<Value, BmcError> {
+        if let Some(known) = self.read().get(ROOT) {
+            return Ok(known.body.clone());
+        }
         let url = self.base.join(ROOT).map_err(|error| self.unexpected(error.to_string()))?;
         match self.wire.get(url, &BmcCredentials::Anonymous, None, &HeaderMap::new(), &NoRepair).await {
             Err(WireError::Refused { status: StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, .. }) => {
                 self.get(ROOT).await.map(|root| root.body)
             }
-            root => root.map_err(|error| self.failed(error)),
+            root => {
+                let body: Value = root.map_err(|error| self.failed(error))?;
+                self.read().insert(ROOT.to_owned(), Resource { path: ROOT.to_owned(), body: body.clone(), etag: None });
+                Ok(body)
+            }
         }
-    }
-
-    /// Members of a collection, as paths of the BMC.
-    pub(crate) async fn members(&self, path: &str) -> Result<Vec<String>, BmcError> {
-        let collection = self.get(path).await?.body;
-        let links = match collection.get("Members") {
-            Some(Value::Array(links)) => links.as_slice(),
-            // Some BMCs write an empty list like this.
-            Some(Value::Null) => &[],
-            _ => return Err(self.unexpected(format!("{path} has no list `Members`"))),
-        };
-        links
-            .iter()
-            .filter_map(|link| link["@odata.id"].as_str())
-            .map(|link| self.own_path(link.trim_end_matches('/')))
-            .collect()
     }
 
     /// The error for operators, with the BMC's message. It names the path of a 4xx, since another path may work.
@@ -273,7 +289,7 @@ impl Call<'_> {
             WireError::Refused { path, status, body } => {
                 let body: Value = serde_json::from_str(&body).unwrap_or_default();
                 if status == StatusCode::FORBIDDEN && words::has_message(&body, "PasswordChangeRequired") {
-                    return BmcError::PasswordChangeRequired { bmc, doing };
+                    return BmcError::PasswordChangeRequired { bmc, doing, account: words::path_argument(&body) };
                 }
                 let message = self.access.without_password(&words::messages(&body));
                 let message = match (status.is_server_error(), message.is_empty()) {

@@ -189,7 +189,7 @@ pub(crate) fn path_and_query(url: &Url) -> String {
 }
 
 fn is_task(path: &str) -> bool {
-    ["/Tasks/", "/TaskMonitors/", "/Jobs/"].iter().any(|part| path.contains(part))
+    ["/Tasks/", "/TaskMonitors/", "/Jobs/", "/JID_"].iter().any(|part| path.contains(part))
 }
 
 impl HttpClient for Wire {

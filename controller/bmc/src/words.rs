@@ -2,6 +2,8 @@
 
 use serde_json::Value;
 
+use crate::transport::link;
+
 /// Maximum length of the text from one response.
 const MAX_LENGTH: usize = 600;
 
@@ -45,6 +47,13 @@ pub(crate) fn has_message(body: &Value, id: &str) -> bool {
     let lists = [&body["error"]["@Message.ExtendedInfo"], &body["@Message.ExtendedInfo"]];
     let ids = lists.into_iter().filter_map(Value::as_array).flatten().filter_map(|entry| entry["MessageId"].as_str());
     ids.chain(body["error"]["code"].as_str()).any(|known| known.ends_with(id))
+}
+
+/// The first path among the arguments of the messages.
+pub(crate) fn path_argument(body: &Value) -> Option<String> {
+    let lists = [&body["error"]["@Message.ExtendedInfo"], &body["@Message.ExtendedInfo"]];
+    let entries = lists.into_iter().filter_map(Value::as_array).flatten();
+    entries.filter_map(|entry| entry["MessageArgs"].as_array()).flatten().find_map(link)
 }
 
 #[cfg(test)]

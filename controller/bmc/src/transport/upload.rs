@@ -34,6 +34,7 @@ impl Call<'_> {
                 .header(header::CONTENT_LENGTH, length)
                 .body(content),
         };
+        self.forget_resources();
         self.wire.change(request, &self.user()).await.map(Answer).map_err(|error| match error {
             WireError::Http(error) if error.is_timeout() && !error.is_connect() => {
                 BmcError::Late { bmc: self.name.clone(), doing: self.doing, seconds: limit.as_secs() }

@@ -27,5 +27,5 @@ pub(super) const BIOS: &[Attribute] = &[
 pub(super) const LOCKDOWN: &[Part] = &[
     Part::new(Place::Bios, "KCSACP", "Deny All", "Allow All"),
     Part::new(Place::Bios, "USB000", "Disabled", "Enabled"),
-    Part::new(Place::HostInterface("HostInterfaces/Self"), "/InterfaceEnabled", "false", "true"),
+    Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true"),
 ];

@@ -22,7 +22,7 @@ pub(super) const BIOS: &[Attribute] = &[
 // BIOS parts take effect at the next boot.
 pub(super) const LOCKDOWN: &[Part] = &[
     // Host and iLO talk over it without a login. Older iLOs cannot switch it.
-    Part::new(Place::HostInterface("NetworkProtocol"), "/Oem/Hpe/KcsEnabled", "false", "true").only_set(),
+    Part::new(Place::OfManager("NetworkProtocol"), "/Oem/Hpe/KcsEnabled", "false", "true").only_set(),
     Part::new(Place::Bios, "UsbBoot", "Disabled", "Enabled"),
     Part::new(Place::Manager, "/Oem/Hpe/VirtualNICEnabled", "false", "true"),
 ];

@@ -27,8 +27,8 @@ pub(super) const LOCKDOWN: &[Part] = &[
     // Its name depends on the model.
     Part::new(Place::System, "/Oem/Lenovo/FrontPanelUSB/FPMode", "Server", "Shared"),
     Part::new(Place::System, "/Oem/Lenovo/USBManagementPortAssignment/FPMode", "Server", "Shared"),
-    Part::new(Place::HostInterface("EthernetInterfaces/ToHost"), "/InterfaceEnabled", "false", "true"),
-    Part::new(Place::HostInterface("Oem/Lenovo/Security"), "/Configurator/FWRollback", "Disabled", "Enabled"),
+    Part::new(Place::Ethernet("ToHost"), "/InterfaceEnabled", "false", "true"),
+    Part::new(Place::OfManager("Oem/Lenovo/Security"), "/Configurator/FWRollback", "Disabled", "Enabled"),
 ];
 
 pub(super) const LOCKDOWN_AMI: &[Part] = &[

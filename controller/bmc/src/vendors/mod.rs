@@ -60,6 +60,16 @@ pub(crate) fn login(class: Class) -> Option<(&'static str, &'static str)> {
     }
 }
 
+/// Id of the default user's account, if it is always the same.
+pub(crate) fn account(class: Class) -> Option<&'static str> {
+    match class {
+        Class::LenovoXcc => Some("1"),
+        Class::Viking => Some("2"),
+        Class::Grace | Class::BlueField => Some("root"),
+        _ => None,
+    }
+}
+
 /// Name of the UEFI password of the administrator, for `Bios.ChangePassword`.
 pub(crate) fn password_name(class: Class) -> &'static str {
     match class {

@@ -25,7 +25,7 @@ pub(super) const BIOS: &[Attribute] = &[
 
 // The lockdown mode goes last, because it blocks all other changes.
 pub(super) const LOCKDOWN: &[Part] = &[
-    Part::new(Place::HostInterface("HostInterfaces/1"), "/InterfaceEnabled", "false", "true"),
-    Part::new(Place::HostInterface("Oem/Supermicro/KCSInterface"), "/Privilege", "Callback", "Administrator"),
-    Part::new(Place::HostInterface("Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", "true", "false"),
+    Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true"),
+    Part::new(Place::OfManager("Oem/Supermicro/KCSInterface"), "/Privilege", "Callback", "Administrator"),
+    Part::new(Place::OfManager("Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", "true", "false"),
 ];

@@ -48,8 +48,12 @@ pub(crate) enum Place {
     Manager,
     /// A property of the system.
     System,
-    /// A property of a resource below the manager.
-    HostInterface(&'static str),
+    /// A property of the resource that the manager links to under this name.
+    OfManager(&'static str),
+    /// A property of each of the manager's interfaces to the host.
+    HostInterfaces,
+    /// A property of the manager's Ethernet interface with this id.
+    Ethernet(&'static str),
     /// A property of AMI's `ConfigBMC`, which takes all of them together.
     ConfigBmc,
 }
