@@ -98,6 +98,15 @@ async fn a_file_is_installed_in_each_vendors_way() {
 }
 
 #[tokio::test]
+async fn a_file_is_installed_wherever_the_services_are() {
+    for (vendor, component, id, brings, told) in MACHINES {
+        let machine = Machine::new(vendor, component, id, brings).await;
+        machine.bmc.set_faults(|faults| (faults.moved, faults.hides_tasks) = (true, true));
+        machine.gets(told).await;
+    }
+}
+
+#[tokio::test]
 async fn a_file_is_fetched_where_the_bmc_can() {
     for (vendor, component, id, version) in [
         ("dell", "uefi", "Installed-159-2.1.5__BIOS.Setup.1-1", "2.7.5"),

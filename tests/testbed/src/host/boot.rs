@@ -17,7 +17,7 @@ use tonic::transport::Channel;
 
 use super::{
     bmc::{Bmc, BootedAs},
-    vendor::VendorBmc,
+    vendor_bmc::VendorBmc,
 };
 
 /// Time limit for a call to the controller.

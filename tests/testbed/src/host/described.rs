@@ -9,7 +9,7 @@ use super::vendor::merge;
 const ROOT: &str = "/redfish/v1";
 
 /// Types by path below the root; `*` stands for one name.
-const TYPES: [(&str, &str); 38] = [
+const TYPES: &[(&str, &str)] = &[
     ("", "ServiceRoot.v1_17_0.ServiceRoot"),
     ("/AccountService", "AccountService.v1_15_0.AccountService"),
     ("/AccountService/Accounts", "ManagerAccountCollection.ManagerAccountCollection"),
@@ -44,11 +44,17 @@ const TYPES: [(&str, &str); 38] = [
     ("/Systems/*/BootOptions/*", "BootOption.v1_0_4.BootOption"),
     ("/Systems/*/ResetActionInfo", "ActionInfo.v1_4_0.ActionInfo"),
     ("/Systems/*/SecureBoot", "SecureBoot.v1_1_0.SecureBoot"),
+    ("/Systems/*/SecureBoot/SecureBootDatabases", "SecureBootDatabaseCollection.SecureBootDatabaseCollection"),
+    ("/Systems/*/SecureBoot/SecureBootDatabases/*", "SecureBootDatabase.v1_0_1.SecureBootDatabase"),
+    ("/Systems/*/SecureBoot/SecureBootDatabases/*/Certificates", "CertificateCollection.CertificateCollection"),
     ("/Systems/*/Storage", "StorageCollection.StorageCollection"),
     ("/Systems/*/Storage/*", "Storage.v1_17_0.Storage"),
     ("/Systems/*/Storage/*/Drives/*", "Drive.v1_18_0.Drive"),
+    ("/Systems/*/Storage/*/Volumes", "VolumeCollection.VolumeCollection"),
     // Anything else below a system is its settings, which have the same type.
     ("/Systems/*/*", "ComputerSystem.v1_22_0.ComputerSystem"),
+    ("/TaskService", "TaskService.v1_2_0.TaskService"),
+    ("/TaskService/Tasks", "TaskCollection.TaskCollection"),
     ("/UpdateService", "UpdateService.v1_14_0.UpdateService"),
     ("/UpdateService/FirmwareInventory", "SoftwareInventoryCollection.SoftwareInventoryCollection"),
     ("/UpdateService/FirmwareInventory/*", "SoftwareInventory.v1_10_0.SoftwareInventory"),
@@ -60,28 +66,34 @@ fn fits(pattern: &str, path: &str) -> bool {
 }
 
 /// Names of a resource's links to its children.
-const LINKS: [&str; 9] = [
+const LINKS: &[&str] = &[
     "Accounts",
+    "Certificates",
     "EthernetInterfaces",
     "FirmwareInventory",
     "HostInterfaces",
     "LogServices",
     "NetworkAdapters",
     "SecureBoot",
+    "SecureBootDatabases",
     "Sessions",
     "Storage",
+    "Tasks",
+    "Volumes",
 ];
 
-/// Adds links from resources to their children, and from the root to an empty list of sessions.
+/// Adds links from resources to their children, and from the root to empty lists of sessions and tasks.
 pub(super) fn link(resources: &mut BTreeMap<String, Value>) {
     let sessions = "/redfish/v1/SessionService/Sessions";
     resources.insert("/redfish/v1/SessionService".to_owned(), json!({}));
     resources.insert(sessions.to_owned(), json!({ "Members": [] }));
+    resources.insert("/redfish/v1/TaskService".to_owned(), json!({}));
+    resources.insert("/redfish/v1/TaskService/Tasks".to_owned(), json!({ "Members": [] }));
     let paths: Vec<String> = resources.keys().cloned().collect();
     for path in paths {
         let Some((parent, name)) = path.rsplit_once('/') else { continue };
         if let Some(parent) = resources.get_mut(parent).filter(|_| parent == ROOT || LINKS.contains(&name)) {
-            parent[name] = json!({ "@odata.id": path });
+            parent[if name == "TaskService" { "Tasks" } else { name }] = json!({ "@odata.id": path });
         }
     }
     if let Some(root) = resources.get_mut(ROOT) {

@@ -16,7 +16,7 @@ use super::{
     boot::{boot, boot_of_vendor},
     config::SimHostConfig,
     redfish::router,
-    vendor::VendorBmc,
+    vendor_bmc::VendorBmc,
 };
 
 /// A simulated BMC on a loopback port of this process. Its system boots at once, and no host reports from it. It runs

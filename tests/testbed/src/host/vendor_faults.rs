@@ -52,6 +52,8 @@ pub struct VendorFaults {
     pub goes_with: Option<String>,
     /// Every connection breaks during the response.
     pub gone: bool,
+    /// Resources and actions are at other paths, which only their links show.
+    pub moved: bool,
 }
 
 impl VendorFaults {

@@ -15,9 +15,11 @@ use serde_json::{Value, json};
 
 use super::{
     described::described,
+    moved,
     profile::{EtagRule, PROFILE_MAC, Profile},
     serve::listen,
-    vendor::{Vendor, VendorBmc, VendorState, merge},
+    vendor::{Vendor, VendorState, merge},
+    vendor_bmc::VendorBmc,
     vendor_faults::VendorFaults,
 };
 
@@ -51,6 +53,9 @@ async fn serve(State(vendor): State<Arc<Vendor>>, request: Request) -> Response 
     let (head, body) = request.into_parts();
     let body = axum::body::to_bytes(body, 64 << 20).await.unwrap_or_default();
     let path = head.uri.path().trim_end_matches('/').to_owned();
+    let is_moved = vendor.with(|state| state.faults.moved);
+    let (path, body) = if is_moved { (moved::inner(&path), moved::request(&body)) } else { (path, body) };
+    vendor.with(|state| state.requests += 1);
     let slow = vendor.with(|state| state.faults.slow_secs);
     tokio::time::sleep(Duration::from_secs_f64(slow)).await;
     if vendor.with(|state| state.faults.gone || VendorFaults::next(&mut state.faults.drops)) {
@@ -68,7 +73,7 @@ async fn serve(State(vendor): State<Arc<Vendor>>, request: Request) -> Response 
     if head.method != Method::GET && vendor.loses_answer(&path) {
         std::future::pending::<()>().await;
     }
-    answer
+    if is_moved { moved::response(answer).await } else { answer }
 }
 
 fn broken_off() -> Response {
@@ -99,7 +104,8 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
     }
     let account = path.starts_with("/redfish/v1/AccountService/Accounts/");
     if path != "/redfish/v1" && !account && vendor.with(|state| state.faults.wants_password) {
-        return refuse(StatusCode::FORBIDDEN, "PasswordChangeRequired", "The password has to be changed first.");
+        vendor.with(|state| state.refused.push(format!("{method} {path}: The password has to be changed first.")));
+        return password_change_required(vendor);
     }
     let work = ["/Tasks/", "/Jobs/"].iter().any(|part| path.contains(part));
     if work && vendor.with(|state| state.faults.forgets_tasks) {
@@ -115,6 +121,9 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
                 ([(header::ETAG, format!("\"{tag}\""))], Json(described(path, &resource))).into_response()
             }
         };
+    }
+    if method == Method::PATCH && !vendor.with(|state| state.resources.contains_key(path)) {
+        return refuse(StatusCode::NOT_FOUND, "ResourceMissingAtURI", "There is no such resource.");
     }
     if vendor.closes(path) {
         return refuse(StatusCode::BAD_REQUEST, "SystemLocked", "The system is locked.");
@@ -141,6 +150,15 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
         Method::POST => post(vendor, path, &body).unwrap_or_else(|(status, id, message)| refuse(status, id, message)),
         _ => refuse(StatusCode::METHOD_NOT_ALLOWED, "OperationNotAllowed", "Not here."),
     }
+}
+
+/// It names the user's account.
+fn password_change_required(vendor: &Vendor) -> Response {
+    let account: Vec<String> = vendor.with(|state| {
+        state.resources.iter().filter(|(_, it)| it["UserName"] == state.user).map(|(path, _)| path.clone()).collect()
+    });
+    let info = json!([{ "MessageId": "Base.1.16.PasswordChangeRequired", "MessageArgs": account }]);
+    (StatusCode::FORBIDDEN, Json(json!({ "error": { "@Message.ExtendedInfo": info } }))).into_response()
 }
 
 fn wrong_tag(vendor: &Vendor, sent: Option<&str>) -> Option<Response> {

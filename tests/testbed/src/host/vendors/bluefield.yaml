@@ -12,9 +12,13 @@ updates:
   parameters: { BMC_Firmware: {}, Bluefield_FW_ERoT: {} }
 resources:
   /redfish/v1: { Vendor: Nvidia, Product: BlueField-3 DPU }
+  /redfish/v1/AccountService: {}
+  /redfish/v1/AccountService/Accounts: { Members: [{ "@odata.id": /redfish/v1/AccountService/Accounts/root }] }
+  /redfish/v1/AccountService/Accounts/root: { UserName: root, AccountTypes: [Redfish] }
   /redfish/v1/Systems: { Members: [{ "@odata.id": /redfish/v1/Systems/Bluefield }] }
   /redfish/v1/Managers: { Members: [{ "@odata.id": /redfish/v1/Managers/Bluefield_BMC }] }
   /redfish/v1/Systems/Bluefield:
+    Oem: { Nvidia: { "@odata.id": /redfish/v1/Systems/Bluefield/Oem/Nvidia } }
     PowerState: "On"
     LastResetTime: "1970-01-01T00:00:07+00:00"
     BootProgress: { LastState: OEM, OemLastState: OsIsRunning }
@@ -31,11 +35,18 @@ resources:
   /redfish/v1/Systems/Bluefield/BootOptions/Boot0040: { BootOptionReference: Boot0040, DisplayName: ubuntu0 }
   /redfish/v1/Systems/Bluefield/BootOptions/Boot0000: { BootOptionReference: Boot0000, DisplayName: "UEFI HTTPv4 (MAC:9C63C0A1B2C4)" }
   /redfish/v1/Systems/Bluefield/SecureBoot: { SecureBootEnable: true, SecureBootCurrentBoot: Enabled }
+  /redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases: { Members: [{ "@odata.id": /redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK }] }
+  /redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK: {}
   /redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK/Certificates: { Members: [] }
   /redfish/v1/Systems/Bluefield/Bios:
     Attributes: { HostPrivilegeLevel: Privileged, InternalCPUModel: Separated, ResetEfiVars: false, CurrentUefiPassword: "", UefiPassword: "" }
-  /redfish/v1/Systems/Bluefield/Oem/Nvidia: { BaseMAC: 9C63C0A1B2C4, HostRshim: Enabled, Mode: DpuMode }
+  /redfish/v1/Systems/Bluefield/Oem/Nvidia:
+    BaseMAC: 9C63C0A1B2C4
+    HostRshim: Enabled
+    Mode: DpuMode
+    Actions: { "#HostRshim.Set": { target: /redfish/v1/Systems/Bluefield/Oem/Nvidia/Actions/HostRshim.Set } }
   /redfish/v1/Managers/Bluefield_BMC:
+    Oem: { Nvidia: { "@odata.id": /redfish/v1/Managers/Bluefield_BMC/Oem/Nvidia } }
     FirmwareVersion: BF-24.10-17
     Actions:
       "#Manager.Reset": { target: /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.Reset, ResetType@Redfish.AllowableValues: [GracefulRestart, ForceRestart] }

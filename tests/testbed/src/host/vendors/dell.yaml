@@ -5,7 +5,7 @@ resets: ["On", ForceOff, ForceRestart, GracefulRestart, GracefulShutdown, PowerC
 password: /redfish/v1/Systems/System.Embedded.1/Bios/Actions/Bios.ChangePassword
 password_once: true
 default_password: calvin
-jobs: /redfish/v1/Managers/iDRAC.Embedded.1/Jobs
+jobs: /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs
 log: { of: /redfish/v1/Managers/iDRAC.Embedded.1/LogServices, id: Lclog, restart: System CPU Resetting. }
 settings:
   /redfish/v1/Systems/System.Embedded.1/Bios/Settings: { of: /redfish/v1/Systems/System.Embedded.1/Bios, job: true }
@@ -17,7 +17,7 @@ lock:
   locked: Enabled
   closes:
     - /redfish/v1/Systems/System.Embedded.1/Bios
-    - /redfish/v1/Managers/iDRAC.Embedded.1/Jobs
+    - /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs
     - /redfish/v1/Systems/System.Embedded.1/Storage
     - /redfish/v1/UpdateService
 posts:
@@ -51,6 +51,7 @@ resources:
   /redfish/v1/Systems: { Members: [{ "@odata.id": /redfish/v1/Systems/System.Embedded.1 }] }
   /redfish/v1/Managers: { Members: [{ "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1 }] }
   /redfish/v1/Systems/System.Embedded.1:
+    Links: { Chassis: [{ "@odata.id": /redfish/v1/Chassis/System.Embedded.1 }] }
     Model: PowerEdge R760
     Manufacturer: Dell Inc.
     PowerState: "On"
@@ -95,7 +96,10 @@ resources:
       "#Bios.ChangePassword": { target: /redfish/v1/Systems/System.Embedded.1/Bios/Actions/Bios.ChangePassword }
       "#Bios.ResetBios": { target: /redfish/v1/Systems/System.Embedded.1/Bios/Actions/Bios.ResetBios }
   /redfish/v1/Systems/System.Embedded.1/Storage: { Members: [{ "@odata.id": /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1 }] }
-  /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1: { Id: BOSS.SL.14-1, Drives: [{ "@odata.id": /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1/Drives/0 }] }
+  /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1:
+    Drives: [{ "@odata.id": /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1/Drives/0 }]
+    Actions: { Oem: { "#DellStorage.ControllerDrivesDecommission": { target: /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1/Actions/Oem/DellStorage.ControllerDrivesDecommission } } }
+  /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1/Volumes: { Members: [] }
   /redfish/v1/Chassis: { Members: [{ "@odata.id": /redfish/v1/Chassis/System.Embedded.1 }] }
   /redfish/v1/Chassis/System.Embedded.1: { ChassisType: RackMount }
   /redfish/v1/Chassis/System.Embedded.1/NetworkAdapters: { Members: [{ "@odata.id": /redfish/v1/Chassis/System.Embedded.1/NetworkAdapters/NIC.Slot.5 }] }
@@ -110,7 +114,12 @@ resources:
     Model: 16G Monolithic
     FirmwareVersion: 7.10.30.00
     NetworkProtocol: { "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/NetworkProtocol }
-    Links: { Oem: { Dell: { DellAttributes: [{ "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1 }] } } }
+    Links:
+      Oem:
+        Dell:
+          DellAttributes: [{ "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1 }]
+          DellJobService: { "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService }
+          Jobs: { "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs }
     Actions:
       "#Manager.Reset":
         target: /redfish/v1/Managers/iDRAC.Embedded.1/Actions/Manager.Reset
@@ -133,3 +142,6 @@ resources:
       IPMISOL.1.Enable: Disabled
       IPMISOL.1.BaudRate: "9600"
       IPMISOL.1.MinPrivilege: User
+  /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs: { Members: [] }
+  /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService:
+    Actions: { "#DellJobService.DeleteJobQueue": { target: /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService/Actions/DellJobService.DeleteJobQueue } }

@@ -24,11 +24,15 @@ resources:
   /redfish/v1/UpdateService/FirmwareInventory: { Members: [{ "@odata.id": /redfish/v1/UpdateService/FirmwareInventory/FW_BMC_0 }, { "@odata.id": /redfish/v1/UpdateService/FirmwareInventory/HGX_FW_CPU_0 }] }
   /redfish/v1/UpdateService/FirmwareInventory/FW_BMC_0: { Version: "GB200Nvl-25.06-4" }
   /redfish/v1/UpdateService/FirmwareInventory/HGX_FW_CPU_0: { Version: "02.03.19" }
-  /redfish/v1/Chassis: { Members: [{ "@odata.id": /redfish/v1/Chassis/BMC_0 }] }
+  /redfish/v1/Chassis: { Members: [{ "@odata.id": /redfish/v1/Chassis/BMC_0 }, { "@odata.id": /redfish/v1/Chassis/HGX_Chassis_0 }] }
+  /redfish/v1/Chassis/HGX_Chassis_0: { ChassisType: Module }
   /redfish/v1/Chassis/BMC_0:
     ChassisType: Module
     Actions: { Oem: { "#NvidiaChassis.AuxPowerReset": { target: /redfish/v1/Chassis/BMC_0/Actions/Oem/NvidiaChassis.AuxPowerReset } } }
   /redfish/v1: { Vendor: NVIDIA, Product: GB200 NVL }
+  /redfish/v1/AccountService: {}
+  /redfish/v1/AccountService/Accounts: { Members: [{ "@odata.id": /redfish/v1/AccountService/Accounts/root }] }
+  /redfish/v1/AccountService/Accounts/root: { UserName: root, AccountTypes: [Redfish] }
   /redfish/v1/Systems: { Members: [{ "@odata.id": /redfish/v1/Systems/HGX_Baseboard_0 }, { "@odata.id": /redfish/v1/Systems/System_0 }] }
   /redfish/v1/Managers: { Members: [{ "@odata.id": /redfish/v1/Managers/HGX_BMC_0 }, { "@odata.id": /redfish/v1/Managers/BMC_0 }] }
   /redfish/v1/Systems/HGX_Baseboard_0: { PowerState: "On" }

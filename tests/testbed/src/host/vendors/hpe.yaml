@@ -31,8 +31,11 @@ resources:
       "#ComputerSystem.Reset":
         target: /redfish/v1/Systems/1/Actions/ComputerSystem.Reset/
         ResetType@Redfish.AllowableValues: ["On", ForceOff, ForceRestart, GracefulRestart, PushPowerButton]
-      Oem:
-        "#HpeComputerSystemExt.SystemReset": { target: /redfish/v1/Systems/1/Actions/Oem/Hpe/HpeComputerSystemExt.SystemReset/ }
+    Oem:
+      Hpe:
+        PostState: FinishedPost
+        Actions:
+          "#HpeComputerSystemExt.SystemReset": { target: /redfish/v1/Systems/1/Actions/Oem/Hpe/HpeComputerSystemExt.SystemReset/ }
   /redfish/v1/Systems/1/BootOptions: { Members: [{ "@odata.id": /redfish/v1/Systems/1/BootOptions/1/ }, { "@odata.id": /redfish/v1/Systems/1/BootOptions/2/ }] }
   /redfish/v1/Systems/1/BootOptions/1: { BootOptionReference: Boot0001, DisplayName: "Embedded SATA : disk" }
   /redfish/v1/Systems/1/BootOptions/2: { BootOptionReference: Boot0002, DisplayName: "Slot 5 : NVIDIA Adapter - HTTP(S) (IPv4) 9C:63:C0:A1:B2:C3" }
@@ -58,13 +61,15 @@ resources:
   /redfish/v1/Managers/1:
     FirmwareVersion: iLO 6 v1.55
     NetworkProtocol: { "@odata.id": /redfish/v1/Managers/1/NetworkProtocol/ }
-    Oem: { Hpe: { VirtualNICEnabled: true } }
     Actions:
       "#Manager.Reset":
         target: /redfish/v1/Managers/1/Actions/Manager.Reset/
         ResetType@Redfish.AllowableValues: [ForceRestart, GracefulRestart]
-      Oem:
-        "#HpeiLO.ResetToFactoryDefaults": { target: /redfish/v1/Managers/1/Actions/Oem/Hpe/HpeiLO.ResetToFactoryDefaults/ }
+    Oem:
+      Hpe:
+        VirtualNICEnabled: true
+        Actions:
+          "#HpeiLO.ResetToFactoryDefaults": { target: /redfish/v1/Managers/1/Actions/Oem/Hpe/HpeiLO.ResetToFactoryDefaults/ }
   /redfish/v1/Managers/1/NetworkProtocol: { IPMI: { ProtocolEnabled: false }, Oem: { Hpe: { KcsEnabled: true } } }
 posts:
   /redfish/v1/Managers/1/Actions/Manager.Reset: {}

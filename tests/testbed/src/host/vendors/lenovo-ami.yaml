@@ -63,6 +63,7 @@ resources:
       RECV000: Disabled
     Actions: { "#Bios.ChangePassword": { target: /redfish/v1/Systems/Self/Bios/Actions/Bios.ChangePassword } }
   /redfish/v1/Managers/Self:
+    Oem: { Ami: {}, ConfigBMC: /redfish/v1/Managers/Self/Oem/ConfigBMC }
     FirmwareVersion: "13.2.1"
     NetworkProtocol: { "@odata.id": /redfish/v1/Managers/Self/NetworkProtocol }
     Actions:

@@ -25,6 +25,9 @@ resources:
   /redfish/v1/UpdateService/FirmwareInventory/BMC-Primary: { Version: "AFBT58B-5.70" }
   /redfish/v1/UpdateService/FirmwareInventory/UEFI: { Version: "ESE124B-3.11" }
   /redfish/v1: { Vendor: Lenovo, Oem: { Lenovo: {} } }
+  /redfish/v1/AccountService: {}
+  /redfish/v1/AccountService/Accounts: { Members: [{ "@odata.id": /redfish/v1/AccountService/Accounts/1 }] }
+  /redfish/v1/AccountService/Accounts/1: { UserName: USERID, AccountTypes: [Redfish] }
   /redfish/v1/Systems: { Members: [{ "@odata.id": /redfish/v1/Systems/1 }] }
   /redfish/v1/Managers: { Members: [{ "@odata.id": /redfish/v1/Managers/1 }] }
   /redfish/v1/Systems/1:
@@ -34,7 +37,7 @@ resources:
     Boot:
       BootOrder: [Boot0001, Boot0002]
       BootOptions: { "@odata.id": /redfish/v1/Systems/1/BootOptions }
-    Oem: { Lenovo: { FrontPanelUSB: { FPMode: Shared } } }
+    Oem: { Lenovo: { FrontPanelUSB: { FPMode: Shared }, BootSettings: { "@odata.id": /redfish/v1/Systems/1/Oem/Lenovo/BootSettings } } }
     Actions:
       "#ComputerSystem.Reset":
         target: /redfish/v1/Systems/1/Actions/ComputerSystem.Reset
@@ -44,6 +47,7 @@ resources:
   /redfish/v1/Systems/1/BootOptions: { Members: [{ "@odata.id": /redfish/v1/Systems/1/BootOptions/1 }, { "@odata.id": /redfish/v1/Systems/1/BootOptions/2 }] }
   /redfish/v1/Systems/1/BootOptions/1: { BootOptionReference: Boot0001, DisplayName: Hard Disk }
   /redfish/v1/Systems/1/BootOptions/2: { BootOptionReference: Boot0002, DisplayName: Network }
+  /redfish/v1/Systems/1/Oem/Lenovo/BootSettings: { Members: [{ "@odata.id": /redfish/v1/Systems/1/Oem/Lenovo/BootSettings/BootOrder.NetworkBootOrder }] }
   /redfish/v1/Systems/1/Oem/Lenovo/BootSettings/BootOrder.NetworkBootOrder:
     BootOrderNext: ["PXE IPv4 Intel - A0:36:9F:00:00:01", "HTTP IPv4  Nvidia Network Adapter - 9C:63:C0:A1:B2:C3"]
     BootOrderSupported: ["PXE IPv4 Intel - A0:36:9F:00:00:01", "HTTP IPv4  Nvidia Network Adapter - 9C:63:C0:A1:B2:C3"]
@@ -72,7 +76,7 @@ resources:
   /redfish/v1/Managers/1:
     FirmwareVersion: "3.10"
     NetworkProtocol: { "@odata.id": /redfish/v1/Managers/1/NetworkProtocol }
-    Oem: { Lenovo: { KCSEnabled: Enabled } }
+    Oem: { Lenovo: { KCSEnabled: Enabled, Security: { "@odata.id": /redfish/v1/Managers/1/Oem/Lenovo/Security } } }
     Actions:
       "#Manager.Reset": { target: /redfish/v1/Managers/1/Actions/Manager.Reset, ResetType@Redfish.AllowableValues: [GracefulRestart, ForceRestart] }
       "#Manager.ResetToDefaults": { target: /redfish/v1/Managers/1/Actions/Manager.ResetToDefaults }

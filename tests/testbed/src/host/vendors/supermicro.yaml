@@ -66,6 +66,10 @@ resources:
       "#Bios.ChangePassword": { target: /redfish/v1/Systems/1/Bios/Actions/Bios.ChangePassword }
       "#Bios.ResetBios": { target: /redfish/v1/Systems/1/Bios/Actions/Bios.ResetBios }
   /redfish/v1/Managers/1:
+    Oem:
+      Supermicro:
+        KCSInterface: { "@odata.id": /redfish/v1/Managers/1/Oem/Supermicro/KCSInterface }
+        SysLockdown: { "@odata.id": /redfish/v1/Managers/1/Oem/Supermicro/SysLockdown }
     FirmwareVersion: "01.02.12"
     NetworkProtocol: { "@odata.id": /redfish/v1/Managers/1/NetworkProtocol }
     Actions:

@@ -19,6 +19,9 @@ resources:
   /redfish/v1/UpdateService/FirmwareInventory/HostBMC_0: { Version: "23.11.09" }
   /redfish/v1/UpdateService/FirmwareInventory/HostBIOS_0: { Version: "01.01.03" }
   /redfish/v1: { RedfishVersion: 1.11.0, Vendor: AMI }
+  /redfish/v1/AccountService: {}
+  /redfish/v1/AccountService/Accounts: { Members: [{ "@odata.id": /redfish/v1/AccountService/Accounts/2 }] }
+  /redfish/v1/AccountService/Accounts/2: { UserName: admin, AccountTypes: [Redfish] }
   /redfish/v1/Systems: { Members: [{ "@odata.id": /redfish/v1/Systems/HGX_Baseboard_0 }, { "@odata.id": /redfish/v1/Systems/DGX }] }
   /redfish/v1/Managers: { Members: [{ "@odata.id": /redfish/v1/Managers/HGX_BMC_0 }, { "@odata.id": /redfish/v1/Managers/BMC }] }
   /redfish/v1/Systems/HGX_Baseboard_0: { PowerState: "On" }
