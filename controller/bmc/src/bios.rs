@@ -52,10 +52,11 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     let answer = machine.patch(&path, &body).await?;
     let job = answer.task(&machine.call).map(|path| job_id(&path));
     if machine.class == Class::Dell {
-        let attributes: Map<String, Value> =
-            dell::MANAGER.iter().map(|(name, value)| ((*name).to_owned(), (*value).into())).collect();
-        let path = idrac::attributes(machine).await?.path;
-        machine.patch(&path, &json!({ "Attributes": attributes })).await?;
+        let own = idrac::attributes(machine).await?;
+        // One attribute that this release lacks would have all of them refused.
+        let known = dell::MANAGER.iter().filter(|(name, _)| own.body["Attributes"].get(name).is_some());
+        let attributes: Map<String, Value> = known.map(|(name, value)| ((*name).to_owned(), (*value).into())).collect();
+        machine.patch(&own.path, &json!({ "Attributes": attributes })).await?;
         if job.is_none() {
             return Err(machine.call.unexpected("the iDRAC accepted the BIOS settings but returned no job".into()));
         }

@@ -75,6 +75,10 @@ pub(crate) async fn model(machine: &Machine<'_>) -> Result<Model, BmcError> {
     let name = match machine.class {
         // The system resource is the same for all models of DPUs.
         Class::BlueField => machine.call.root().await?["Product"].clone(),
+        // A GB200 or GH200 may name its model only in the service root.
+        Class::Grace if machine.system().await?.body["Model"].is_null() => {
+            machine.call.root().await?["Product"].clone()
+        }
         _ => machine.system().await?.body["Model"].clone(),
     };
     Ok(Model { class: machine.class, name: text(&name).to_owned() })

@@ -47,7 +47,27 @@ impl<'a> Machine<'a> {
     /// The host's system: the one in the site file, or the usual one of this class; never just the first.
     pub(crate) async fn system_path(&self) -> Result<String, BmcError> {
         let named = Some(self.call.system_id()).filter(|id| !id.is_empty());
-        self.member("Systems", named.or(self.class.members().0)).await
+        match self.member("Systems", named.or(self.class.members().0)).await {
+            // AMI's firmware runs on machines of many makers, who choose the names.
+            Err(unclear @ BmcError::Unexpected { .. })
+                if named.is_none() && matches!(self.class, Class::Ami | Class::Generic) =>
+            {
+                self.only_host().await?.ok_or(unclear)
+            }
+            path => path,
+        }
+    }
+
+    /// The system that has a BIOS, if only one has: boards with GPUs are systems, too.
+    async fn only_host(&self) -> Result<Option<String>, BmcError> {
+        let systems = self.call.members(&self.call.service("Systems").await?).await?;
+        let mut host = None;
+        for path in systems {
+            if self.call.get(&path).await?.link("Bios").is_some() && host.replace(path).is_some() {
+                return Ok(None);
+            }
+        }
+        Ok(host)
     }
 
     pub(crate) async fn system(&self) -> Result<Resource, BmcError> {

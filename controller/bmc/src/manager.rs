@@ -1,5 +1,7 @@
 //! The BMC itself, and the power of the machine behind it. For [`crate::service`].
 
+use std::time::Duration;
+
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
@@ -65,7 +67,11 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
         Err(BmcError::Unsupported { .. }) if resource.body["Actions"].is_null() => None,
         action => Some(action?),
     };
-    let mut words: Vec<&str> = vec![wanted.as_str()];
+    let mut words: Vec<&str> = match (machine.class, wanted) {
+        // This is an iLO's warm reset.
+        (Class::Hpe, ResetType::ForceRestart) => vec!["GracefulRestart", "ForceRestart"],
+        _ => vec![wanted.as_str()],
+    };
     words.extend(wanted.fallback().map(ResetType::as_str));
     let (target, body) = match &action {
         Some(action) => {
@@ -74,6 +80,11 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
         }
         None => (format!("{}/Actions/ComputerSystem.Reset", resource.path), json!({ "ResetType": wanted.as_str() })),
     };
+    if wanted == ResetType::ForceRestart && hangs_on_restart(machine, &resource).await? {
+        machine.post(&target, &json!({ "ResetType": ResetType::ForceOff })).await?;
+        tokio::time::sleep(OFF_FOR_RESTART).await;
+        return machine.post(&target, &json!({ "ResetType": ResetType::On })).await.map(drop);
+    }
     match machine.post(&target, &body).await {
         // iDRACs respond with this if the machine is already in that state.
         Err(BmcError::Refused { status, .. })
@@ -83,6 +94,19 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
         }
         done => done.map(drop),
     }
+}
+
+/// How long a machine stays off instead of a restart.
+const OFF_FOR_RESTART: Duration = Duration::from_secs(10);
+
+/// A Lenovo SR675 V3 does, with one release of its firmware.
+async fn hangs_on_restart(machine: &Machine<'_>, system: &Resource) -> Result<bool, BmcError> {
+    if machine.class != Class::LenovoXcc || system.body["SKU"] != "7D9RCTOLWW" {
+        return Ok(false);
+    }
+    let installed = firmware::read(machine, &["UEFI".to_owned(), "BMC-Primary".to_owned()]).await?;
+    let has = |id: &str, version: &str| installed.iter().any(|it| it.id == id && it.version == version);
+    Ok(has("UEFI", "7.10") && has("BMC-Primary", "9.10"))
 }
 
 /// Restarts the BMC, with a reset type that it allows.
@@ -100,21 +124,22 @@ pub(crate) async fn restart(machine: &Machine<'_>) -> Result<(), BmcError> {
 /// Resets the BMC to factory defaults, by the vendor's action or the standard one.
 pub(crate) async fn factory_reset(machine: &Machine<'_>) -> Result<(), BmcError> {
     let manager = machine.manager().await?;
-    let own = async |name: &str, option: &str, kind: &str| {
+    let own = async |name: &str, option: &str, kinds: &[&str]| {
         let action = machine.action(&manager, name).await?;
-        machine.post(&action.target, &json!({ option: kind })).await.map(drop)
+        let body = action.with(option, kinds).ok_or_else(|| machine.call.unsupported("a reset of its users"))?;
+        machine.post(&action.target, &body).await.map(drop)
     };
     if machine.class == Class::Hpe {
-        return own("HpeiLO.ResetToFactoryDefaults", "ResetType", "Default").await;
+        return own("HpeiLO.ResetToFactoryDefaults", "ResetType", &["Default"]).await;
     }
     let action = match machine.action(&manager, "Manager.ResetToDefaults").await {
         // Older iDRACs lack the standard one.
         Err(BmcError::Unsupported { .. }) if machine.class == Class::Dell => {
-            return own("DellManager.ResetToDefaults", "ResetType", "All").await;
+            return own("DellManager.ResetToDefaults", "ResetType", &["All"]).await;
         }
-        // This one restores the password on the chassis label, too.
+        // The first restores the password on the chassis label. Some releases have only the second.
         Err(BmcError::Unsupported { .. }) if machine.class == Class::Supermicro => {
-            return own("SmcManagerConfig.Reset", "Option", "ClearConfig").await;
+            return own("SmcManagerConfig.Reset", "Option", &["ClearConfig", "ResetToADMIN"]).await;
         }
         action => action?,
     };

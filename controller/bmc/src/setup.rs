@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 use crate::{
     Class,
-    vendors::{self, Attribute, dell},
+    vendors::{self, Attribute, ami, dell},
 };
 
 /// An attribute with a wrong value.
@@ -32,6 +32,17 @@ fn known<'a>(
     attributes.iter().filter(|(name, _)| attribute.fits(name))
 }
 
+/// The attributes that matter in this BIOS.
+fn table(class: Class, attributes: &Map<String, Value>) -> impl Iterator<Item = &'static Attribute> {
+    let is_gb300 = attributes.get("NWSK000").is_some_and(|value| bare(class, "NWSK000", value).is_some());
+    vendors::bios(class).iter().chain(if is_gb300 { ami::GB300 } else { &[] })
+}
+
+/// A value without the attribute's name, if it begins with that: a Lenovo GB300 writes `NWSK000Enabled`.
+fn bare<'v>(class: Class, name: &str, value: &'v Value) -> Option<&'v str> {
+    value.as_str()?.strip_prefix(name).filter(|_| class == Class::Ami)
+}
+
 /// The text of a value, as tables write it.
 fn text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
@@ -41,21 +52,40 @@ fn text(value: &Value) -> String {
 /// id of the network function with the boot MAC, for BIOSes that need it.
 pub(crate) fn desired(class: Class, attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Map<String, Value> {
     let mut desired = Map::new();
-    for attribute in vendors::bios(class) {
+    for attribute in table(class, attributes) {
         let Some(value) = attribute.write else { continue };
         for (name, present) in known(attributes, attribute) {
-            let value = spelled(value, present);
+            let value = match bare(class, name, present) {
+                // How it spells the values that are not checked is not known.
+                Some(_) if attribute.holds.is_empty() => continue,
+                Some(present) => format!("{name}{}", text(&spelled(value, &present.into()))).into(),
+                None => spelled(value, present),
+            };
             desired.insert(name.clone(), value);
         }
     }
-    if let (Class::Dell, Some(nic)) = (class, boot_nic) {
-        for name in ["HttpDev1Interface", "SetBootOrderEn"] {
-            if attributes.contains_key(name) {
-                desired.insert(name.to_owned(), nic.into());
-            }
-        }
+    if class == Class::Dell {
+        let own = of_dell(attributes, boot_nic).into_iter().filter(|(name, _)| attributes.contains_key(*name));
+        desired.extend(own.map(|(name, value)| (name.to_owned(), value.into())));
     }
     desired
+}
+
+/// Attributes of a Dell whose values depend on the machine.
+fn of_dell(attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Vec<(&'static str, String)> {
+    let present = |name: &str| attributes.get(name).and_then(Value::as_str).unwrap_or_default();
+    let mut own = Vec::new();
+    // Machines with two serial ports have other values.
+    if present("SerialPortAddress").starts_with("Serial1") {
+        own.extend([("SerialPortAddress", "Serial1Com2Serial2Com1".into()), ("SerialComm", "OnConRedirAuto".into())]);
+    }
+    if let Some(nic) = boot_nic {
+        own.extend([("HttpDev1Interface", nic.into()), ("SetBootOrderEn", nic.into())]);
+        let is_other = |device: &&str| !["", nic, "NIC.HttpDevice.1-1"].contains(device);
+        let others: Vec<&str> = present("SetBootOrderEn").split(',').filter(is_other).collect();
+        own.extend((!others.is_empty()).then(|| ("SetBootOrderDis", others.join(","))));
+    }
+    own
 }
 
 /// A table's value in the attribute's current type and spelling: some BIOSes write `Enable`, some `Enabled`.
@@ -82,9 +112,9 @@ fn is_switch(word: &str) -> bool {
 /// Active attributes with a wrong value; those that the BIOS lacks are skipped.
 pub(crate) fn differences(class: Class, attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Vec<Difference> {
     let mut found = Vec::new();
-    for attribute in vendors::bios(class).iter().filter(|attribute| !attribute.holds.is_empty()) {
+    for attribute in table(class, attributes).filter(|attribute| !attribute.holds.is_empty()) {
         for (name, value) in known(attributes, attribute) {
-            let is = text(value);
+            let is = bare(class, name, value).map_or_else(|| text(value), str::to_owned);
             if !attribute.holds.iter().any(|held| stem(held) == stem(&is)) {
                 found.push(Difference { attribute: name.clone(), is, should_be: attribute.holds.join(" or ") });
             }
@@ -156,6 +186,37 @@ mod tests {
         let expected = json!({ "BootMode": "Uefi", "HttpDev1Interface": "NIC.Slot.5-1", "Tpm2Hierarchy": "Clear" });
         assert_eq!(Value::Object(desired(Class::Dell, &dell, Some("NIC.Slot.5-1"))), expected);
         assert!(desired(Class::Generic, &dell, None).is_empty());
+    }
+
+    #[test]
+    fn each_model_gets_its_own_names_and_values() {
+        for (class, present, expected) in [
+            (
+                Class::Supermicro,
+                json!({ "IPv4HTTPSupport#00F7": "Disabled", "Re-tryBoot#0033": "Disabled" }),
+                json!({ "IPv4HTTPSupport#00F7": "Enabled", "Re-tryBoot#0033": "EFI Boot" }),
+            ),
+            (
+                Class::Ami,
+                json!({ "NWSK000": "NWSK000Disabled", "LEM0003": 3 }),
+                json!({ "NWSK000": "NWSK000Enabled", "LEM0003": 50 }),
+            ),
+            (Class::Ami, json!({ "NWSK000": "Disabled", "LEM0003": 3 }), json!({ "NWSK000": "Enabled" })),
+            (
+                Class::Dell,
+                json!({ "SerialComm": "Off", "SerialPortAddress": "Serial1Com1Serial2Com2" }),
+                json!({ "SerialComm": "OnConRedirAuto", "SerialPortAddress": "Serial1Com2Serial2Com1" }),
+            ),
+            (
+                Class::Dell,
+                json!({ "SetBootOrderEn": "NIC.HttpDevice.1-1,AHCI.SL.6-2", "SetBootOrderDis": "" }),
+                json!({ "SetBootOrderEn": "NIC.Slot.5-1", "SetBootOrderDis": "AHCI.SL.6-2" }),
+            ),
+        ] {
+            let written = desired(class, &attributes(present), Some("NIC.Slot.5-1"));
+            assert_eq!(differences(class, &written, None), []);
+            assert_eq!(Value::Object(written), expected);
+        }
     }
 
     #[test]

@@ -178,6 +178,7 @@ async fn a_machine_reports_its_model() {
     for (vendor, class, model) in [
         ("dell", Class::Dell, "PowerEdge R760"),
         ("hpe", Class::Hpe, "ProLiant DL380 Gen11"),
+        ("grace", Class::Grace, "GB200 NVL"),
         ("viking", Class::Viking, "DGXH100"),
         ("bluefield", Class::BlueField, "BlueField-3 DPU"),
     ] {

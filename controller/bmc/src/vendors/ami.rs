@@ -24,6 +24,9 @@ pub(super) const BIOS: &[Attribute] = &[
     set("LEM0001", "3", &["3"]),
 ];
 
+/// What a Lenovo GB300 needs besides: it has this instead of `EndlessBoot`.
+pub(crate) const GB300: &[Attribute] = &[set("LEM0003", "50", &["50"])];
+
 pub(super) const LOCKDOWN: &[Part] = &[
     Part::new(Place::Bios, "KCSACP", "Deny All", "Allow All"),
     Part::new(Place::Bios, "USB000", "Disabled", "Enabled"),

@@ -1,6 +1,6 @@
 //! The settings of each class of BMCs, as tables in the vendors' spelling.
 
-mod ami;
+pub(crate) mod ami;
 pub(crate) mod dell;
 mod hpe;
 mod lenovo;

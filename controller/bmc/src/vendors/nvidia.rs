@@ -9,6 +9,7 @@ pub(super) const VIKING: &[Attribute] = &[
     set("ConsoleRedirectionEnable0", "true", &["true"]),
     set("AcpiSpcrFlowControl", "None", &["None"]),
     set("AcpiSpcrPort", "COM0", &["COM0"]),
+    once("TpmSupport", "Enable"),
     once("TpmOperation", "TPM Clear"),
     set("SriovSupport", "Enabled", &["Enabled"]),
     set("SRIOVEnable", "Enabled", &["Enabled"]),
@@ -27,6 +28,8 @@ pub(super) const GRACE: &[Attribute] = &[
     // Otherwise the DPU never appears in the boot options.
     set("Socket0Pcie6DisableOptionROM", "false", &["false"]),
     set("Socket1Pcie6DisableOptionROM", "false", &["false"]),
+    set("Socket2Pcie6DisableOptionROM", "false", &["false"]),
+    set("Socket3Pcie6DisableOptionROM", "false", &["false"]),
 ];
 
 // BMCs before 24.10 spell them with spaces.

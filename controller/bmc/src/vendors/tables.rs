@@ -30,7 +30,7 @@ impl Attribute {
         match self.name.strip_suffix('*') {
             // What follows may only be the BIOS's own suffix.
             Some(beginning) => {
-                name.strip_prefix(beginning).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
+                name.strip_prefix(beginning).is_some_and(|rest| rest.is_empty() || rest.starts_with(['_', '#']))
             }
             None => name == self.name,
         }

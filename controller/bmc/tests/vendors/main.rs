@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
 
 mod links;
+mod models;
 mod uefi_passwords;
 
 use std::{collections::BTreeMap, time::Duration};

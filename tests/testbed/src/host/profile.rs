@@ -146,6 +146,8 @@ pub(super) struct Updates {
 pub(super) struct Post {
     /// The resource to which the body's properties are written.
     pub(super) into: Option<String>,
+    /// The only body that is accepted.
+    pub(super) takes: Option<Value>,
     /// Deletes all jobs and pending changes.
     pub(super) clears_jobs: bool,
     /// Starts a job, which ends at once.

@@ -280,6 +280,9 @@ fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> 
     }
     let missing = (StatusCode::NOT_FOUND, "ResourceMissingAtURI", "There is no such action.");
     let what = vendor.profile.posts.get(path).cloned().ok_or(missing)?;
+    if what.takes.as_ref().is_some_and(|takes| takes != body) {
+        return Err((StatusCode::BAD_REQUEST, "ActionParameterValueNotInList", "That value is not allowed."));
+    }
     vendor.with(|state| {
         if what.clears_jobs {
             state.scheduled.clear();

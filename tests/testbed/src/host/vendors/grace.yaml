@@ -37,7 +37,6 @@ resources:
   /redfish/v1/Managers: { Members: [{ "@odata.id": /redfish/v1/Managers/HGX_BMC_0 }, { "@odata.id": /redfish/v1/Managers/BMC_0 }] }
   /redfish/v1/Systems/HGX_Baseboard_0: { PowerState: "On" }
   /redfish/v1/Systems/System_0:
-    Model: GB200 NVL
     PowerState: "On"
     LastResetTime: "1970-01-01T00:03:12+00:00"
     Bios: { "@odata.id": /redfish/v1/Systems/System_0/Bios }

@@ -74,7 +74,8 @@ resources:
     NetworkProtocol: { "@odata.id": /redfish/v1/Managers/1/NetworkProtocol }
     Actions:
       "#Manager.Reset": { target: /redfish/v1/Managers/1/Actions/Manager.Reset, ResetType@Redfish.AllowableValues: [GracefulRestart, ForceRestart] }
-      Oem: { "#SmcManagerConfig.Reset": { target: /redfish/v1/Managers/1/Actions/Oem/SmcManagerConfig.Reset } }
+      Oem: { "#SmcManagerConfig.Reset": { target: /redfish/v1/Managers/1/Actions/Oem/SmcManagerConfig.Reset, "@Redfish.ActionInfo": /redfish/v1/Managers/1/Oem/Supermicro/ResetActionInfo } }
+  /redfish/v1/Managers/1/Oem/Supermicro/ResetActionInfo: { Parameters: [{ Name: Option, AllowableValues: [PreserveUser, ResetToADMIN] }] }
   /redfish/v1/Managers/1/NetworkProtocol: { IPMI: { ProtocolEnabled: true } }
   /redfish/v1/Managers/1/HostInterfaces: { Members: [{ "@odata.id": /redfish/v1/Managers/1/HostInterfaces/1 }] }
   /redfish/v1/Managers/1/HostInterfaces/1: { InterfaceEnabled: true }
@@ -84,4 +85,4 @@ posts:
   /redfish/v1/Managers/1/Actions/Manager.Reset: {}
   /redfish/v1/Systems/1/Actions/Oem/OemSystemExtensions.Reset: {}
   /redfish/v1/Systems/1/Bios/Actions/Bios.ResetBios: {}
-  /redfish/v1/Managers/1/Actions/Oem/SmcManagerConfig.Reset: { factory: true }
+  /redfish/v1/Managers/1/Actions/Oem/SmcManagerConfig.Reset: { factory: true, takes: { Option: ResetToADMIN } }
