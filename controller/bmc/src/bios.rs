@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use crate::{
     BmcError, Class, bluefield,
-    boot::job_id,
+    boot::{self, job_id},
     firmware, idrac,
     lockdown::{self, Lockdown},
     machine::Machine,
@@ -40,6 +40,8 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     if machine.class == Class::Dell {
         // A pending job blocks all further ones.
         idrac::clear_jobs(machine).await?;
+    } else if machine.class != Class::BlueField {
+        boot::end_override(machine).await?;
     }
     let path = match machine.class {
         Class::Supermicro => bios.path.clone(),

@@ -1,11 +1,13 @@
 //! Boot order, and what to boot once. For [`crate::service`].
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use crate::{
     BmcError, Class,
     machine::Machine,
-    transport::{Answer, Resource, id_of, link},
+    transport::{Answer, Resource, id_of},
 };
 
 /// A Redfish boot option.
@@ -19,19 +21,54 @@ struct BootOption {
 /// Maximum number of boot options to read. Real machines have fewer.
 const MAX_OPTIONS: usize = 64;
 
-async fn options(machine: &Machine<'_>, system: &Resource) -> Result<Vec<BootOption>, BmcError> {
-    let Some(collection) = link(&system.body["Boot"]["BootOptions"]) else { return Ok(Vec::new()) };
-    let mut options = Vec::new();
-    for path in machine.call.members(&collection).await?.into_iter().take(MAX_OPTIONS) {
-        let option = machine.call.get(&path).await?.body;
-        let text = |name: &str| option[name].as_str().unwrap_or_default().to_owned();
-        options.push(BootOption {
+async fn option_paths(machine: &Machine<'_>, system: &Resource) -> Result<Vec<String>, BmcError> {
+    let Some(collection) = system.link("Boot/BootOptions") else { return Ok(Vec::new()) };
+    Ok(machine.call.members(&collection).await?.into_iter().take(MAX_OPTIONS).collect())
+}
+
+/// None if it is listed, but gone.
+async fn option(machine: &Machine<'_>, path: &str) -> Result<Option<BootOption>, BmcError> {
+    Ok(machine.call.find(path).await?.map(|option| {
+        let text = |name: &str| option.body[name].as_str().unwrap_or_default().to_owned();
+        BootOption {
             reference: text("BootOptionReference"),
             display: format!("{} {}", text("DisplayName"), text("Alias")),
             path: text("UefiDevicePath"),
-        });
+        }
+    }))
+}
+
+/// Reads options until one is wanted: machines have thirty, and each is a request.
+async fn find(
+    machine: &Machine<'_>,
+    paths: &[String],
+    wanted: impl Fn(&BootOption) -> bool,
+) -> Result<Option<BootOption>, BmcError> {
+    for path in paths {
+        if let Some(found) = option(machine, path).await?.filter(&wanted) {
+            return Ok(Some(found));
+        }
+    }
+    Ok(None)
+}
+
+async fn options(machine: &Machine<'_>, system: &Resource) -> Result<Vec<BootOption>, BmcError> {
+    let mut options = Vec::new();
+    for path in option_paths(machine, system).await? {
+        options.extend(option(machine, &path).await?);
     }
     Ok(options)
+}
+
+/// MACs in the device paths of the boot options, in lower case, each once.
+pub(crate) async fn macs(machine: &Machine<'_>, system: &Resource) -> Result<Vec<String>, BmcError> {
+    let mac = |option: &BootOption| {
+        let (_, digits) = option.path.split_once("MAC(")?;
+        let bytes: Option<Vec<&str>> = (0..6).map(|byte| digits.get(2 * byte..2 * byte + 2)).collect();
+        Some(bytes?.join(":").to_ascii_lowercase())
+    };
+    let macs: BTreeSet<String> = options(machine, system).await?.iter().filter_map(mac).collect();
+    Ok(macs.into_iter().collect())
 }
 
 /// Whether the option boots over HTTP and IPv4 from the NIC with this MAC.
@@ -55,15 +92,23 @@ fn boots_over(class: Class, option: &BootOption, mac: &str) -> bool {
 /// Whether the machine boots from the NIC with this MAC first.
 pub(crate) async fn is_first(machine: &Machine<'_>, mac: Option<&str>) -> Result<bool, BmcError> {
     let system = machine.system().await?;
-    let options = options(machine, &system).await?;
-    if options.is_empty() && machine.class == Class::Generic {
+    let paths = option_paths(machine, &system).await?;
+    if paths.is_empty() && machine.class == Class::Generic {
         machine.known_class("what it boots first")?;
         // Without boot options, no order can be wrong.
         return Ok(true);
     }
     let mac = mac.ok_or_else(|| no_mac(machine))?;
     let unread = || machine.call.unexpected(format!("{} does not show what boots first", system.path));
-    let first = first_of(machine.class, &system, &options).ok_or_else(unread)?;
+    let first = first_of(machine, &system, paths).await?;
+    if machine.class == Class::Supermicro
+        && !first.as_ref().is_some_and(|first| boots_over(machine.class, first, mac))
+        && let Some(fixed) = fixed_order(machine, &system).await?
+    {
+        let front = |name: &str| fixed.body[name][0].as_str().unwrap_or_default();
+        return Ok(is_network(front("FixedBootOrder")) && is_of_nic(front("UEFINetwork"), mac));
+    }
+    let first = &first.ok_or_else(unread)?;
     match machine.class {
         Class::LenovoXcc => Ok(first.display.contains("Network") && lenovo_is_first(machine, &system, mac).await?),
         class => Ok(boots_over(class, first, mac)),
@@ -75,12 +120,19 @@ fn no_mac(machine: &Machine<'_>) -> BmcError {
 }
 
 /// The first option in the boot order. Some BMCs list the options in that order, others have `BootOrder`.
-fn first_of<'o>(class: Class, system: &Resource, options: &'o [BootOption]) -> Option<&'o BootOption> {
-    if matches!(class, Class::Dell | Class::LenovoXcc | Class::Supermicro) {
-        return options.first();
+async fn first_of(
+    machine: &Machine<'_>,
+    system: &Resource,
+    mut paths: Vec<String>,
+) -> Result<Option<BootOption>, BmcError> {
+    if matches!(machine.class, Class::Dell | Class::LenovoXcc | Class::Supermicro) {
+        paths.truncate(1);
+        return find(machine, &paths, |_| true).await;
     }
-    let first = system.body["Boot"]["BootOrder"].get(0)?.as_str()?;
-    options.iter().find(|option| option.reference == first)
+    let Some(first) = system.body["Boot"]["BootOrder"][0].as_str() else { return Ok(None) };
+    // Most BMCs give `Boot001A` that id, or `001A`.
+    paths.sort_by_key(|path| !first.ends_with(id_of(path)));
+    find(machine, &paths, |option| option.reference == first).await
 }
 
 /// Path of the order of a Lenovo's NICs.
@@ -88,14 +140,24 @@ async fn lenovo_network(machine: &Machine<'_>, system: &Resource) -> Result<Stri
     machine.call.member(&system.below("Oem/Lenovo/BootSettings"), "BootOrder.NetworkBootOrder").await
 }
 
-fn lenovo_option(option: &str, mac: &str) -> bool {
-    let option = option.to_uppercase();
-    option.contains("HTTP") && option.contains("IPV4") && option.contains(&mac.to_uppercase())
+/// [`boots_over`] for an entry of a vendor's own list of NICs.
+fn is_of_nic(entry: &str, mac: &str) -> bool {
+    let option = BootOption { reference: String::new(), display: entry.to_owned(), path: String::new() };
+    boots_over(Class::Generic, &option, mac)
+}
+
+/// Whether an entry of a Supermicro's kinds of devices is the network.
+fn is_network(kind: &str) -> bool {
+    kind.starts_with("UEFI Network")
+}
+
+fn no_option(machine: &Machine<'_>, mac: &str) -> BmcError {
+    machine.call.unexpected(format!("no boot option over HTTP and IPv4 from the NIC {mac} yet"))
 }
 
 async fn lenovo_is_first(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<bool, BmcError> {
     let order = machine.call.get(&lenovo_network(machine, system).await?).await?.body;
-    Ok(order["BootOrderNext"].get(0).and_then(Value::as_str).is_some_and(|first| lenovo_option(first, mac)))
+    Ok(order["BootOrderNext"].get(0).and_then(Value::as_str).is_some_and(|first| is_of_nic(first, mac)))
 }
 
 /// Makes the machine boot from the NIC with this MAC first, unless it already does. Returns the job, if there is one.
@@ -111,9 +173,10 @@ pub(crate) async fn put_first(machine: &Machine<'_>, mac: Option<&str>) -> Resul
     if machine.class == Class::LenovoXcc {
         return lenovo_first(machine, &system, mac).await.map(|()| None);
     }
-    let options = options(machine, &system).await?;
-    let missing = || machine.call.unexpected(format!("no boot option over HTTP and IPv4 from the NIC {mac} yet"));
-    let wanted = options.iter().find(|option| boots_over(machine.class, option, mac)).ok_or_else(missing)?;
+    let paths = option_paths(machine, &system).await?;
+    let Some(wanted) = find(machine, &paths, |option| boots_over(machine.class, option, mac)).await? else {
+        return fixed_first(machine, &system, mac, no_option(machine, mac)).await;
+    };
     let present = system.body["Boot"]["BootOrder"].as_array().into_iter().flatten().filter_map(Value::as_str);
     let others = present.filter(|reference| **reference != wanted.reference);
     let order: Vec<&str> = match machine.class {
@@ -123,35 +186,39 @@ pub(crate) async fn put_first(machine: &Machine<'_>, mac: Option<&str>) -> Resul
     let at_settings = !matches!(machine.class, Class::Dell | Class::Hpe | Class::Supermicro);
     match patch(machine, &system, at_settings, &json!({ "BootOrder": order })).await {
         Ok(answer) => Ok(answer.task(&machine.call).map(|task| job_id(&task))),
-        Err(BmcError::Refused { status: 400, .. }) if machine.class == Class::Supermicro => {
-            fixed_order(machine, &system, mac).await.map(|()| None)
-        }
+        Err(error @ BmcError::Refused { status: 400, .. }) => fixed_first(machine, &system, mac, error).await,
         Err(error) => Err(error),
     }
 }
 
 /// For Supermicros without `BootOrder`: they order kinds of devices, and then the network devices.
-async fn fixed_order(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<(), BmcError> {
-    let path = system.below("Oem/Supermicro/FixedBootOrder");
-    let present = machine.call.get(&path).await?.body;
+async fn fixed_order(machine: &Machine<'_>, system: &Resource) -> Result<Option<Resource>, BmcError> {
+    match machine.class {
+        Class::Supermicro => machine.call.find(&system.below("Oem/Supermicro/FixedBootOrder")).await,
+        _ => Ok(None),
+    }
+}
+
+/// Puts the NIC first in that order, which needs no job. `otherwise` is the error of a machine without such an order.
+async fn fixed_first(
+    machine: &Machine<'_>,
+    system: &Resource,
+    mac: &str,
+    otherwise: BmcError,
+) -> Result<Option<String>, BmcError> {
+    let Resource { path, body: present, .. } = fixed_order(machine, system).await?.ok_or(otherwise)?;
     let first = |name: &str, wanted: &dyn Fn(&str) -> bool| -> Vec<String> {
         let all: Vec<String> =
             present[name].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect();
         let (front, back): (Vec<_>, Vec<_>) = all.into_iter().partition(|entry| wanted(entry));
         front.into_iter().chain(back).collect()
     };
-    let plain = mac.to_uppercase().replace(':', "");
-    let of_nic = |entry: &str| {
-        let entry = entry.to_uppercase();
-        entry.contains("HTTP")
-            && entry.contains("IPV4")
-            && (entry.contains(&mac.to_uppercase()) || entry.contains(&plain))
-    };
-    let body = json!({
-        "FixedBootOrder": first("FixedBootOrder", &|entry| entry.to_uppercase().contains("NETWORK")),
-        "UEFINetwork": first("UEFINetwork", &of_nic),
-    });
-    machine.patch(&path, &body).await.map(drop)
+    let nics = first("UEFINetwork", &|entry| is_of_nic(entry, mac));
+    if !nics.first().is_some_and(|entry| is_of_nic(entry, mac)) {
+        return Err(no_option(machine, mac));
+    }
+    let body = json!({ "FixedBootOrder": first("FixedBootOrder", &is_network), "UEFINetwork": nics });
+    machine.patch(&path, &body).await.map(|_| None)
 }
 
 async fn lenovo_first(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<(), BmcError> {
@@ -161,9 +228,9 @@ async fn lenovo_first(machine: &Machine<'_>, system: &Resource, mac: &str) -> Re
         order[name].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
     };
     let (front, back): (Vec<_>, Vec<_>) =
-        all("BootOrderSupported").into_iter().partition(|option| lenovo_option(option, mac));
+        all("BootOrderSupported").into_iter().partition(|option| is_of_nic(option, mac));
     if front.is_empty() {
-        return Err(machine.call.unexpected(format!("no boot option over HTTP and IPv4 from the NIC {mac} yet")));
+        return Err(no_option(machine, mac));
     }
     let next: Vec<String> = front.into_iter().chain(back).collect();
     machine.patch(&path, &json!({ "BootOrderNext": next })).await?;
@@ -196,12 +263,26 @@ pub(crate) async fn put_in_order(machine: &Machine<'_>, order: &[String]) -> Res
     patch(machine, &machine.system().await?, true, &json!({ "BootOrder": order })).await.map(drop)
 }
 
+/// Ends a lasting override of the boot source, which would count more than the boot order.
+pub(crate) async fn end_override(machine: &Machine<'_>) -> Result<(), BmcError> {
+    let system = machine.system().await?;
+    let boot = &system.body["Boot"];
+    if boot["BootSourceOverrideEnabled"] != "Continuous" || boot["BootSourceOverrideTarget"] == "None" {
+        return Ok(());
+    }
+    let ended = json!({ "BootSourceOverrideTarget": "None", "BootSourceOverrideEnabled": "Disabled" });
+    patch(machine, &system, overrides_at_settings(machine.class), &ended).await.map(drop)
+}
+
+fn overrides_at_settings(class: Class) -> bool {
+    matches!(class, Class::Dell | Class::BlueField | Class::Grace | Class::Viking | Class::Generic)
+}
+
 /// Makes only the next boot a UEFI HTTP boot. The mode is included if the BMC shows one, and left out if it refuses
 /// that.
 pub(crate) async fn once_over_http(machine: &Machine<'_>) -> Result<(), BmcError> {
     let system = machine.system().await?;
-    let at_settings =
-        matches!(machine.class, Class::Dell | Class::BlueField | Class::Grace | Class::Viking | Class::Generic);
+    let at_settings = overrides_at_settings(machine.class);
     let boot = json!({ "BootSourceOverrideTarget": "UefiHttp", "BootSourceOverrideEnabled": "Once" });
     let shows_mode = !system.body["Boot"]["BootSourceOverrideMode"].is_null();
     if shows_mode && machine.class != Class::Grace {

@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::{
-    BmcError, Class, PowerState, ResetType, System, firmware, firmware_update,
+    BmcError, Class, PowerState, ResetType, System, boot, firmware, firmware_update,
     machine::Machine,
     transport::{Resource, link},
     vendors,
@@ -160,7 +160,9 @@ const MAX_NICS: usize = 64;
 
 /// MACs of the machine's NICs in lower case, each once.
 pub(crate) async fn nic_macs(machine: &Machine<'_>) -> Result<Vec<String>, BmcError> {
-    let Some(nics) = link(&machine.system().await?.body["EthernetInterfaces"]) else { return Ok(Vec::new()) };
+    let system = machine.system().await?;
+    // A GB200 lists none.
+    let Some(nics) = system.link("EthernetInterfaces") else { return boot::macs(machine, &system).await };
     let mut macs = Vec::new();
     for nic in machine.call.members(&nics).await?.into_iter().take(MAX_NICS) {
         let nic = machine.call.get(&nic).await?.body;

@@ -31,3 +31,47 @@ async fn a_lenovo_that_would_hang_is_turned_off_and_on() {
         assert_eq!((bmc.changes().len(), bmc.boots()), requests_and_boots, "{id}");
     }
 }
+
+#[tokio::test]
+async fn a_supermicro_without_boot_options_has_its_fixed_order_set_and_read() {
+    let ((bmc, access), redfish) = (vendor("supermicro").await, client());
+    bmc.set_property("/redfish/v1/Systems/1", "/Boot", json!({}));
+    assert_eq!(redfish.settings(&access, MAC).await.unwrap().boot_order_set, Some(false));
+    redfish.boot_first(&access, MAC).await.unwrap();
+    let kinds = bmc.property("/redfish/v1/Systems/1/Oem/Supermicro/FixedBootOrder", "/FixedBootOrder");
+    assert_eq!(kinds, Some(json!(["UEFI Network", "UEFI Hard Disk"])));
+    assert_eq!(redfish.settings(&access, MAC).await.unwrap().boot_order_set, Some(true));
+}
+
+#[tokio::test]
+async fn a_host_that_always_boots_from_its_disk_no_longer_does() {
+    let ((bmc, access), redfish) = (vendor("grace").await, client());
+    let system = "/redfish/v1/Systems/System_0";
+    let boot = json!({ "BootSourceOverrideEnabled": "Continuous", "BootSourceOverrideTarget": "Hdd" });
+    bmc.add(system, &json!({ "Boot": boot }));
+    redfish.set_up(&access, MAC).await.unwrap();
+    restart(&redfish, &access).await;
+    assert_eq!(bmc.property(system, "/Boot/BootSourceOverrideEnabled"), Some(json!("Disabled")));
+    assert_eq!(redfish.nic_macs(&access).await.unwrap(), ["9c:63:c0:a1:b2:c3"]);
+}
+
+#[tokio::test]
+async fn settings_are_read_with_few_requests_however_many_boot_options_there_are() {
+    let mut counted = Vec::new();
+    for (name, id) in
+        [("dell", "System.Embedded.1"), ("hpe", "1"), ("supermicro", "1"), ("viking", "DGX"), ("grace", "System_0")]
+    {
+        let (bmc, access) = vendor(name).await;
+        let system = format!("/redfish/v1/Systems/{id}");
+        let option = |number| {
+            let path = format!("{system}/BootOptions/00{number}");
+            bmc.add(&path, &json!({ "BootOptionReference": format!("Boot00{number}") }));
+            json!({ "@odata.id": path })
+        };
+        bmc.set_property(&format!("{system}/BootOptions"), "/Members", (10..40).map(option).collect::<Vec<_>>());
+        bmc.set_property(&system, "/Boot/BootOrder", vec!["Boot0039"]);
+        assert_eq!(client().settings(&access, MAC).await.unwrap().boot_order_set, Some(false), "{name}");
+        counted.push(bmc.requests());
+    }
+    assert_eq!(counted, [14, 8, 13, 6, 8]);
+}

@@ -39,6 +39,11 @@ resources:
         "@Redfish.ActionInfo": /redfish/v1/Systems/1/ResetActionInfo
       Oem:
         "#OemSystemExtensions.Reset": { target: /redfish/v1/Systems/1/Actions/Oem/OemSystemExtensions.Reset }
+    BootProgress: { LastState: SystemHardwareInitializationComplete }
+    Oem: { Supermicro: { FixedBootOrder: { "@odata.id": /redfish/v1/Systems/1/Oem/Supermicro/FixedBootOrder } } }
+  /redfish/v1/Systems/1/Oem/Supermicro/FixedBootOrder:
+    FixedBootOrder: [UEFI Hard Disk, UEFI Network]
+    UEFINetwork: ["UEFI PXE IPv4 Intel - A0369F000001", "UEFI HTTP IPv4 Nvidia Network Adapter - 9C63C0A1B2C3"]
   /redfish/v1/Systems/1/ResetActionInfo:
     Parameters: [{ Name: ResetType, AllowableValues: ["On", ForceOff, ForceRestart, GracefulRestart, GracefulShutdown] }]
   /redfish/v1/Systems/1/BootOptions: { Members: [{ "@odata.id": /redfish/v1/Systems/1/BootOptions/1 }, { "@odata.id": /redfish/v1/Systems/1/BootOptions/2 }] }
