@@ -19,6 +19,16 @@ fn attributes<'r>(machine: &Machine<'_>, resource: &'r Resource) -> Result<&'r M
     resource.body["Attributes"].as_object().ok_or_else(missing)
 }
 
+/// The BIOS with its attributes. While a machine boots they can be missing, which must not look as if it had none.
+pub(crate) async fn filled(machine: &Machine<'_>) -> Result<Resource, BmcError> {
+    let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("BIOS settings"))?;
+    if !setup::sees_any(machine.class, attributes(machine, &bios)?) {
+        let none = format!("{} has none of the attributes that show whether it is set up", bios.path);
+        return Err(machine.call.not_ready(none));
+    }
+    Ok(bios)
+}
+
 /// The id of the network function with this MAC. Only for iDRACs, whose BIOS settings need it.
 async fn boot_nic(machine: &Machine<'_>, bios: &Resource, mac: Option<&str>) -> Result<Option<String>, BmcError> {
     let (Class::Dell, Some(mac)) = (machine.class, mac) else { return Ok(None) };
@@ -34,7 +44,7 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     if lockdown::refuses_while_locked(machine.class) && lockdown::read(machine).await? == Lockdown::Enabled {
         return Err(machine.call.unexpected("it is locked, and accepts no settings until it is unlocked".into()));
     }
-    let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("BIOS settings"))?;
+    let bios = filled(machine).await?;
     let nic = boot_nic(machine, &bios, mac).await?;
     let desired = setup::desired(machine.class, attributes(machine, &bios)?, nic.as_deref());
     if machine.class == Class::Dell {
@@ -78,12 +88,8 @@ pub(crate) async fn differences(machine: &Machine<'_>, mac: Option<&str>) -> Res
     if vendors::bios(machine.known_class("what its BIOS needs")?).is_empty() {
         return Ok(Vec::new());
     }
-    let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("BIOS settings"))?;
+    let bios = filled(machine).await?;
     let known = attributes(machine, &bios)?;
-    if !setup::sees_any(machine.class, known) {
-        let none = format!("{} has none of the attributes that show whether it is set up", bios.path);
-        return Err(machine.call.unexpected(none));
-    }
     let nic = boot_nic(machine, &bios, mac).await?;
     let mut found = setup::differences(machine.class, known, nic.as_deref());
     if machine.class == Class::Dell {

@@ -85,6 +85,16 @@ pub enum BmcError {
         /// The BMC's message, after the path if another path may work.
         message: String,
     },
+    /// The machine cannot do that yet, as while it boots.
+    #[error("BMC {bmc} is not ready for {doing}: {why}")]
+    NotReady {
+        /// Scheme, host and port.
+        bmc: String,
+        /// What was attempted.
+        doing: &'static str,
+        /// What shows it.
+        why: String,
+    },
     /// The BMC cannot do that.
     #[error("BMC {bmc} does not support {what}")]
     Unsupported {
@@ -134,7 +144,7 @@ impl BmcError {
     #[must_use]
     pub fn retryable(&self) -> bool {
         match self {
-            Self::Unreachable { .. } | Self::Late { .. } => true,
+            Self::Unreachable { .. } | Self::Late { .. } | Self::NotReady { .. } => true,
             Self::Refused { status, .. } => *status >= 500 || *status == 429,
             Self::NoAddress
             | Self::NotConfigured { .. }

@@ -36,6 +36,20 @@ pub(crate) async fn clear_jobs(machine: &Machine<'_>) -> Result<(), BmcError> {
     }
 }
 
+/// Fails while the Lifecycle Controller, which runs the jobs, says that it is not ready.
+pub(crate) async fn check_ready(machine: &Machine<'_>) -> Result<(), BmcError> {
+    let service = machine.manager().await?.below("Oem/Dell/DellLCService");
+    let target = machine.target(&service, "DellLCService.GetRemoteServicesAPIStatus").await?;
+    let answer = match machine.post(&target, &json!({})).await {
+        Err(BmcError::Refused { status: 404 | 405, .. }) => return Ok(()),
+        answer => answer?,
+    };
+    match answer.text("LCStatus") {
+        Some("Ready") | None => Ok(()),
+        Some(status) => Err(machine.call.not_ready(format!("its Lifecycle Controller is {status}"))),
+    }
+}
+
 /// The id of the network function with this MAC. Each is a request, so the `likely` one is read first.
 pub(crate) async fn nic(machine: &Machine<'_>, mac: &str, likely: &str) -> Result<String, BmcError> {
     let chassis = match machine.system().await?.link("Chassis/0") {

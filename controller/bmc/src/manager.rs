@@ -40,11 +40,21 @@ pub(crate) fn system(class: Class, resource: &Value) -> (System, Vec<String>) {
         // Clocks that were never set may also show the epoch.
         last_reset: last_reset.filter(|at| at.seconds > 86_400 * 365).map(types::Timestamp::from),
         os_running: state.map(|state| state == "OSRunning" || oem_running),
-        booting: state
-            .is_some_and(|state| state.ends_with("Started") || state == "SystemHardwareInitializationComplete"),
+        booting: is_booting(class, resource),
         faults: Vec::new(),
     };
     (system, unread)
+}
+
+/// Whether a system shows that its firmware is starting. iLO and XCC have their own properties for that.
+fn is_booting(class: Class, system: &Value) -> bool {
+    let text = |pointer: &str| system.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+    let state = text("/BootProgress/LastState");
+    state.ends_with("Started")
+        // A Supermicro stays at this while its operating system runs.
+        || state == "SystemHardwareInitializationComplete" && class != Class::Supermicro
+        || text("/Oem/Hpe/PostState") == "InPost"
+        || text("/Oem/Lenovo/SystemStatus").ends_with("UEFI")
 }
 
 /// Reads the system, with an error for each property that could not be read.

@@ -4,7 +4,7 @@
 use serde_json::json;
 
 use crate::{
-    BmcError, Class,
+    BmcError, Class, bios,
     boot::job_id,
     idrac,
     machine::{Action, Machine},
@@ -48,8 +48,11 @@ async fn by_action(machine: &Machine<'_>, bios: &Resource, new: &str, former: &[
         });
         match machine.post(&action.target, &body).await {
             Ok(_) => return Ok(()),
-            Err(error @ BmcError::Refused { .. }) => refused = Err(without(error, &[new, old])),
-            Err(error) => return Err(error),
+            Err(error @ BmcError::Refused { status: 400..=428 | 500, .. }) => {
+                refused = Err(without(error, &[new, old]))
+            }
+            // A BMC that is busy has not said that the password is wrong.
+            Err(error) => return Err(without(error, &[new, old])),
         }
     }
     refused
@@ -61,7 +64,7 @@ async fn of_dell(machine: &Machine<'_>, bios: &Resource, new: &str, former: &[&s
         match by_action(machine, bios, new, &[""]).await {
             Ok(()) => return job_for(machine, bios).await,
             // It has one.
-            Err(BmcError::Refused { status: 400..=499, .. }) => {}
+            Err(BmcError::Refused { status: 400..=428, .. }) => {}
             Err(error) => return Err(error),
         }
     }
@@ -121,7 +124,7 @@ async fn of_bluefield(machine: &Machine<'_>, bios: &Resource, new: &str, former:
     let mut refused = Ok(());
     for old in former.iter().copied().map(or_default) {
         match patch_bluefield(machine, bios, or_default(new), old).await {
-            Err(error @ BmcError::Refused { .. }) => refused = Err(error),
+            Err(error @ BmcError::Refused { status: 400..=428 | 500, .. }) => refused = Err(error),
             answer => return answer,
         }
     }
@@ -130,6 +133,7 @@ async fn of_bluefield(machine: &Machine<'_>, bios: &Resource, new: &str, former:
 
 async fn patch_bluefield(machine: &Machine<'_>, bios: &Resource, new: &str, old: &str) -> Result<(), BmcError> {
     if bios.body["Attributes"].get("CurrentUefiPassword").is_none() {
+        bios::filled(machine).await?;
         return Err(machine.call.unsupported("a UEFI password"));
     }
     let body = json!({ "Attributes": { "CurrentUefiPassword": old, "UefiPassword": new } });

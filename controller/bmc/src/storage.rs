@@ -65,6 +65,7 @@ fn began(job: &Value, offset: &str) -> Option<Timestamp> {
 /// Erases the drives. Returns the job.
 pub(crate) async fn erase(machine: &Machine<'_>) -> Result<String, BmcError> {
     let path = path(machine).await?;
+    idrac::check_ready(machine).await?;
     let target = machine.target(&path, "Oem/DellStorage.ControllerDrivesDecommission").await?;
     let answer = machine.post(&target, &json!({ "@Redfish.OperationApplyTime": "Immediate" })).await?;
     let job = answer.task(&machine.call).map(|path| job_id(&path));
@@ -74,6 +75,7 @@ pub(crate) async fn erase(machine: &Machine<'_>) -> Result<String, BmcError> {
 /// Creates one volume of all drives. Returns the job.
 pub(crate) async fn create_volume(machine: &Machine<'_>) -> Result<String, BmcError> {
     let path = path(machine).await?;
+    idrac::check_ready(machine).await?;
     let storage = machine.call.get(&path).await?;
     let body = json!({ "Name": "VD_0", "RAIDType": "RAID1", "Drives": storage.body["Drives"] });
     let answer = machine.post(&storage.below("Volumes"), &body).await?;

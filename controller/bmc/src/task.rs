@@ -88,7 +88,7 @@ pub(crate) fn of(resource: &Value) -> Task {
     let state = match word("TaskState").or(word("JobState")).unwrap_or_default() {
         "Completed" if failed => TaskState::Exception,
         "Scheduled" if failed => TaskState::Exception,
-        "New" | "Pending" => TaskState::New,
+        "New" | "Pending" | "Scheduling" => TaskState::New,
         "Scheduled" => TaskState::Scheduled,
         "Starting" | "ReadyForExecution" => TaskState::Starting,
         "Running" | "Service" | "Stopping" | "Suspended" | "Downloading" | "Waiting" => TaskState::Running,

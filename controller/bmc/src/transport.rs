@@ -292,6 +292,9 @@ impl Call<'_> {
                     return BmcError::PasswordChangeRequired { bmc, doing, account: words::path_argument(&body) };
                 }
                 let message = self.access.without_password(&words::messages(&body));
+                if words::has_message(&body, "UnableToModifyDuringSystemPOST") {
+                    return self.not_ready(message);
+                }
                 let message = match (status.is_server_error(), message.is_empty()) {
                     (true, _) => message,
                     (_, true) => path,
@@ -306,12 +309,24 @@ impl Call<'_> {
         BmcError::Unexpected { bmc: self.name.clone(), doing: self.doing, why }
     }
 
+    pub(crate) fn not_ready(&self, why: String) -> BmcError {
+        BmcError::NotReady { bmc: self.name.clone(), doing: self.doing, why }
+    }
+
     pub(crate) fn unsupported(&self, what: impl Into<String>) -> BmcError {
         BmcError::Unsupported { bmc: self.name.clone(), what: what.into() }
     }
 }
 
 impl Answer {
+    /// A text in its body.
+    pub(crate) fn text(&self, name: &str) -> Option<&str> {
+        match &self.0 {
+            ModificationResponse::Entity(body) | ModificationResponse::Message(body) => body[name].as_str(),
+            _ => None,
+        }
+    }
+
     /// Path of the task or job that the request started, if it started one.
     pub(crate) fn task(&self, call: &Call<'_>) -> Option<String> {
         let ModificationResponse::Task(task) = &self.0 else { return None };

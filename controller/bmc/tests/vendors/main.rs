@@ -1,6 +1,7 @@
 //! Sets up, locks and gives a password to each vendor's BMC, and checks the simulation's real state.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
 
+mod booting;
 mod links;
 mod models;
 mod uefi_passwords;

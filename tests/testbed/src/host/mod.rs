@@ -14,6 +14,7 @@ mod vendor_bmc;
 mod vendor_faults;
 mod vendor_firmware;
 mod vendor_log;
+mod vendor_post;
 mod vendor_service;
 
 pub(crate) use boot::controller_address;

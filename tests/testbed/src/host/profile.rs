@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::vendor_log::EventLog;
+use super::{vendor_log::EventLog, vendor_post::SelfTest};
 
 /// Profiles by vendor.
 const PROFILES: [(&str, &str); 10] = [
@@ -53,6 +53,9 @@ pub(super) struct Profile {
     /// Resources that exist only after a boot with certain attributes.
     #[serde(default)]
     pub(super) appears: Vec<Appearing>,
+    /// What is different while the machine boots.
+    #[serde(default)]
+    pub(super) self_test: SelfTest,
     /// The lockdown.
     pub(super) lock: Option<Lock>,
     pub(super) system: String,

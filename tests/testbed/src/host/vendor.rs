@@ -4,7 +4,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Mutex,
-    time::SystemTime,
+    time::{Instant, SystemTime},
 };
 
 use serde_json::{Value, json};
@@ -25,6 +25,8 @@ pub(super) struct VendorState {
     pub(super) uefi_password: String,
     pub(super) next_uefi_password: Option<String>,
     pub(super) boots: u32,
+    /// When the boot began that has not ended yet.
+    pub(super) boot_began: Option<Instant>,
     pub(super) requests: usize,
     pub(super) jobs: u32,
     /// Jobs that run at the next boot.
@@ -66,6 +68,7 @@ impl Vendor {
             uefi_password: profile.first_password.clone(),
             next_uefi_password: None,
             boots: 0,
+            boot_began: None,
             requests: 0,
             jobs: 0,
             scheduled: BTreeSet::new(),
@@ -124,7 +127,7 @@ impl Vendor {
         let right = self.stage_password(text("OldSetupPassword").unwrap_or_default(), text("NewSetupPassword"));
         let job = self.start_job("Import Configuration", true);
         self.with(|state| state.faults.failing_jobs += u32::from(!right));
-        self.boot();
+        self.begin_boot();
         job
     }
 
@@ -162,14 +165,11 @@ impl Vendor {
         })
     }
 
-    /// Boots the system: runs jobs and applies pending settings.
+    /// Ends a boot: runs jobs and applies pending settings.
     pub(super) fn boot(&self) {
         self.take_firmware(false);
         self.with(|state| {
             state.boots += 1;
-            if let Some(log) = self.profile.log.as_ref().filter(|_| !state.faults.full_log) {
-                log.restarted(&mut state.resources);
-            }
             state.tags += 1;
             let system = self.profile.system.clone();
             let jobs = std::mem::take(&mut state.scheduled);
@@ -268,11 +268,12 @@ impl Vendor {
         match kind {
             _ if self.with(|state| VendorFaults::next(&mut state.faults.ignored_resets)) => {}
             "ForceOff" | "GracefulShutdown" => self.with(|state| {
+                state.boot_began = None;
                 if let Some(system) = state.resources.get_mut(&self.profile.system) {
                     system["PowerState"] = "Off".into();
                 }
             }),
-            _ => self.boot(),
+            _ => self.begin_boot(),
         }
         true
     }

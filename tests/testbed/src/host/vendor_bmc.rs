@@ -92,6 +92,7 @@ impl VendorBmc {
     /// Number of boots.
     #[must_use]
     pub fn boots(&self) -> u32 {
+        self.vendor.end_boot_if_due();
         self.vendor.with(|state| state.boots)
     }
 

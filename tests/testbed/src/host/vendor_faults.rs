@@ -30,6 +30,8 @@ pub struct VendorFaults {
     pub ignored_resets: u32,
     /// The event log takes no more entries.
     pub full_log: bool,
+    /// Time from a reset to the end of the self-test, in seconds.
+    pub boot_secs: f64,
     /// Boots do not get to the operating system.
     pub slow_boots: bool,
     /// Tasks and jobs are unknown, as after a restart of the BMC.

@@ -66,6 +66,7 @@ async fn serve(State(vendor): State<Arc<Vendor>>, request: Request) -> Response 
     while head.method != Method::GET && vendor.with(holds) {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
+    vendor.end_boot_if_due();
     let answer = answer(&vendor, &head.method, &path, &head.headers, &body);
     if head.method != Method::GET && vendor.goes_with(&path) {
         return broken_off();
@@ -114,7 +115,7 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
     if method == Method::GET {
         vendor.look_at_update(path);
         let (resource, tag) = vendor.with(|state| (state.resources.get(path).cloned(), state.tags));
-        return match (resource, vendor.profile.etag) {
+        return match (resource.map(|resource| vendor.shown(path, resource)), vendor.profile.etag) {
             (None, _) => refuse(StatusCode::NOT_FOUND, "ResourceMissingAtURI", "There is no such resource."),
             (Some(resource), EtagRule::None) => Json(described(path, &resource)).into_response(),
             (Some(resource), _) => {
@@ -124,6 +125,13 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
     }
     if method == Method::PATCH && !vendor.with(|state| state.resources.contains_key(path)) {
         return refuse(StatusCode::NOT_FOUND, "ResourceMissingAtURI", "There is no such resource.");
+    }
+    // A question, though it is a POST.
+    if path.ends_with("/DellLCService.GetRemoteServicesAPIStatus") {
+        return Json(json!({ "LCStatus": if vendor.is_booting() { "InUse" } else { "Ready" } })).into_response();
+    }
+    if let Some(id) = vendor.refusal_in_boot(path) {
+        return refuse(StatusCode::BAD_REQUEST, id, "The system is starting.");
     }
     if vendor.closes(path) {
         return refuse(StatusCode::BAD_REQUEST, "SystemLocked", "The system is locked.");
@@ -296,7 +304,7 @@ fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> 
         }
     });
     if what.restarts {
-        vendor.boot();
+        vendor.begin_boot();
     }
     if what.imports_password {
         return Ok(started(&vendor.import_password(body["ImportBuffer"].as_str().unwrap_or_default())));

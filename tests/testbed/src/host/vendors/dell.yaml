@@ -7,6 +7,7 @@ password_once: true
 default_password: calvin
 jobs: /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs
 log: { of: /redfish/v1/Managers/iDRAC.Embedded.1/LogServices, id: Lclog, restart: System CPU Resetting. }
+self_test: { shows: { BootProgress: { LastState: MemoryInitializationStarted } }, closes: /Storage/, message: ResourceInUse }
 settings:
   /redfish/v1/Systems/System.Embedded.1/Bios/Settings: { of: /redfish/v1/Systems/System.Embedded.1/Bios, job: true }
   /redfish/v1/Systems/System.Embedded.1/Settings: { of: /redfish/v1/Systems/System.Embedded.1, job: true }
@@ -119,6 +120,7 @@ resources:
         Dell:
           DellAttributes: [{ "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1 }]
           DellJobService: { "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService }
+          DellLCService: { "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellLCService }
           Jobs: { "@odata.id": /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs }
     Actions:
       "#Manager.Reset":
@@ -145,3 +147,5 @@ resources:
   /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs: { Members: [] }
   /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService:
     Actions: { "#DellJobService.DeleteJobQueue": { target: /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService/Actions/DellJobService.DeleteJobQueue } }
+  /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellLCService:
+    Actions: { "#DellLCService.GetRemoteServicesAPIStatus": { target: /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellLCService/Actions/DellLCService.GetRemoteServicesAPIStatus } }

@@ -3,6 +3,7 @@ system: /redfish/v1/Systems/System_0
 reset: /redfish/v1/Systems/System_0/Actions/ComputerSystem.Reset
 resets: ["On", ForceOff, ForceRestart, GracefulRestart, GracefulShutdown, PowerCycle]
 password: /redfish/v1/Systems/System_0/Bios/Actions/Bios.ChangePassword
+self_test: { shows: { BootProgress: { LastState: MemoryInitializationStarted } } }
 settings:
   /redfish/v1/Systems/System_0/Bios/Settings: { of: /redfish/v1/Systems/System_0/Bios }
   /redfish/v1/Systems/System_0/Settings: { of: /redfish/v1/Systems/System_0, boot_only_here: true }

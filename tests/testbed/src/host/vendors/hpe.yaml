@@ -5,6 +5,7 @@ resets: ["On", ForceOff, ForceRestart, GracefulRestart, PushPowerButton]
 password: /redfish/v1/systems/1/bios/settings/Actions/Bios.ChangePasswords
 etag: current
 log: { of: /redfish/v1/Managers/1/LogServices, id: IEL, restart: Server reset. }
+self_test: { shows: { Oem: { Hpe: { PostState: InPost } } }, closes: /bios/, message: UnableToModifyDuringSystemPOST }
 settings:
   /redfish/v1/systems/1/bios/settings: { of: /redfish/v1/Systems/1/Bios }
 updates:
