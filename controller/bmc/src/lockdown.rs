@@ -39,7 +39,10 @@ async fn resources(machine: &Machine<'_>, place: Place) -> Result<Vec<Resource>,
         Place::Manager => return Ok(vec![machine.manager().await?]),
         Place::System => return Ok(vec![machine.system().await?]),
         Place::ConfigBmc => return Ok(vec![call.get(&machine.manager().await?.below("Oem/ConfigBMC")).await?]),
+        Place::OfManager("NetworkProtocol") if is_old_ilo(&machine.manager().await?) => Vec::new(),
         Place::OfManager(name) => vec![machine.manager().await?.below(name)],
+        // The Grace-Grace model keeps its interface.
+        Place::HostInterfaces if machine.system().await?.body["Model"] == "ARS-121L-DNR" => Vec::new(),
         Place::HostInterfaces => call.members_if_any(&machine.manager().await?.below("HostInterfaces")).await?,
         Place::Ethernet(id) => vec![call.member(&machine.manager().await?.below("EthernetInterfaces"), id).await?],
     };
@@ -48,6 +51,14 @@ async fn resources(machine: &Machine<'_>, place: Place) -> Result<Vec<Resource>,
         resources.extend(call.find(&path).await?);
     }
     Ok(resources)
+}
+
+/// Before iLO 6 v1.40, KCS cannot be switched even where it is shown.
+fn is_old_ilo(manager: &Resource) -> bool {
+    let Some(version) = manager.body["FirmwareVersion"].as_str().and_then(|text| text.strip_prefix("iLO ")) else {
+        return false;
+    };
+    version.split([' ', 'v', '.']).filter_map(|number| number.parse::<u32>().ok()).lt([6, 1, 40])
 }
 
 /// Those of these parts that the machine has, in the same order.
@@ -106,6 +117,8 @@ pub(crate) async fn read(machine: &Machine<'_>) -> Result<Lockdown, BmcError> {
         // Older ones have none of the parts, and cannot be locked.
         [] if machine.class == Class::Viking => Lockdown::Disabled,
         [] => return Err(machine.call.unexpected("none of the lockdown's settings is there".into())),
+        // A DGX is locked once KCS is, whatever its BIOS shows of Redfish.
+        [kcs, ..] if machine.class == Class::Viking && kcs.value == "Deny All" => Lockdown::Enabled,
         all if all.iter().all(|found| found.is(true)) => Lockdown::Enabled,
         all if all.iter().all(|found| found.is(false)) => Lockdown::Disabled,
         _ => Lockdown::Partial,
@@ -117,6 +130,14 @@ pub(crate) async fn set(machine: &Machine<'_>, on: bool) -> Result<(), BmcError>
     let mut found = find(machine, vendors::lockdown(machine.known_class("what locks it")?).iter().collect()).await?;
     if !on {
         found.reverse();
+    } else if refuses_while_locked(machine.class)
+        && let [others @ .., last] = found.as_mut_slice()
+        && last.is(true)
+        && !others.iter().all(|found| found.is(true))
+    {
+        // It is in the way of those that are still open.
+        last.write(machine, false).await?;
+        last.value = last.wanted(false);
     }
     // These are written together, and even if they are so already: in a BIOS, the opposite may be pending.
     let (together, single): (Vec<_>, Vec<_>) =
@@ -133,6 +154,20 @@ pub(crate) async fn set(machine: &Machine<'_>, on: bool) -> Result<(), BmcError>
         Place::Bios => machine.patch(&first.path, &json!({ "Attributes": values })).await.map(drop),
         _ => machine.post(&first.path, &Value::Object(values)).await.map(drop),
     }
+}
+
+/// Changes a setting of the BMC. If the lockdown refuses that, the part that does so is unlocked for this one request.
+pub(crate) async fn patch_despite(machine: &Machine<'_>, path: &str, body: &Value) -> Result<(), BmcError> {
+    let refused = match machine.patch(path, body).await {
+        Err(refused @ BmcError::Refused { status: 400..=428, .. }) if refuses_while_locked(machine.class) => refused,
+        done => return done.map(drop),
+    };
+    let last = find(machine, vendors::lockdown(machine.class).last().into_iter().collect()).await?.pop();
+    let last = last.filter(|last| last.is(true)).ok_or(refused)?;
+    last.write(machine, false).await?;
+    let done = machine.patch(path, body).await;
+    last.write(machine, true).await?;
+    done.map(drop)
 }
 
 impl Found {

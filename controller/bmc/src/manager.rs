@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::{
-    BmcError, Class, PowerState, ResetType, System, boot, firmware, firmware_update,
+    BmcError, Class, PowerState, ResetType, System, boot, firmware, firmware_update, lockdown,
     machine::Machine,
     transport::{Resource, link},
     vendors,
@@ -193,7 +193,8 @@ pub(crate) async fn enable_ipmi(machine: &Machine<'_>) -> Result<(), BmcError> {
         Some(false) => {}
         None => return Err(machine.call.unsupported("IPMI over LAN")),
     }
-    machine.patch(&path, &json!({ "IPMI": { "ProtocolEnabled": true } })).await?;
+    // A host can come locked.
+    lockdown::patch_despite(machine, &path, &json!({ "IPMI": { "ProtocolEnabled": true } })).await?;
     match open(&machine.call.get(&path).await?) {
         Some(true) => Ok(()),
         _ => Err(machine.call.unexpected("IPMI over LAN stays disabled".into())),

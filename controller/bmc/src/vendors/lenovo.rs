@@ -26,7 +26,9 @@ pub(super) const LOCKDOWN: &[Part] = &[
     Part::new(Place::Manager, "/Oem/Lenovo/KCSEnabled", "false", "true"),
     // Its name depends on the model.
     Part::new(Place::System, "/Oem/Lenovo/FrontPanelUSB/FPMode", "Server", "Shared"),
+    Part::new(Place::System, "/Oem/Lenovo/FrontPanelUSB/PortSwitchingTo", "Server", "Server").only_set(),
     Part::new(Place::System, "/Oem/Lenovo/USBManagementPortAssignment/FPMode", "Server", "Shared"),
+    Part::new(Place::System, "/Oem/Lenovo/USBManagementPortAssignment/PortSwitchingTo", "Server", "Server").only_set(),
     Part::new(Place::Ethernet("ToHost"), "/InterfaceEnabled", "false", "true"),
     Part::new(Place::OfManager("Oem/Lenovo/Security"), "/Configurator/FWRollback", "Disabled", "Enabled"),
 ];

@@ -3,6 +3,7 @@
 
 mod booting;
 mod links;
+mod locks;
 mod models;
 mod uefi_passwords;
 

@@ -20,6 +20,7 @@ lock:
     - /redfish/v1/Systems/System.Embedded.1/Bios
     - /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs
     - /redfish/v1/Systems/System.Embedded.1/Storage
+    - /redfish/v1/Managers/iDRAC.Embedded.1/NetworkProtocol
     - /redfish/v1/UpdateService
 posts:
   /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService/Actions/DellJobService.DeleteJobQueue: { clears_jobs: true }

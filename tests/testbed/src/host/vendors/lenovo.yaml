@@ -38,7 +38,7 @@ resources:
     Boot:
       BootOrder: [Boot0001, Boot0002]
       BootOptions: { "@odata.id": /redfish/v1/Systems/1/BootOptions }
-    Oem: { Lenovo: { FrontPanelUSB: { FPMode: Shared }, BootSettings: { "@odata.id": /redfish/v1/Systems/1/Oem/Lenovo/BootSettings } } }
+    Oem: { Lenovo: { FrontPanelUSB: { FPMode: Shared, PortSwitchingTo: BMC }, BootSettings: { "@odata.id": /redfish/v1/Systems/1/Oem/Lenovo/BootSettings } } }
     Actions:
       "#ComputerSystem.Reset":
         target: /redfish/v1/Systems/1/Actions/ComputerSystem.Reset

@@ -1,0 +1,70 @@
+//! Lockdowns of machines that do not come fully unlocked, or have other parts than most.
+
+use bmc::{BmcClient, Lockdown};
+use serde_json::json;
+
+use crate::{MAC, client, vendor};
+
+const MANAGER: &str = "/redfish/v1/Managers/1";
+
+#[tokio::test]
+async fn a_lockdown_that_is_in_its_own_way_is_completed() {
+    let ((bmc, access), redfish) = (vendor("supermicro").await, client());
+    bmc.set_property(&format!("{MANAGER}/Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", true);
+    redfish.set_lockdown(&access, true).await.unwrap();
+    assert_eq!(redfish.settings(&access, MAC).await.unwrap().lockdown, Some(Lockdown::Enabled));
+}
+
+#[tokio::test]
+async fn a_host_that_comes_locked_gets_ipmi_and_stays_locked() {
+    let ((bmc, access), redfish) = (vendor("dell").await, client());
+    redfish.set_lockdown(&access, true).await.unwrap();
+    redfish.enable_ipmi(&access).await.unwrap();
+    let protocols = "/redfish/v1/Managers/iDRAC.Embedded.1/NetworkProtocol";
+    assert_eq!(bmc.property(protocols, "/IPMI/ProtocolEnabled"), Some(json!(true)));
+    assert_eq!(redfish.settings(&access, MAC).await.unwrap().lockdown, Some(Lockdown::Enabled));
+}
+
+#[tokio::test]
+async fn every_interface_to_the_host_is_closed_unless_the_model_keeps_it() {
+    for (model, open) in [("SYS-821GE-TNHR", false), ("ARS-121L-DNR", true)] {
+        let (bmc, access) = vendor("supermicro").await;
+        let paths = [1, 2].map(|id| format!("{MANAGER}/HostInterfaces/{id}"));
+        let links: Vec<_> = paths.iter().map(|path| json!({ "@odata.id": path })).collect();
+        bmc.add(&paths[1], &json!({ "InterfaceEnabled": true }));
+        bmc.set_property(&format!("{MANAGER}/HostInterfaces"), "/Members", links);
+        bmc.set_property("/redfish/v1/Systems/1", "/Model", model);
+        client().set_lockdown(&access, true).await.unwrap();
+        assert_eq!(paths.map(|path| bmc.property(&path, "/InterfaceEnabled").unwrap()), [open, open], "{model}");
+    }
+}
+
+#[tokio::test]
+async fn kcs_is_closed_where_an_ilo_can_do_that() {
+    for (version, open) in [("iLO 5 v2.72", true), ("iLO 6 v1.30", true), ("iLO 6 v1.40", false), ("1.14.00", false)] {
+        let (bmc, access) = vendor("hpe").await;
+        bmc.set_property(MANAGER, "/FirmwareVersion", version);
+        client().set_lockdown(&access, true).await.unwrap();
+        let kcs = bmc.property(&format!("{MANAGER}/NetworkProtocol"), "/Oem/Hpe/KcsEnabled");
+        assert_eq!(kcs, Some(json!(open)), "{version}");
+    }
+}
+
+#[tokio::test]
+async fn a_lenovos_front_port_goes_to_the_server() {
+    let (bmc, access) = vendor("lenovo").await;
+    client().set_lockdown(&access, true).await.unwrap();
+    let port = bmc.property("/redfish/v1/Systems/1", "/Oem/Lenovo/FrontPanelUSB");
+    assert_eq!(port, Some(json!({ "FPMode": "Server", "PortSwitchingTo": "Server" })));
+}
+
+#[tokio::test]
+async fn a_dgx_is_locked_by_kcs() {
+    for (name, value, read) in
+        [("KcsInterfaceDisable", "Deny All", Lockdown::Enabled), ("RedfishEnable", "Disabled", Lockdown::Partial)]
+    {
+        let (bmc, access) = vendor("viking").await;
+        bmc.set_property("/redfish/v1/Systems/DGX/Bios", &format!("/Attributes/{name}"), value);
+        assert_eq!(client().settings(&access, MAC).await.unwrap().lockdown, Some(read), "{name}");
+    }
+}
