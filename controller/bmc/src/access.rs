@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::Class;
+use crate::{Class, words};
 
 /// Address and credentials of a machine's BMC.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,10 +52,7 @@ impl fmt::Debug for UefiPasswords {
 impl Access {
     /// Masks the password, which error bodies can repeat.
     pub(crate) fn without_password(&self, text: &str) -> String {
-        match self.password.as_str() {
-            "" => text.to_owned(),
-            password => text.replace(password, "***"),
-        }
+        words::masked(text, &[&self.password])
     }
 }
 

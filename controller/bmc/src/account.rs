@@ -46,7 +46,11 @@ async fn change(machine: &Machine<'_>, access: &Access) -> Result<(), BmcError> 
     let account = match found(machine, access).await {
         Err(BmcError::PasswordChangeRequired { account: Some(account), .. }) => account,
         // An iDRAC comes with its user in the second slot.
-        Err(BmcError::PasswordChangeRequired { .. }) if machine.class == Class::Dell => usual(machine, "2").await?,
+        Err(BmcError::PasswordChangeRequired { .. } | BmcError::Refused { status: 403, .. })
+            if machine.class == Class::Dell =>
+        {
+            usual(machine, "2").await?
+        }
         account => account?,
     };
     machine.patch(&account, &body).await.map(drop)

@@ -9,7 +9,7 @@ use crate::{
     idrac,
     machine::{Action, Machine},
     transport::{Answer, Resource},
-    vendors,
+    vendors, words,
 };
 
 /// Every BlueField's password until it gets another one.
@@ -149,8 +149,7 @@ async fn by_profile(machine: &Machine<'_>, new: &str, old: &str) -> Result<Strin
         Err(BmcError::Unsupported { .. }) => machine.action(&manager, name[1]).await?,
         action => action?,
     };
-    let [old_text, new_text] =
-        [old, new].map(|text| text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;"));
+    let [old_text, new_text] = [old, new].map(words::in_xml);
     let profile = format!(
         "<SystemConfiguration><Component FQDD=\"BIOS.Setup.1-1\">\
          <Attribute Name=\"OldSetupPassword\">{old_text}</Attribute>\
@@ -168,9 +167,6 @@ async fn by_profile(machine: &Machine<'_>, new: &str, old: &str) -> Result<Strin
 
 /// Masks passwords, which error bodies can repeat.
 pub(crate) fn without(error: BmcError, secrets: &[&str]) -> BmcError {
-    let BmcError::Refused { bmc, doing, status, mut message } = error else { return error };
-    for secret in secrets.iter().filter(|secret| !secret.is_empty()) {
-        message = message.replace(secret, "***");
-    }
-    BmcError::Refused { bmc, doing, status, message }
+    let BmcError::Refused { bmc, doing, status, message } = error else { return error };
+    BmcError::Refused { bmc, doing, status, message: words::masked(&message, secrets) }
 }

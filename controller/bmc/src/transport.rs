@@ -250,9 +250,11 @@ impl Call<'_> {
         self.bmc(HeaderMap::new()).poll(&self.id(path)?).await.map_err(|error| self.failed(error))
     }
 
-    /// Error bodies can repeat what was sent.
+    /// Error bodies and jobs can repeat what was sent.
     pub(crate) fn without_password(&self, text: &str) -> String {
-        self.access.without_password(text)
+        let mut secrets = self.redfish.uefi_passwords(self.access);
+        secrets.push(&self.access.password);
+        words::masked(text, &secrets)
     }
 
     /// The service root. It needs no login, so a wrong password counts as one failure, not two.
@@ -291,7 +293,7 @@ impl Call<'_> {
                 if status == StatusCode::FORBIDDEN && words::has_message(&body, "PasswordChangeRequired") {
                     return BmcError::PasswordChangeRequired { bmc, doing, account: words::path_argument(&body) };
                 }
-                let message = self.access.without_password(&words::messages(&body));
+                let message = self.without_password(&words::messages(&body));
                 if words::has_message(&body, "UnableToModifyDuringSystemPOST") {
                     return self.not_ready(message);
                 }

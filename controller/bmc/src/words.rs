@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::transport::link;
 
 /// Maximum length of the text from one response.
-const MAX_LENGTH: usize = 600;
+const MAX_LENGTH: usize = 2000;
 
 /// All messages of a body, in order and without duplicates; empty if there are none.
 pub(crate) fn messages(body: &Value) -> String {
@@ -21,13 +21,27 @@ pub(crate) fn messages(body: &Value) -> String {
     if texts.is_empty() {
         texts.extend(error["message"].as_str().map(str::to_owned));
     }
-    texts.join("; ").chars().take(MAX_LENGTH).collect()
+    texts.join("; ")
 }
 
 /// The last message, which is the reason if a task has failed.
 pub(crate) fn last_message(resource: &Value) -> String {
     let last = resource["Messages"].as_array().into_iter().flatten().map(message).rfind(|text| !text.is_empty());
-    last.unwrap_or_default().chars().take(MAX_LENGTH).collect()
+    last.unwrap_or_default()
+}
+
+/// A BMC's text as it may be shown: without these secrets, also as XML writes them, and only then cut to length.
+pub(crate) fn masked(text: &str, secrets: &[&str]) -> String {
+    let mut forms: Vec<String> = secrets.iter().flat_map(|secret| [(*secret).to_owned(), in_xml(secret)]).collect();
+    // One can be a part of another.
+    forms.sort_by_key(String::len);
+    let forms = forms.iter().rev().filter(|form| !form.is_empty());
+    forms.fold(text.to_owned(), |text, form| text.replace(form, "***")).chars().take(MAX_LENGTH).collect()
+}
+
+/// A text as the content of an XML element.
+pub(crate) fn in_xml(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
 /// The text of an entry, or else its id with its arguments.
@@ -61,6 +75,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn no_part_of_a_secret_is_shown() {
+        assert_eq!(masked("a&amp;b, a&b-2", &["a&b", "a&b-2", ""]), "***, ***");
+        assert_eq!(masked(&format!("{:1996}secret, more", ""), &["secret"]).trim(), "***,");
+    }
 
     #[test]
     fn everything_that_a_bmc_says_is_kept() {

@@ -74,3 +74,12 @@ async fn a_machine_without_a_uefi_password_is_named() {
     let refused = redfish.change_uefi_password(&access, "new-1", 0).await.unwrap_err().to_string();
     assert_eq!(refused, format!("BMC {} does not support a UEFI password", bmc.url()));
 }
+
+#[tokio::test]
+async fn a_job_does_not_tell_the_password() {
+    let ((bmc, access), redfish) = (vendor("dell").await, client());
+    let job = redfish.set_uefi_password(&access).await.unwrap().unwrap();
+    let path = format!("/redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/Jobs/{job}");
+    bmc.add(&path, &serde_json::json!({ "Message": "site-secret is too short." }));
+    assert_eq!(redfish.job(&access, &job).await.unwrap().message, "*** is too short.");
+}
