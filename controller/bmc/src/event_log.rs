@@ -2,26 +2,40 @@
 
 use serde_json::Value;
 
-use crate::{BmcError, machine::Machine, transport::link};
+use crate::{BmcError, Class, machine::Machine, transport::id_of};
 
 /// Ids of logs with events of the machine. Others, such as dumps and journals, are large and say nothing of restarts.
 const LOGS: [&str; 7] = ["eventlog", "iel", "lclog", "log1", "platformlog", "sel", "standardlog"];
 
 /// How BMCs word a restart. Powering on is left out: a log can have that and no restarts.
-const RESTARTS: [&str; 6] =
-    ["cpu resetting", "server reset", "system restart", "host restart", "hard reset", "warm reset"];
+const RESTARTS: [&str; 8] = [
+    // iDRAC, iLO, XCC, GB200, BlueField.
+    "cpu resetting",
+    "server reset",
+    "server is restarted",
+    "forcewarmreboot",
+    "warm reset",
+    // IPMI's events.
+    "system restart",
+    "host restart",
+    "hard reset",
+];
 
 /// The newest restart in each log of the system and its manager; `None` if they have no log.
 pub(crate) async fn last_restart(machine: &Machine<'_>) -> Result<Option<String>, BmcError> {
     let mut found: Option<Vec<String>> = None;
-    for owner in [machine.system().await?, machine.manager().await?] {
-        let Some(logs) = link(&owner.body["LogServices"]) else { continue };
-        for log in machine.call.members(&logs).await? {
-            let id = log.rsplit('/').next().unwrap_or_default().to_ascii_lowercase();
-            if LOGS.contains(&id.as_str())
-                && let Some(entries) = link(&machine.call.get(&log).await?.body["Entries"])
+    let owners = [machine.system().await?, machine.manager().await?];
+    let mut collections: Vec<String> = owners.iter().filter_map(|owner| owner.link("LogServices")).collect();
+    // On an XCC, both have the same.
+    collections.dedup();
+    for logs in collections {
+        for log in machine.call.members_if_any(&logs).await? {
+            let id = id_of(&log).to_ascii_lowercase();
+            if (LOGS.contains(&id.as_str()) || id == "auditlog" && machine.class == Class::LenovoXcc)
+                && let Some(entries) = machine.call.find(&log).await?.and_then(|log| log.link("Entries"))
+                && let Some(page) = machine.call.find(&entries).await?
             {
-                found.get_or_insert_default().extend(newest_restart(&machine.call.get(&entries).await?.body));
+                found.get_or_insert_default().extend(newest_restart(&page.body));
             }
         }
     }

@@ -50,3 +50,18 @@ async fn boot_storage_is_not_erased_before_the_idrac_is_ready() {
     assert!(error.ends_with("is not ready for erasing the boot storage: its Lifecycle Controller is InUse"), "{error}");
     assert_eq!(bmc.refused(), Vec::<String>::new());
 }
+
+#[tokio::test]
+async fn a_restart_is_found_in_each_vendors_words() {
+    for (name, words) in [
+        ("dell", "System CPU Resetting."),
+        ("hpe", "Server reset."),
+        ("lenovo", "restarted by chassis control command."),
+        ("grace", "'ForceWarmReboot'"),
+        ("bluefield", "DPU Warm Reset"),
+    ] {
+        let (_bmc, access) = booting(name).await;
+        let logged = client().logged_restart(&access).await.unwrap().unwrap();
+        assert!(logged.starts_with("entry 1 of ") && logged.contains(words), "{name}: {logged}");
+    }
+}

@@ -3,6 +3,7 @@ system: /redfish/v1/Systems/Bluefield
 reset: /redfish/v1/Systems/Bluefield/Actions/ComputerSystem.Reset
 resets: ["On", ForceOff, ForceRestart, GracefulRestart, PowerCycle]
 first_password: bluefield
+log: { of: /redfish/v1/Systems/Bluefield/LogServices, id: EventLog, restart: "DPU Warm Reset" }
 self_test: { shows: { BootProgress: { LastState: MemoryInitializationStarted } } }
 settings:
   /redfish/v1/Systems/Bluefield/Bios/Settings: { of: /redfish/v1/Systems/Bluefield/Bios }

@@ -3,6 +3,7 @@ system: /redfish/v1/Systems/System_0
 reset: /redfish/v1/Systems/System_0/Actions/ComputerSystem.Reset
 resets: ["On", ForceOff, ForceRestart, GracefulRestart, GracefulShutdown, PowerCycle]
 password: /redfish/v1/Systems/System_0/Bios/Actions/Bios.ChangePassword
+log: { of: /redfish/v1/Systems/System_0/LogServices, id: EventLog, restart: "The property ResetType was assigned the value 'ForceWarmReboot' due to modification by the service." }
 self_test: { shows: { BootProgress: { LastState: MemoryInitializationStarted } } }
 settings:
   /redfish/v1/Systems/System_0/Bios/Settings: { of: /redfish/v1/Systems/System_0/Bios }

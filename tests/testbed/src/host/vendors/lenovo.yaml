@@ -3,6 +3,7 @@ system: /redfish/v1/Systems/1
 reset: /redfish/v1/Systems/1/Actions/ComputerSystem.Reset
 resets: ["On", ForceOff, ForceRestart, GracefulRestart, GracefulShutdown]
 password: /redfish/v1/Systems/1/Bios/Actions/Bios.ChangePassword
+log: { of: /redfish/v1/Systems/1/LogServices, id: AuditLog, restart: "The server is restarted by chassis control command." }
 self_test: { shows: { Oem: { Lenovo: { SystemStatus: SystemRunningInUEFI } } } }
 settings:
   /redfish/v1/Systems/1/Bios/Pending: { of: /redfish/v1/Systems/1/Bios }
