@@ -15,6 +15,8 @@ use crate::{
 
 /// Long enough for a slow BMC, short enough that a dead one does not delay the host's decision much.
 const READ_LIMIT: Duration = Duration::from_secs(15);
+/// The same for settings, which take up to fourteen requests.
+const SETTINGS_LIMIT: Duration = Duration::from_secs(60);
 
 /// Most differing BIOS settings that are named.
 const MAX_DIFFERENCES: usize = 3;
@@ -145,7 +147,7 @@ impl BmcReader<'_> {
     }
 
     async fn settings(&mut self, boot_mac: Option<&str>) -> BmcSettings {
-        let settings = self.limited(self.bmc.settings(self.access, boot_mac)).await.unwrap_or_default();
+        let settings = self.within(SETTINGS_LIMIT, self.bmc.settings(self.access, boot_mac)).await.unwrap_or_default();
         self.add(settings.faults.iter().map(ToString::to_string));
         let differences = settings.differences.iter().flatten().take(MAX_DIFFERENCES).map(ToString::to_string);
         self.add(differences.map(|difference| format!("BIOS setting {difference}")));
@@ -263,10 +265,14 @@ impl BmcReader<'_> {
     }
 
     pub(super) async fn limited<T>(&mut self, asked: impl Future<Output = Result<T, BmcError>>) -> Option<T> {
-        let fault = match tokio::time::timeout(READ_LIMIT, asked).await {
+        self.within(READ_LIMIT, asked).await
+    }
+
+    async fn within<T>(&mut self, limit: Duration, asked: impl Future<Output = Result<T, BmcError>>) -> Option<T> {
+        let fault = match tokio::time::timeout(limit, asked).await {
             Ok(Ok(told)) => return Some(told),
             Ok(Err(error)) => error.to_string(),
-            Err(_) => format!("the BMC did not answer within {} s", READ_LIMIT.as_secs()),
+            Err(_) => format!("the BMC did not answer within {} s", limit.as_secs()),
         };
         self.add([fault]);
         None
