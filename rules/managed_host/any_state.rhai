@@ -28,7 +28,13 @@ any_state("restart_verification")
         .when(|h| restart_is_missing(h) && restart_may_show(h))
     .wait("Restarting the host again: the BMC's event log does not show the last restart")
         .when(|h| restart_is_missing(h) && h.counter("repeated_restarts") == 0)
-        .does("redfish.force_restart").count("repeated_restarts");
+        .does("redfish.force_restart").count("repeated_restarts")
+    .wait("Searching the event log of a DPU's BMC for the last restart")
+        .when(|h| h.dpus.any(|d| d.restart_unverified.or(false) && dpu_restart_may_show(d)))
+    // The second restart is not searched for, since the log has not shown the one before.
+    .wait("Restarting a DPU again: its BMC's event log does not show the last restart")
+        .each_dpu(|h, d| d.restart_unverified.or(false) && !d.failed("redfish.restart_dpu"))
+        .does("redfish.restart_dpu");
 
 // An operator can start the lifecycle of a host without a tenant again. A host that is being decommissioned cannot come
 // back, as its passwords and addresses are removed.
@@ -74,6 +80,10 @@ fn restart_is_missing(h) {
 fn restart_may_show(h) {
     h.bmc.restart_verification_attempts.or(0) < limit("restart_verifications")
         || h.host.reboot_age.or(timeout("restart_log_wait")) < timeout("restart_log_wait")
+}
+
+fn dpu_restart_may_show(d) {
+    d.reboot_age.or(timeout("restart_log_wait")) < timeout("restart_log_wait")
 }
 
 fn machine_failed(h) {

@@ -95,8 +95,8 @@ pub(super) async fn reset(
     target: &Target<'_>,
     reset: ResetType,
 ) -> Result<Vec<NewFinding>, ActionError> {
-    let is_host_restart = target.of_host && reset == ResetType::ForceRestart;
-    let mut findings = if is_host_restart { log_before_restart(bmc, record, target).await } else { Vec::new() };
+    let is_restart = reset == ResetType::ForceRestart;
+    let mut findings = if is_restart { log_before_restart(bmc, record, target).await } else { Vec::new() };
     bmc.reset(target.bmc, reset).await?;
     findings.extend(power_findings(record, target, reset));
     Ok(findings)
@@ -106,10 +106,12 @@ pub(super) async fn reset(
 /// searched for only if the BMC has shown the one before: a log that is full or uses other words must not cause a second
 /// restart in the middle of a boot.
 async fn log_before_restart(bmc: &dyn BmcClient, record: &HostRecord, target: &Target<'_>) -> Vec<NewFinding> {
+    let unverified = if target.of_host { rules::Bmc::restart_unverified } else { rules::Dpu::restart_unverified };
     let Ok(Ok(Some(logged))) = tokio::time::timeout(LOG_LIMIT, bmc.logged_restart(target.bmc)).await else {
-        return Vec::new();
+        // What the log showed of an earlier restart says nothing of this one.
+        let earlier = record.finding(target.id, unverified).filter(|_| !target.of_host);
+        return earlier.map(|_| NewFinding::new(target.id, unverified, Value::Null)).into_iter().collect();
     };
-    let unverified = rules::Bmc::restart_unverified;
     let has_changed = record.finding(target.id, FindingId::LOGGED_BEFORE).is_some_and(|before| before.value != logged);
     let was_verified = record.finding(target.id, unverified).is_some_and(|last| last.value == false);
     let shows_restarts = was_verified || has_changed && !logged.is_empty();

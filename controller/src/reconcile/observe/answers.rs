@@ -50,6 +50,12 @@ impl<'a> KnownMachine<'a> {
         self.value(id).and_then(Value::as_str)
     }
 
+    /// Where the event log stood before the last restart, while that is `unverified`.
+    fn log_before_open_restart(&self, unverified: FactId) -> Option<&'a Finding> {
+        let is_open = self.value(unverified) == Some(&Value::Bool(true));
+        self.known.iter().find(|known| known.is(FindingId::LOGGED_BEFORE)).filter(|_| is_open)
+    }
+
     /// The value of a finding, unless it is unknown.
     pub(super) fn value(&self, id: impl Into<FindingId>) -> Option<&'a Value> {
         let id = id.into();
@@ -85,6 +91,7 @@ impl BmcReader<'_> {
             Question::HostUpload => self.host_upload().await,
             Question::HostFirmwareTask => self.host_firmware_task().await,
             Question::DpuSettings => self.dpu_settings().await,
+            Question::DpuRestart => self.dpu_restart().await,
             Question::DpuSystem => self.dpu_system().await,
             Question::DpuSecureBoot => self.dpu_secure_boot().await,
             Question::DpuPlatformKey => self.dpu_platform_key().await,
@@ -114,11 +121,15 @@ impl BmcReader<'_> {
     /// Searches for the last restart. If the BMC cannot tell, the search ends: nothing is restarted on a guess.
     async fn host_restart(&mut self) -> Answers {
         let (unverified, attempts) = (rules::Bmc::restart_unverified, rules::Bmc::restart_verification_attempts);
-        let before = self.machine.known.iter().find(|known| known.is(FindingId::LOGGED_BEFORE));
-        let is_open = self.machine.value(unverified) == Some(&Value::Bool(true));
-        let Some(before) = before.filter(|_| is_open) else { return Vec::new() };
+        let Some(before) = self.machine.log_before_open_restart(unverified) else { return Vec::new() };
         let searches = self.machine.value(attempts).and_then(Value::as_i64).unwrap_or_default().saturating_add(1);
         vec![(unverified.into(), self.restart_is_missing(before).await.into()), (attempts.into(), searches.into())]
+    }
+
+    async fn dpu_restart(&mut self) -> Answers {
+        let unverified = rules::Dpu::restart_unverified;
+        let Some(before) = self.machine.log_before_open_restart(unverified) else { return Vec::new() };
+        vec![(unverified.into(), self.restart_is_missing(before).await.into())]
     }
 
     async fn restart_is_missing(&mut self, before: &Finding) -> Option<bool> {
@@ -241,9 +252,9 @@ impl BmcReader<'_> {
         if is_host {
             let secure_boot = self.limited(self.bmc.secure_boot(self.access)).await;
             answers.push((FindingId::SECURE_BOOT, secure_boot.map(words::secure_boot).into()));
-            let restart = self.limited(self.bmc.logged_restart(self.access)).await.flatten();
-            answers.push((FindingId::LOGGED_RESTART, restart.into()));
         }
+        let restart = self.limited(self.bmc.logged_restart(self.access)).await.flatten();
+        answers.push((FindingId::LOGGED_RESTART, restart.into()));
         answers
     }
 

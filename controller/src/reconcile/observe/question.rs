@@ -17,6 +17,7 @@ pub(super) enum Question {
     HostUpload,
     HostFirmwareTask,
     DpuSystem,
+    DpuRestart,
     DpuSettings,
     DpuSecureBoot,
     DpuPlatformKey,
@@ -38,6 +39,7 @@ impl Question {
             | Self::HostUpload
             | Self::HostFirmwareTask => true,
             Self::DpuSystem
+            | Self::DpuRestart
             | Self::DpuSettings
             | Self::DpuSecureBoot
             | Self::DpuPlatformKey
@@ -55,7 +57,8 @@ impl Question {
     /// The question for a fact that a decision read. Every decision reads whether a restart is missing, but the event log
     /// is searched only while one is.
     pub(super) fn for_read(fact: &rules::FactSeen) -> Option<Self> {
-        Self::for_fact(&fact.name).filter(|question| *question != Self::HostRestart || fact.value == "true")
+        Self::for_fact(&fact.name)
+            .filter(|question| !matches!(question, Self::HostRestart | Self::DpuRestart) || fact.value == "true")
     }
 
     /// The question that supplies a fact, if a BMC does.
@@ -95,6 +98,7 @@ const SUPPLIED: &[(FactId, Question)] = &[
     (rules::Dpu::reachable, Question::DpuSystem),
     (rules::Dpu::booted_since_state_change, Question::DpuSystem),
     (rules::Dpu::booted_since_restart, Question::DpuSystem),
+    (rules::Dpu::restart_unverified, Question::DpuRestart),
     (rules::Dpu::secure_boot, Question::DpuSecureBoot),
     (rules::Dpu::platform_cert_present, Question::DpuPlatformKey),
     (rules::Dpu::install_task, Question::DpuInstallTask),

@@ -26,11 +26,27 @@ async fn restart(site: &ManagedSite, faults: VendorFaults) -> (usize, u32) {
 #[tokio::test]
 async fn a_restart_that_did_not_happen_is_repeated_once() {
     let ignoring = |ignored_resets| VendorFaults { ignored_resets, ..VendorFaults::default() };
-    for vendor in ["dell", "hpe"] {
+    for vendor in ["dell", "hpe", "lenovo", "grace"] {
         let site = ManagedSite::of_vendor(vendor, false, "Ready").await;
         for (ignored, so_far) in [(0, (1, 1)), (0, (2, 2)), (1, (4, 3)), (9, (6, 3))] {
             assert_eq!(restart(&site, ignoring(ignored)).await, so_far, "{vendor}");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_restart_of_a_dpu_that_did_not_happen_is_repeated_once() {
+    let site = ManagedSite::with_bluefield("Ready").await;
+    for (ignored, so_far) in [(0, (1, 1)), (0, (2, 2)), (1, (4, 3)), (9, (6, 3))] {
+        site.vendor().set_faults(|faults| faults.ignored_resets = ignored);
+        site.put_in_state(&host(1), "DpuDiscoveringState/RebootAllDPUS").await;
+        let running = site.reconcile(settings());
+        site.until(1, "the wait for the DPU", |record| {
+            record.life.state.as_str() == "DPUInit/Init" && record.life.outcome.reason.contains("Waiting")
+        })
+        .await;
+        running.stop().await;
+        assert_eq!((site.vendor().changes().len(), site.vendor().boots()), so_far);
     }
 }
 

@@ -49,6 +49,8 @@ area! {
         [Bmc]
             /// A Redfish session could be opened.
             reachable: Reported<bool>,
+            /// The last restart has not been found in the BMC's event log; unknown if the log shows no restarts.
+            restart_unverified: Reported<bool>,
             /// Secure boot as the BMC reports it.
             secure_boot: Reported<SecureBoot>,
             /// The platform key certificate is installed.
