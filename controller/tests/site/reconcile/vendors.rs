@@ -114,6 +114,22 @@ async fn a_grace_host_reaches_ready() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hosts_whose_boots_take_time_and_whose_paths_are_unusual_reach_ready() {
+    let reaches_ready = async |vendor| {
+        let site = ManagedSite::of_vendor(vendor, false, "HostInit/EnableIpmiOverLan").await;
+        let bmc = site.vendor();
+        bmc.set_faults(|faults| (faults.boot_secs, faults.moved) = (1.0, true));
+        let running = site.reconcile(settings());
+        with_discovery_image(&site, "Ready").await;
+        assert_eq!((locks(vendor, &bmc), bmc.uefi_password().as_str()), (true, UEFI_PASSWORD), "{vendor}");
+        running.stop().await;
+    };
+    let [dell, hpe, lenovo, supermicro, viking, grace] =
+        ["dell", "hpe", "lenovo", "supermicro", "viking", "grace"].map(|vendor| Box::pin(reaches_ready(vendor)));
+    tokio::join!(dell, hpe, lenovo, supermicro, viking, grace);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_erase_without_an_answer_is_done_once() {
     let site = ManagedSite::of_vendor("dell", false, "WaitingForCleanup/SecureEraseBoss/SecureEraseBoss").await;
     let erase = "DellStorage.ControllerDrivesDecommission";
