@@ -34,15 +34,17 @@ pub(crate) struct NewFinding {
     pub(super) machine: MachineId,
     id: FindingId,
     value: Value,
+    /// When the BMC answered, which can be long before the finding is stored.
+    pub(super) answered: Option<Timestamp>,
 }
 
 impl NewFinding {
     pub(super) fn new(machine: &MachineId, id: impl Into<FindingId>, value: impl Into<Value>) -> Self {
-        Self { machine: machine.clone(), id: id.into(), value: value.into() }
+        Self { machine: machine.clone(), id: id.into(), value: value.into(), answered: None }
     }
 
     pub(super) fn at(&self, at: Timestamp) -> Finding {
-        Finding::new(self.id, self.value.clone(), at)
+        Finding::new(self.id, self.value.clone(), self.answered.unwrap_or(at))
     }
 }
 

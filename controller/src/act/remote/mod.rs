@@ -79,7 +79,12 @@ impl Progress {
 
     fn add(&mut self, machine: &MachineId, findings: Vec<NewFinding>) {
         self.done.push(machine.to_string());
-        self.findings.extend(findings);
+        // Any later, and the boot that follows a restart could look older than it; any earlier, the one before newer.
+        let answered = Timestamp::now();
+        for mut found in findings {
+            found.answered = Some(answered);
+            self.findings.push(found);
+        }
     }
 }
 

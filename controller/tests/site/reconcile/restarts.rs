@@ -1,10 +1,10 @@
 //! A restart that a BMC accepted is looked for in its event log; one that failed is repeated.
 
-use controller::ReconcileSettings;
+use controller::{ReconcileSettings, Timestamp};
 use testbed::VendorFaults;
 
 use super::firmware::until_reason;
-use crate::support::{ManagedSite, bare_site, host, settings};
+use crate::support::{ManagedSite, bare_site, dpu, eventually, host, settings};
 
 /// A state that restarts the host, and then waits for it.
 const RESTARTING: &str = "Assigned/WaitingForDpusToUp";
@@ -81,5 +81,23 @@ async fn a_failed_restart_of_a_dpu_is_repeated_before_dpf_takes_over() {
     site.vendor().set_faults(|faults| faults.down = false);
     site.until_state(1, "DPUReprovision/DpfStates/Reprovisioning").await;
     assert_eq!(site.vendor().boots(), 1);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_restart_counts_from_the_answer_of_its_bmc() {
+    let (site, machines) = ManagedSite::rack(&[("grace", 2)]).await;
+    let (quick, slow) = (&machines[0].dpus[0], &machines[0].dpus[1]);
+    slow.set_faults(|faults| faults.holds_changes = Some("ComputerSystem.Reset".into()));
+    site.put_in_state(&host(1), "DpuDiscoveringState/RebootAllDPUS").await;
+    let running = site.reconcile(settings());
+    eventually("the second DPU's turn", async || quick.boots() == 1 && slow.requests() > 0).await;
+    let boot = Timestamp::now();
+    slow.set_faults(|faults| faults.holds_changes = None);
+    site.until_state(1, "DPUInit/Init").await;
+    let findings = site.record(1).await.findings;
+    let restart = |place| findings[&dpu(1, place)].iter().find(|found| found.name == "requested.restart").unwrap().at;
+    assert!(restart(0) < boot, "a boot counts although the restart is not stored yet");
+    assert!(boot < restart(1), "a boot before the restart does not");
     running.stop().await;
 }
