@@ -23,6 +23,7 @@ action("redfish.disable_lockdown");
 action("redfish.machine_setup");
 action("redfish.set_boot_order");
 action("redfish.set_uefi_password");
+action("redfish.confirm_uefi_password");
 action("redfish.clear_uefi_password");
 action("redfish.reset_uefi_settings");
 action("redfish.boss_secure_erase");

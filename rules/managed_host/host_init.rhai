@@ -137,15 +137,20 @@ state("HostInit/UefiSetup/PowercycleHost")
 
 state("HostInit/UefiSetup/WaitForPasswordJobCompletion")
     .sla(minutes(30))
-    .go("HostInit/UefiSetup/LockdownHost").when(|h| password_job_over(h))
+    .go("HostInit/UefiSetup/LockdownHost").when(|h| h.bmc.uefi_password_job != "" && password_job_over(h))
         .does("db.record_bios_password_set")
     .steps("password_job_failure")
-    .wait("Waiting for the UEFI password job to complete");
+    .wait("Waiting for the UEFI password job to complete").when(|h| h.bmc.uefi_password_job != "")
+    .wait("Waiting for the host to boot with its UEFI password")
+        .when(|h| !h.host.rebooted_since_restart && h.state.elapsed < timeout("uefi_boot_wait"))
+    .go("HostInit/UefiSetup/LockdownHost")
+        .does("redfish.confirm_uefi_password")
+        .does("db.record_bios_password_set");
 
 steps("password_job_failure")
     .fail("The host does not take its UEFI password, manual intervention is required")
-        .when(|h| password_job_failed(h) && h.counter("uefi_password_retries") >= limit("max_uefi_password_retries"))
-    .go("HostInit/UefiSetup/SetUefiPassword").when(|h| password_job_failed(h))
+        .when(|h| password_not_taken(h) && h.counter("uefi_password_retries") >= limit("max_uefi_password_retries"))
+    .go("HostInit/UefiSetup/SetUefiPassword").when(|h| password_not_taken(h))
         .count("uefi_password_retries");
 
 state("HostInit/UefiSetup/LockdownHost")
@@ -261,6 +266,10 @@ fn password_job_scheduled(h) {
 fn password_job_failed(h) {
     h.bmc.uefi_password_job != ""
         && (h.bmc.uefi_password_job_state == "failed" || job_lost(h, h.bmc.uefi_password_job_state))
+}
+
+fn password_not_taken(h) {
+    password_job_failed(h) || h.failed("redfish.confirm_uefi_password") && h.state.elapsed >= timeout("bios_job_stuck")
 }
 
 fn password_job_over(h) {

@@ -161,6 +161,9 @@ pub trait BmcClient: Send + Sync {
     /// Checks that this UEFI password is in force, by changing it to itself. Not for BMCs with jobs, which show it.
     async fn check_uefi_password(&self, access: &Access, password: &str) -> Result<(), BmcError>;
 
+    /// The same for the password of [`Self::set_uefi_password`].
+    async fn confirm_uefi_password(&self, access: &Access) -> Result<(), BmcError>;
+
     /// Enables IPMI over LAN.
     async fn enable_ipmi(&self, access: &Access) -> Result<(), BmcError>;
 

@@ -237,6 +237,19 @@ impl BmcClient for Redfish {
         password::check(&machine, password).await
     }
 
+    async fn confirm_uefi_password(&self, access: &Access) -> Result<(), BmcError> {
+        let password = self.uefi_passwords(access).first().copied().ok_or(NO_UEFI_PASSWORD)?;
+        let machine = self.open(access, "checking the UEFI password").await?;
+        // The check is a change, which could replace the one that this boot is about to apply.
+        if manager::read_system(&machine).await?.booting {
+            return Err(machine.call.not_ready("the machine is booting".into()));
+        }
+        if machine.class != Class::Generic {
+            bios::filled(&machine).await?;
+        }
+        password::check(&machine, password).await
+    }
+
     async fn enable_ipmi(&self, access: &Access) -> Result<(), BmcError> {
         manager::enable_ipmi(&self.open(access, "enabling IPMI over LAN").await?).await
     }

@@ -233,6 +233,7 @@ const ACTIONS: &[ActionSpec] = &[
     settings("redfish.enable_rshim", SettingsWork::EnableRshim),
     settings("redfish.enable_ipmi_over_lan", SettingsWork::EnableIpmi),
     settings("redfish.set_uefi_password", SettingsWork::SetUefiPassword).stales(UEFI_PASSWORD),
+    settings("redfish.confirm_uefi_password", SettingsWork::ConfirmUefiPassword),
     settings("redfish.clear_uefi_password", SettingsWork::ClearUefiPassword).stales(UEFI_PASSWORD),
     settings("redfish.disable_lockdown", SettingsWork::Lockdown(false)).stales(&[Bmc::lockdown]),
     settings("redfish.enable_lockdown", SettingsWork::Lockdown(true)).stales(&[Bmc::lockdown]),

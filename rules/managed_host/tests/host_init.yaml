@@ -365,6 +365,29 @@ cases:
       bmc.uefi_password_job: JID_3
       bmc.uefi_password_job_state: completed
     expect: { go: HostInit/UefiSetup/LockdownHost, does: [db.record_bios_password_set] }
+  - name: without a job, a restart that was asked for proves nothing
+    facts:
+      state.path: HostInit/UefiSetup/WaitForPasswordJobCompletion
+      bmc.uefi_password_job: ""
+      host.reboot_requested_at: 100
+      host.rebooted_at: 99
+    expect: { wait: boot with its UEFI password, does: [] }
+  - name: without a job, the password is tried after the boot
+    facts:
+      state.path: HostInit/UefiSetup/WaitForPasswordJobCompletion
+      bmc.uefi_password_job: ""
+      host.reboot_requested_at: 100
+      host.rebooted_at: 101
+    expect:
+      go: HostInit/UefiSetup/LockdownHost
+      does: [{ name: redfish.confirm_uefi_password, on_failure: stay }, db.record_bios_password_set]
+  - name: a password that is never confirmed is set again
+    facts:
+      state.path: HostInit/UefiSetup/WaitForPasswordJobCompletion
+      bmc.uefi_password_job: ""
+      state.elapsed: 2700
+      state.actions: { redfish.confirm_uefi_password: { status: failed, tries: 9 } }
+    expect: { go: HostInit/UefiSetup/SetUefiPassword, counters: { uefi_password_retries: 1 } }
   - name: a host that took no password has none
     facts: { state.path: HostInit/UefiSetup/LockdownHost, host.bios_password_set: null }
     expect: { go: HostInit/WaitingForLockdown/SetLockdown, does: [db.forget_bios_password], notes: { lockdown: enable } }

@@ -283,6 +283,10 @@ impl BmcClient for Bmcs {
         self.ask(access, "checking the UEFI password", |_| ()).await
     }
 
+    async fn confirm_uefi_password(&self, access: &Access) -> Answer<()> {
+        self.check_uefi_password(access, "").await
+    }
+
     async fn enable_ipmi(&self, access: &Access) -> Answer<()> {
         self.ask(access, "enabling IPMI", |_| ()).await
     }

@@ -33,6 +33,8 @@ pub(crate) enum SettingsWork {
     RestoreLogin,
     /// The site's UEFI password.
     SetUefiPassword,
+    /// Fails unless that password is in force.
+    ConfirmUefiPassword,
     /// No UEFI password.
     ClearUefiPassword,
     /// IPMI over LAN.
@@ -57,6 +59,7 @@ impl SettingsWork {
             Self::SecureBoot(enabled) => bmc.set_secure_boot(target.bmc, enabled).await?,
             Self::BootOnceUefiHttp => bmc.boot_once_uefi_http(target.bmc).await?,
             Self::Lockdown(on) => bmc.set_lockdown(target.bmc, on).await?,
+            Self::ConfirmUefiPassword => bmc.confirm_uefi_password(target.bmc).await?,
             Self::EnableIpmi => bmc.enable_ipmi(target.bmc).await?,
             Self::EnableRshim => bmc.enable_rshim(target.bmc).await?,
             // Every call replaces a default password first.

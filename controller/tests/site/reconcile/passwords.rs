@@ -182,3 +182,19 @@ async fn dpus_get_new_uefi_passwords_and_lose_them_when_they_leave() {
     assert_eq!(site.vendor().uefi_password(), "bluefield");
     running.stop().await;
 }
+
+#[tokio::test]
+async fn a_first_uefi_password_is_recorded_only_when_it_is_in_force() {
+    let site = ManagedSite::of_vendor("lenovo", false, "HostInit/UefiSetup/SetUefiPassword").await;
+    site.vendor().set_faults(|faults| faults.loses_attributes = true);
+    let running = site.reconcile(settings());
+    let is_recorded = async || {
+        let findings = site.record(1).await.findings;
+        findings[&host(1)].iter().any(|found| found.name == "host.bios_password_set" && found.value == true)
+    };
+    site.until(1, "the refusal", |record| record.life.outcome.reason.contains("The old password is wrong.")).await;
+    assert!(!is_recorded().await);
+    site.vendor().set_uefi_password(UEFI_PASSWORD);
+    eventually("the record", is_recorded).await;
+    running.stop().await;
+}
