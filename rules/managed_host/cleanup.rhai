@@ -19,7 +19,7 @@ state("WaitingForCleanup/SecureEraseBoss/SecureEraseBoss")
 
 state("WaitingForCleanup/SecureEraseBoss/WaitForJobCompletion")
     .sla(minutes(30))
-    .go("WaitingForCleanup/SecureEraseBoss/HandleJobFailure").when(|h| h.bmc.boss_job_state == "failed")
+    .go("WaitingForCleanup/SecureEraseBoss/HandleJobFailure").when(|h| boss_job_failed(h))
     .go("WaitingForCleanup/HostCleanup").when(|h| h.bmc.boss_job_state == "completed")
         .does("redfish.force_restart")
     .fail("The BMC does not answer about the boot storage job").when(|h| boss_job_unknown(h))
@@ -27,7 +27,8 @@ state("WaitingForCleanup/SecureEraseBoss/WaitForJobCompletion")
 
 state("WaitingForCleanup/SecureEraseBoss/HandleJobFailure")
     .sla(minutes(30))
-    .fail("The boot storage cannot be erased, an operator is needed").when(|h| boss_exhausted(h))
+    .go("Failed").when(|h| boss_exhausted(h))
+        .cause("BootStorageFailed")
     .go("WaitingForCleanup/SecureEraseBoss/SecureEraseBoss").when(|h| bmc_recovered(h))
         .count("boss_recoveries")
     .steps("bmc_recovery");
@@ -51,6 +52,7 @@ state("WaitingForCleanup/CreateBossVolume/WaitForJobScheduled")
     .sla(minutes(30))
     .go("WaitingForCleanup/CreateBossVolume/RebootHost")
         .when(|h| h.bmc.boss_job_state in ["scheduled", "running", "completed", "failed"])
+    .go("WaitingForCleanup/CreateBossVolume/HandleJobFailure").when(|h| boss_job_failed(h))
     .wait("Waiting for the boot volume's job to be scheduled");
 
 state("WaitingForCleanup/CreateBossVolume/RebootHost")
@@ -59,14 +61,15 @@ state("WaitingForCleanup/CreateBossVolume/RebootHost")
 
 state("WaitingForCleanup/CreateBossVolume/WaitForJobCompletion")
     .sla(minutes(30))
-    .go("WaitingForCleanup/CreateBossVolume/HandleJobFailure").when(|h| h.bmc.boss_job_state == "failed")
+    .go("WaitingForCleanup/CreateBossVolume/HandleJobFailure").when(|h| boss_job_failed(h))
     .go("WaitingForCleanup/CreateBossVolume/LockHost").when(|h| h.bmc.boss_job_state == "completed")
     .fail("The BMC does not answer about the boot storage job").when(|h| boss_job_unknown(h))
     .wait("Waiting for the boot volume to be made");
 
 state("WaitingForCleanup/CreateBossVolume/HandleJobFailure")
     .sla(minutes(30))
-    .fail("The boot volume cannot be made, an operator is needed").when(|h| boss_exhausted(h))
+    .go("Failed").when(|h| boss_exhausted(h))
+        .cause("BootStorageFailed")
     .go("WaitingForCleanup/CreateBossVolume/CreateBossVolume").when(|h| bmc_recovered(h))
         .count("boss_recoveries")
     .steps("bmc_recovery");
@@ -83,6 +86,11 @@ state("WaitingForCleanup/DisableBIOSBMCLockdown")
     .deprecated()
     .sla(minutes(30))
     .fail("No host should be in this state, an operator is needed");
+
+fn boss_job_failed(h) {
+    h.bmc.boss_job_state == "failed"
+        || h.bmc.boss_job_state != "completed" && h.state.elapsed >= timeout("boss_job_stuck")
+}
 
 fn boss_job_unknown(h) {
     h.bmc.boss_job_state == "query_error" && h.state.elapsed >= timeout("boss_job_query_grace")

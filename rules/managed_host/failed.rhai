@@ -8,8 +8,7 @@ state("Failed")
         .when(|h| failed_host(h, "Discovery") && h.host.discovered_since_failure)
         .does("db.clear_request", #{ kind: "retry" })
         .clears_failure()
-    .go("WaitingForCleanup/Init")
-        .when(|h| h.failure.cause == "NVMECleanFailed" && (h.host.cleaned_since_failure || h.requests.retry))
+    .go("WaitingForCleanup/Init").when(|h| clean_again(h))
         .does("db.clear_request", #{ kind: "retry" })
         .clears_failure()
         .note("validation_context", "cleanup")
@@ -75,6 +74,11 @@ fn measurements_changed(h) {
     }
 }
 
+fn clean_again(h) {
+    h.failure.cause == "NVMECleanFailed" && (h.host.cleaned_since_failure || h.requests.retry)
+        || h.failure.cause == "BootStorageFailed" && h.requests.retry
+}
+
 fn measure_again(h) {
     measurements_changed(h) || h.requests.retry && h.failure.cause.starts_with("Measurements")
 }
@@ -85,7 +89,7 @@ fn attest_again(h) {
 
 // The failed step can be retried on its own.
 fn retry_helps(h) {
-    h.failure.cause in ["NVMECleanFailed", "SpdmAttestationFailed", "MachineValidation"]
+    h.failure.cause in ["NVMECleanFailed", "BootStorageFailed", "SpdmAttestationFailed", "MachineValidation"]
         || h.failure.cause.starts_with("Measurements")
         || failed_host(h, "BiosSetupFailed")
         || failed_host(h, "Discovery")

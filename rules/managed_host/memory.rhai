@@ -4,6 +4,7 @@
 failure_cause("NoError");
 failure_cause("Discovery");
 failure_cause("NVMECleanFailed");
+failure_cause("BootStorageFailed");
 failure_cause("MachineValidation");
 failure_cause("BiosSetupFailed");
 failure_cause("DpfProvisioning");

@@ -42,6 +42,7 @@ limit("max_secure_boot_checks", 10);
 
 // Boot storage of Dell hosts
 timeout("boss_job_query_grace", minutes(5));
+timeout("boss_job_stuck", minutes(45));
 limit("max_boss_job_iterations", 3);
 
 // Bill of materials

@@ -60,7 +60,7 @@ cases:
     expect: { go: WaitingForCleanup/SecureEraseBoss/SecureEraseBoss, counters: { boss_recoveries: 3 } }
   - name: erasure fails once too often
     facts: { state.path: WaitingForCleanup/SecureEraseBoss/HandleJobFailure, state.counters: { boss_recoveries: 3 } }
-    expect: { error: operator }
+    expect: { go: Failed, failure: BootStorageFailed }
   - name: erased
     facts:
       state.path: WaitingForCleanup/SecureEraseBoss/WaitForJobCompletion
@@ -112,7 +112,7 @@ cases:
     expect: { go: WaitingForCleanup/CreateBossVolume/CreateBossVolume, counters: { boss_recoveries: 1 } }
   - name: the volume fails once too often
     facts: { state.path: WaitingForCleanup/CreateBossVolume/HandleJobFailure, state.counters: { boss_recoveries: 3 } }
-    expect: { error: operator }
+    expect: { go: Failed, failure: BootStorageFailed }
   - name: the volume is made
     facts: { state.path: WaitingForCleanup/CreateBossVolume/WaitForJobCompletion, bmc.boss_job_state: completed }
     expect: { go: WaitingForCleanup/CreateBossVolume/LockHost }
@@ -128,3 +128,21 @@ cases:
   - name: a state that no host is meant to be in
     facts: { state.path: WaitingForCleanup/DisableBIOSBMCLockdown }
     expect: { error: operator }
+  - name: the erase job is stuck
+    facts:
+      state.path: WaitingForCleanup/SecureEraseBoss/WaitForJobCompletion
+      bmc.boss_job_state: running
+      state.elapsed: 2700
+    expect: { go: WaitingForCleanup/SecureEraseBoss/HandleJobFailure }
+  - name: the volume's job is never scheduled
+    facts:
+      state.path: WaitingForCleanup/CreateBossVolume/WaitForJobScheduled
+      bmc.boss_job_state: none
+      state.elapsed: 2700
+    expect: { go: WaitingForCleanup/CreateBossVolume/HandleJobFailure }
+  - name: the volume's job is stuck
+    facts:
+      state.path: WaitingForCleanup/CreateBossVolume/WaitForJobCompletion
+      bmc.boss_job_state: scheduled
+      state.elapsed: 2700
+    expect: { go: WaitingForCleanup/CreateBossVolume/HandleJobFailure }

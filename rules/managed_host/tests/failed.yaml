@@ -156,3 +156,9 @@ cases:
   - name: the end of the records
     facts: { state.path: ForceDeletion, requests.force_delete: true, failure.cause: Discovery }
     expect: { delete: true, does: [db.delete_host] }
+  - name: clean disks do not make up for the boot storage
+    facts: { failure.cause: BootStorageFailed, host.cleaned_at: 1749999950000001 }
+    expect: { wait: operator, does: [] }
+  - name: the boot storage is tried again when an operator asks
+    facts: { failure.cause: BootStorageFailed, requests.retry: true }
+    expect: { go: WaitingForCleanup/Init }

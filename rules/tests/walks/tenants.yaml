@@ -296,8 +296,8 @@
   start: WaitingForCleanup/SecureEraseBoss/SecureEraseBoss
   facts: { bmc.boss_job_state: failed }
   steps:
-    - { after: 120, times: 6, then: WaitingForCleanup/SecureEraseBoss/HandleJobFailure }
-    - { after: 120, then: WaitingForCleanup/SecureEraseBoss/HandleJobFailure, error: operator }
+    - { after: 120, times: 5, then: WaitingForCleanup/SecureEraseBoss/HandleJobFailure }
+    - { after: 120, times: 2, then: Failed, wait: operator }
 
 - name: disks that were not cleaned fail, and recover when they are
   start: WaitingForCleanup/HostCleanup
