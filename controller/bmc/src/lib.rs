@@ -224,10 +224,12 @@ pub struct BmcSettings {
 /// UEFI secure boot of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SecureBoot {
-    /// It booted with secure boot.
+    /// It is switched on, and the machine booted with it.
     Enabled,
-    /// It booted without.
+    /// It is switched off, and the machine booted without.
     Disabled,
+    /// The next boot changes it.
+    Pending,
     /// The BMC's response lacks fields.
     Incomplete,
 }

@@ -271,13 +271,12 @@ impl BmcClient for Redfish {
     }
 }
 
-/// The state at the last boot counts; if the BMC reports only the setting, the setting does.
+/// It is on or off only if the setting and the last boot agree.
 fn secure_boot(resource: &Value) -> SecureBoot {
     match (resource["SecureBootEnable"].as_bool(), resource["SecureBootCurrentBoot"].as_str()) {
-        (Some(true), Some("Enabled") | None) => SecureBoot::Enabled,
-        (Some(false), Some("Disabled") | None) => SecureBoot::Disabled,
-        (Some(_), Some("Enabled")) => SecureBoot::Enabled,
-        (Some(_), Some("Disabled")) => SecureBoot::Disabled,
+        (Some(true), Some("Enabled")) => SecureBoot::Enabled,
+        (Some(false), Some("Disabled")) => SecureBoot::Disabled,
+        (Some(_), Some("Enabled" | "Disabled")) => SecureBoot::Pending,
         _ => SecureBoot::Incomplete,
     }
 }
@@ -288,12 +287,13 @@ mod tests {
     use crate::PowerState;
 
     #[test]
-    fn secure_boot_is_what_the_machine_booted_with() {
+    fn secure_boot_needs_the_setting_and_the_boot() {
         for (body, seen) in [
             (json!({"SecureBootEnable": true, "SecureBootCurrentBoot": "Enabled"}), SecureBoot::Enabled),
-            (json!({"SecureBootEnable": true, "SecureBootCurrentBoot": "Disabled"}), SecureBoot::Disabled),
-            (json!({"SecureBootEnable": false, "SecureBootCurrentBoot": "Enabled"}), SecureBoot::Enabled),
-            (json!({"SecureBootEnable": false}), SecureBoot::Disabled),
+            (json!({"SecureBootEnable": true, "SecureBootCurrentBoot": "Disabled"}), SecureBoot::Pending),
+            (json!({"SecureBootEnable": false, "SecureBootCurrentBoot": "Enabled"}), SecureBoot::Pending),
+            (json!({"SecureBootEnable": false}), SecureBoot::Incomplete),
+            (json!({"SecureBootEnable": false, "SecureBootCurrentBoot": "Disabled"}), SecureBoot::Disabled),
             (json!({"SecureBootCurrentBoot": "Enabled"}), SecureBoot::Incomplete),
             (json!({}), SecureBoot::Incomplete),
         ] {

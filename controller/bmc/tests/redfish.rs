@@ -140,7 +140,7 @@ async fn secure_boot_tasks_firmware_and_bios_are_found() {
     let bmc = serve(app).await;
 
     let client = client();
-    assert_eq!(client.secure_boot(&bmc).await.unwrap(), SecureBoot::Disabled);
+    assert_eq!(client.secure_boot(&bmc).await.unwrap(), SecureBoot::Pending);
     client.set_secure_boot(&bmc, true).await.unwrap();
     let task = client.simple_update(&bmc, "http://images/dpu.bfb").await.unwrap();
     let task = client.task(&bmc, &task).await.unwrap();

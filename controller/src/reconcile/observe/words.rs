@@ -22,6 +22,7 @@ pub(super) fn secure_boot(read: SecureBoot) -> &'static str {
     match read {
         SecureBoot::Enabled => rules::SecureBoot::Enabled,
         SecureBoot::Disabled => rules::SecureBoot::Disabled,
+        SecureBoot::Pending => rules::SecureBoot::Pending,
         SecureBoot::Incomplete => rules::SecureBoot::MissingData,
     }
     .as_str()

@@ -162,6 +162,8 @@ words! {
         Error = "error",
         /// The response lacks fields.
         MissingData = "missing_data",
+        /// The setting differs from what the DPU booted with.
+        Pending = "pending",
         /// On.
         Enabled = "enabled",
         /// Off.
