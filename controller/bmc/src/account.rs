@@ -20,7 +20,8 @@ pub(crate) async fn secure(redfish: &Redfish, machine: &Machine<'_>, access: &Ac
         _ => return Ok(()),
     };
     let with_factory = Access { password: factory.to_owned(), ..access.clone() };
-    let call = redfish.call(&with_factory, "giving its user the site's password")?;
+    let mut call = redfish.call(&with_factory, "giving its user the site's password")?;
+    call.new_password = &access.password;
     if call.was_accepted() == Some(false) {
         return Err(refused);
     }

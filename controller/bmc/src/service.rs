@@ -145,7 +145,8 @@ impl BmcClient for Redfish {
     }
 
     async fn change_password(&self, access: &Access, new: &str) -> Result<(), BmcError> {
-        let machine = self.open(access, "changing its user's password").await?;
+        let mut machine = self.open(access, "changing its user's password").await?;
+        machine.call.new_password = new;
         account::change_own(&machine, access, new).await?;
         machine.call.forget_logins();
         Ok(())
@@ -222,7 +223,8 @@ impl BmcClient for Redfish {
     }
 
     async fn change_uefi_password(&self, access: &Access, new: &str, tries: usize) -> Result<Option<String>, BmcError> {
-        let machine = self.open(access, "changing the UEFI password").await?;
+        let mut machine = self.open(access, "changing the UEFI password").await?;
+        machine.call.new_password = new;
         let mut known = self.uefi_passwords(access);
         known.retain(|password| *password != new);
         // An earlier try may have changed it already.

@@ -12,7 +12,7 @@ pub struct Task {
     pub state: TaskState,
     /// 0 to 100.
     pub percent: u8,
-    /// Its last message, which is the reason if it failed; empty if it has none.
+    /// All its messages, with the reason if it failed; empty if it has none.
     pub message: String,
 }
 
@@ -81,8 +81,7 @@ pub(crate) async fn by_id(call: &Call<'_>, collections: &[String], id: &str) -> 
 /// A task or job from its resource.
 pub(crate) fn of(resource: &Value) -> Task {
     let word = |name: &str| resource[name].as_str();
-    let message = words::last_message(resource);
-    let message = if message.is_empty() { word("Message").unwrap_or_default().to_owned() } else { message };
+    let message = words::messages(resource);
     let percent = resource["PercentComplete"].as_u64().unwrap_or_default().min(100);
     let failed = message.contains("initialization failure") || word("TaskStatus") == Some("Critical");
     let state = match word("TaskState").or(word("JobState")).unwrap_or_default() {

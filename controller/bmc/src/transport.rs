@@ -146,7 +146,7 @@ impl Redfish {
             access: access.clone(),
             gate: self.gate.clone(),
         };
-        Ok(Call { redfish: self, access, wire, base, name, doing, read: Mutex::default() })
+        Ok(Call { redfish: self, access, wire, base, name, doing, new_password: "", read: Mutex::default() })
     }
 }
 
@@ -158,6 +158,8 @@ pub(crate) struct Call<'a> {
     base: Url,
     pub(crate) name: String,
     doing: &'static str,
+    /// The password that this operation sets, to be masked like those that are known; empty if it sets none.
+    pub(crate) new_password: &'a str,
     /// What this operation has read since its last change, by path. Many links are reached over the same resources.
     read: Mutex<HashMap<String, Resource>>,
 }
@@ -253,7 +255,7 @@ impl Call<'_> {
     /// Error bodies and jobs can repeat what was sent.
     pub(crate) fn without_password(&self, text: &str) -> String {
         let mut secrets = self.redfish.uefi_passwords(self.access);
-        secrets.push(&self.access.password);
+        secrets.extend([self.access.password.as_str(), self.new_password]);
         words::masked(text, &secrets)
     }
 

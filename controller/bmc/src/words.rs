@@ -1,4 +1,4 @@
-//! The BMC's messages in error bodies, tasks and jobs: all entries, with id and arguments if there is no text.
+//! The BMC's messages in error bodies, tasks and jobs: all entries, each with its text, id and arguments.
 
 use serde_json::Value;
 
@@ -12,7 +12,8 @@ pub(crate) fn messages(body: &Value) -> String {
     let error = &body["error"];
     let lists = [&error["@Message.ExtendedInfo"], &body["@Message.ExtendedInfo"], &body["Messages"]];
     let mut texts: Vec<String> = Vec::new();
-    for entry in lists.into_iter().filter_map(Value::as_array).flatten() {
+    for entry in lists.into_iter().filter_map(Value::as_array).flatten().chain([body]) {
+        // An iDRAC's job is an entry itself.
         let text = message(entry);
         if !text.is_empty() && !texts.contains(&text) {
             texts.push(text);
@@ -24,19 +25,21 @@ pub(crate) fn messages(body: &Value) -> String {
     texts.join("; ")
 }
 
-/// The last message, which is the reason if a task has failed.
-pub(crate) fn last_message(resource: &Value) -> String {
-    let last = resource["Messages"].as_array().into_iter().flatten().map(message).rfind(|text| !text.is_empty());
-    last.unwrap_or_default()
-}
-
-/// A BMC's text as it may be shown: without these secrets, also as XML writes them, and only then cut to length.
+/// A BMC's text as it may be shown: without these secrets, also as XML and JSON write them, and only then cut to length.
 pub(crate) fn masked(text: &str, secrets: &[&str]) -> String {
-    let mut forms: Vec<String> = secrets.iter().flat_map(|secret| [(*secret).to_owned(), in_xml(secret)]).collect();
+    let in_json = |secret: &str| secret.replace('\\', "\\\\").replace('"', "\\\"");
+    let mut forms: Vec<String> =
+        secrets.iter().flat_map(|secret| [(*secret).to_owned(), in_xml(secret), in_json(secret)]).collect();
     // One can be a part of another.
     forms.sort_by_key(String::len);
     let forms = forms.iter().rev().filter(|form| !form.is_empty());
-    forms.fold(text.to_owned(), |text, form| text.replace(form, "***")).chars().take(MAX_LENGTH).collect()
+    let mut letters: Vec<char> = forms.fold(text.to_owned(), |text, form| text.replace(form, "***")).chars().collect();
+    // An error has its reason first, a task last.
+    if letters.len() > MAX_LENGTH {
+        letters.drain(MAX_LENGTH / 2..letters.len() - MAX_LENGTH / 2);
+        letters[MAX_LENGTH / 2] = '…';
+    }
+    letters.into_iter().collect()
 }
 
 /// A text as the content of an XML element.
@@ -44,16 +47,17 @@ pub(crate) fn in_xml(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// The text of an entry, or else its id with its arguments.
+/// An entry as `text [id (arguments)]`, as far as it has them.
 fn message(entry: &Value) -> String {
-    if let Some(text) = entry["Message"].as_str().filter(|text| !text.is_empty()) {
-        return text.to_owned();
-    }
-    let Some(id) = entry["MessageId"].as_str() else { return String::new() };
+    let [text, id] = ["Message", "MessageId"].map(|name| entry[name].as_str().unwrap_or_default());
     let arguments = entry["MessageArgs"].as_array().into_iter().flatten();
     let arguments: Vec<String> =
         arguments.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)).collect();
-    if arguments.is_empty() { id.to_owned() } else { format!("{id} ({})", arguments.join(", ")) }
+    let code = if arguments.is_empty() { id.to_owned() } else { format!("{id} ({})", arguments.join(", ")) };
+    match (text, code.trim_start()) {
+        (only, "") | ("", only) => only.to_owned(),
+        (text, code) => format!("{text} [{code}]"),
+    }
 }
 
 /// Whether any message's id ends with this, in any registry.
@@ -79,7 +83,8 @@ mod tests {
     #[test]
     fn no_part_of_a_secret_is_shown() {
         assert_eq!(masked("a&amp;b, a&b-2", &["a&b", "a&b-2", ""]), "***, ***");
-        assert_eq!(masked(&format!("{:1996}secret, more", ""), &["secret"]).trim(), "***,");
+        let long = masked(&format!("{0:996}secret,{0:2000}why", ""), &["secret"]);
+        assert_eq!((long.chars().count(), long.replace(' ', "").as_str()), (MAX_LENGTH, "***,…why"));
     }
 
     #[test]
@@ -100,7 +105,9 @@ mod tests {
             assert_eq!(messages(&body), text);
         }
         let task = json!({ "Messages": [{ "Message": "Started." }, { "Message": "Image is not signed." }, {}] });
-        assert_eq!(last_message(&task), "Image is not signed.");
+        assert_eq!(messages(&task), "Started.; Image is not signed.");
+        let job = json!({ "Message": "Too short.", "MessageId": "SYS4", "MessageArgs": ["a\"b", ["a\"b"], 8] });
+        assert_eq!(masked(&messages(&job), &["a\"b"]), r#"Too short. [SYS4 (***, ["***"], 8)]"#);
         let closed =
             json!({ "error": { "@Message.ExtendedInfo": [entry("Base.1.8.PasswordChangeRequired", &["/x"])] } });
         assert!(has_message(&closed, "PasswordChangeRequired") && !has_message(&json!({}), "PasswordChangeRequired"));

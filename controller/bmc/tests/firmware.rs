@@ -137,7 +137,11 @@ async fn an_update_that_ends_badly_says_why() {
         let before = machine.version().await;
         let task = machine.update().await.unwrap();
         let ended = machine.state(&task).await;
-        assert_eq!(ended, (TaskState::Exception, "The image is not signed.".to_owned()), "{vendor}");
+        assert_eq!(
+            ended,
+            (TaskState::Exception, "The image is not signed. [Update.1.0.ApplyFailed]".to_owned()),
+            "{vendor}"
+        );
         machine.redfish.reset(&machine.access, ResetType::ForceRestart).await.unwrap();
         assert_eq!(machine.version().await, before, "{vendor}");
     }

@@ -219,7 +219,7 @@ async fn a_task_is_followed_by_itself_or_by_its_monitor() {
             StatusCode::OK,
             json!({"TaskState": "Exception", "Messages": [{"Message": "Begun."}, {"Message": "The image is not signed."}]}),
             TaskState::Exception,
-            "The image is not signed.",
+            "Begun.; The image is not signed.",
         ),
         (
             "it ended badly",

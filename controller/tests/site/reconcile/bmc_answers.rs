@@ -43,7 +43,13 @@ async fn a_bmc_is_asked_for_everything_when_people_want_it() {
     site.vendor().set_faults(|faults| faults.down = true);
     let told = answers(&site, &running, true).await;
     assert_eq!((value(&told, "bmc.power"), value(&told, "bmc.lockdown")), (Some(""), None));
-    assert!(told.fault.ends_with("answered 503 while reading the power state: Try again later."), "{}", told.fault);
+    assert!(
+        told.fault.ends_with(
+            "answered 503 while reading the power state: Try again later. [Base.1.16.ServiceTemporarilyUnavailable]"
+        ),
+        "{}",
+        told.fault
+    );
     running.stop().await;
 }
 

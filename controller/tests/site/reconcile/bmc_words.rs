@@ -21,9 +21,9 @@ async fn an_image_that_is_not_installed_says_why() {
     let site = ManagedSite::with_bluefield(INSTALLING).await;
     site.vendor().set_faults(|faults| faults.failing_work = Some("The image is not signed.".into()));
     let running = site.reconcile(settings());
-    let reason = format!("{NOT_INSTALLED}; {INSTALL} failed on host-1-dpu0: The image is not signed.");
+    let reason = format!("{NOT_INSTALLED}; {INSTALL} failed on host-1-dpu0: Begun.; The image is not signed.");
     site.until(1, "the reason", |record| record.life.outcome.reason == reason).await;
-    assert_eq!(journal(&site, INSTALL).await, (ActionStatus::Failed, "The image is not signed.".to_owned()));
+    assert_eq!(journal(&site, INSTALL).await, (ActionStatus::Failed, "Begun.; The image is not signed.".to_owned()));
     running.stop().await;
 }
 
@@ -127,8 +127,10 @@ async fn a_refused_password_is_told_in_the_bmcs_words() {
     bmc.set_faults(|faults| faults.down = true);
     bmc.set_login(BMC_USER, "another");
     let running = site.reconcile(settings());
-    site.until(1, "the first answer", |record| record.life.outcome.reason.ends_with("settings: Try again later."))
-        .await;
+    site.until(1, "the first answer", |record| {
+        record.life.outcome.reason.ends_with("settings: Try again later. [Base.1.16.ServiceTemporarilyUnavailable]")
+    })
+    .await;
     bmc.set_faults(|faults| faults.down = false);
     site.dirty.mark(host(1));
     site.until(1, "the refusal in place of it", |record| {

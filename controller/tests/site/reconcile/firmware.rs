@@ -174,10 +174,13 @@ async fn an_update_that_fails_says_why_and_is_done_later() {
     let running = site.reconcile(shelf.dell());
     site.until_state(1, "HostReprovision/FailedFirmwareUpgrade").await;
     let why = "The firmware update failed and is tried again later; redfish.start_firmware_upload failed on host-1: The \
-               image is not signed.";
+               image is not signed. [Update.1.0.ApplyFailed]";
     until_reason(&site, why).await;
     let line = site.record(1).await.actions.into_iter().find(|line| line.name == START).unwrap();
-    assert_eq!((line.status, line.error.as_str()), (ActionStatus::Failed, "The image is not signed."));
+    assert_eq!(
+        (line.status, line.error.as_str()),
+        (ActionStatus::Failed, "The image is not signed. [Update.1.0.ApplyFailed]")
+    );
     // An operator has mended it, and does not want to wait.
     site.vendor().set_faults(|faults| faults.failing_work = None);
     site.request("host_reprovision", &[]).await.unwrap();

@@ -278,7 +278,9 @@ async fn a_bmc_that_cannot_be_read_is_waited_for_by_name() {
     site.until(1, "the wait to say why", |record| {
         let reason = &record.life.outcome.reason;
         reason.starts_with("Waiting for `bmc.lockdown` from the BMC; last try: host-1: BMC http://127.0.0.1:")
-            && reason.ends_with("answered 503 while reading settings: Try again later.")
+            && reason.ends_with(
+                "answered 503 while reading settings: Try again later. [Base.1.16.ServiceTemporarilyUnavailable]",
+            )
     })
     .await;
     assert_eq!(site.vendor().boots(), 0);
