@@ -73,6 +73,9 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
             return Err(machine.call.unexpected("the iDRAC accepted the BIOS settings but returned no job".into()));
         }
     }
+    if machine.class == Class::Hpe {
+        boot::hpe_network_first(machine, &bios).await?;
+    }
     if machine.class == Class::Grace {
         let system = machine.system().await?;
         machine.patch(&system.below("SecureBoot"), &json!({ "SecureBootEnable": false })).await?;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::{
-    BmcError, Class,
+    BmcError, Class, idrac,
     machine::Machine,
     transport::{Answer, Resource, id_of},
 };
@@ -263,6 +263,24 @@ pub(crate) async fn put_in_order(machine: &Machine<'_>, order: &[String]) -> Res
     patch(machine, &machine.system().await?, true, &json!({ "BootOrder": order })).await.map(drop)
 }
 
+/// Puts NICs first in an iLO's order of kinds of devices, if its BIOS has one.
+pub(crate) async fn hpe_network_first(machine: &Machine<'_>, bios: &Resource) -> Result<(), BmcError> {
+    const ORDER: &str = "PersistentBootConfigOrder";
+    if bios.body["Oem"]["Hpe"].is_null() {
+        return Ok(());
+    }
+    let path = bios.link("Oem/Hpe/Links/Boot").unwrap_or_else(|| bios.below("oem/hpe/boot"));
+    let Some(boot) = machine.call.find(&path).await? else { return Ok(()) };
+    let mut order: Vec<&str> = boot.body[ORDER].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    let is_other = |entry: &str| !entry.to_ascii_lowercase().contains("nic.");
+    if order.is_sorted_by_key(|entry| is_other(entry)) {
+        return Ok(());
+    }
+    order.sort_by_key(|entry| is_other(entry));
+    let settings = boot.link("@Redfish.Settings/SettingsObject").unwrap_or_else(|| boot.below("settings"));
+    machine.patch(&settings, &json!({ ORDER: order })).await.map(drop)
+}
+
 /// Ends a lasting override of the boot source, which would count more than the boot order.
 pub(crate) async fn end_override(machine: &Machine<'_>) -> Result<(), BmcError> {
     let system = machine.system().await?;
@@ -275,13 +293,16 @@ pub(crate) async fn end_override(machine: &Machine<'_>) -> Result<(), BmcError> 
 }
 
 fn overrides_at_settings(class: Class) -> bool {
-    matches!(class, Class::Dell | Class::BlueField | Class::Grace | Class::Viking | Class::Generic)
+    matches!(class, Class::BlueField | Class::Grace | Class::Viking | Class::Generic)
 }
 
 /// Makes only the next boot a UEFI HTTP boot. The mode is included if the BMC shows one, and left out if it refuses
 /// that.
 pub(crate) async fn once_over_http(machine: &Machine<'_>) -> Result<(), BmcError> {
     let system = machine.system().await?;
+    if machine.class == Class::Dell {
+        return idrac::boot_once_over_http(machine, &system).await;
+    }
     let at_settings = overrides_at_settings(machine.class);
     let boot = json!({ "BootSourceOverrideTarget": "UefiHttp", "BootSourceOverrideEnabled": "Once" });
     let shows_mode = !system.body["Boot"]["BootSourceOverrideMode"].is_null();

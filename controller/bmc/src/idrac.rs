@@ -16,6 +16,15 @@ pub(crate) async fn attributes(machine: &Machine<'_>) -> Result<Resource, BmcErr
     machine.call.get(&own.unwrap_or_else(|| manager.below("Oem/Dell/DellAttributes/iDRAC.Embedded.1"))).await
 }
 
+/// Makes only the next boot a UEFI HTTP boot, which one model can do.
+pub(crate) async fn boot_once_over_http(machine: &Machine<'_>, system: &Resource) -> Result<(), BmcError> {
+    if !system.body["Model"].as_str().is_some_and(|model| model.contains("XE9680")) {
+        return Err(machine.call.unsupported("a single boot over HTTP"));
+    }
+    let once = json!({ "ServerBoot.1.FirstBootDevice": "UefiHttp", "ServerBoot.1.BootOnce": "Enabled" });
+    machine.patch(&attributes(machine).await?.path, &json!({ "Attributes": once })).await.map(drop)
+}
+
 /// Paths of its jobs, in the order to try them. Depending on the release, only one of the two works.
 pub(crate) async fn jobs(machine: &Machine<'_>) -> Result<[String; 2], BmcError> {
     let manager = machine.manager().await?;

@@ -75,3 +75,27 @@ async fn settings_are_read_with_few_requests_however_many_boot_options_there_are
     }
     assert_eq!(counted, [14, 8, 13, 6, 8]);
 }
+
+#[tokio::test]
+async fn an_ilo_gets_nics_before_other_kinds_of_devices() {
+    let (bmc, access) = vendor("hpe").await;
+    let (boot, settings) = ("/redfish/v1/systems/1/bios/boot", "/redfish/v1/systems/1/bios/boot/settings");
+    bmc.add("/redfish/v1/Systems/1/Bios", &json!({ "Oem": { "Hpe": { "Links": { "Boot": { "@odata.id": boot } } } } }));
+    bmc.add(boot, &json!({ "PersistentBootConfigOrder": ["HD.Emb.1", "NIC.Slot.5", "CD.1", "NIC.LOM.1"] }));
+    bmc.add(settings, &json!({}));
+    client().set_up(&access, MAC).await.unwrap();
+    let order = bmc.property(settings, "/PersistentBootConfigOrder");
+    assert_eq!(order, Some(json!(["NIC.Slot.5", "NIC.LOM.1", "HD.Emb.1", "CD.1"])));
+}
+
+#[tokio::test]
+async fn only_one_model_of_dell_boots_once_over_http() {
+    let (bmc, access) = vendor("dell").await;
+    let refused = client().boot_once_uefi_http(&access).await.unwrap_err().to_string();
+    assert!(refused.ends_with("does not support a single boot over HTTP"), "{refused}");
+    bmc.set_property("/redfish/v1/Systems/System.Embedded.1", "/Model", "PowerEdge XE9680");
+    client().boot_once_uefi_http(&access).await.unwrap();
+    let own = "/redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1";
+    let read = |name| bmc.property(own, &format!("/Attributes/ServerBoot.1.{name}")).unwrap();
+    assert_eq!(["FirstBootDevice", "BootOnce"].map(read), ["UefiHttp", "Enabled"]);
+}

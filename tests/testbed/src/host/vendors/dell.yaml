@@ -140,6 +140,8 @@ resources:
       WebServer.1.HostHeaderCheck: Enabled
       IPMILan.1.Enable: Disabled
       OS-BMC.1.AdminState: Enabled
+      ServerBoot.1.FirstBootDevice: Normal
+      ServerBoot.1.BootOnce: Disabled
       SSH.1.Enable: Disabled
       SerialRedirection.1.Enable: Disabled
       IPMISOL.1.Enable: Disabled
