@@ -31,6 +31,9 @@ pub(super) struct Login {
     /// The previous password, which may still be in a site file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     former: Option<String>,
+    /// Those before it, for the same reason.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    earlier: Vec<String>,
     /// UEFI passwords that the machine behind the BMC was given.
     #[serde(default, skip_serializing_if = "is_default")]
     uefi: UefiPasswords,
@@ -61,7 +64,7 @@ impl Login {
     /// Whether this password was replaced by another one, or is the one that the BMC is being given.
     fn has_replaced(&self, username: &str, password: &str) -> bool {
         let others = [&self.next, &self.former];
-        self.username == username && others.into_iter().flatten().any(|other| other == password)
+        self.username == username && others.into_iter().flatten().chain(&self.earlier).any(|other| other == password)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -193,6 +196,7 @@ impl Tx {
     pub(crate) fn take_next_password(&mut self, machine: &MachineId) {
         let mut login = self.login_of(machine);
         if let Some(next) = login.next.take() {
+            login.earlier.extend(login.former.take());
             login.former = Some(std::mem::replace(&mut login.password, next));
             self.logins.insert(machine.to_string(), login);
         }

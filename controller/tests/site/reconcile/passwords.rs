@@ -198,3 +198,18 @@ async fn a_first_uefi_password_is_recorded_only_when_it_is_in_force() {
     eventually("the record", is_recorded).await;
     running.stop().await;
 }
+
+#[tokio::test]
+async fn the_site_files_password_stays_outdated_after_two_changes() {
+    let site = ManagedSite::of_vendor("dell", false, "Ready").await;
+    let mut described = new_hosts(1);
+    described[0].bmc = site.record(1).await.host.bmc;
+    let running = site.reconcile(settings());
+    for _ in 0..2 {
+        ask_for_a_new_one(&site).await;
+        until_converged(&site, 1, "credentials.bmc").await;
+    }
+    running.stop().await;
+    site.add(&described).await;
+    assert_eq!((known_password(&site).await, site.vendor().changes().len()), (site.vendor().password(), 2));
+}
