@@ -63,7 +63,13 @@ async fn usual(machine: &Machine<'_>, id: &str) -> Result<String, BmcError> {
 
 /// Changes the password of the user who is logged in.
 pub(crate) async fn change_own(machine: &Machine<'_>, access: &Access, new: &str) -> Result<(), BmcError> {
-    let account = found(machine, access).await?;
+    let is_first_user = vendors::login(machine.class).is_some_and(|(user, _)| user == access.username);
+    let id = if machine.class == Class::Dell { Some("2") } else { vendors::account(machine.class) };
+    let account = match (found(machine, access).await, id) {
+        (Err(BmcError::PasswordChangeRequired { account: Some(account), .. }), _) => account,
+        (Err(BmcError::PasswordChangeRequired { .. }), Some(id)) if is_first_user => usual(machine, id).await?,
+        (account, _) => account?,
+    };
     let changed = machine.patch(&account, &json!({ "Password": new })).await;
     changed.map(drop).map_err(|error| password::without(error, &[new, &access.password]))
 }

@@ -1,5 +1,6 @@
 //! Errors of requests to BMCs.
 
+use reqwest::Url;
 use types::Timestamp;
 
 /// The BMC's message after a colon, if there is one.
@@ -138,6 +139,19 @@ impl BmcError {
     /// There was no response: the BMC may be gone.
     pub(crate) fn is_silence(&self) -> bool {
         matches!(self, Self::Unreachable { .. } | Self::Late { .. })
+    }
+
+    /// Whether a BMC refuses the login, or wants its password changed.
+    #[must_use]
+    pub fn is_about_login(&self) -> bool {
+        matches!(self, Self::Unauthorized { .. } | Self::PasswordChangeRequired { .. })
+    }
+
+    /// The same for the BMC at this address.
+    #[must_use]
+    pub fn is_about_login_at(&self, url: &str) -> bool {
+        let (Self::Unauthorized { bmc, .. } | Self::PasswordChangeRequired { bmc, .. }) = self else { return false };
+        matches!((Url::parse(bmc), Url::parse(url)), (Ok(own), Ok(other)) if own.origin() == other.origin())
     }
 
     /// Whether the same call can succeed later without any change.

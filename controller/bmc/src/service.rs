@@ -145,7 +145,14 @@ impl BmcClient for Redfish {
     }
 
     async fn change_password(&self, access: &Access, new: &str) -> Result<(), BmcError> {
-        let mut machine = self.open(access, "changing its user's password").await?;
+        let doing = "changing its user's password";
+        let mut machine = match self.open(access, doing).await {
+            // Only AMI's classes need a login to be told apart, and their accounts are alike.
+            Err(BmcError::PasswordChangeRequired { .. }) => {
+                Machine { call: self.call(access, doing)?, class: Class::Viking }
+            }
+            machine => machine?,
+        };
         machine.call.new_password = new;
         account::change_own(&machine, access, new).await?;
         machine.call.forget_logins();

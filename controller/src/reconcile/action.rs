@@ -2,12 +2,22 @@
 
 use rules::Action;
 
-use super::{counters::ReconcileEvent, evaluation::Evaluation};
+use super::{context::Context, counters::ReconcileEvent, evaluation::Evaluation};
 use crate::{
     Timestamp,
     act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, NewPasswords, PriorRun, Progress, Remote, Step},
     store::ActionStatus,
 };
+
+impl Context {
+    pub(super) fn passwords(&self) -> NewPasswords<'_> {
+        NewPasswords {
+            store: &self.store,
+            command: &self.settings.new_password_command,
+            uefi_command: &self.settings.new_uefi_password_command,
+        }
+    }
+}
 
 impl Evaluation<'_> {
     /// Does the part of an action that comes before the commit. Its rows change in the commit.
@@ -38,13 +48,7 @@ impl Evaluation<'_> {
         action: &Action,
     ) -> Result<(), ActionError> {
         let (bmc, firmware) = (self.context.bmc.as_ref(), &self.context.firmware);
-        let settings = &self.context.settings;
-        let passwords = NewPasswords {
-            store: &self.context.store,
-            command: &settings.new_password_command,
-            uefi_command: &settings.new_uefi_password_command,
-        };
-        let place = BmcContext { bmc, firmware, passwords, record: self.record };
+        let place = BmcContext { bmc, firmware, passwords: self.context.passwords(), record: self.record };
         let mut progress = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
             PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next }),

@@ -101,6 +101,21 @@ impl Remote {
     /// Does it for every machine that is still open. After an error, `progress` has what was done before it.
     pub(crate) async fn run(
         self,
+        place: BmcContext<'_>,
+        action: &Action,
+        progress: &mut Progress,
+    ) -> Result<(), ActionError> {
+        match self.run_once(place, action, progress).await {
+            Err(ActionError::Bmc(error)) if error.is_about_login() && self != Self::NewPasswords => {
+                let record = place.passwords.change_if_forced(place.bmc, place.record, &error).await?.ok_or(error)?;
+                self.run_once(BmcContext { record: &record, ..place }, action, progress).await
+            }
+            done => done,
+        }
+    }
+
+    async fn run_once(
+        self,
         BmcContext { bmc, firmware, passwords, record }: BmcContext<'_>,
         action: &Action,
         progress: &mut Progress,
@@ -113,7 +128,7 @@ impl Remote {
                 Self::Firmware => firmware::start(firmware, bmc, record, &target).await?,
                 Self::DpuFirmware => firmware::start_on_dpu(firmware, bmc, record, &target).await?,
                 Self::ActivateDpuFirmware => firmware::activate_on_dpu(bmc, record, &target).await?,
-                Self::NewPasswords => passwords.change(bmc, &target).await.map(|()| Vec::new())?,
+                Self::NewPasswords => passwords.change(bmc, &target).await.map(|_| Vec::new())?,
                 Self::Uefi(work) => work.run(bmc, passwords, record, action, &target).await?,
             };
             progress.add(target.id, findings);
@@ -134,6 +149,23 @@ impl Remote {
     /// # Errors
     /// If a BMC cannot be asked: then the result stays unknown, and the action must not run again.
     pub(crate) async fn has_happened(
+        self,
+        evidence: Evidence,
+        place: BmcContext<'_>,
+        action: &Action,
+        since: Timestamp,
+        progress: &mut Progress,
+    ) -> Result<bool, ActionError> {
+        match self.look_for(evidence, place, action, since, progress).await {
+            Err(ActionError::Bmc(error)) if error.is_about_login() => {
+                let record = place.passwords.change_if_forced(place.bmc, place.record, &error).await?.ok_or(error)?;
+                self.look_for(evidence, BmcContext { record: &record, ..place }, action, since, progress).await
+            }
+            seen => seen,
+        }
+    }
+
+    async fn look_for(
         self,
         evidence: Evidence,
         BmcContext { bmc, firmware, record, .. }: BmcContext<'_>,

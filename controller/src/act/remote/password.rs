@@ -8,7 +8,7 @@ use rustls::crypto::ring;
 use crate::{
     act::{ActionError, target::Target},
     config::password_from,
-    store::{Bmc, Store},
+    store::{Bmc, FindingId, HostRecord, Store},
 };
 
 /// Where new passwords come from, and where they are kept.
@@ -23,7 +23,37 @@ pub(crate) struct NewPasswords<'a> {
 }
 
 impl NewPasswords<'_> {
-    pub(super) async fn change(self, bmc: &dyn BmcClient, target: &Target<'_>) -> Result<(), ActionError> {
+    /// Changes a password if `error` says that its BMC demands that, or ends a change that was interrupted. Returns the
+    /// record with the new password if it did.
+    pub(crate) async fn change_if_forced(
+        self,
+        bmc: &dyn BmcClient,
+        record: &HostRecord,
+        error: &BmcError,
+    ) -> Result<Option<Box<HostRecord>>, ActionError> {
+        let machines: Vec<_> = [Target::host(record)].into_iter().chain(record.dpus.iter().map(Target::dpu)).collect();
+        let Some(target) = machines.iter().find(|target| error.is_about_login_at(&target.bmc.url)) else {
+            return Ok(None);
+        };
+        // Its login is about to be deleted, so nobody would know the new password.
+        let reset = record.finding(&record.host.id, FindingId::FACTORY_RESET).and_then(|found| found.value.as_array());
+        let is_leaving = reset.is_some_and(|reset| reset.iter().any(|id| *id == target.id.as_str()));
+        let is_begun = self.store.read().await?.next_password(target.id).is_some();
+        if is_leaving || !(is_begun || matches!(error, BmcError::PasswordChangeRequired { .. })) {
+            return Ok(None);
+        }
+        let password = self.change(bmc, target).await?;
+        tracing::warn!(machine = target.name, "the BMC accepted no requests with its password, and has a new one");
+        let mut record = Box::new(record.clone());
+        match record.dpus.iter_mut().find(|dpu| dpu.id == *target.id) {
+            Some(dpu) => dpu.bmc.password = password,
+            None => record.host.bmc.password = password,
+        }
+        Ok(Some(record))
+    }
+
+    /// Returns the new password.
+    pub(super) async fn change(self, bmc: &dyn BmcClient, target: &Target<'_>) -> Result<String, ActionError> {
         let begun = self.store.read().await?.next_password(target.id);
         let next = match begun {
             Some(next) => next,
@@ -48,10 +78,11 @@ impl NewPasswords<'_> {
                 return Err(error.into());
             }
         }
-        bmc.firmware_version(&Bmc { password: next, ..target.bmc.clone() }).await?;
+        bmc.firmware_version(&Bmc { password: next.clone(), ..target.bmc.clone() }).await?;
         let mut tx = self.store.write().await?;
         tx.take_next_password(target.id);
-        Ok(tx.commit().await?)
+        tx.commit().await?;
+        Ok(next)
     }
 
     /// Gives a machine a new UEFI password, which is in force after a boot. Returns the job, if there is one.

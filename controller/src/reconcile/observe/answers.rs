@@ -75,6 +75,8 @@ pub(super) struct BmcReader<'a> {
     pub(super) faults: &'a mut Vec<String>,
     /// Failed work: the fact that shows its progress, and the BMC's reason.
     pub(super) failed: &'a mut Vec<(FactId, String)>,
+    /// Why the BMC does not accept the login.
+    pub(super) shut_out: Option<BmcError>,
 }
 
 impl BmcReader<'_> {
@@ -159,6 +161,9 @@ impl BmcReader<'_> {
 
     async fn settings(&mut self, boot_mac: Option<&str>) -> BmcSettings {
         let settings = self.within(SETTINGS_LIMIT, self.bmc.settings(self.access, boot_mac)).await.unwrap_or_default();
+        if let Some(error) = settings.faults.iter().find(|fault| fault.is_about_login()) {
+            self.shut_out = Some(error.clone());
+        }
         self.add(settings.faults.iter().map(ToString::to_string));
         let differences = settings.differences.iter().flatten().take(MAX_DIFFERENCES).map(ToString::to_string);
         self.add(differences.map(|difference| format!("BIOS setting {difference}")));
@@ -282,6 +287,7 @@ impl BmcReader<'_> {
     async fn within<T>(&mut self, limit: Duration, asked: impl Future<Output = Result<T, BmcError>>) -> Option<T> {
         let fault = match tokio::time::timeout(limit, asked).await {
             Ok(Ok(told)) => return Some(told),
+            Ok(Err(error)) if error.is_about_login() => self.shut_out.insert(error).to_string(),
             Ok(Err(error)) => error.to_string(),
             Err(_) => format!("the BMC did not answer within {} s", limit.as_secs()),
         };

@@ -56,6 +56,7 @@ impl BmcQuery {
             firmware: &self.firmware,
             faults: &mut faults,
             failed: &mut failed,
+            shut_out: None,
         };
         let reachable = if is_host { rules::Bmc::reachable } else { rules::Dpu::reachable };
         let mut answers = Vec::new();

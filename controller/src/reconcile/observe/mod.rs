@@ -100,6 +100,21 @@ impl Questions {
         permit: &Permit,
         record: &mut HostRecord,
     ) -> Result<bool, StoreError> {
+        match self.ask_once(context, permit, record, true).await? {
+            Some(has_other_reasons) => Ok(has_other_reasons),
+            None => Ok(self.ask_once(context, permit, record, false).await?.unwrap_or(true)),
+        }
+    }
+
+    /// `None` if a BMC got a new password instead of answering.
+    async fn ask_once(
+        &self,
+        context: &Context,
+        permit: &Permit,
+        record: &mut HostRecord,
+        changes_passwords: bool,
+    ) -> Result<Option<bool>, StoreError> {
+        let mut shut_out = BTreeMap::new();
         let mut news: Vec<(MachineId, Finding)> = Vec::new();
         let mut faults: BTreeMap<MachineId, Vec<String>> = BTreeMap::new();
         let mut failures = Vec::new();
@@ -114,14 +129,28 @@ impl Questions {
                     firmware: &context.firmware,
                     faults: faults.entry(machine.clone()).or_default(),
                     failed: &mut failed,
+                    shut_out: None,
                 };
                 let answer = permit.release_while(interview.ask(*question)).await;
+                shut_out.extend(interview.shut_out.filter(|_| changes_passwords).map(|error| (machine.clone(), error)));
                 let now = Timestamp::now();
                 let found = answer.into_iter().map(|(id, value)| Finding::new(id, value, now));
                 let failed = failed.into_iter().map(|(fact, why)| FailedWork { machine: machine.clone(), fact, why });
                 failures.extend(failed.filter(|failed| failed.is_news(record)));
                 news.extend(found.filter(|found| is_news(found, known)).map(|found| (machine.clone(), found)));
             }
+        }
+        let mut has_new_password = false;
+        for (machine, error) in shut_out {
+            let change = context.passwords().change_if_forced(context.bmc.as_ref(), record, &error);
+            match permit.release_while(Box::pin(change)).await {
+                Ok(Some(changed)) => (*record, has_new_password) = (*changed, true),
+                Ok(None) => {}
+                Err(error) => faults.entry(machine).or_default().push(error.to_string()),
+            }
+        }
+        if has_new_password {
+            return Ok(None);
         }
         let told = news.len();
         for (machine, faults) in faults {
@@ -133,7 +162,7 @@ impl Questions {
         }
         let has_other_reasons = news.len() > told;
         keep(context, record, news, &failures).await?;
-        Ok(has_other_reasons)
+        Ok(Some(has_other_reasons))
     }
 }
 

@@ -213,3 +213,25 @@ async fn the_site_files_password_stays_outdated_after_two_changes() {
     site.add(&described).await;
     assert_eq!((known_password(&site).await, site.vendor().changes().len()), (site.vendor().password(), 2));
 }
+
+#[tokio::test]
+async fn a_password_from_the_label_is_changed_once_and_first_if_the_bmc_demands_it() {
+    const ACCOUNT: &str = "/redfish/v1/AccountService/Accounts/7";
+    // One state begins with an action, the other with a question.
+    let (acts, asks) = ("HostInit/EnableIpmiOverLan", "HostInit/WaitingForPlatformConfiguration");
+    for (vendor, state, is_lost) in
+        [("hpe", acts, false), ("supermicro", asks, false), ("ami", asks, false), ("hpe", acts, true)]
+    {
+        let site = ManagedSite::of_vendor(vendor, false, state).await;
+        let bmc = site.vendor();
+        bmc.add(ACCOUNT, &serde_json::json!({ "UserName": BMC_USER }));
+        bmc.set_faults(|faults| (faults.wants_password, faults.lost_answer) = (true, is_lost.then(|| ACCOUNT.into())));
+        let running = site.reconcile(ReconcileSettings { action_limit: Duration::from_secs(3), ..settings() });
+        eventually("the set-up", async || bmc.boots() > 0).await;
+        running.stop().await;
+        assert_ne!(bmc.password(), BMC_PASSWORD, "{vendor}");
+        assert_eq!(known_password(&site).await, bmc.password(), "{vendor}");
+        let changes = bmc.changes();
+        assert_eq!(changes.iter().rposition(|change| change.ends_with(ACCOUNT)), Some(0), "{vendor}: {changes:?}");
+    }
+}
