@@ -41,15 +41,18 @@
         - HostInit/SetBootOrder/CheckBootOrder
       does: [redfish.enable_ipmi_over_lan, redfish.machine_setup, redfish.force_restart]
     - now: [host.discovered_at]
-      then: HostInit/WaitingForLockdown/TimeWaitForDPUDown
+      then: HostInit/UefiSetup/WaitForPasswordJobCompletion
       by:
         - HostInit/UefiSetup/SetUefiPassword
         - HostInit/UefiSetup/WaitForPasswordJobScheduled
         - HostInit/UefiSetup/PowercycleHost
-        - HostInit/UefiSetup/WaitForPasswordJobCompletion
+      does: [redfish.set_uefi_password, redfish.force_restart]
+    - now: [host.rebooted_at]
+      then: HostInit/WaitingForLockdown/TimeWaitForDPUDown
+      by:
         - HostInit/UefiSetup/LockdownHost
         - HostInit/WaitingForLockdown/SetLockdown
-      does: [redfish.set_uefi_password, redfish.force_restart, db.record_bios_password_set, redfish.enable_lockdown]
+      does: [redfish.confirm_uefi_password, db.record_bios_password_set, redfish.enable_lockdown]
     - after: 300
       then: HostInit/WaitingForLockdown/WaitForDPUUp
     - agents: {}
@@ -230,6 +233,7 @@
     - then: HostInit/WaitingForDiscovery
       by: [HostInit/WaitingForPlatformConfiguration, HostInit/SetBootOrder/WaitForSetBootOrderJobCompletion]
     - now: [host.discovered_at]
+    - after: 300
       then: HostInit/Discovered
       by: [HostInit/WaitingForLockdown/SetLockdown, BomValidating/MatchingSku]
     - after: 5400
@@ -349,6 +353,7 @@
     - { after: 120, does: [redfish.power_on] }
     - { after: 5400, times: 12, then: HostInit/WaitingForDiscovery, error: manual intervention }
     - now: [host.discovered_at]
+    - now: [host.rebooted_at]
       then: HostInit/Discovered
 
 - name: a state of no use in host initialization

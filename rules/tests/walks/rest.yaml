@@ -109,7 +109,8 @@
   start: Ready
   facts: { bmc.vendor: lenovo, host.bios_password_set: false }
   steps:
-    - { then: HostInit/Discovered, by: [HostInit/UefiSetup/UnlockHost, HostInit/UefiSetup/LockdownHost] }
+    - { then: HostInit/UefiSetup/WaitForPasswordJobCompletion, by: [HostInit/UefiSetup/UnlockHost] }
+    - { now: [host.rebooted_at], then: HostInit/Discovered, by: [HostInit/UefiSetup/LockdownHost] }
     - { now: [host.rebooted_at], then: Ready }
 
 - name: a new boot interface, which the host takes at the second choice
