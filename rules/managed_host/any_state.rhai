@@ -73,6 +73,13 @@ any_state("machine_failure_not_assigned")
         .does("redfish.enable_lockdown")
     .go("Failed").when(|h| machine_failed(h));
 
+any_state("boot_storage_failure")
+    .within([
+        "WaitingForCleanup/SecureEraseBoss/HandleJobFailure", "WaitingForCleanup/CreateBossVolume/HandleJobFailure"
+    ])
+    .go("Failed").when(|h| boss_exhausted(h))
+        .cause("BootStorageFailed");
+
 fn restart_is_missing(h) {
     h.bmc.restart_unverified.or(false)
 }

@@ -27,8 +27,6 @@ state("WaitingForCleanup/SecureEraseBoss/WaitForJobCompletion")
 
 state("WaitingForCleanup/SecureEraseBoss/HandleJobFailure")
     .sla(minutes(30))
-    .go("Failed").when(|h| boss_exhausted(h))
-        .cause("BootStorageFailed")
     .go("WaitingForCleanup/SecureEraseBoss/SecureEraseBoss").when(|h| bmc_recovered(h))
         .count("boss_recoveries")
     .steps("bmc_recovery");
@@ -51,8 +49,7 @@ state("WaitingForCleanup/CreateBossVolume/CreateBossVolume")
 state("WaitingForCleanup/CreateBossVolume/WaitForJobScheduled")
     .sla(minutes(30))
     .go("WaitingForCleanup/CreateBossVolume/RebootHost")
-        .when(|h| h.bmc.boss_job_state in ["scheduled", "running", "completed", "failed"])
-    .go("WaitingForCleanup/CreateBossVolume/HandleJobFailure").when(|h| boss_job_failed(h))
+        .when(|h| h.bmc.boss_job_state in ["scheduled", "running", "completed"] || boss_job_failed(h))
     .wait("Waiting for the boot volume's job to be scheduled");
 
 state("WaitingForCleanup/CreateBossVolume/RebootHost")
@@ -68,8 +65,6 @@ state("WaitingForCleanup/CreateBossVolume/WaitForJobCompletion")
 
 state("WaitingForCleanup/CreateBossVolume/HandleJobFailure")
     .sla(minutes(30))
-    .go("Failed").when(|h| boss_exhausted(h))
-        .cause("BootStorageFailed")
     .go("WaitingForCleanup/CreateBossVolume/CreateBossVolume").when(|h| bmc_recovered(h))
         .count("boss_recoveries")
     .steps("bmc_recovery");

@@ -139,7 +139,7 @@ cases:
       state.path: WaitingForCleanup/CreateBossVolume/WaitForJobScheduled
       bmc.boss_job_state: none
       state.elapsed: 2700
-    expect: { go: WaitingForCleanup/CreateBossVolume/HandleJobFailure }
+    expect: { go: WaitingForCleanup/CreateBossVolume/RebootHost }
   - name: the volume's job is stuck
     facts:
       state.path: WaitingForCleanup/CreateBossVolume/WaitForJobCompletion
