@@ -147,7 +147,7 @@ async fn an_update_that_ends_badly_says_why() {
     }
     let machine = Machine::new("dell", "bmc", "Installed-of-another", "9").await;
     let error = machine.update().await.unwrap_err();
-    assert!(error.ends_with("The image is not for this machine."), "{error}");
+    assert!(error.ends_with("The image is not for this machine. [Base.1.16.ActionParameterValueError]"), "{error}");
     machine.files.close().unwrap();
     let machine = Machine { files: tempfile::tempdir().unwrap(), ..Machine::new("dell", "bmc", IDRAC, "9").await };
     let error = machine.update().await.unwrap_err();

@@ -75,7 +75,12 @@ async fn every_failure_is_told_apart_and_none_tells_the_password() {
     server.set_faults(|faults| faults.down = true);
     let error = client.reset(&right, ResetType::ForceRestart).await.unwrap_err();
     assert!(matches!(error, BmcError::Refused { status: 503, .. }) && error.retryable(), "{error}");
-    assert!(error.to_string().ends_with("503 while resetting the system: The service is shutting down."), "{error}");
+    assert!(
+        error
+            .to_string()
+            .ends_with("503 while resetting the system: The service is shutting down. [Base.1.16.ServiceShuttingDown]"),
+        "{error}"
+    );
 
     server.set_faults(|faults| faults.hangs = true);
     let error = client.system(&right).await.unwrap_err();

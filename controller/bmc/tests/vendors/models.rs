@@ -82,7 +82,7 @@ async fn an_ilo_gets_nics_before_other_kinds_of_devices() {
     let (boot, settings) = ("/redfish/v1/systems/1/bios/boot", "/redfish/v1/systems/1/bios/boot/settings");
     bmc.add("/redfish/v1/Systems/1/Bios", &json!({ "Oem": { "Hpe": { "Links": { "Boot": { "@odata.id": boot } } } } }));
     bmc.add(boot, &json!({ "PersistentBootConfigOrder": ["HD.Emb.1", "NIC.Slot.5", "CD.1", "NIC.LOM.1"] }));
-    bmc.add(settings, &json!({}));
+    bmc.add(settings, &json!({ "@odata.id": settings }));
     client().set_up(&access, MAC).await.unwrap();
     let order = bmc.property(settings, "/PersistentBootConfigOrder");
     assert_eq!(order, Some(json!(["NIC.Slot.5", "NIC.LOM.1", "HD.Emb.1", "CD.1"])));
