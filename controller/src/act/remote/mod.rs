@@ -105,10 +105,11 @@ impl Remote {
         action: &Action,
         progress: &mut Progress,
     ) -> Result<(), ActionError> {
-        match self.run_once(place, action, progress).await {
+        match Box::pin(self.run_once(place, action, progress)).await {
             Err(ActionError::Bmc(error)) if error.is_about_login() && self != Self::NewPasswords => {
-                let record = place.passwords.change_if_forced(place.bmc, place.record, &error).await?.ok_or(error)?;
-                self.run_once(BmcContext { record: &record, ..place }, action, progress).await
+                let record =
+                    Box::pin(place.passwords.change_if_forced(place.bmc, place.record, &error)).await?.ok_or(error)?;
+                Box::pin(self.run_once(BmcContext { record: &record, ..place }, action, progress)).await
             }
             done => done,
         }
@@ -156,10 +157,12 @@ impl Remote {
         since: Timestamp,
         progress: &mut Progress,
     ) -> Result<bool, ActionError> {
-        match self.look_for(evidence, place, action, since, progress).await {
+        match Box::pin(self.look_for(evidence, place, action, since, progress)).await {
             Err(ActionError::Bmc(error)) if error.is_about_login() => {
-                let record = place.passwords.change_if_forced(place.bmc, place.record, &error).await?.ok_or(error)?;
-                self.look_for(evidence, BmcContext { record: &record, ..place }, action, since, progress).await
+                let record =
+                    Box::pin(place.passwords.change_if_forced(place.bmc, place.record, &error)).await?.ok_or(error)?;
+                Box::pin(self.look_for(evidence, BmcContext { record: &record, ..place }, action, since, progress))
+                    .await
             }
             seen => seen,
         }

@@ -100,9 +100,9 @@ impl Questions {
         permit: &Permit,
         record: &mut HostRecord,
     ) -> Result<bool, StoreError> {
-        match self.ask_once(context, permit, record, true).await? {
+        match Box::pin(self.ask_once(context, permit, record, true)).await? {
             Some(has_other_reasons) => Ok(has_other_reasons),
-            None => Ok(self.ask_once(context, permit, record, false).await?.unwrap_or(true)),
+            None => Ok(Box::pin(self.ask_once(context, permit, record, false)).await?.unwrap_or(true)),
         }
     }
 
