@@ -52,17 +52,22 @@ async fn allocate_one(mut client: ForgeClient<Channel>, host: FreeHost) -> Resul
 /// Allocates the hosts evenly within a time. Each counts from the request until the host has left `Ready`.
 pub(crate) async fn until_decided(endpoint: &Endpoint, hosts: Vec<FreeHost>, time: Duration) -> Result<Latencies> {
     let channel = endpoint.connect().await?;
-    let mut operator = SiteClient::new(channel.clone());
-    let (mut latencies, mut pace) = (Latencies::default(), tokio::time::interval(time / hosts.len().max(1) as u32));
+    let (mut tasks, mut pace) = (JoinSet::new(), tokio::time::interval(time / hosts.len().max(1) as u32));
     for host in hosts {
-        let (due, asked) = (pace.tick().await, HostRef { host: host.id.to_string() });
-        allocate_one(ForgeClient::new(channel.clone()), host).await?;
-        while operator.get_host(asked.clone()).await?.into_inner().summary.is_some_and(|host| host.state == "Ready") {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-        latencies.note(due.into(), Ok(()));
+        let (due, asked, channel) = (pace.tick().await, HostRef { host: host.id.to_string() }, channel.clone());
+        // Each by itself: the time that one waits for another here is not the controller's.
+        tasks.spawn(async move {
+            let (mut operator, mut latency) = (SiteClient::new(channel.clone()), Latencies::default());
+            allocate_one(ForgeClient::new(channel), host).await?;
+            while operator.get_host(asked.clone()).await?.into_inner().summary.is_some_and(|host| host.state == "Ready")
+            {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+            latency.note(due.into(), Ok(()));
+            Ok::<_, Status>(latency)
+        });
     }
-    Ok(Latencies::new(vec![latencies]))
+    Ok(Latencies::new(tasks.join_all().await.into_iter().collect::<Result<_, _>>()?))
 }
 
 /// Releases the instances.
