@@ -20,7 +20,7 @@ pub struct Model {
 /// One member of a BMC's firmware inventory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InstalledFirmware {
-    /// Its id.
+    /// As the BMC names it in its inventory.
     pub id: String,
     /// Its version, without the vendor's prefix; empty if the BMC does not report it.
     pub version: String,

@@ -11,7 +11,7 @@ use crate::{
 /// An attribute with a wrong value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
-    /// Its name.
+    /// In the vendor's spelling.
     pub attribute: String,
     /// Its value, as text.
     pub is: String,

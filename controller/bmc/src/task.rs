@@ -8,7 +8,7 @@ use crate::{BmcError, transport::Call, words};
 /// A task or job, as the BMC reports it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Task {
-    /// Its state.
+    /// Whether it runs, or how it has ended.
     pub state: TaskState,
     /// 0 to 100.
     pub percent: u8,

@@ -24,7 +24,7 @@ pub struct JournalEntry {
     pub step: String,
     /// Machine ids of the DPUs it is for; empty if it is for the host.
     pub dpus: Vec<String>,
-    /// Its arguments.
+    /// What the rule passed, by name.
     pub args: BTreeMap<Arc<str>, Argument>,
     /// Ids of the machines that it is already done for, while others are still open.
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -130,7 +130,7 @@ pub enum ActionError {
     /// The job that sets a UEFI password has not completed.
     #[error("job {job} has not set the new UEFI password: {message}")]
     UefiJob {
-        /// Its id.
+        /// As the BMC names the job.
         job: String,
         /// What the BMC says.
         message: String,

@@ -32,7 +32,7 @@ pub(crate) enum WorkFault {
     Over {
         /// The work.
         work: String,
-        /// Its result.
+        /// How the order has ended.
         result: WorkResult,
         /// When.
         at: Timestamp,

@@ -40,7 +40,7 @@ pub struct Config {
     pub database_file: Option<PathBuf>,
     /// File with the URL of a PostgreSQL replica, from which histories and lists of addresses are read.
     pub read_replica_file: Option<PathBuf>,
-    /// Its content.
+    /// The URL from that file.
     #[serde(skip)]
     pub read_replica: Option<String>,
     /// Wait as a standby while another controller works on the database, which has to be PostgreSQL.

@@ -32,7 +32,7 @@ pub(crate) enum ArgumentFault {
     Unknown {
         /// Request or event.
         what: &'static str,
-        /// Its kind.
+        /// Name of the event or request.
         kind: String,
         /// As it was sent.
         name: String,
@@ -44,7 +44,7 @@ pub(crate) enum ArgumentFault {
     Value {
         /// Request or event.
         what: &'static str,
-        /// Its kind.
+        /// Name of the event or request.
         kind: String,
         /// The argument.
         name: &'static str,

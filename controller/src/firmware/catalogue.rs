@@ -65,7 +65,7 @@ pub(crate) enum UpdateMethod {
 pub(crate) enum Image {
     /// A file that the controller uploads.
     File {
-        /// Its path.
+        /// The image on the controller's disk.
         path: PathBuf,
         /// Its SHA-256 in lowercase hexadecimal.
         sha256: String,

@@ -16,7 +16,7 @@ pub enum ImageFault {
     /// It cannot be read.
     #[error("the firmware file {path} cannot be read: {why}")]
     Unreadable {
-        /// Its path.
+        /// The file that the catalogue names.
         path: String,
         /// The error.
         why: String,
@@ -24,7 +24,7 @@ pub enum ImageFault {
     /// Its checksum differs.
     #[error("the firmware file {path} has the SHA-256 {found}, and the catalogue says {wanted}")]
     Other {
-        /// Its path.
+        /// The file that the catalogue names.
         path: String,
         /// The checksum of its content.
         found: String,

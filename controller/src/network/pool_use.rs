@@ -10,7 +10,7 @@ use crate::store::{AddressPool, Holdings, Networks, NumberPool, PoolId, StoreErr
 /// A pool, or the part of one that belongs to a VPC.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PoolUse {
-    /// Its name.
+    /// As `sitectl pool list` shows it.
     pub(crate) pool: String,
     /// The VPC whose instances get these addresses.
     pub(crate) vpc: Option<String>,

@@ -25,7 +25,7 @@ pub enum SecurityGroupError {
     /// A VPC or an instance uses it.
     #[error("security group `{name}` is that of {user}")]
     InUse {
-        /// Its name.
+        /// Name of the security group.
         name: String,
         /// VPC or instance.
         user: String,

@@ -126,7 +126,7 @@ impl FromStr for RouteTarget {
 /// Network of hosts without a tenant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct AdminSegment {
-    /// Its addresses.
+    /// Where hosts without a tenant get their addresses.
     pub prefix: IpNet,
     /// Address of the gateway within it.
     pub gateway: IpAddr,

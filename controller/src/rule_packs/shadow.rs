@@ -12,7 +12,7 @@ use crate::{
 pub struct Changed {
     /// Name of the host.
     pub host: String,
-    /// Its state.
+    /// Path of the state that the host is in.
     pub state: String,
     /// Decision of the active rules.
     pub before: String,

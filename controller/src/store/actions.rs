@@ -28,9 +28,9 @@ pub struct Action {
     pub name: String,
     /// What it acts on, for people.
     pub target: String,
-    /// Its arguments.
+    /// The journal entry, as JSON.
     pub arguments: Value,
-    /// Its status.
+    /// Whether it is still intended, or how it has ended.
     pub status: ActionStatus,
     /// When it was recorded, before it ran.
     pub intended_at: Timestamp,

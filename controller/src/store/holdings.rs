@@ -7,7 +7,7 @@ use super::{Address, AddressPool, NumberPool, Result, Tx, error::failed, row::Ro
 /// A pool of addresses of one family, or of numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PoolId {
-    /// Its name.
+    /// As it is stored, e.g. `loopback`.
     pub pool: &'static str,
     /// `ipv4`, `ipv6`, or empty for numbers.
     pub family: &'static str,

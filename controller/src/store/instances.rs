@@ -110,7 +110,7 @@ impl PortFunction {
 /// A live change of an instance's network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NetworkUpdate {
-    /// Its stage.
+    /// Whether DPUs are told the new interfaces yet.
     pub stage: UpdateStage,
     /// While requested, the new interfaces; once promoted, the former ones.
     pub interfaces: Vec<InstanceInterface>,

@@ -43,10 +43,10 @@ pub struct DpuLife {
     pub state: StatePath,
     /// When the DPU entered it.
     pub since: Timestamp,
-    /// Its counters.
+    /// Values of the rules' counters for this DPU.
     #[serde(default)]
     pub counters: BTreeMap<String, i64>,
-    /// Its notes.
+    /// Notes of rules about this DPU.
     #[serde(default)]
     pub notes: BTreeMap<String, String>,
 }

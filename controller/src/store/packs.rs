@@ -23,7 +23,7 @@ pub struct PackFile {
 pub struct StoredPack {
     /// Content hash.
     pub hash: String,
-    /// Its files.
+    /// Rules and their tests.
     pub files: Vec<PackFile>,
     /// When it was first stored.
     pub stored_at: Timestamp,

@@ -25,7 +25,7 @@ pub struct HostRecord {
     pub observations: BTreeMap<MachineId, Box<Observation>>,
     /// Health reports on the host and each DPU.
     pub health: BTreeMap<MachineId, Vec<AppliedReport>>,
-    /// Its instance.
+    /// From the allocation until its addresses are released.
     pub instance: Option<Instance>,
     /// Open requests.
     pub requests: Vec<Request>,
@@ -42,7 +42,7 @@ pub struct HostRecord {
 /// What the site has given a DPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct DpuNumbers {
-    /// Its loopback.
+    /// The endpoint of its tunnels.
     pub loopback: Option<IpAddr>,
     /// Admin address of the host's interface behind it.
     pub admin_address: Option<IpAddr>,

@@ -24,7 +24,7 @@ use super::{
 #[derive(Debug)]
 pub(super) struct SharedTransaction {
     connection: Counted,
-    written: Written,
+    state: WriteState,
     /// Whether a statement of the present writer has failed.
     has_failed: bool,
     /// Rows of the present writer that are not written yet; `None` if it writes them at once.
@@ -37,7 +37,7 @@ pub(super) struct SharedTransaction {
 
 /// A caller can go away at any `await`, so this always says what the next one has to clean up.
 #[derive(Debug)]
-enum Written {
+enum WriteState {
     /// What comes next can be taken back: nothing was written since the last savepoint, or there is only one writer.
     Saved,
     /// All that was written is of finished writers.
@@ -53,9 +53,9 @@ enum Written {
 impl SharedTransaction {
     /// In a box, so that statements run on `&mut *tx.inner` as they do without it.
     pub(super) fn new(inner: Transaction<'static, Any>, load: &Arc<DatabaseLoad>) -> Box<Self> {
-        let (connection, written) = (Counted { inner, load: Arc::clone(load) }, Written::Saved);
+        let (connection, state) = (Counted { inner, load: Arc::clone(load) }, WriteState::Saved);
         let (waiting, refused) = Default::default();
-        Box::new(Self { connection, written, has_failed: false, own: None, waiting, refused })
+        Box::new(Self { connection, state, has_failed: false, own: None, waiting, refused })
     }
 
     /// Whether a statement has failed. PostgreSQL then refuses all others, and a commit takes everything back silently.
@@ -86,14 +86,14 @@ impl SharedTransaction {
 
     /// Writes all that waits, so that the present writer can run statements.
     pub(super) async fn catch_up(&mut self) -> Result<()> {
-        if let Written::Writing = self.written {
+        if let WriteState::Writing = self.state {
             return Ok(());
         }
         let had_failed = std::mem::replace(&mut self.has_failed, true);
         // In a box, or every statement would carry room for this.
         Box::pin(self.write_waiting()).await?;
         self.save().await?;
-        self.written = Written::Writing;
+        self.state = WriteState::Writing;
         write_each(&mut self.connection, &self.own.take().unwrap_or_default()).await?;
         self.has_failed = had_failed;
         Ok(())
@@ -102,15 +102,15 @@ impl SharedTransaction {
     /// Keeps the changes of the present writer, which has this number.
     pub(super) fn finish(&mut self, writer: usize) {
         self.waiting.extend(self.own.take().filter(|rows| !rows.is_empty()).map(|rows| (writer, rows)));
-        if let Written::Writing | Written::Saved = self.written {
-            self.written = Written::Finished;
+        if let WriteState::Writing | WriteState::Saved = self.state {
+            self.state = WriteState::Finished;
         }
     }
 
     /// Takes back the changes of a writer that has not finished. That must not be the first, which has no savepoint.
     pub(super) async fn next_writer(&mut self) -> Result<()> {
         (self.own, self.has_failed) = (None, false);
-        if let Written::Finished = self.written { Ok(()) } else { self.save().await }
+        if let WriteState::Finished = self.state { Ok(()) } else { self.save().await }
     }
 
     /// Writes all that finished writers have left, and returns those that failed with it. Whoever commits is the only
@@ -118,7 +118,7 @@ impl SharedTransaction {
     pub(super) async fn close(&mut self) -> Result<BTreeMap<usize, StoreError>> {
         self.next_writer().await?;
         self.write_waiting().await?;
-        self.written = Written::Writing;
+        self.state = WriteState::Writing;
         Ok(std::mem::take(&mut self.refused))
     }
 
@@ -128,22 +128,22 @@ impl SharedTransaction {
 
     /// Ends at a savepoint behind all that is finished. Both statements do no harm if they run twice.
     async fn save(&mut self) -> Result<()> {
-        let statement = match &self.written {
-            Written::Saved => return Ok(()),
-            Written::Lost(error) => return Err(error.clone()),
-            Written::Finished => "SAVEPOINT writer",
-            Written::Writing | Written::Spoiled => "ROLLBACK TO writer",
+        let statement = match &self.state {
+            WriteState::Saved => return Ok(()),
+            WriteState::Lost(error) => return Err(error.clone()),
+            WriteState::Finished => "SAVEPOINT writer",
+            WriteState::Writing | WriteState::Spoiled => "ROLLBACK TO writer",
         };
         if let Err(error) = self.connection.execute(sqlx::raw_sql(statement)).await {
             // A full disk can end the whole transaction. All can be repeated.
             return Err(self.lose(StoreError::Unavailable { doing: "using a savepoint", fault: error.to_string() }));
         }
-        self.written = Written::Saved;
+        self.state = WriteState::Saved;
         Ok(())
     }
 
     fn lose(&mut self, error: StoreError) -> StoreError {
-        self.written = Written::Lost(error.clone());
+        self.state = WriteState::Lost(error.clone());
         error
     }
 
@@ -151,7 +151,7 @@ impl SharedTransaction {
         let mut together = true;
         while !self.waiting.is_empty() {
             self.save().await?;
-            self.written = Written::Spoiled;
+            self.state = WriteState::Spoiled;
             let (writers, done) = match self.waiting.front().filter(|_| !together) {
                 Some((_, rows)) => (1, write_each(&mut self.connection, rows).await),
                 None => {
@@ -162,7 +162,7 @@ impl SharedTransaction {
             match done {
                 Ok(()) => {
                     self.waiting.drain(..writers);
-                    self.written = Written::Finished;
+                    self.state = WriteState::Finished;
                 }
                 Err(error @ StoreError::Unavailable { .. }) => return Err(self.lose(error)),
                 Err(_) if together => together = false,

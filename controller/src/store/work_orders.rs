@@ -16,7 +16,7 @@ use crate::{Timestamp, ids::WorkOrderId};
 /// An action that a service of the site has to do.
 #[derive(Debug, Clone, PartialEq)]
 pub struct WorkOrder {
-    /// Its id.
+    /// What services name in their reports.
     pub id: WorkOrderId,
     /// The host.
     pub host: MachineId,
@@ -57,7 +57,7 @@ pub struct WorkLease {
 /// The end of an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WorkEnd {
-    /// Its result.
+    /// How the order has ended.
     pub result: WorkResult,
     /// When.
     pub at: Timestamp,

@@ -103,11 +103,11 @@ pub struct BmcFaults {
 /// A system as `GET /sim` shows it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct BmcView {
-    /// Its power.
+    /// Whether the machine is on.
     pub power: Power,
     /// Executed resets, oldest first.
     pub resets: Vec<String>,
-    /// Its faults.
+    /// How the BMC misbehaves now.
     pub faults: BmcFaults,
 }
 

@@ -40,7 +40,7 @@ impl SimBmc {
         Ok(Self { url, bmc })
     }
 
-    /// Its URL.
+    /// Where clients reach it.
     #[must_use]
     pub fn url(&self) -> &str {
         &self.url

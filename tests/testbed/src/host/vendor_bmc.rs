@@ -21,7 +21,7 @@ impl VendorBmc {
     pub const VENDORS: [&'static str; 8] =
         ["dell", "hpe", "lenovo", "lenovo-ami", "ami", "supermicro", "viking", "grace"];
 
-    /// Its URL.
+    /// Where clients reach it.
     #[must_use]
     pub fn url(&self) -> &str {
         &self.url

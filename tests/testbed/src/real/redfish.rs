@@ -67,7 +67,7 @@ impl Emulator {
         Self { process, url, _directory: directory }
     }
 
-    /// Its URL.
+    /// Where clients reach it.
     #[must_use]
     pub fn url(&self) -> &str {
         &self.url

@@ -74,7 +74,7 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Its address.
+    /// Where it listens.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address

@@ -17,7 +17,7 @@ const LOG_LINES: usize = 25;
 /// A site that runs on this machine.
 #[derive(Debug)]
 pub struct Site {
-    /// Its plan.
+    /// The machines and times that it was made from.
     pub plan: SitePlan,
     /// The controller's process.
     pub controller: Process,
