@@ -198,3 +198,29 @@ fn rules_for_any_state_come_first_in_the_states_they_are_for() {
     );
     assert_eq!(with("Top/B", |h| (h.instance.present, h.requests.decommission) = (true, true)), "wait: instance");
 }
+
+#[test]
+fn rules_for_any_state_apply_whatever_their_guards_share() {
+    let rules = load(
+        r#"
+        initial("A");
+        any_state("holds")
+            .wait("held in B").when(|h| h.state.path == "B")
+            .wait("first").when(|h| h.requests.reset && h.requests.maintenance)
+            .wait("second").when(|h| h.requests.reset && h.requests.force_delete);
+        state("A").no_sla().go("B");
+        state("B").no_sla().terminal().wait("ended");
+        "#,
+    );
+    for (state, asked, expected) in [
+        ("B", [false, false, false], "wait: held in B"),
+        ("A", [true, true, false], "wait: first"),
+        ("A", [true, false, true], "wait: second"),
+        ("A", [true, false, false], "go B"),
+        ("A", [false, true, true], "go B"),
+    ] {
+        let mut host = host(state, 0);
+        [host.requests.reset, host.requests.maintenance, host.requests.force_delete] = asked;
+        assert_eq!(outcome(&rules, &host), expected, "{state} {asked:?}");
+    }
+}

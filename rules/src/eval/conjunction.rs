@@ -88,6 +88,10 @@ impl Conjunction {
         let depth = parts.iter().try_fold(None, |depth, part| one_depth(depth, part.depth()?));
         match depth {
             Some(depth) if parts.iter().all(|part| part.others.is_empty()) => {
+                // A part without predicates always holds.
+                if parts.iter().any(|part| part.predicates.is_empty()) {
+                    return Self::default();
+                }
                 Self::predicate(depth, alternatives(parts.into_iter().map(|part| part.predicates)))
             }
             _ => Self::one(Conjunct::Or(parts.into())),
@@ -96,21 +100,22 @@ impl Conjunction {
 
     /// It holds for some DPU, bound at `depth`.
     pub(crate) fn for_any_dpu(self, depth: u8) -> Self {
-        match self.into_dpu_predicate(depth) {
-            Ok(predicate) => {
-                Self::predicate(None, Box::new(move |host, _| host.dpus.iter().any(|dpu| predicate(host, dpu))))
-            }
-            Err(body) => Self::one(Conjunct::Any(depth, body)),
+        if !self.is_predicate_of(depth) {
+            return Self::one(Conjunct::Any(depth, self));
         }
+        Self::predicate(None, Box::new(move |host, _| host.dpus.iter().any(|dpu| hold(&self.predicates, host, dpu))))
     }
 
     pub(crate) fn for_all_dpus(self, depth: u8) -> Self {
-        match self.into_dpu_predicate(depth) {
-            Ok(predicate) => {
-                Self::predicate(None, Box::new(move |host, _| host.dpus.iter().all(|dpu| predicate(host, dpu))))
-            }
-            Err(body) => Self::one(Conjunct::All(depth, body)),
+        if !self.is_predicate_of(depth) {
+            return Self::one(Conjunct::All(depth, self));
         }
+        Self::predicate(None, Box::new(move |host, _| host.dpus.iter().all(|dpu| hold(&self.predicates, host, dpu))))
+    }
+
+    /// Whether it consists of predicates that read no other DPU than that at `depth`.
+    fn is_predicate_of(&self, depth: u8) -> bool {
+        self.others.is_empty() && self.depth().is_some_and(|of| of.is_none_or(|of| of == depth))
     }
 
     pub(super) fn one(conjunct: Conjunct) -> Self {
@@ -146,10 +151,7 @@ impl Conjunction {
 
     /// As one closure of the host and the DPU at `depth`, if it reads no other DPU.
     pub(crate) fn into_dpu_predicate(self, depth: u8) -> Result<Predicate, Self> {
-        match self.depth() {
-            Some(of) if of.is_none_or(|of| of == depth) => self.into_predicate(),
-            _ => Err(self),
-        }
+        if self.is_predicate_of(depth) { self.into_predicate() } else { Err(self) }
     }
 
     #[inline]
@@ -159,15 +161,12 @@ impl Conjunction {
                 return Ok(false);
             }
         }
-        if self.others.is_empty() { Ok(true) } else { self.others_hold(env) }
+        if self.others.iter().all(|conjunct| conjunct.surely_holds(env)) { Ok(true) } else { self.others_hold(env) }
     }
 
-    /// A separate function, because most conjunctions only have predicates.
+    /// A separate function, because predicates decide most conjunctions.
     #[inline(never)]
     fn others_hold(&self, env: &Env<'_>) -> Evaluated<bool> {
-        if self.others.iter().all(|conjunct| conjunct.surely_holds(env)) {
-            return Ok(true);
-        }
         any_holds(self.others.iter().map(|conjunct| conjunct.holds(env).map(|holds| !holds))).map(|fails| !fails)
     }
 
@@ -187,7 +186,12 @@ fn alternatives(groups: impl Iterator<Item = Box<[BoundPredicate]>>) -> Predicat
         let left = (0..group.len()).rev();
         group.into_iter().map(|bound| bound.predicate).zip(left).collect::<Vec<_>>()
     };
-    let row: Box<[(Predicate, usize)]> = groups.flat_map(numbered).collect();
+    let row: Vec<(Predicate, usize)> = match <[_; 2]>::try_from(groups.flat_map(numbered).collect::<Vec<_>>()) {
+        // The most common case needs no loop.
+        Ok([(one, 0), (other, _)]) => return Box::new(move |host, dpu| one(host, dpu) || other(host, dpu)),
+        Ok(row) => row.into(),
+        Err(row) => row,
+    };
     Box::new(move |host, dpu| {
         let mut at = 0;
         while let Some((predicate, left)) = row.get(at) {

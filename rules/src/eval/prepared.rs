@@ -6,9 +6,10 @@ use crate::{
     eval::{conjunction::Conjunction, env::Env, reported::Unknown, time::Timed},
     ir::{
         answer::Evaluated,
-        expr::Expr,
+        expr::{Expr, Quantifier},
         guard::{Guard, Polarity},
         health::Reports,
+        operators::Op,
         pack::{Arm, DeclaredState, Pack, Verb, arm_guards},
         snapshot::{State, predicate::Predicate},
         specialise::Specialise,
@@ -102,10 +103,34 @@ impl Preparing<'_> {
         conditions.chain(select).collect::<Option<Vec<_>>>().map(Conjunction::all)
     }
 
-    /// None if a condition can fail.
+    /// The first thing that an arm asks, without which it does not apply.
+    fn opening(&self, arm: &Arm) -> Option<Expr> {
+        fn first(expr: &Expr) -> Expr {
+            match (expr, expr.children()) {
+                (Expr::Apply(Op::And, _), [part, ..]) => first(part),
+                (Expr::Each(Quantifier::Any, ..), [_]) => expr.map(first),
+                _ => expr.clone(),
+            }
+        }
+        let condition = match arm.conditions.first() {
+            Some((guard, polarity)) => guard.condition(*polarity),
+            None => Expr::Each(Quantifier::Any, 0, [arm.select.as_ref()?.0.condition(Polarity::When)].into()),
+        };
+        Some(first(&Specialise { path: self.path, reports: self.reports }.expr(&condition)))
+    }
+
+    /// None if a condition can fail. For arms in a row that begin alike, only that beginning is asked, and once.
     fn any_may_apply(&self, numbers: &[usize]) -> Option<AnyMayApply> {
         let arms = numbers.iter().filter_map(|number| self.pack.arms.get(*number));
-        let may_apply = arms.map(|arm| self.may_apply(arm)).collect::<Option<Vec<_>>>()?;
+        let (mut may_apply, mut last) = (Vec::new(), None);
+        for arm in arms {
+            let (whole, opening) = (self.may_apply(arm)?, self.opening(arm));
+            match opening.as_ref().filter(|_| opening == last) {
+                Some(shared) => *may_apply.last_mut()? = shared.answers(true, Unknown::Yes, self.reports)?,
+                None => may_apply.push(whole),
+            }
+            last = opening;
+        }
         Conjunction::one_of(may_apply).into_dpu_predicate(0).ok().map(AnyMayApply)
     }
 
