@@ -74,8 +74,11 @@ async fn needs_postgres_a_promoted_replica_has_every_acknowledged_write() {
     follows.send(replica.url()).unwrap();
     timeout(Duration::from_secs(60), callers.join_all()).await.unwrap();
 
+    // Another one each time: a call during which the lock is found lost fails, although it may have been committed.
+    let mut numbers = (0..=u8::MAX).cycle();
     eventually("the same controller to write again", async || {
-        create(client.clone(), 5, 0).await.map(|vpc| promise.send(vpc)).is_ok()
+        let created = create(client.clone(), 5, numbers.next().unwrap()).await;
+        created.inspect_err(|status| println!("{status}")).map(|vpc| promise.send(vpc)).is_ok()
     })
     .await;
     let promised: BTreeSet<_> = std::iter::from_fn(|| promises.try_recv().ok()).collect();
