@@ -16,6 +16,8 @@ use tokio::{task::JoinSet, time::sleep};
 use tonic::transport::Channel;
 
 const MONITOR: &str = "soak";
+/// On PostgreSQL, a controller moves no host for this long after its start.
+const FENCING_DELAY: Duration = Duration::from_secs(5);
 
 /// What the tenant of a host has been told, and what it may have caused without hearing of it.
 #[derive(Default)]
@@ -152,12 +154,16 @@ async fn round(site: &mut Site, tenants: &mut [Tenant], prefixes: &[String]) -> 
 
 async fn soak(name: &str, database: Option<String>) -> Result<()> {
     let kills = env::var("SOAK_KILLS").map_or(Ok(5), |kills| kills.parse())?;
-    on_site(SitePlan { database, ..SitePlan::new(3, 1) }, async |site| {
+    // A boot that is reported before the state after its restart is committed does not count, and is repeated.
+    on_site(SitePlan { database, recovery_secs: Some(15), ..SitePlan::new(3, 1) }, async |site| {
         site.ready_host().await?;
         let vpc = site.create_vpc("blue", &["10.20.0.0/24", "10.20.1.0/24"]).await?;
         let prefixes: Vec<String> = vpc.prefixes.into_iter().map(|prefix| prefix.id).collect();
         let (mut tenants, mut reports) = (<[Tenant; 3]>::default(), 0);
         for kill in 1..=kills {
+            if site.plan.database.is_some() && kill % 4 == 0 {
+                sleep(FENCING_DELAY).await;
+            }
             reports = round(site, &mut tenants, &prefixes).await.with_context(|| format!("at kill {kill}"))?;
         }
         for host in &site.plan.hosts {
@@ -173,7 +179,7 @@ async fn soak(name: &str, database: Option<String>) -> Result<()> {
         check_addresses(site).await?;
         let instances: usize = tenants.iter().map(|tenant| tenant.instances).sum();
         println!("{name}: {kills} kills of the controller and an agent, {instances} instances, {reports} reports, nothing lost");
-        ensure!(instances > 0 && reports > 0, "there was no load");
+        ensure!(instances > kills / 50 && reports > 0, "there was too little load");
         Ok(())
     })
     .await

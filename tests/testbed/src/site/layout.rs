@@ -33,6 +33,8 @@ pub struct SitePlan {
     pub sweep_secs: f64,
     /// Seconds that a host takes to boot.
     pub boot_secs: f64,
+    /// Seconds after which a host that has not reported its boot is restarted again; `None` for the rules' time.
+    pub recovery_secs: Option<u32>,
     /// Whether it uses mutual TLS. The simulated hosts have no certificates, so their reports are refused.
     pub tls: bool,
     /// Whether the DPUs' certificates expired yesterday.
@@ -88,6 +90,7 @@ impl SitePlan {
             confirm_secs: 5.0,
             sweep_secs: 1.0,
             boot_secs: 0.5,
+            recovery_secs: None,
             tls: false,
             certificates_over: false,
         }
@@ -220,6 +223,9 @@ impl SiteDir {
             "rule_timeouts": { "power_down_wait": 1, "uefi_boot_wait": 1, "dpu_wait_time": 1, "dpu_reboot_wait": 1 },
             "bmc": { "uefi_password_file": self.write("uefi-password", "simulated-uefi")? },
         });
+        if let Some(secs) = plan.recovery_secs {
+            config["rule_timeouts"]["failure_retry_time"] = secs.into();
+        }
         if plan.tls {
             let mut tls = self.identity("controller");
             tls["client_ca"] = json!(self.path("ca.pem"));
