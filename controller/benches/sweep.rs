@@ -89,6 +89,7 @@ async fn fill(store: &Store) {
             oob_mac: String::new(),
         });
         let new = NewHost {
+            instance_type: None,
             id: host_id(host),
             name: format!("host-{host}"),
             mac: String::new(),

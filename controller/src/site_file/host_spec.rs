@@ -64,10 +64,11 @@ pub fn check_hosts(specs: &[site::HostSpec], initial: &StatePath) -> Result<Vec<
                 dpus.push(NewDpu { id, name, bmc, oob_mac });
             }
         }
+        let instance_type = check.label(&at, "instance_type", &spec.instance_type);
         let state =
             if spec.initial_state.is_empty() { initial.clone() } else { StatePath::from(spec.initial_state.as_str()) };
         if let Some(id) = id {
-            hosts.push(NewHost { id, name, mac, oob_macs, bmc, dpus, state });
+            hosts.push(NewHost { id, name, mac, oob_macs, bmc, instance_type, dpus, state });
         }
     }
     if check.faults.is_empty() { Ok(hosts) } else { Err(check.faults) }
@@ -131,6 +132,14 @@ impl Check {
             self.unique(field, name);
         }
         name.to_owned()
+    }
+
+    /// A name that hosts can share; `None` if not given.
+    fn label(&mut self, at: &str, key: &str, text: &str) -> Option<String> {
+        if text.len() > 63 || text.chars().any(char::is_control) {
+            self.fault(format!("{at}.{key}"), "must have at most 63 bytes, without control characters");
+        }
+        (!text.is_empty()).then(|| text.to_owned())
     }
 
     fn machine_id(&mut self, at: &str, id: Option<&common::MachineId>, kind: MachineKind) -> Option<MachineId> {

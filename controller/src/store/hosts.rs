@@ -26,6 +26,8 @@ pub struct Host {
     pub oob_macs: Option<Vec<String>>,
     /// The host's BMC.
     pub bmc: Bmc,
+    /// The kind of machine, as tenants ask for it.
+    pub instance_type: Option<String>,
     /// When the host was added to the site.
     pub added_at: Timestamp,
     /// Version of the desired managed-host network, which all DPUs of the host have to acknowledge.
@@ -40,6 +42,7 @@ impl Host {
     /// Whether its description says what is known.
     fn is_as(&self, new: &NewHost) -> bool {
         (&self.name, &self.mac, &self.oob_macs, &self.bmc) == (&new.name, &new.mac, &new.oob_macs, &new.bmc)
+            && self.instance_type == new.instance_type
     }
 }
 
@@ -63,6 +66,8 @@ pub struct NewHost {
     pub oob_macs: Option<Vec<String>>,
     /// The host's BMC.
     pub bmc: Bmc,
+    /// The kind of machine, as tenants ask for it.
+    pub instance_type: Option<String>,
     /// Its DPUs, the primary first.
     pub dpus: Vec<NewDpu>,
     /// State to start in.
@@ -128,8 +133,8 @@ impl Tx {
                 let desired_network_version = past.map_or(version.clone(), |past| past.next(now.micros()).to_string());
                 sqlx::query(
                     "INSERT INTO hosts (id, name, mac, bmc, added_at, network_version, use_admin_network, state, \
-                     state_version, oob_macs, dpu_states, counters, notes, outcome) \
-                     VALUES ($1, $2, $3, $4, $5, $6, 1, $7, $8, $9, '{}', '{}', '{}', '{}')",
+                     state_version, oob_macs, instance_type, dpu_states, counters, notes, outcome) \
+                     VALUES ($1, $2, $3, $4, $5, $6, 1, $7, $8, $9, $10, '{}', '{}', '{}', '{}')",
                 )
                 .bind(new.id.as_str())
                 .bind(&new.name)
@@ -140,6 +145,7 @@ impl Tx {
                 .bind(new.state.as_str())
                 .bind(&version)
                 .bind(&oob_macs)
+                .bind(&new.instance_type)
                 .execute(self.changing(&new.id))
                 .await
                 .map_err(|error| taken_or_failed(&error, "host name", &new.name, "adding a host"))?;
@@ -150,15 +156,18 @@ impl Tx {
                 if host.bmc.url != new.bmc.url {
                     self.remove_finding(&new.id, rules::Bmc::vendor).await?;
                 }
-                sqlx::query("UPDATE hosts SET name = $1, mac = $2, bmc = $3, oob_macs = $4 WHERE id = $5")
-                    .bind(&new.name)
-                    .bind(&new.mac)
-                    .bind(&bmc)
-                    .bind(&oob_macs)
-                    .bind(new.id.as_str())
-                    .execute(self.changing(&new.id))
-                    .await
-                    .map_err(|error| taken_or_failed(&error, "host name", &new.name, "changing a host"))?;
+                sqlx::query(
+                    "UPDATE hosts SET name = $1, mac = $2, bmc = $3, oob_macs = $4, instance_type = $5 WHERE id = $6",
+                )
+                .bind(&new.name)
+                .bind(&new.mac)
+                .bind(&bmc)
+                .bind(&oob_macs)
+                .bind(&new.instance_type)
+                .bind(new.id.as_str())
+                .execute(self.changing(&new.id))
+                .await
+                .map_err(|error| taken_or_failed(&error, "host name", &new.name, "changing a host"))?;
                 Added::Changed
             }
         };
@@ -274,8 +283,8 @@ impl Tx {
     /// If the database fails.
     pub async fn hosts(&mut self) -> Result<Vec<Host>> {
         let rows = sqlx::query(
-            "SELECT id, name, mac, oob_macs, bmc, added_at, network_version, use_admin_network, quarantine FROM hosts \
-             ORDER BY name",
+            "SELECT id, name, mac, oob_macs, bmc, added_at, network_version, use_admin_network, quarantine, \
+             instance_type FROM hosts ORDER BY name",
         )
         .fetch_all(&mut *self.inner)
         .await
@@ -328,6 +337,7 @@ pub(super) fn read_host(row: &Row<'_>) -> Result<Host> {
         mac: row.text("mac")?,
         oob_macs: row.json_if_any("oob_macs")?,
         bmc: row.json("bmc")?,
+        instance_type: row.text_if_any("instance_type")?,
         added_at: row.timestamp("added_at")?,
         desired_network_version: row.parsed("network_version")?,
         use_admin_network: row.int("use_admin_network")? != 0,

@@ -23,7 +23,7 @@ pub struct Instance {
     pub host: MachineId,
     /// Tenant organization.
     pub tenant: String,
-    /// Requested kind of machine.
+    /// The type that its host had when it was allocated.
     pub instance_type_id: Option<String>,
     /// As the tenant requested it.
     pub config: forge::InstanceConfig,

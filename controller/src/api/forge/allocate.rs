@@ -35,6 +35,8 @@ struct Allocation {
     host: MachineId,
     /// If the caller has chosen one.
     id: Option<InstanceId>,
+    /// If the host has to be of one.
+    instance_type: Option<String>,
     tenant: String,
     config: forge::InstanceConfig,
     network: forge::InstanceNetworkConfig,
@@ -108,11 +110,10 @@ impl ForgeService {
         let network = config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
         let metadata = check_metadata(request.metadata.unwrap_or_default())?;
         let id = request.instance_id.as_ref().map(|id| instance_id("instance_id", Some(id))).transpose()?;
-        if request.instance_type_id.is_some_and(|wanted| !wanted.is_empty()) {
-            return Err(invalid("instance_type_id", "the hosts of this site have no types"));
-        }
+        let instance_type = request.instance_type_id.filter(|wanted| !wanted.is_empty());
+        let instance_type = instance_type.map(|wanted| name("instance_type_id", &wanted)).transpose()?;
         let allow_unhealthy = request.allow_unhealthy_machine;
-        Ok(Allocation { host, id, tenant, config, network, metadata, allow_unhealthy })
+        Ok(Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy })
     }
 
     async fn allocate_in(
@@ -123,13 +124,18 @@ impl ForgeService {
         wanted: Allocation,
         now: Timestamp,
     ) -> Result<Allocated, Status> {
-        let Allocation { host, id, tenant, config, network, metadata, allow_unhealthy } = wanted;
+        let Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy } = wanted;
         let record = match tx.host_record(&host).await {
             Err(StoreError::Missing { .. }) => {
                 return Err(Status::not_found(format!("the site does not know host {host}")));
             }
             record => record.map_err(from_store)?,
         };
+        let of_host = &record.host.instance_type;
+        if let Some(wanted) = instance_type.filter(|wanted| Some(wanted) != of_host.as_ref()) {
+            let has = of_host.as_ref().map_or_else(|| "no type".to_owned(), |has| format!("type `{has}`"));
+            return Err(invalid("instance_type_id", format_args!("the host has {has}, not `{wanted}`")));
+        }
         if let Some(instance) = &record.instance {
             return Err(Status::failed_precondition(format!("host {host} has instance {}", instance.id)));
         }
@@ -154,7 +160,7 @@ impl ForgeService {
             id,
             host,
             tenant,
-            instance_type_id: None,
+            instance_type_id: of_host.clone(),
             config,
             metadata,
             config_version: ConfigVersion::first(now.micros()),

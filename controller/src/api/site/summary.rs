@@ -34,6 +34,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         dpus: u32::try_from(record.dpus.len()).unwrap_or(u32::MAX),
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
         quarantined: record.host.quarantine.is_some(),
+        instance_type: record.host.instance_type.clone().unwrap_or_default(),
         ..site::HostSummary::default()
     }
 }

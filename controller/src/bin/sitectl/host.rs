@@ -121,6 +121,9 @@ pub(crate) struct Add {
     /// MAC address of the host's own out-of-band port, or `none`; a host can leave management only if this is known
     #[arg(long = "oob-mac", value_name = "MAC")]
     oob_macs: Vec<String>,
+    /// The kind of machine, as tenants ask for it
+    #[arg(long = "type", default_value = "")]
+    instance_type: String,
     /// State to start in, for a host taken over from another system
     #[arg(long, default_value = "")]
     state: String,
@@ -209,6 +212,7 @@ impl Add {
             dpus: self.dpus.iter().map(dpu).collect::<Result<_, Failure>>()?,
             initial_state: self.state.clone(),
             mac: self.mac.clone(),
+            instance_type: self.instance_type.clone(),
             oob_macs: (!self.oob_macs.is_empty())
                 .then(|| OobMacs { macs: self.oob_macs.iter().filter(|mac| *mac != "none").cloned().collect() }),
         }])
@@ -255,6 +259,7 @@ fn show(host: &HostDetail) -> String {
         ("outcome", summary.outcome),
         ("reason", summary.reason),
         ("withheld", summary.withheld),
+        ("type", summary.instance_type),
         ("instance", summary.instance_id),
         ("network", format!("{network}  {}", host.network_config_version)),
         ("quarantine", quarantine),

@@ -61,6 +61,9 @@ pub(crate) struct Create {
     /// Machine id or name of the host, or `any` for a host that is Ready
     #[arg(long)]
     host: String,
+    /// Instance type that the host must have
+    #[arg(long = "type")]
+    instance_type: Option<String>,
     #[command(flatten)]
     network: NetworkArgs,
     /// The instance's own security group, instead of those of its VPCs
@@ -182,6 +185,7 @@ impl Create {
             machine_id: Some(common::MachineId { id: machine_id }),
             config: Some(config.clone()),
             metadata: Some(forge::Metadata { name: self.name.clone(), ..Default::default() }),
+            instance_type_id: self.instance_type.clone(),
             allow_unhealthy_machine: self.allow_unhealthy,
             ..Default::default()
         };
@@ -194,7 +198,9 @@ impl Create {
         // The controller may refuse a host that was allocated in the meantime; then the next one is tried.
         let mut refusals = Vec::new();
         for host in controller.hosts("").await? {
-            if host.state != "Ready" || !host.instance_id.is_empty() || (host.dpus == 0) != self.network.auto {
+            let is_free = host.state == "Ready" && host.instance_id.is_empty();
+            let is_of_type = self.instance_type.as_ref().is_none_or(|wanted| *wanted == host.instance_type);
+            if !is_free || !is_of_type || (host.dpus == 0) != self.network.auto {
                 continue;
             }
             match controller.forge.allocate_instance(request(host.machine_id)).await {
@@ -206,6 +212,7 @@ impl Create {
             }
         }
         Err(Failure::Refused(match refusals.as_slice() {
+            [] if self.instance_type.is_some() => "no host of that type is Ready and free".into(),
             [] => "no host is Ready and free".into(),
             some => format!("no Ready host is available: {}", some.join("; ")),
         }))

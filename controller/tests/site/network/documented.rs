@@ -41,6 +41,7 @@ fn made() -> ManagedHostNetworkConfigResponse {
         name: "host-1".into(),
         mac: String::new(),
         oob_macs: None,
+        instance_type: None,
         bmc: Bmc::default(),
         added_at: Timestamp::default(),
         desired_network_version: "V3-T1733950583707475".parse().unwrap(),

@@ -267,3 +267,25 @@ async fn what_others_fulfil_is_accepted_and_stays() {
     let refusal = change("#!/bin/sh").await.unwrap_err();
     assert_eq!(refusal.message(), "config.os.user_data: nobody on this site does that");
 }
+
+#[tokio::test]
+async fn an_instance_type_has_to_be_that_of_the_host() {
+    let database = Database::sqlite();
+    let (site, vpc) = crate::support::ready_site(&database).await;
+    // A known host gets a type, and a new one comes with it.
+    let mut hosts = crate::support::new_hosts(3);
+    hosts[1..].iter_mut().for_each(|host| host.instance_type = Some("gpu".into()));
+    site.add(&hosts).await;
+    site.acknowledge_all(3).await;
+    for (n, wanted, expected) in [
+        (1, "gpu", Err("instance_type_id: the host has no type, not `gpu`")),
+        (2, "cpu", Err("instance_type_id: the host has type `gpu`, not `cpu`")),
+        (2, "gpu", Ok("gpu")),
+        (3, "", Ok("gpu")),
+    ] {
+        let mut request = allocation(n, vec![interface(&vpc.prefixes[0])]);
+        request.instance_type_id = Some(wanted.into());
+        let answer = site.allocate(request).await;
+        assert_eq!(answer.as_ref().map(forge::Instance::instance_type_id).map_err(tonic::Status::message), expected);
+    }
+}
