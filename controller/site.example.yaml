@@ -44,6 +44,8 @@ network:
       tenant_leak_communities_accepted: false
       accepted_leaks_from_underlay: []
       allowed_anycast_prefixes: []
+    routing_profiles:             # with the same keys, for `sitectl vpc create --routing-profile`
+      closed: {leak_default_route_from_underlay: false}
 # Default login of BMCs; password, password_file, password_env or password_command: [program, argument].
 # bmc: {username: root, password_file: bmc-password}
 hosts:

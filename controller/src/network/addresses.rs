@@ -4,10 +4,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use ipnet::IpNet;
 
-use super::PoolError;
+use super::{PoolError, link::Attachment};
 use crate::{
     Timestamp,
-    store::{Address, AddressPool, Holdings, StoreError, Tx, Virtualization},
+    store::{Address, AddressPool, Holdings, StoreError, Tx},
 };
 
 /// Why no address was allocated.
@@ -50,10 +50,10 @@ pub(super) enum Usable {
 
 impl Usable {
     /// Those of a VPC's prefix.
-    pub(super) fn in_vpc(virtualization: Virtualization, prefix: IpNet) -> Self {
-        match virtualization {
-            Virtualization::Etv => Self::Hosts { without: gateway_of(prefix).into_iter().collect() },
-            Virtualization::Fnn => Self::LinkEnds,
+    pub(super) fn in_vpc(attachment: Attachment, prefix: IpNet) -> Self {
+        match attachment {
+            Attachment::Link => Self::LinkEnds,
+            shared => Self::Hosts { without: gateway_of(prefix).into_iter().chain(shared.svi(prefix)).collect() },
         }
     }
 

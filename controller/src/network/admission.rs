@@ -7,10 +7,10 @@ use proto::forge::{
     InstanceInterfaceConfig, InstanceNetworkConfig, InterfaceFunctionType, instance_interface_config::NetworkDetails,
 };
 
-use super::SiteNetwork;
+use super::{SiteNetwork, link::Attachment};
 use crate::{
     VpcPrefixId,
-    store::{PortFunction, Virtualization, Vpc, VpcPrefix},
+    store::{HostRecord, PortFunction, Vpc, VpcPrefix},
 };
 
 /// A checked interface of a tenant's config.
@@ -22,6 +22,10 @@ pub struct DesiredInterface {
     pub function: PortFunction,
     /// Prefix to allocate the address from.
     pub prefix: VpcPrefixId,
+    /// The field that names it.
+    pub field: &'static str,
+    /// Prefix to allocate an IPv6 address from, beside one of IPv4.
+    pub ipv6_prefix: Option<IpNet>,
     /// The address, if the tenant requests a certain one.
     pub address: Option<IpAddr>,
     /// The IPv6 address, if the tenant requests a certain one.
@@ -44,11 +48,13 @@ pub struct InterfaceFault {
     pub fault: String,
 }
 
+const PREFIX_FIELD: &str = "vpc_prefix_id";
+
 /// Virtual functions of a DPU, numbered from 0.
 const VIRTUAL_FUNCTIONS: u32 = 16;
 
-/// Reads the interfaces of a tenant's config for a host whose DPUs have the positions `dpus`. A host without DPUs has
-/// no interfaces: it stays in the site's own network.
+/// Reads the interfaces of a tenant's config for a host. A host without DPUs has no interfaces: it stays in
+/// the site's own network.
 ///
 /// A physical interface that names no device goes to the primary DPU if it is the only physical one. One that names a
 /// device goes to the DPU at the position of its number. A virtual one goes where its device says, or to the primary
@@ -61,17 +67,15 @@ pub fn desired_interfaces(
     config: &InstanceNetworkConfig,
     vpcs: &[Vpc],
     tenant: &str,
-    dpus: Option<&[u32]>,
+    host: &HostRecord,
 ) -> Result<Vec<DesiredInterface>, Vec<InterfaceFault>> {
-    let Some(dpus) = dpus else { return without_dpus(config) };
+    let Some(dpus) = &host.dpu_positions() else { return without_dpus(config) };
     let physical = |one: &&InstanceInterfaceConfig| one.function_type == InterfaceFunctionType::Physical as i32;
     let one_physical = config.interfaces.iter().filter(physical).count() <= 1;
-    let allowed_anycast = site.routed.as_ref().map_or(&[][..], |routed| &routed.profile.anycast_prefixes);
     let mut faults = Vec::new();
     let mut desired = Vec::new();
     for (place, interface) in config.interfaces.iter().enumerate() {
-        let mut check =
-            InterfaceCheck { interface, vpcs, tenant, dpus, one_physical, allowed_anycast, faults: Vec::new() };
+        let mut check = InterfaceCheck { interface, vpcs, tenant, dpus, one_physical, site, faults: Vec::new() };
         desired.extend(check.desired().map(|interface| (place, interface)));
         faults.extend(check.faults.into_iter().map(|(field, fault)| InterfaceFault {
             field: format!("config.network.interfaces[{place}].{field}"),
@@ -81,6 +85,7 @@ pub fn desired_interfaces(
     faults.extend(shared_ports(&desired));
     faults.extend(mixed_dpus(&desired, vpcs));
     faults.extend(shared_vlans(&desired, vpcs));
+    faults.extend(without_ipv4(&desired, vpcs, host));
     let of_all = [
         (config.auto, "auto", "is for hosts without DPUs"),
         (config.interfaces.is_empty() && !config.auto, "interfaces", "must name at least one interface"),
@@ -104,11 +109,20 @@ fn without_dpus(config: &InstanceNetworkConfig) -> Result<Vec<DesiredInterface>,
 /// Prefixes that a tenant's config names, without those that cannot be read.
 #[must_use]
 pub fn requested_prefixes(config: &InstanceNetworkConfig) -> Vec<VpcPrefixId> {
-    let id = |interface: &InstanceInterfaceConfig| match &interface.network_details {
-        Some(NetworkDetails::VpcPrefixId(id)) => id.value.parse().ok(),
-        _ => None,
-    };
-    config.interfaces.iter().filter_map(id).collect()
+    config.interfaces.iter().filter_map(|interface| named_network(interface)?.1.parse().ok()).collect()
+}
+
+/// The field in which an interface names its prefix or segment, and the id.
+fn named_network(interface: &InstanceInterfaceConfig) -> Option<(&'static str, &str)> {
+    match &interface.network_details {
+        Some(NetworkDetails::VpcPrefixId(id)) => Some((PREFIX_FIELD, &id.value)),
+        Some(NetworkDetails::SegmentId(id)) => Some(("segment_id", &id.value)),
+        None => interface.network_segment_id.as_ref().map(|id| ("network_segment_id", id.value.as_str())),
+    }
+}
+
+fn find(vpcs: &[Vpc], id: VpcPrefixId) -> Option<(&Vpc, &VpcPrefix)> {
+    vpcs.iter().find_map(|vpc| Some((vpc, vpc.live_prefixes().find(|prefix| prefix.id == id)?)))
 }
 
 /// One interface of a config, checked field by field.
@@ -119,8 +133,7 @@ struct InterfaceCheck<'a> {
     dpus: &'a [u32],
     /// The config has no other physical interface.
     one_physical: bool,
-    /// Prefixes that hosts in routed VPCs may announce.
-    allowed_anycast: &'a [IpNet],
+    site: &'a SiteNetwork,
     /// Fields with what is wrong with them.
     faults: Vec<(String, String)>,
 }
@@ -135,16 +148,26 @@ impl<'a> InterfaceCheck<'a> {
         let function = self.function();
         let dpu_position = self.dpu_position(function);
         let prefix = self.prefix_id();
-        let found = prefix.and_then(|id| self.prefix(id));
+        let found = prefix.and_then(|(field, id)| self.prefix(field, id));
         let net = found.map(|(_, prefix)| prefix.prefix);
-        let address = self.address("ip_address", self.interface.ip_address.as_deref(), net);
-        let ipv6 = found.and_then(|(_, prefix)| self.ipv6(prefix));
-        let routed = found.is_some_and(|(vpc, _)| vpc.virtualization == Virtualization::Fnn);
-        let anycast_prefixes = self.anycast_prefixes(routed);
+        let mut address = self.address("ip_address", self.interface.ip_address.as_deref(), net);
+        let mut ipv6_prefix = found.and_then(|(vpc, prefix)| self.ipv6_prefix(vpc, prefix));
+        let wanted = self.interface.ipv6_interface_config.as_ref().and_then(|ipv6| ipv6.ip_address.as_deref());
+        let mut ipv6 = self.address("ipv6_interface_config.ip_address", wanted, ipv6_prefix);
+        if let Some(IpNet::V6(_)) = net {
+            if address.zip(ipv6).is_some_and(|(one, other)| one != other) {
+                self.fault("ipv6_interface_config.ip_address", "differs from ip_address: the interface has only one");
+            }
+            (address, ipv6, ipv6_prefix) = (address.or(ipv6), None, None);
+        }
+        let anycast_prefixes = found.and_then(|(vpc, _)| self.anycast_prefixes(vpc));
+        let (field, prefix) = prefix?;
         Some(DesiredInterface {
             dpu_position,
             function: function?,
-            prefix: prefix?,
+            prefix,
+            field,
+            ipv6_prefix,
             address,
             ipv6,
             anycast_prefixes,
@@ -193,46 +216,48 @@ impl<'a> InterfaceCheck<'a> {
         position
     }
 
-    fn prefix_id(&mut self) -> Option<VpcPrefixId> {
-        const NO_SEGMENT: &str = "network segments are made from VPC prefixes: give vpc_prefix_id";
-        if self.interface.network_segment_id.as_ref().is_some_and(|id| !id.value.is_empty()) {
-            self.fault("network_segment_id", NO_SEGMENT);
-        }
-        let id = match &self.interface.network_details {
-            Some(NetworkDetails::VpcPrefixId(id)) => {
-                id.value.parse().map_err(|error| ("vpc_prefix_id", format!("{error}")))
-            }
-            Some(NetworkDetails::SegmentId(_)) => Err(("segment_id", NO_SEGMENT.to_owned())),
-            None => Err(("vpc_prefix_id", "is missing".to_owned())),
-        };
-        id.map_err(|(field, fault)| self.fault(field, fault)).ok()
-    }
-
-    fn prefix(&mut self, id: VpcPrefixId) -> Option<(&'a Vpc, &'a VpcPrefix)> {
-        let mut all = self.vpcs.iter().flat_map(|vpc| vpc.prefixes.iter().map(move |prefix| (vpc, prefix)));
-        let found = all.find(|(_, prefix)| prefix.id == id);
-        match found {
-            None => self.fault("vpc_prefix_id", format!("no VPC has prefix {id}")),
-            Some((vpc, _)) if vpc.tenant != self.tenant => {
-                self.fault("vpc_prefix_id", "belongs to a VPC of another tenant");
-            }
-            Some(_) => {}
-        }
-        found
-    }
-
-    /// An IPv6 prefix belongs to the segment of an IPv4 prefix, and has its id.
-    fn ipv6(&mut self, prefix: &VpcPrefix) -> Option<IpAddr> {
-        let wanted = self.interface.ipv6_interface_config.as_ref()?;
-        let Some(net) = prefix.ipv6 else {
-            self.fault("ipv6_interface_config", format!("prefix {} has no IPv6 addresses", prefix.prefix));
+    fn prefix_id(&mut self) -> Option<(&'static str, VpcPrefixId)> {
+        let Some((field, id)) = named_network(self.interface) else {
+            self.fault(PREFIX_FIELD, "is missing");
             return None;
         };
-        if wanted.vpc_prefix_id.as_ref().is_some_and(|id| id.value != prefix.id.to_string()) {
-            let fault = format!("must be that of the interface's prefix, {}, whose IPv6 prefix is {net}", prefix.id);
-            self.fault("ipv6_interface_config.vpc_prefix_id", fault);
+        if self.interface.network_segment_id.as_ref().is_some_and(|also| !["", id].contains(&also.value.as_str())) {
+            self.fault("network_segment_id", format!("differs from {field}: give only one of them"));
         }
-        self.address("ipv6_interface_config.ip_address", wanted.ip_address.as_deref(), Some(net))
+        id.parse().map(|id| (field, id)).map_err(|error| self.fault(field, format!("{error}"))).ok()
+    }
+
+    fn prefix(&mut self, field: &str, id: VpcPrefixId) -> Option<(&'a Vpc, &'a VpcPrefix)> {
+        let fault = match find(self.vpcs, id) {
+            None => format!("no VPC has {} {id}", if field == PREFIX_FIELD { "prefix" } else { "segment" }),
+            Some((vpc, _)) if vpc.tenant != self.tenant => "belongs to a VPC of another tenant".to_owned(),
+            Some((vpc, prefix)) if field != PREFIX_FIELD && Attachment::of(vpc, prefix) == Attachment::Link => {
+                format!("is a prefix of a routed VPC, not a segment: give it as {PREFIX_FIELD}")
+            }
+            found => return found,
+        };
+        self.fault(field, fault);
+        None
+    }
+
+    /// The IPv6 prefix of the interface's own prefix. A link with IPv4 can choose another one of its VPC.
+    fn ipv6_prefix(&mut self, vpc: &Vpc, own: &VpcPrefix) -> Option<IpNet> {
+        let Some(wanted) = &self.interface.ipv6_interface_config else { return own.ipv6 };
+        let has_links = |prefix: &VpcPrefix| Attachment::of(vpc, prefix) == Attachment::Link;
+        let chosen = match wanted.vpc_prefix_id.as_ref().filter(|id| id.value != own.id.to_string()) {
+            None => Ok(own),
+            Some(id) if has_links(own) && own.prefix.addr().is_ipv4() => {
+                let other = vpc.live_prefixes().find(|other| other.id.to_string() == id.value && has_links(other));
+                other.ok_or_else(|| "is no prefix of the interface's VPC".to_owned())
+            }
+            Some(_) => Err(format!("must be that of the interface's prefix, {}", own.id)),
+        };
+        let chosen = chosen.map_err(|fault| self.fault("ipv6_interface_config.vpc_prefix_id", fault)).ok()?;
+        let net = chosen.nets().find(|net| net.addr().is_ipv6());
+        if net.is_none() {
+            self.fault("ipv6_interface_config", format!("prefix {} has no IPv6 addresses", chosen.prefix));
+        }
+        net
     }
 
     fn address(&mut self, field: &str, text: Option<&str>, net: Option<IpNet>) -> Option<IpAddr> {
@@ -247,17 +272,18 @@ impl<'a> InterfaceCheck<'a> {
         Some(address)
     }
 
-    fn anycast_prefixes(&mut self, routed: bool) -> Option<Vec<IpNet>> {
+    fn anycast_prefixes(&mut self, vpc: &Vpc) -> Option<Vec<IpNet>> {
         let profile = self.interface.routing_profile.as_ref()?;
-        if !routed {
+        let Some(of_vpc) = self.site.profile_of(vpc) else {
             self.fault("routing_profile", "is for routed VPCs only");
-        }
+            return None;
+        };
         let mut allowed = Vec::new();
         for (place, entry) in profile.allowed_anycast_prefixes.iter().enumerate() {
             let field = format!("routing_profile.allowed_anycast_prefixes[{place}].prefix");
             match entry.prefix.parse::<IpNet>() {
                 // The DPU would ignore it.
-                Ok(prefix) if !self.allowed_anycast.iter().any(|allowed| allowed.contains(&prefix)) => {
+                Ok(prefix) if !of_vpc.anycast_prefixes.iter().any(|allowed| allowed.contains(&prefix)) => {
                     self.fault(&field, format!("{prefix} is in no prefix that the site lets hosts announce"));
                 }
                 Ok(prefix) => allowed.push(prefix),
@@ -279,10 +305,19 @@ fn shared_ports(desired: &[(usize, DesiredInterface)]) -> Vec<InterfaceFault> {
     again.map(fault).collect()
 }
 
-/// The virtualization of an interface's VPC, if there is such a VPC.
-fn kind(interface: &DesiredInterface, vpcs: &[Vpc]) -> Option<Virtualization> {
-    let mut all = vpcs.iter();
-    all.find(|vpc| vpc.prefixes.iter().any(|prefix| prefix.id == interface.prefix)).map(|vpc| vpc.virtualization)
+/// Interfaces with IPv6 only on DPUs with NICo's agent, which needs an IPv4 address for each.
+fn without_ipv4(desired: &[(usize, DesiredInterface)], vpcs: &[Vpc], host: &HostRecord) -> Vec<InterfaceFault> {
+    let fault = |(place, interface): &(usize, DesiredInterface)| {
+        let (_, prefix) = find(vpcs, interface.prefix)?;
+        let dpu = host.dpus.iter().find(|dpu| dpu.position == interface.dpu_position)?;
+        (prefix.prefix.addr().is_ipv6() && !host.observations.get(&dpu.id)?.is_of_own_agent()?).then(|| {
+            InterfaceFault {
+                field: format!("config.network.interfaces[{place}].{}", interface.field),
+                fault: "has IPv6 only, and this host needs IPv4".to_owned(),
+            }
+        })
+    };
+    desired.iter().filter_map(fault).collect()
 }
 
 /// Interfaces that an earlier one on the same DPU excludes.
@@ -295,7 +330,7 @@ fn excluded(
     for (before, (place, interface)) in desired.iter().enumerate() {
         let mut others = desired.iter().take(before).filter(|(_, other)| other.dpu_position == interface.dpu_position);
         if others.any(|(_, other)| excludes(other, interface)) {
-            let field = format!("config.network.interfaces[{place}].vpc_prefix_id");
+            let field = format!("config.network.interfaces[{place}].{}", interface.field);
             faults.push(InterfaceFault { field, fault: fault.to_owned() });
         }
     }
@@ -305,7 +340,8 @@ fn excluded(
 /// Interfaces that are bridged while others on their DPU are routed, or vice versa: a DPU supports only one kind at a
 /// time.
 fn mixed_dpus(desired: &[(usize, DesiredInterface)], vpcs: &[Vpc]) -> Vec<InterfaceFault> {
-    let differ = |one: &DesiredInterface, other: &DesiredInterface| kind(one, vpcs) != kind(other, vpcs);
+    let kind = |one: &DesiredInterface| find(vpcs, one.prefix).map(|(vpc, _)| vpc.virtualization);
+    let differ = |one: &DesiredInterface, other: &DesiredInterface| kind(one) != kind(other);
     excluded(desired, differ, "bridged and routed VPCs cannot share a DPU")
 }
 
@@ -313,7 +349,8 @@ fn mixed_dpus(desired: &[(usize, DesiredInterface)], vpcs: &[Vpc]) -> Vec<Interf
 /// DPU knows a host by the VLAN alone.
 fn shared_vlans(desired: &[(usize, DesiredInterface)], vpcs: &[Vpc]) -> Vec<InterfaceFault> {
     let share = |one: &DesiredInterface, other: &DesiredInterface| {
-        one.prefix == other.prefix && kind(one, vpcs) == Some(Virtualization::Etv)
+        one.prefix == other.prefix
+            && find(vpcs, one.prefix).is_some_and(|(vpc, prefix)| Attachment::of(vpc, prefix) != Attachment::Link)
     };
     excluded(desired, share, "another interface on this DPU has this prefix: a bridged VPC needs one prefix for each")
 }

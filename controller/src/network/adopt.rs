@@ -114,6 +114,9 @@ fn misfits_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
     if vpc.virtualization == Virtualization::Fnn && site.routed.is_none() {
         misfits.push(format!("fnn: is missing, but VPC `{name}` is routed"));
     }
+    if let Some(profile) = vpc.routing_profile.as_ref().filter(|_| site.profile_of(vpc).is_none()) {
+        misfits.push(format!("fnn.routing_profiles: `{profile}` is missing, but VPC `{name}` has it"));
+    }
     let routed = site.routed.as_ref();
     for vni in [vpc.vni].into_iter().chain(vpc.prefixes.iter().map(|segment| segment.vni)) {
         if !site.vnis.contains(&vni) {

@@ -8,6 +8,7 @@ use uuid::Uuid;
 use super::{
     AddressError, DesiredInterface, SiteNetwork,
     addresses::{Usable, give_address},
+    link::Attachment,
     pools::used_up,
 };
 use crate::{
@@ -39,7 +40,7 @@ pub async fn allocate_interfaces(
         let former = present.iter().find(|has| {
             has.dpu_position == want.dpu_position && has.function == want.function && has.prefix == want.prefix
         });
-        let usable = |net: IpNet| Usable::in_vpc(vpc.virtualization, net);
+        let usable = |net: IpNet| Usable::in_vpc(Attachment::of(vpc, prefix), net);
         let is_wanted = |has: &IpAddr, wanted: Option<IpAddr>| wanted.is_none_or(|wanted| wanted == *has);
         let address = match former.map(|has| has.address).filter(|has| is_wanted(has, want.address)) {
             Some(has) => has,
@@ -49,10 +50,10 @@ pub async fn allocate_interfaces(
             }
         };
         let former_ipv6 = former.and_then(|has| has.ipv6).filter(|has| is_wanted(has, want.ipv6));
-        let ipv6 = match (prefix.ipv6, former_ipv6) {
+        let ipv6 = match (want.ipv6_prefix, former_ipv6) {
             (None, _) => None,
-            (Some(_), Some(has)) => Some(has),
-            (Some(net), None) => {
+            (Some(net), Some(has)) if net.contains(&has) => Some(has),
+            (Some(net), _) => {
                 Some(give_address(tx, net, usable(net), want.ipv6, AddressPool::Instance, &owner, now).await?)
             }
         };

@@ -6,7 +6,8 @@ use ipnet::IpNet;
 use proto::{common, forge};
 
 use super::{
-    Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork, host_side,
+    Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork, host_sides,
+    link::Attachment,
     security::{group_of, own_group, wire_rule},
 };
 use crate::store::{
@@ -122,7 +123,7 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
 fn status_of(instance: &Instance) -> forge::InstanceStatus {
     let interface = |interface: &InstanceInterface| forge::InstanceInterfaceStatus {
         virtual_function_id: interface.function.virtual_function(),
-        addresses: [interface.address].iter().chain(&interface.ipv6).map(ToString::to_string).collect(),
+        addresses: interface.addresses().map(|address| address.to_string()).collect(),
         device: interface.device.clone(),
         device_instance: interface.device_instance,
         ..Default::default()
@@ -144,7 +145,9 @@ fn add_routing(response: &mut forge::ManagedHostNetworkConfigResponse, routed: &
     response.tenant_host_asn = routed.tenant_host_asn;
     response.site_global_vpc_vni = routed.site_global_vpc_vni;
     response.bgp_leaf_session_password = routed.leaf_session_password.clone();
-    response.routing_profile = Some(wire_profile(&routed.profile));
+    // Older agents read only this one.
+    let of_vpc = response.tenant_interfaces.first().and_then(|first| first.vpc_routing_profile.clone());
+    response.routing_profile = of_vpc.or_else(|| Some(wire_profile(&routed.profile)));
 }
 
 fn admin_interface(input: &DesiredInput<'_>) -> forge::FlatInterfaceConfig {
@@ -184,12 +187,13 @@ fn tenant_interface(
         PortFunction::Physical => forge::InterfaceFunctionType::Physical,
         PortFunction::Virtual(_) => forge::InterfaceFunctionType::Virtual,
     };
-    let side = host_side(vpc.virtualization, segment.prefix, interface.address);
+    let sides = host_sides(vpc, interface);
+    let ipv4 = sides.iter().find(|side| side.address.is_ipv4());
     let routed = input.site.routed.as_ref().filter(|_| vpc.virtualization == Virtualization::Fnn);
-    let ipv6 = segment.ipv6.zip(interface.ipv6).map(|(net, address)| forge::FlatInterfaceIpv6Config {
-        ip: address.to_string(),
-        interface_prefix: host_side(vpc.virtualization, net, address).gateway.to_string(),
-        svi_ip: None,
+    let ipv6 = sides.iter().find(|side| side.address.is_ipv6()).map(|side| forge::FlatInterfaceIpv6Config {
+        ip: side.address.to_string(),
+        interface_prefix: side.gateway.to_string(),
+        svi_ip: side.svi.map(|svi| svi.to_string()),
     });
     let peers: Vec<&Vpc> = input.vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
     Some(forge::FlatInterfaceConfig {
@@ -197,32 +201,32 @@ fn tenant_interface(
         virtual_function_id: interface.function.virtual_function(),
         vlan_id: interface.vlan.or(segment.vlan).unwrap_or_default().into(),
         vni: segment.vni,
-        gateway: side.gateway.to_string(),
-        ip: interface.address.to_string(),
-        prefix: side.prefix.to_string(),
+        gateway: ipv4.map(|side| side.gateway.to_string()).unwrap_or_default(),
+        ip: ipv4.map(|side| side.address.to_string()).unwrap_or_default(),
+        prefix: ipv4.map(|side| side.prefix.to_string()).unwrap_or_default(),
+        svi_ip: ipv4.and_then(|side| side.svi).map(|svi| svi.to_string()),
         fqdn: tenant_fqdn(input.site, instance, interface),
         booturl: input.site.boot_url.clone(),
-        interface_prefix: side.host.to_string(),
+        interface_prefix: ipv4.map(|side| side.host.to_string()).unwrap_or_default(),
         vpc_vni: vpc.vni,
         tenant_vrf_loopback_ip: interface.vrf_loopback.map(|loopback| loopback.to_string()),
-        vpc_routing_profile: routed.map(|routed| wire_profile(&routed.profile)),
+        vpc_routing_profile: input.site.profile_of(vpc).map(wire_profile),
         interface_routing_profile: interface.anycast_prefixes.as_ref().map(|prefixes| {
             forge::FlatInterfaceRoutingProfile { allowed_anycast_prefixes: prefixes.iter().map(wire_entry).collect() }
         }),
-        vpc_prefixes: vpc.prefixes.iter().flat_map(VpcPrefix::nets).map(|net| net.to_string()).collect(),
+        vpc_prefixes: vpc.live_prefixes().flat_map(VpcPrefix::nets).map(|net| net.to_string()).collect(),
         vpc_peer_prefixes: peers
             .iter()
-            .flat_map(|peer| &peer.prefixes)
+            .flat_map(|peer| peer.live_prefixes())
             .flat_map(VpcPrefix::nets)
             .map(|net| net.to_string())
             .collect(),
         vpc_peer_vnis: routed.iter().flat_map(|_| &peers).map(|peer| peer.vni).collect(),
         ipv6_interface_config: ipv6,
-        is_l2_segment: vpc.virtualization == Virtualization::Etv,
+        is_l2_segment: Attachment::of(vpc, segment) != Attachment::Link,
         mtu: input.site.mtu,
         network_security_group: group_of(instance, vpc, input.groups),
         internal_uuid: Some(common::Uuid { value: interface.internal_uuid.to_string() }),
-        ..Default::default()
     })
 }
 

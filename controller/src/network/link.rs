@@ -5,8 +5,34 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::addresses::gateway_of;
-use crate::store::Virtualization;
+use super::addresses::{after, gateway_of};
+use crate::store::{InstanceInterface, Virtualization, Vpc, VpcPrefix};
+
+/// How hosts are attached to a prefix.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Attachment {
+    /// They share a segment of a bridged VPC.
+    Bridged,
+    /// They share a segment of a routed VPC, in which DPUs have an address beside the gateway's.
+    RoutedSegment,
+    /// Each has a link of its own.
+    Link,
+}
+
+impl Attachment {
+    pub(super) fn of(vpc: &Vpc, prefix: &VpcPrefix) -> Self {
+        match (vpc.virtualization, &prefix.name) {
+            (Virtualization::Etv, _) => Self::Bridged,
+            (Virtualization::Fnn, Some(_)) => Self::RoutedSegment,
+            (Virtualization::Fnn, None) => Self::Link,
+        }
+    }
+
+    /// The DPUs' address beside the gateway's, if they need one.
+    pub(super) fn svi(self, prefix: IpNet) -> Option<IpAddr> {
+        gateway_of(prefix).and_then(after).filter(|_| self == Self::RoutedSegment)
+    }
+}
 
 /// The point-to-point link of a host's address. It starts with the DPU's address.
 fn link_of(address: IpAddr) -> IpNet {
@@ -16,27 +42,36 @@ fn link_of(address: IpAddr) -> IpNet {
 
 /// The network around a host's address, as the host sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HostSide {
+pub(crate) struct HostSide {
+    /// The host's address.
+    pub(crate) address: IpAddr,
     /// Address of the DPU, with the length of `prefix`.
-    pub gateway: IpNet,
+    pub(crate) gateway: IpNet,
+    /// Its second address in a segment of a routed VPC, likewise.
+    pub(crate) svi: Option<IpNet>,
     /// Prefix of the link.
-    pub prefix: IpNet,
+    pub(crate) prefix: IpNet,
     /// The host's part of it.
-    pub host: IpNet,
+    pub(crate) host: IpNet,
 }
 
-/// The network around an address of a VPC's prefix: its segment if the VPC is bridged, a link of its own if it is
-/// routed.
-#[must_use]
-pub fn host_side(virtualization: Virtualization, prefix: IpNet, address: IpAddr) -> HostSide {
-    match virtualization {
-        Virtualization::Etv => {
-            let gateway = gateway_of(prefix).unwrap_or_else(|| prefix.addr());
-            HostSide { gateway: IpNet::new_assert(gateway, prefix.prefix_len()), prefix, host: address.into() }
-        }
-        Virtualization::Fnn => {
-            let link = link_of(address);
-            HostSide { gateway: link, prefix: link, host: link }
+/// The networks around the addresses of an interface, IPv4 first; none if it is in another VPC.
+pub(crate) fn host_sides(vpc: &Vpc, interface: &InstanceInterface) -> Vec<HostSide> {
+    let Some(segment) = vpc.prefixes.iter().find(|prefix| prefix.id == interface.prefix) else { return Vec::new() };
+    let attachment = Attachment::of(vpc, segment);
+    let on_link = |address| {
+        let link = link_of(address);
+        HostSide { address, gateway: link, svi: None, prefix: link, host: link }
+    };
+    let in_segment = |(address, prefix): (IpAddr, IpNet)| {
+        let with_length = |own| IpNet::new_assert(own, prefix.prefix_len());
+        let gateway = with_length(gateway_of(prefix).unwrap_or_else(|| prefix.addr()));
+        HostSide { address, gateway, svi: attachment.svi(prefix).map(with_length), prefix, host: address.into() }
+    };
+    match attachment {
+        Attachment::Link => interface.addresses().map(on_link).collect(),
+        Attachment::Bridged | Attachment::RoutedSegment => {
+            interface.addresses().zip(segment.nets()).map(in_segment).collect()
         }
     }
 }

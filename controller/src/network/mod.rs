@@ -15,6 +15,7 @@ mod pool_use;
 mod pools;
 mod security;
 mod security_rules;
+mod segments;
 mod settings;
 mod vpc;
 mod vpc_holders;
@@ -28,13 +29,14 @@ pub(crate) use convergence::{NetworkVersions, first_unconverged, unconverged};
 pub(crate) use desired::networks_of;
 pub use desired::{DesiredInput, desired_config};
 pub use dpu_addresses::give_dpu_addresses;
-pub use link::{HostSide, host_side};
+pub(crate) use link::host_sides;
 pub(crate) use pool_use::{PoolUse, capacities, pool_uses};
 pub use pools::PoolError;
 pub use security::{
     SecurityGroupError, attach_security_group, check_security_group, delete_security_group, put_security_group,
 };
 pub(crate) use security_rules::parse_rules;
+pub(crate) use segments::{create_segment, delete_segment};
 pub use settings::{AdminSegment, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};
 pub(crate) use vpc::OPERATOR;
 pub use vpc::{VpcError, create_vpc, delete_vpc, peer_vpcs};

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use ipnet::IpNet;
 
-use super::{SiteNetwork, addresses::Usable};
+use super::{SiteNetwork, addresses::Usable, link::Attachment};
 use crate::store::{AddressPool, Holdings, Networks, NumberPool, PoolId, StoreError, Tx, Vpc};
 
 /// A pool, or the part of one that belongs to a VPC.
@@ -44,8 +44,9 @@ fn prefixes<'a>(site: &SiteNetwork, vpcs: impl Iterator<Item = &'a Vpc>) -> Vec<
     ];
     all.extend(site.routed.iter().map(|routed| own(AddressPool::VrfLoopback, routed.vrf_loopbacks, Vec::new())));
     all.extend(vpcs.flat_map(|vpc| {
-        vpc.prefixes.iter().flat_map(|prefix| prefix.nets()).map(move |net| {
-            let capacity = Usable::in_vpc(vpc.virtualization, net).capacity(net);
+        let nets = vpc.live_prefixes().flat_map(|prefix| prefix.nets().map(move |net| (prefix, net)));
+        nets.map(move |(prefix, net)| {
+            let capacity = Usable::in_vpc(Attachment::of(vpc, prefix), net).capacity(net);
             Prefix { pool: AddressPool::Instance, vpc: Some(vpc), net, capacity }
         })
     }));

@@ -1,11 +1,11 @@
 //! The site's network settings, from the site file.
 
-use std::{fmt, net::IpAddr, ops::RangeInclusive, str::FromStr};
+use std::{collections::BTreeMap, fmt, net::IpAddr, ops::RangeInclusive, str::FromStr};
 
 use ipnet::IpNet;
 use serde::Serialize;
 
-use crate::store::{SecurityRule, Virtualization};
+use crate::store::{SecurityRule, Virtualization, Vpc};
 
 /// Settings of the site for every DPU's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -71,6 +71,17 @@ pub struct RoutedVpcs {
     pub leaf_session_password: Option<String>,
     /// Which routes enter and leave VPCs.
     pub profile: RoutingProfile,
+    /// Profiles that VPCs can have instead, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub profiles: BTreeMap<String, RoutingProfile>,
+}
+
+impl SiteNetwork {
+    /// The routing profile of a VPC; `None` if it is bridged, or names one that the site does not have.
+    pub(crate) fn profile_of(&self, vpc: &Vpc) -> Option<&RoutingProfile> {
+        let routed = self.routed.as_ref().filter(|_| vpc.virtualization == Virtualization::Fnn)?;
+        vpc.routing_profile.as_ref().map_or(Some(&routed.profile), |name| routed.profiles.get(name))
+    }
 }
 
 impl fmt::Debug for RoutedVpcs {

@@ -1,12 +1,14 @@
 //! Creates, peers and deletes VPCs, and allocates their numbers.
 
+use std::net::IpAddr;
+
 use ipnet::IpNet;
 
 use super::{
     SiteNetwork,
     addresses::overlap,
     pools::{PoolError, next_number},
-    vpc_holders::{check_unused, hold_former_peer, instances_in},
+    vpc_holders::{check_unused, hold, instances_in},
 };
 use crate::{
     Timestamp, VpcId, VpcPrefixId,
@@ -43,6 +45,14 @@ pub enum VpcError {
         /// One of its instances.
         instance: String,
     },
+    /// Somebody has an address in a segment.
+    #[error("the segment is in use: {owner} holds address {address}")]
+    SegmentInUse {
+        /// One of its addresses.
+        address: IpAddr,
+        /// The instance, which the site may have forgotten.
+        owner: String,
+    },
     /// DPUs may still use its numbers and prefixes.
     #[error("VPC `{name}` is held: {why}")]
     Held {
@@ -77,8 +87,8 @@ pub enum VpcError {
     Store(#[from] StoreError),
 }
 
-/// Creates a VPC, with a VNI for its routes and one for the segment of each IPv4 prefix. An IPv6 prefix
-/// belongs to the segment of the prefix before it, whose hosts then have an address of each family.
+/// Creates a VPC, with a VNI for its routes and one for each segment. An IPv6 prefix right after an IPv4 prefix
+/// belongs to its segment, whose hosts then have an address of each family.
 ///
 /// # Errors
 /// If the name is taken, a prefix overlaps with another one, or a pool is used up.
@@ -94,19 +104,15 @@ pub async fn create_vpc(
     if virtualization == Virtualization::Fnn && site.routed.is_none() {
         return Err(VpcError::NotRouted(name.to_owned()));
     }
-    check_prefixes(site, prefixes)?;
-    for prefix in prefixes {
-        if let Some(with) = overlaps_with(tx, *prefix).await? {
-            return Err(VpcError::Overlap { prefix: *prefix, with });
-        }
-    }
+    check_free(tx, site, prefixes).await?;
     let mut vnis = Vec::new();
     let vni = next_number(tx, NumberPool::Vni, &site.vnis, &vnis).await?;
     vnis.push(vni);
-    let mut segments = Vec::new();
+    let mut segments: Vec<VpcPrefix> = Vec::new();
     for prefix in prefixes {
-        if let (IpNet::V6(_), Some(segment)) = (prefix, segments.last_mut()) {
-            let segment: &mut VpcPrefix = segment;
+        if let (IpNet::V6(_), Some(segment)) = (prefix, segments.last_mut())
+            && segment.nets().all(|net| net.addr().is_ipv4())
+        {
             segment.ipv6 = Some(*prefix);
             continue;
         }
@@ -116,6 +122,8 @@ pub async fn create_vpc(
             ipv6: None,
             vni: next_number(tx, NumberPool::Vni, &site.vnis, &vnis).await?,
             vlan: None,
+            name: None,
+            deleted: false,
         };
         vnis.push(segment.vni);
         segments.push(segment);
@@ -128,6 +136,7 @@ pub async fn create_vpc(
         vni,
         prefixes: segments,
         security_group: None,
+        routing_profile: None,
         peers: Vec::new(),
         created_at: now,
     };
@@ -148,8 +157,8 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
         true => tx.add_vpc_peering(one.id, other.id).await?,
         false => {
             tx.remove_vpc_peering(one.id, other.id).await?;
-            hold_former_peer(tx, one, other).await?;
-            hold_former_peer(tx, other, one).await?;
+            hold(tx, one, other).await?;
+            hold(tx, other, one).await?;
         }
     }
     let mut instances = instances_in(tx, one).await?;
@@ -198,16 +207,23 @@ pub async fn delete_vpc(tx: &mut Tx, vpc: &Vpc) -> Result<(), VpcError> {
     Ok(())
 }
 
-/// Checks the prefixes of a new VPC by themselves and against the site's own.
+/// Refuses new prefixes that are not usable, or overlap with something.
+pub(super) async fn check_free(tx: &mut Tx, site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError> {
+    check_prefixes(site, prefixes)?;
+    for prefix in prefixes {
+        if let Some(with) = overlaps_with(tx, *prefix).await? {
+            return Err(VpcError::Overlap { prefix: *prefix, with });
+        }
+    }
+    Ok(())
+}
+
+/// Checks new prefixes by themselves and against the site's own.
 fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError> {
     for (place, prefix) in prefixes.iter().enumerate() {
         let refuse = |fault| Err(VpcError::Prefix { prefix: *prefix, fault });
         if prefix.network() != prefix.addr() {
             return refuse("bits are set beyond the prefix length");
-        }
-        let before = place.checked_sub(1).and_then(|before| prefixes.get(before));
-        if matches!(prefix, IpNet::V6(_)) && !matches!(before, Some(IpNet::V4(_))) {
-            return refuse("an IPv6 prefix stands after the IPv4 prefix of its segment");
         }
         if prefix.hosts().take(2).count() < 2 {
             return refuse("it is too small for a gateway and a host");

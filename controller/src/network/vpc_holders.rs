@@ -62,11 +62,11 @@ pub(super) async fn instances_in(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Instance>
     Ok(instances)
 }
 
-/// Records that everything in `vpc` still holds its former `peer`, too.
-pub(super) async fn hold_former_peer(tx: &mut Tx, vpc: &Vpc, peer: &Vpc) -> Result<(), StoreError> {
+/// Records that everything in `vpc` holds `held`, until its DPUs run their desired versions.
+pub(super) async fn hold(tx: &mut Tx, vpc: &Vpc, held: &Vpc) -> Result<(), StoreError> {
     let mut addresses = AddressesIn::of(vpc);
-    while let Some(held) = addresses.next(tx).await? {
-        tx.add_vpc_holder(peer.id, &held.owner).await?;
+    while let Some(address) = addresses.next(tx).await? {
+        tx.add_vpc_holder(held.id, &address.owner).await?;
     }
     Ok(())
 }
@@ -77,9 +77,6 @@ pub(super) async fn hold_former_peer(tx: &mut Tx, vpc: &Vpc, peer: &Vpc) -> Resu
 /// [`VpcError::InUse`] or [`VpcError::Held`] with the first user.
 pub(super) async fn check_unused(tx: &mut Tx, vpc: &Vpc) -> Result<(), VpcError> {
     let held = |why: String| Err(VpcError::Held { name: vpc.name.clone(), why });
-    let forgotten = |address, owner: &str| {
-        held(format!("{owner}, which the site forgot, may still use {address}: free it once nothing does"))
-    };
     let (mut addresses, mut of_forgotten) = (AddressesIn::of(vpc), None);
     while let Some(address) = addresses.next(tx).await? {
         if let Some(instance) = instance_of(tx, &address.owner).await? {
@@ -88,24 +85,33 @@ pub(super) async fn check_unused(tx: &mut Tx, vpc: &Vpc) -> Result<(), VpcError>
         of_forgotten.get_or_insert(address);
     }
     if let Some(address) = of_forgotten {
-        return forgotten(address.address, &address.owner);
+        return held(forgotten(&address));
     }
+    holder(tx, vpc, "a peering with it ended").await?.map_or(Ok(()), held)
+}
+
+fn forgotten(Address { address, owner, .. }: &Address) -> String {
+    format!("{owner}, which the site forgot, may still use {address}: free it once nothing does")
+}
+
+/// Which recorded holder of a VPC may still run a configuration from before a `change`, in words for people.
+pub(super) async fn holder(tx: &mut Tx, vpc: &Vpc, change: &str) -> Result<Option<String>, StoreError> {
     for owner in tx.vpc_holders(vpc.id).await? {
         match instance_of(tx, &owner).await? {
             Some(instance) => {
                 let record = tx.host_record(&instance.host).await?;
                 if let Some(dpu) = unconfirmed(&instance, &record) {
-                    return held(format!("{dpu} has not confirmed that a peering with it ended"));
+                    return Ok(Some(format!("{dpu} has not confirmed that {change}")));
                 }
             }
             None => {
                 if let Some(address) = tx.addresses_of(&owner).await?.first() {
-                    return forgotten(address.address, &owner);
+                    return Ok(Some(forgotten(address)));
                 }
             }
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// A DPU that may still run a former configuration, in words for people.

@@ -202,6 +202,7 @@ fn routed(section: &Section<'_>) -> Option<RoutedVpcs> {
         "site_global_vpc_vni",
         "leaf_session_password",
         "routing_profile",
+        "routing_profiles",
     ]);
     let asns = range(section, "asn_pool", u32::MAX);
     let loopbacks = ipv4_prefix(section, "vrf_loopback_prefix");
@@ -211,6 +212,10 @@ fn routed(section: &Section<'_>) -> Option<RoutedVpcs> {
     let site_global_vpc_vni = section.value("site_global_vpc_vni");
     let site_global_vpc_vni = within(section, "site_global_vpc_vni", site_global_vpc_vni, 1..=MAX_VNI);
     let leaf_session_password = section.secret("leaf_session_password");
+    let profiles = section.section("routing_profiles").map(|all| {
+        let named = |name: &str| (name.to_owned(), all.section(name).map(|one| profile(&one)).unwrap_or_default());
+        all.keys().map(named).collect()
+    });
     let profile = section.section("routing_profile").map(|section| profile(&section)).unwrap_or_default();
     Some(RoutedVpcs {
         asns: asns?,
@@ -221,6 +226,7 @@ fn routed(section: &Section<'_>) -> Option<RoutedVpcs> {
         site_global_vpc_vni,
         leaf_session_password,
         profile,
+        profiles: profiles.unwrap_or_default(),
     })
 }
 

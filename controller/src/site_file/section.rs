@@ -85,6 +85,11 @@ impl<'a> Section<'a> {
         }
     }
 
+    /// Its keys, for a mapping of names.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
+        self.node.iter().map(|(key, _)| key.as_str())
+    }
+
     /// Whether one key has a value.
     pub(super) fn has(&self, key: &str) -> bool {
         self.get(key).is_some()

@@ -58,7 +58,7 @@ pub struct InstanceInterface {
     pub prefix: VpcPrefixId,
     /// Its address. On a routed interface, it is one of the two addresses of the link to the DPU.
     pub address: IpAddr,
-    /// Its IPv6 address, if its prefix has IPv6 addresses.
+    /// Its IPv6 address, if it has one of each family.
     #[serde(default)]
     pub ipv6: Option<IpAddr>,
     /// The DPU's loopback in the VPC's routing table, for a routed interface.
@@ -79,6 +79,11 @@ pub struct InstanceInterface {
 }
 
 impl InstanceInterface {
+    /// The host's addresses, IPv4 first.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = IpAddr> {
+        [self.address].into_iter().chain(self.ipv6)
+    }
+
     /// Whether the interface needs the address.
     #[must_use]
     pub fn uses(&self, address: IpAddr) -> bool {

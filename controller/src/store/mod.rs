@@ -58,6 +58,7 @@ mod site_notes;
 mod stats;
 mod touched;
 mod transaction;
+mod vpc_prefixes;
 mod vpcs;
 mod work_orders;
 mod writing;

@@ -37,6 +37,11 @@ pub struct Observation {
 }
 
 impl Observation {
+    /// Whether it is from this product's agent; `None` if the agent does not name its version.
+    pub(crate) fn is_of_own_agent(&self) -> Option<bool> {
+        self.agent_version.as_ref().map(|version| version.starts_with(proto::AGENT))
+    }
+
     /// Whether it says the same as an earlier one.
     pub(crate) fn repeats(&self, earlier: &Self) -> bool {
         let said = |seen: &Self| {

@@ -35,6 +35,8 @@ pub struct Vpc {
     pub prefixes: Vec<VpcPrefix>,
     /// Security group of its interfaces, except for instances that have their own.
     pub security_group: Option<String>,
+    /// Name of its routing profile, if not the site's default.
+    pub routing_profile: Option<String>,
     /// Peers: hosts of both VPCs can reach each other.
     pub peers: Vec<VpcId>,
     /// When it was created.
@@ -46,7 +48,7 @@ pub struct Vpc {
 pub struct VpcPrefix {
     /// Id.
     pub id: VpcPrefixId,
-    /// The addresses.
+    /// The addresses: IPv4, unless its hosts have IPv6 only.
     pub prefix: IpNet,
     /// Its IPv6 prefix, if its hosts also have IPv6 addresses.
     pub ipv6: Option<IpNet>,
@@ -54,6 +56,10 @@ pub struct VpcPrefix {
     pub vni: u32,
     /// VLAN id of the segment on all DPUs, if an earlier release gave it one.
     pub vlan: Option<u16>,
+    /// Its name, if it was added as a segment. That is a layer-2 segment in a routed VPC, too.
+    pub name: Option<String>,
+    /// Whether it is kept only until no DPU has it in its configuration.
+    pub deleted: bool,
 }
 
 /// How DPUs implement a VPC.
@@ -86,6 +92,13 @@ impl FromStr for Virtualization {
     }
 }
 
+impl Vpc {
+    /// Its prefixes and segments, without deleted ones.
+    pub(crate) fn live_prefixes(&self) -> impl Iterator<Item = &VpcPrefix> {
+        self.prefixes.iter().filter(|prefix| !prefix.deleted)
+    }
+}
+
 impl VpcPrefix {
     /// Its prefixes of both families.
     pub fn nets(&self) -> impl Iterator<Item = IpNet> {
@@ -99,9 +112,6 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Taken`] if its name, a prefix or a number is taken.
     pub async fn add_vpc(&mut self, vpc: &Vpc) -> Result<()> {
-        let refuse = |what: &'static str, id: String, error: sqlx::Error| {
-            if is_taken(&error) { StoreError::taken(what, id) } else { failed("adding a VPC")(error) }
-        };
         sqlx::query("INSERT INTO vpcs (id, name, tenant, virtualization, created_at) VALUES ($1, $2, $3, $4, $5)")
             .bind(vpc.id.to_string())
             .bind(&vpc.name)
@@ -110,25 +120,19 @@ impl Tx {
             .bind(micros(vpc.created_at))
             .execute(self.changing_vpc(vpc.id))
             .await
-            .map_err(|error| refuse("VPC name", vpc.name.clone(), error))?;
+            .map_err(|error| taken_or_failed("VPC name", &vpc.name, error))?;
         self.claim_number(NumberPool::Vni, vpc.vni, &vpc.id.to_string(), vpc.created_at).await?;
         for prefix in &vpc.prefixes {
-            let id = prefix.id.to_string();
-            sqlx::query("INSERT INTO vpc_prefixes (id, vpc_id, prefix, ipv6_prefix) VALUES ($1, $2, $3, $4)")
-                .bind(&id)
-                .bind(vpc.id.to_string())
-                .bind(prefix.prefix.to_string())
-                .bind(prefix.ipv6.map(|ipv6| ipv6.to_string()))
-                .execute(self.changing_vpc(vpc.id))
-                .await
-                .map_err(|error| refuse("VPC prefix", prefix.prefix.to_string(), error))?;
-            prefix.nets().for_each(|net| self.in_use.claimed(net));
-            self.claim_number(NumberPool::Vni, prefix.vni, &id, vpc.created_at).await?;
-            if let Some(vlan) = prefix.vlan {
-                self.claim_number(NumberPool::Vlan, vlan.into(), &id, vpc.created_at).await?;
-            }
+            self.add_vpc_prefix(vpc.id, prefix, vpc.created_at).await?;
         }
         Ok(())
+    }
+
+    /// Sets the routing profile of a VPC that has no instances yet.
+    pub(crate) async fn set_routing_profile(&mut self, vpc: VpcId, profile: &str) -> Result<()> {
+        let query =
+            sqlx::query("UPDATE vpcs SET routing_profile = $1 WHERE id = $2").bind(profile).bind(vpc.to_string());
+        query.execute(self.changing_vpc(vpc)).await.map(drop).map_err(failed("setting a routing profile"))
     }
 
     /// All VPCs by name.
@@ -218,6 +222,8 @@ impl Tx {
                     ipv6: row.parsed_if_any("ipv6_prefix")?,
                     vni: row.number("vni")?,
                     vlan: row.int_if_any("vlan")?.and_then(|vlan| u16::try_from(vlan).ok()),
+                    name: row.text_if_any("name")?,
+                    deleted: row.int("deleted")? != 0,
                 });
             }
         }
@@ -344,6 +350,10 @@ impl Tx {
     }
 }
 
+pub(super) fn taken_or_failed(what: &'static str, id: impl fmt::Display, error: sqlx::Error) -> StoreError {
+    if is_taken(&error) { StoreError::taken(what, id) } else { failed("adding a VPC")(error) }
+}
+
 fn read_vpc(row: &Row<'_>) -> Result<Vpc> {
     Ok(Vpc {
         id: row.parsed("id")?,
@@ -353,6 +363,7 @@ fn read_vpc(row: &Row<'_>) -> Result<Vpc> {
         vni: row.number("vni")?,
         prefixes: Vec::new(),
         security_group: row.text_if_any("security_group")?,
+        routing_profile: row.text_if_any("routing_profile")?,
         peers: Vec::new(),
         created_at: row.timestamp("created_at")?,
     })

@@ -182,5 +182,6 @@ fn vpc(place: usize) -> CreateVpcRequest {
         tenant_organization_id: tenant.to_owned(),
         prefixes: prefixes.iter().map(|&prefix| prefix.to_owned()).collect(),
         virtualization: virtualization.to_owned(),
+        ..CreateVpcRequest::default()
     }
 }

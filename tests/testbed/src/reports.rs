@@ -16,12 +16,13 @@ pub fn healthy(dpu: &MachineId) -> forge::DpuNetworkStatus {
 #[must_use]
 pub fn acknowledgement(dpu: &MachineId, config: &forge::ManagedHostNetworkConfigResponse) -> forge::DpuNetworkStatus {
     let instance = Some(config.instance_network_config_version.clone()).filter(|version| !version.is_empty());
+    let if_any = |text: &str| if text.is_empty() { Vec::new() } else { vec![text.to_owned()] };
     let interfaces = config.tenant_interfaces.iter().map(|interface| forge::InstanceInterfaceStatusObservation {
         function_type: interface.function_type,
         virtual_function_id: interface.virtual_function_id,
         mac_address: Some("02:00:5e:00:00:01".into()),
-        addresses: vec![interface.ip.clone()],
-        gateways: vec![interface.gateway.clone()],
+        addresses: if_any(&interface.ip),
+        gateways: if_any(&interface.gateway),
         internal_uuid: interface.internal_uuid.clone(),
         ..Default::default()
     });

@@ -153,8 +153,8 @@ impl ForgeService {
         let group = config.network_security_group_id.as_deref();
         check_security_group(tx, group, &tenant).await.map_err(from_group)?;
         let vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await.map_err(from_store)?;
-        let interfaces = desired_interfaces(site, &network, &vpcs, &tenant, record.dpu_positions().as_deref())
-            .map_err(|all| from_faults(&all))?;
+        let interfaces =
+            desired_interfaces(site, &network, &vpcs, &tenant, &record).map_err(|all| from_faults(&all))?;
         let interfaces = allocate_interfaces(tx, site, &vpcs, id, &interfaces, &[], now).await.map_err(from_address)?;
         let instance = Instance {
             id,

@@ -58,8 +58,7 @@ impl ForgeService {
                 return refuse(format!("a network update of instance {id} is under way"));
             }
             let record = tx.host_record(&instance.host).await.map_err(from_store)?;
-            let wanted = desired_interfaces(site, network, &vpcs, &tenant, record.dpu_positions().as_deref())
-                .map_err(|all| from_faults(&all))?;
+            let wanted = desired_interfaces(site, network, &vpcs, &tenant, &record).map_err(|all| from_faults(&all))?;
             let present = &instance.interfaces;
             let interfaces =
                 allocate_interfaces(&mut tx, site, &vpcs, id, &wanted, present, now).await.map_err(from_address)?;

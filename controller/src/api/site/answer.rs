@@ -1,8 +1,24 @@
-//! Errors of the store as gRPC statuses for operators.
+//! Errors of the store and invalid fields as gRPC statuses for operators.
+
+use std::fmt::Display;
 
 use tonic::Status;
 
 use crate::store::StoreError;
+
+/// Limit for names, in bytes.
+const LONGEST_NAME: usize = 63;
+
+pub(super) fn invalid(field: &str, fault: impl Display) -> Status {
+    Status::invalid_argument(format!("{field}: {fault}"))
+}
+
+pub(super) fn check_name(field: &str, text: &str) -> Result<(), Status> {
+    if text.is_empty() || text.len() > LONGEST_NAME || text.chars().any(char::is_control) {
+        return Err(invalid(field, format!("must have 1 to {LONGEST_NAME} bytes without control characters")));
+    }
+    Ok(())
+}
 
 /// The status for an error of the store.
 pub(super) fn from_store(error: StoreError) -> Status {

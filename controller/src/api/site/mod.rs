@@ -202,6 +202,17 @@ impl Site for SiteService {
         self.attach_group(request.into_inner()).await.map(Response::new)
     }
 
+    async fn create_segment(&self, request: Request<site::CreateSegmentRequest>) -> SiteResult<site::Segment> {
+        self.make_segment(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn delete_segment(
+        &self,
+        request: Request<site::DeleteSegmentRequest>,
+    ) -> SiteResult<site::DeleteSegmentResponse> {
+        self.remove_segment(request.into_inner()).await.map(Response::new)
+    }
+
     async fn get_instance_history(&self, request: Request<site::InstanceRef>) -> SiteResult<site::InstanceHistory> {
         self.instance_history(request.into_inner()).await.map(Response::new)
     }

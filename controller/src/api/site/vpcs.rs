@@ -1,47 +1,47 @@
-//! Creates, lists, deletes and peers VPCs.
+//! Creates, lists, deletes and peers VPCs, and adds and deletes their segments.
 
 use ipnet::IpNet;
 use proto::site;
 use tonic::Status;
 
-use super::{SiteService, answer::from_store};
+use super::{
+    SiteService,
+    answer::{check_name, from_store, invalid},
+};
 use crate::{
     Timestamp,
-    network::{VpcError, create_vpc, delete_vpc, peer_vpcs},
-    store::{Networks, Tx, Virtualization, Vpc},
+    network::{SiteNetwork, VpcError, create_segment, create_vpc, delete_segment, delete_vpc, peer_vpcs},
+    store::{Networks, Tx, Virtualization, Vpc, VpcPrefix},
 };
 
-/// Limits for the prefixes of a VPC, and for its name in bytes.
+/// Limit for the prefixes and segments of a VPC.
 const MAX_PREFIXES: usize = 64;
-const LONGEST_NAME: usize = 63;
 
 impl SiteService {
     pub(super) async fn make_vpc(&self, request: site::CreateVpcRequest) -> Result<site::Vpc, Status> {
-        let site = self.network.as_deref().ok_or_else(|| {
-            Status::failed_precondition("the site has no network settings: give a site file with `network`")
-        })?;
-        let invalid = |field: &str, fault: String| Status::invalid_argument(format!("{field}: {fault}"));
-        for (field, text) in [("name", &request.name), ("tenant_organization_id", &request.tenant_organization_id)] {
-            if text.is_empty() || text.len() > LONGEST_NAME || text.chars().any(char::is_control) {
-                return Err(invalid(field, format!("must have 1 to {LONGEST_NAME} bytes without control characters")));
-            }
-        }
+        let site = self.settings()?;
+        check_name("name", &request.name)?;
+        check_name("tenant_organization_id", &request.tenant_organization_id)?;
         if request.prefixes.is_empty() || request.prefixes.len() > MAX_PREFIXES {
             return Err(invalid("prefixes", format!("must be 1 to {MAX_PREFIXES}")));
         }
-        let prefix = |text: &String| {
-            text.parse::<IpNet>().map_err(|error| invalid("prefixes", format!("`{}`: {error}", text.escape_default())))
-        };
-        let prefixes = request.prefixes.iter().map(prefix).collect::<Result<Vec<_>, _>>()?;
+        let prefixes = parse_prefixes(&request.prefixes)?;
         let virtualization: Virtualization = match request.virtualization.as_str() {
             "" => site.virtualization,
             text => text.parse().map_err(|error| invalid("virtualization", error))?,
         };
         let mut tx = self.store.write().await.map_err(from_store)?;
         let tenant = &request.tenant_organization_id;
-        let vpc = create_vpc(&mut tx, site, &request.name, tenant, virtualization, &prefixes, Timestamp::now())
+        let mut vpc = create_vpc(&mut tx, site, &request.name, tenant, virtualization, &prefixes, Timestamp::now())
             .await
             .map_err(from_vpc)?;
+        if !request.routing_profile.is_empty() {
+            vpc.routing_profile = Some(request.routing_profile.clone());
+            if site.profile_of(&vpc).is_none() {
+                return Err(invalid("routing_profile", "needs a routed VPC, and a name in `fnn.routing_profiles`"));
+            }
+            tx.set_routing_profile(vpc.id, &request.routing_profile).await.map_err(from_store)?;
+        }
         tx.describe(format!("created VPC {}", vpc.name));
         tx.commit().await.map_err(from_store)?;
         Ok(view(vpc, &Networks::default()))
@@ -72,6 +72,57 @@ impl SiteService {
         tx.describe(format!("deleted VPC {}", vpc.name));
         tx.commit().await.map_err(from_store)
     }
+
+    pub(super) async fn make_segment(&self, request: site::CreateSegmentRequest) -> Result<site::Segment, Status> {
+        let (site, name) = (self.settings()?, &request.name);
+        check_name("name", name)?;
+        let nets = match parse_prefixes(&request.prefixes)?[..] {
+            [only] => (only, None),
+            [v4 @ IpNet::V4(_), v6 @ IpNet::V6(_)] | [v6 @ IpNet::V6(_), v4 @ IpNet::V4(_)] => (v4, Some(v6)),
+            _ => return Err(invalid("prefixes", "must be an IPv4 prefix, an IPv6 prefix, or one of each")),
+        };
+        let mut tx = self.store.write().await.map_err(from_store)?;
+        let vpc = known(&mut tx, &request.vpc).await?;
+        if vpc.prefixes.len() >= MAX_PREFIXES {
+            return Err(invalid("vpc", format!("has {MAX_PREFIXES} prefixes and segments already")));
+        }
+        let segment = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await.map_err(from_vpc)?;
+        tx.describe(format!("added segment {name} to VPC {}", vpc.name));
+        self.commit_for_tenants(tx).await?;
+        Ok(segment_view(&segment))
+    }
+
+    pub(super) async fn remove_segment(
+        &self,
+        request: site::DeleteSegmentRequest,
+    ) -> Result<site::DeleteSegmentResponse, Status> {
+        let mut tx = self.store.write().await.map_err(from_store)?;
+        let (vpc, wanted) = (known(&mut tx, &request.vpc).await?, request.segment);
+        let is_meant =
+            |one: &&VpcPrefix| one.name.as_ref().is_some_and(|name| *name == wanted || one.id.to_string() == wanted);
+        let missing = || Status::not_found(format!("VPC `{}` has no segment `{}`", vpc.name, wanted.escape_default()));
+        let segment = vpc.prefixes.iter().find(is_meant).ok_or_else(missing)?;
+        let held = delete_segment(&mut tx, &vpc, segment, Timestamp::now()).await.map_err(from_vpc)?;
+        // Asking again changes nothing while it is held.
+        if !segment.deleted || held.is_none() {
+            tx.describe(format!("deleted segment {wanted} of VPC {}", vpc.name));
+            self.commit_for_tenants(tx).await?;
+        }
+        Ok(site::DeleteSegmentResponse { held: held.unwrap_or_default() })
+    }
+
+    fn settings(&self) -> Result<&SiteNetwork, Status> {
+        self.network.as_deref().ok_or_else(|| {
+            Status::failed_precondition("the site has no network settings: give a site file with `network`")
+        })
+    }
+}
+
+fn parse_prefixes(texts: &[String]) -> Result<Vec<IpNet>, Status> {
+    let prefix = |text: &String| {
+        text.parse::<IpNet>().map_err(|error| invalid("prefixes", format!("`{}`: {error}", text.escape_default())))
+    };
+    texts.iter().map(prefix).collect()
 }
 
 /// The VPC that a request names by id or name.
@@ -85,9 +136,11 @@ fn from_vpc(error: VpcError) -> Status {
         VpcError::Store(error) => from_store(error),
         VpcError::Overlap { .. } => Status::already_exists(error.to_string()),
         VpcError::Prefix { .. } | VpcError::Unlike { .. } => Status::invalid_argument(error.to_string()),
-        VpcError::InUse { .. } | VpcError::Held { .. } | VpcError::NotRouted(_) | VpcError::Peered { .. } => {
-            Status::failed_precondition(error.to_string())
-        }
+        VpcError::InUse { .. }
+        | VpcError::SegmentInUse { .. }
+        | VpcError::Held { .. }
+        | VpcError::NotRouted(_)
+        | VpcError::Peered { .. } => Status::failed_precondition(error.to_string()),
         VpcError::Pool(_) => Status::resource_exhausted(error.to_string()),
     }
 }
@@ -103,14 +156,27 @@ fn view(vpc: Vpc, all: &Networks) -> site::Vpc {
         virtualization: vpc.virtualization.to_string(),
         peers,
         security_group: vpc.security_group.unwrap_or_default(),
+        routing_profile: vpc.routing_profile.unwrap_or_default(),
+        segments: vpc.prefixes.iter().filter(|prefix| prefix.name.is_some()).map(segment_view).collect(),
         prefixes: vpc
             .prefixes
             .into_iter()
+            .filter(|prefix| prefix.name.is_none())
             .map(|prefix| site::VpcPrefix {
                 id: prefix.id.to_string(),
                 prefix: prefix.prefix.to_string(),
                 ipv6_prefix: prefix.ipv6.map(|ipv6| ipv6.to_string()).unwrap_or_default(),
             })
             .collect(),
+    }
+}
+
+fn segment_view(segment: &VpcPrefix) -> site::Segment {
+    site::Segment {
+        id: segment.id.to_string(),
+        name: segment.name.clone().unwrap_or_default(),
+        prefixes: segment.nets().map(|net| net.to_string()).collect(),
+        vni: segment.vni,
+        deleted: segment.deleted,
     }
 }

@@ -15,6 +15,7 @@ mod pki;
 mod pool;
 mod rules;
 mod security_group;
+mod segment;
 mod transport;
 mod vpc;
 mod work;
@@ -54,6 +55,9 @@ enum Command {
     /// VPCs and their prefixes
     #[command(subcommand)]
     Vpc(vpc::VpcCommand),
+    /// Layer-2 segments that are added to VPCs
+    #[command(subcommand)]
+    Segment(segment::SegmentCommand),
     /// Which traffic of instances is permitted
     #[command(subcommand)]
     SecurityGroup(security_group::SecurityGroupCommand),
@@ -109,6 +113,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Host(command) => host::run(command, connect().await?, format).await,
         Command::Instance(command) => instance::run(command, connect().await?, format).await,
         Command::Vpc(command) => vpc::run(command, connect().await?, format).await,
+        Command::Segment(command) => segment::run(command, connect().await?, format).await,
         Command::SecurityGroup(command) => security_group::run(command, connect().await?, format).await,
         Command::Health(command) => health::run(command, connect().await?, format).await,
         Command::Dpu(command) => dpu::run(command, connect().await?, format).await,

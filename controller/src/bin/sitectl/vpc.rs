@@ -17,12 +17,15 @@ pub(crate) enum VpcCommand {
         /// Organization that owns it
         #[arg(long)]
         tenant: String,
-        /// Prefix in CIDR notation; may be repeated; an IPv6 prefix follows the IPv4 prefix of its segment
+        /// Prefix in CIDR notation; may be repeated; an IPv6 prefix right after an IPv4 prefix shares its segment
         #[arg(long = "prefix", value_name = "CIDR", required = true)]
         prefixes: Vec<String>,
         /// How its traffic is separated: `etv` or `fnn`
         #[arg(long, default_value = "")]
         virtualization: String,
+        /// For a routed VPC: one of `fnn.routing_profiles` in the site file
+        #[arg(long, default_value = "")]
+        routing_profile: String,
     },
     /// Every VPC with its VNI and prefixes
     List,
@@ -47,8 +50,9 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
     let failure = controller.failure();
     let site = &mut controller.site;
     match command {
-        VpcCommand::Create { name, tenant, prefixes, virtualization } => {
-            let request = CreateVpcRequest { name, tenant_organization_id: tenant, prefixes, virtualization };
+        VpcCommand::Create { name, tenant, prefixes, virtualization, routing_profile } => {
+            let request =
+                CreateVpcRequest { name, tenant_organization_id: tenant, prefixes, virtualization, routing_profile };
             let vpc = site.create_vpc(request).await.map_err(failure)?.into_inner();
             format.answer(&vpc, |vpc| list(std::slice::from_ref(vpc)))
         }
@@ -79,13 +83,14 @@ fn list(vpcs: &[Vpc]) -> String {
             vpc.tenant_organization_id.clone(),
             vpc.vni.to_string(),
             vpc.virtualization.clone(),
+            vpc.routing_profile.clone(),
             prefixes,
             vpc.peers.join(" "),
             vpc.id.clone(),
         ]
     };
     table(
-        ["VPC", "TENANT", "VNI", "VIRTUALIZATION", "PREFIXES", "PEERS", "ID"],
+        ["VPC", "TENANT", "VNI", "VIRTUALIZATION", "PROFILE", "PREFIXES", "PEERS", "ID"],
         vpcs.iter().map(row).collect(),
         "no VPCs",
     )

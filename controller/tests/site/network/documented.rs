@@ -116,8 +116,11 @@ fn documented_vpc() -> Vpc {
             ipv6: None,
             vni: 1_025_032,
             vlan: Some(16),
+            name: None,
+            deleted: false,
         }],
         security_group: None,
+        routing_profile: None,
         peers: vec![],
         created_at: Timestamp::default(),
     }

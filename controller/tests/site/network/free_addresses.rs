@@ -88,6 +88,8 @@ async fn give(tx: &mut Tx, vpc: &Vpc, instance: InstanceId) {
         dpu_position: 0,
         function: PortFunction::Physical,
         prefix: segment.id,
+        field: "vpc_prefix_id",
+        ipv6_prefix: segment.ipv6,
         address: None,
         ipv6: None,
         anycast_prefixes: None,

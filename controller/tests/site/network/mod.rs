@@ -8,6 +8,7 @@ mod places;
 mod pools;
 mod refused_allocations;
 mod security_groups;
+mod segments;
 mod updates;
 mod vlans;
 mod vpc_holders;

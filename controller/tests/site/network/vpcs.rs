@@ -57,16 +57,6 @@ async fn prefixes_that_overlap_or_are_malformed_are_refused(database: &Database)
         ("red", vec!["198.51.100.1/32"], "prefix 198.51.100.1/32: it is too small for a gateway and a host"),
         (
             "red",
-            vec!["2001:db8::/64"],
-            "prefix 2001:db8::/64: an IPv6 prefix stands after the IPv4 prefix of its segment",
-        ),
-        (
-            "red",
-            vec!["198.51.100.0/24", "2001:db8::/64", "2001:db8:1::/64"],
-            "prefix 2001:db8:1::/64: an IPv6 prefix stands after the IPv4 prefix of its segment",
-        ),
-        (
-            "red",
             vec!["198.51.100.0/24", "2001:db8::1/64"],
             "prefix 2001:db8::1/64: bits are set beyond the prefix length",
         ),

@@ -104,6 +104,14 @@ impl ManagedSite {
         Self::with_drain(hosts, state, 0).await
     }
 
+    /// Two free hosts whose DPUs run what they should, in any database.
+    pub(crate) async fn ready(database: &Database) -> Self {
+        let site = Self::of_pack(database.shared(), shipped_pack(), 2, "Ready", 0).await;
+        site.acknowledge_all(1).await;
+        site.acknowledge_all(2).await;
+        site
+    }
+
     /// These hosts, as they are, with the shipped rules. Power needs no time to drain.
     pub(super) async fn of_hosts(new: &[NewHost], vendors: Vec<VendorBmc>) -> Self {
         let database = Database::sqlite();

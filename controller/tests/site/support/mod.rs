@@ -118,6 +118,7 @@ network:
     tenant_host_asn: 65100
     leaf_session_password: leaf-secret
     routing_profile: {leak_default_route_from_underlay: true, allowed_anycast_prefixes: [203.0.113.0/24]}
+    routing_profiles: {closed: {route_target_imports: ['65001:7']}}
 hosts:
 "
     .to_owned();

@@ -161,6 +161,7 @@ impl Site {
             tenant_organization_id: TENANT.into(),
             prefixes: prefixes.iter().map(|&prefix| prefix.into()).collect(),
             virtualization: "etv".into(),
+            ..CreateVpcRequest::default()
         };
         Ok(self.operator()?.create_vpc(request).await?.into_inner())
     }

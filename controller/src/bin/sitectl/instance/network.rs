@@ -17,6 +17,9 @@ pub(crate) struct NetworkArgs {
     /// VPC prefix by id or CIDR
     #[arg(long, value_name = "ID|CIDR")]
     vpc_prefix: Option<String>,
+    /// Segment of the VPC for the physical function, by id or name; repeat it for virtual functions
+    #[arg(long = "segment", value_name = "SEGMENT", requires = "vpc", conflicts_with_all = ["vpc_prefix", "auto"])]
+    segments: Vec<String>,
     /// Adds a virtual function; may be repeated
     #[arg(long = "vf", value_name = "N", value_parser = clap::value_parser!(u32).range(0..16))]
     virtual_functions: Vec<u32>,
@@ -26,6 +29,9 @@ pub(crate) struct NetworkArgs {
     /// Its IPv6 address, in a VPC with IPv6; the site picks one if left out
     #[arg(long)]
     ipv6: Option<std::net::Ipv6Addr>,
+    /// Prefix that its IPv6 address is from, in a routed VPC with several
+    #[arg(long, value_name = "ID|CIDR", conflicts_with = "auto")]
+    ipv6_prefix: Option<String>,
     /// Leaves the host in the site's own network: for hosts without DPUs
     #[arg(long, conflicts_with_all = ["vpc", "vpc_prefix", "virtual_functions", "ip", "ipv6"])]
     pub(super) auto: bool,
@@ -43,23 +49,45 @@ impl NetworkArgs {
         let failure = controller.failure();
         let vpcs = controller.site.list_vpcs(site::ListVpcsRequest {}).await.map_err(failure)?.into_inner().vpcs;
         let (prefixes, owner) = self.prefixes(&vpcs)?;
-        Ok((self.interfaces(prefixes), Some(owner.to_owned())))
+        let mut network = self.interfaces(prefixes);
+        self.put_in_segments(&mut network.interfaces, &vpcs)?;
+        if let (Some(physical), Some(wanted)) = (network.interfaces.first_mut(), &self.ipv6_prefix) {
+            let value = find_prefix(&vpcs, wanted)?.0.id.clone();
+            physical.ipv6_interface_config.get_or_insert_default().vpc_prefix_id = Some(common::VpcPrefixId { value });
+        }
+        Ok((network, Some(owner.to_owned())))
+    }
+
+    fn put_in_segments(
+        &self,
+        interfaces: &mut [forge::InstanceInterfaceConfig],
+        vpcs: &[site::Vpc],
+    ) -> Result<(), Failure> {
+        if self.segments.len() > interfaces.len() {
+            return Err(Failure::Usage("each --segment after the first needs a --vf".to_owned()));
+        }
+        for (interface, wanted) in interfaces.iter_mut().zip(&self.segments) {
+            let found = self.find_vpc(vpcs)?.segments.iter().find(|one| [&one.id, &one.name].contains(&wanted));
+            let id = common::NetworkSegmentId { value: found.ok_or_else(|| missing("segment", wanted))?.id.clone() };
+            interface.network_details = Some(forge::instance_interface_config::NetworkDetails::SegmentId(id));
+        }
+        Ok(())
+    }
+
+    fn find_vpc<'a>(&self, vpcs: &'a [site::Vpc]) -> Result<&'a site::Vpc, Failure> {
+        let wanted = self.vpc.as_deref().unwrap_or_default();
+        vpcs.iter().find(|vpc| vpc.id == wanted || vpc.name == wanted).ok_or_else(|| missing("VPC", wanted))
     }
 
     /// The prefixes for the interfaces in their order, of which the last is for all further ones, and their owner.
     fn prefixes<'a>(&self, vpcs: &'a [site::Vpc]) -> Result<(&'a [site::VpcPrefix], &'a str), Failure> {
-        let missing = |what: &str, name: &str| Failure::NotFound(format!("no {what} `{name}`"));
         if let Some(wanted) = &self.vpc_prefix {
-            let mut all = vpcs.iter().flat_map(|vpc| vpc.prefixes.iter().map(move |prefix| (prefix, vpc)));
-            let found = all.find(|(prefix, _)| prefix.id == *wanted || prefix.prefix == *wanted);
-            let (prefix, vpc) = found.ok_or_else(|| missing("VPC prefix", wanted))?;
+            let (prefix, vpc) = find_prefix(vpcs, wanted)?;
             return Ok((std::slice::from_ref(prefix), &vpc.tenant_organization_id));
         }
-        let wanted = self.vpc.as_deref().unwrap_or_default();
-        let vpc =
-            vpcs.iter().find(|vpc| vpc.id == wanted || vpc.name == wanted).ok_or_else(|| missing("VPC", wanted))?;
+        let vpc = self.find_vpc(vpcs)?;
         let prefixes = match vpc.prefixes.as_slice() {
-            [] => return Err(Failure::Refused(format!("VPC `{wanted}` has no prefix"))),
+            [] => return Err(Failure::Refused(format!("VPC `{}` has no prefix", vpc.name))),
             [first, ..] if vpc.virtualization != BRIDGED => std::slice::from_ref(first),
             all => all,
         };
@@ -94,6 +122,16 @@ impl NetworkArgs {
         }
         forge::InstanceNetworkConfig { interfaces, auto: false }
     }
+}
+
+fn find_prefix<'a>(vpcs: &'a [site::Vpc], wanted: &str) -> Result<(&'a site::VpcPrefix, &'a site::Vpc), Failure> {
+    let mut all = vpcs.iter().flat_map(|vpc| vpc.prefixes.iter().map(move |prefix| (prefix, vpc)));
+    let found = all.find(|(one, _)| one.id == wanted || one.prefix == wanted || one.ipv6_prefix == wanted);
+    found.filter(|_| !wanted.is_empty()).ok_or_else(|| missing("VPC prefix", wanted))
+}
+
+fn missing(what: &str, name: &str) -> Failure {
+    Failure::NotFound(format!("no {what} `{name}`"))
 }
 
 #[cfg(test)]
@@ -133,6 +171,8 @@ mod tests {
             virtual_functions: vec![3, 0, 3],
             ip: None,
             ipv6: None,
+            ipv6_prefix: None,
+            segments: Vec::new(),
             auto: false,
         }
     }

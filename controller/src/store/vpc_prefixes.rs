@@ -1,0 +1,43 @@
+//! Adds and removes single prefixes and segments of VPCs.
+
+use super::{NumberPool, Result, Tx, VpcPrefix, vpcs::taken_or_failed};
+use crate::{Timestamp, VpcId};
+
+impl Tx {
+    /// Adds a prefix with its numbers.
+    pub(crate) async fn add_vpc_prefix(&mut self, vpc: VpcId, prefix: &VpcPrefix, now: Timestamp) -> Result<()> {
+        let id = prefix.id.to_string();
+        sqlx::query("INSERT INTO vpc_prefixes (id, vpc_id, prefix, ipv6_prefix, name) VALUES ($1, $2, $3, $4, $5)")
+            .bind(&id)
+            .bind(vpc.to_string())
+            .bind(prefix.prefix.to_string())
+            .bind(prefix.ipv6.map(|ipv6| ipv6.to_string()))
+            .bind(&prefix.name)
+            .execute(self.changing_vpc(vpc))
+            .await
+            .map_err(|error| taken_or_failed("VPC prefix", prefix.prefix, error))?;
+        prefix.nets().for_each(|net| self.in_use.claimed(net));
+        self.claim_number(NumberPool::Vni, prefix.vni, &id, now).await?;
+        if let Some(vlan) = prefix.vlan {
+            self.claim_number(NumberPool::Vlan, vlan.into(), &id, now).await?;
+        }
+        Ok(())
+    }
+
+    /// Marks a segment as deleted. It keeps its prefixes and numbers.
+    pub(crate) async fn mark_segment_deleted(&mut self, vpc: VpcId, segment: &VpcPrefix) -> Result<()> {
+        self.changing_vpc(vpc);
+        let mark = "UPDATE vpc_prefixes SET deleted = 1 WHERE id = $1";
+        self.run_all("deleting a segment", &[mark], &segment.id.to_string()).await.map(drop)
+    }
+
+    /// Removes a segment and releases its prefixes and numbers. The caller ensures that no DPU uses it.
+    pub(crate) async fn remove_segment(&mut self, vpc: VpcId, segment: &VpcPrefix) -> Result<()> {
+        let id = segment.id.to_string();
+        self.changing_vpc(vpc);
+        self.release_numbers(&id).await?;
+        self.run_all("removing a segment", &["DELETE FROM vpc_prefixes WHERE id = $1"], &id).await?;
+        segment.nets().for_each(|net| self.in_use.released(net));
+        Ok(())
+    }
+}
