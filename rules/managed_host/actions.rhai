@@ -49,6 +49,8 @@ action("dpf.acknowledge_reboot");
 action("nics.enable_astra");
 action("nics.use_tenant");
 action("nics.unlock");
+action("segments.prepare");
+action("segments.remove");
 action("infiniband.attach");
 action("infiniband.detach");
 action("nvlink.attach");

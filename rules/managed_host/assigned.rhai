@@ -7,7 +7,8 @@ state("Assigned/Init")
 
 state("Assigned/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
-    .pass("segments_ready")
+    .steps("prepare_segments").unless(|h| h.instance.deletion_requested)
+    .pass("segments_ready").unless(|h| h.instance.deletion_requested)
     .wait("Attaching the host to its tenant's InfiniBand")
         .when(|h| h.site.infiniband && !h.instance.deletion_requested && !h.done("infiniband.attach"))
         .does("infiniband.attach")
@@ -84,6 +85,7 @@ state("Assigned/Ready")
 // deletion does not interrupt it.
 state("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
+    .steps("prepare_segments")
     .pass("segments_ready")
     .go("Assigned/NetworkConfigUpdate/WaitingForConfigSynced").does("network.promote_update");
 
@@ -103,6 +105,7 @@ state("Assigned/NetworkConfigUpdate/ReleaseOldResources")
     .pass("managed_host_config_synced")
     .pass("instance_config_synced")
     .pass("no_blocking_health").or_fail()
+    .steps("remove_segments")
     .go("Assigned/Ready").does("network.release_old_resources");
 
 state("Assigned/Failed")
@@ -115,6 +118,17 @@ state("Assigned/Failed")
     .wait("What failed cannot be tried again alone").when(|h| h.requests.retry)
         .does("db.clear_request", #{ kind: "retry" })
     .wait("An operator is needed: force deletion, or a restart of the DPU reprovisioning");
+
+steps("prepare_segments")
+    .wait("Preparing the instance's network segments")
+        .when(|h| h.site.segment_service && h.instance.generated_segments > 0 && !h.done("segments.prepare"))
+        .does("segments.prepare");
+
+// After the DPUs have left them, and before another instance can get their addresses.
+steps("remove_segments")
+    .wait("Removing the instance's former network segments")
+        .when(|h| h.site.segment_service && h.instance.generated_segments > 0 && !h.done("segments.remove"))
+        .does("segments.remove");
 
 // A lock that was just set can need the restart that follows. DPUs whose BMCs the site does not know cannot be read.
 fn setup_is_lost(h) {

@@ -88,9 +88,9 @@ fn network_gates_are_passed_in_their_order() {
         ["Assigned", synced, "other_nics_synced", of_instance, health, uplink, "fabrics_synced"]
     );
     assert_eq!(asks("Assigned/WaitingForRebootToReady"), ["Assigned", health, uplink, "fail"]);
-    for update in ["WaitingForConfigSynced", "ReleaseOldResources"] {
-        assert_eq!(asks(&format!("Assigned/NetworkConfigUpdate/{update}")), ["Assigned", synced, of_instance, health]);
-    }
+    let update = |state| asks(&format!("Assigned/NetworkConfigUpdate/{state}"));
+    assert_eq!(update("WaitingForConfigSynced"), ["Assigned", synced, of_instance, health]);
+    assert_eq!(update("ReleaseOldResources"), ["Assigned", synced, of_instance, health, "wait"]);
 }
 
 #[test]

@@ -26,8 +26,9 @@ pub(crate) use by_hand::done_by_hand;
 pub(crate) use image::{ImagePlan, event_of_task, image_order};
 pub(crate) use journal::{Journal, PriorRun, Step, await_results};
 pub(crate) use registry::{
-    ActionSpec, FIND_SKU_MATCH, Kind, RESTART_DPU, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, is_for_service,
-    is_latest_suppression, is_suppression, known_actions, service_action_names, spec,
+    ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, RESTART_DPU, SUPPRESS_BMC_DHCP,
+    SUPPRESS_OOB_DHCP, is_for_service, is_latest_suppression, is_suppression, known_actions, service_action_names,
+    spec,
 };
 pub(crate) use remote::{BmcContext, NewPasswords, Progress, Remote};
 pub(crate) use target::is_of_dpu;

@@ -190,6 +190,8 @@ pub(crate) fn is_latest_suppression(record: &HostRecord, line: &store::Action) -
 
 /// Restarts the DPUs that an arm selects.
 pub(crate) const RESTART_DPU: &str = "redfish.restart_dpu";
+pub(crate) const PREPARE_SEGMENTS: &str = "segments.prepare";
+pub(crate) const REMOVE_SEGMENTS: &str = "segments.remove";
 /// A service looks for the SKU that fits the host.
 pub(crate) const FIND_SKU_MATCH: &str = "sku.find_match";
 
@@ -273,6 +275,8 @@ const ACTIONS: &[ActionSpec] = &[
     service("nics.enable_astra").stales(&[Host::astra_nics_enabled]),
     service("nics.use_tenant").stales(&[Host::other_nics_synced]),
     service("nics.unlock").stales(&[Host::supernics_unlocked]),
+    service(PREPARE_SEGMENTS),
+    service(REMOVE_SEGMENTS),
     service("infiniband.attach").stales(&[Instance::infiniband_synced]),
     service("infiniband.detach").stales(&[Instance::infiniband_detached]),
     service("nvlink.attach").stales(&[Instance::nvlink_synced]),

@@ -58,7 +58,7 @@ pub(crate) fn until_overdue(snapshot: &rules::Snapshot, rules: &rules::RuleSet) 
 pub(crate) fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rules::Snapshot {
     let found = Findings::of(record, &record.host.id);
     let dpus = record.dpus.iter().map(|dpu| machines::dpu(record, dpu, site)).collect();
-    let (mut requests, instance) = (requests::requests(record), requests::instance(record, &found));
+    let (mut requests, instance) = (requests::requests(record), requests::instance(record, &found, site));
     // Without a tenant, nobody has to approve.
     requests.host_reprovision_approved |= requests.host_reprovision && !instance.present;
     rules::Snapshot {

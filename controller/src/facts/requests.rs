@@ -3,6 +3,7 @@
 use super::{findings::Findings, journal};
 use crate::{
     Timestamp, act,
+    network::changing_links,
     store::{Event, EventKind, HostRecord, RequestKind},
 };
 
@@ -37,8 +38,7 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
     }
 }
 
-pub(super) fn instance(record: &HostRecord, found: &Findings<'_>) -> rules::Instance {
-    // The controller itself creates segments, without delay.
+pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::Site) -> rules::Instance {
     let facts = rules::Instance { segments_ready: true, phone_home_seen: true, ..found.area() };
     let Some(instance) = &record.instance else { return facts };
     let waits_for_home = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
@@ -52,6 +52,12 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>) -> rules::Inst
         network_update_pending: instance.network_update.is_some(),
         phone_home_seen: !waits_for_home || instance.phone_home_at.is_some(),
         network_version: Some(instance.desired_instance_version),
+        generated_segments: i64::try_from(changing_links(&record.host, instance).len()).unwrap_or(i64::MAX),
+        // The controller itself generates segments without delay.
+        segments_ready: !site.segment_service
+            || journal::of_host(record)
+                .get(act::PREPARE_SEGMENTS)
+                .is_some_and(|last| last.status == rules::ActionStatus::Done),
         ..facts
     }
 }

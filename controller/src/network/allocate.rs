@@ -86,6 +86,7 @@ pub async fn allocate_interfaces(
             address,
             ipv6,
             vrf_loopback,
+            in_added_segment: prefix.name.is_some(),
             vlan,
             anycast_prefixes: want.anycast_prefixes.clone(),
             internal_uuid: kept.map_or_else(Uuid::new_v4, |has| has.internal_uuid),

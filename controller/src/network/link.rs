@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::addresses::{after, gateway_of};
-use crate::store::{InstanceInterface, Virtualization, Vpc, VpcPrefix};
+use crate::store::{Host, Instance, InstanceInterface, Virtualization, Vpc, VpcPrefix};
 
 /// How hosts are attached to a prefix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,6 +38,20 @@ impl Attachment {
 fn link_of(address: IpAddr) -> IpNet {
     let length = if address.is_ipv4() { 31 } else { 127 };
     IpNet::new_assert(address, length).trunc()
+}
+
+/// Links of an instance that are about to come or go: all while its host is on the admin network, otherwise those that
+/// a network update adds, and once that is promoted those that it removes.
+pub(crate) fn changing_links(host: &Host, instance: &Instance) -> Vec<IpNet> {
+    fn links(interfaces: &[InstanceInterface]) -> impl Iterator<Item = IpNet> {
+        let routed = interfaces.iter().filter(|one| one.vrf_loopback.is_some() && !one.in_added_segment);
+        routed.flat_map(InstanceInterface::addresses).map(link_of)
+    }
+    if host.use_admin_network {
+        return links(&instance.interfaces).collect();
+    }
+    let of_update = instance.network_update.iter().flat_map(|update| links(&update.interfaces));
+    of_update.filter(|link| links(&instance.interfaces).all(|stays| stays != *link)).collect()
 }
 
 /// The network around a host's address, as the host sees it.

@@ -29,7 +29,7 @@ pub(crate) use convergence::{NetworkVersions, first_unconverged, unconverged};
 pub(crate) use desired::networks_of;
 pub use desired::{DesiredInput, desired_config};
 pub use dpu_addresses::give_dpu_addresses;
-pub(crate) use link::host_sides;
+pub(crate) use link::{changing_links, host_sides};
 pub(crate) use pool_use::{PoolUse, capacities, pool_uses};
 pub use pools::PoolError;
 pub use security::{

@@ -64,6 +64,9 @@ pub struct InstanceInterface {
     /// The DPU's loopback in the VPC's routing table, for a routed interface.
     #[serde(default)]
     pub vrf_loopback: Option<IpAddr>,
+    /// Whether it is in a segment that was added to its VPC.
+    #[serde(default)]
+    pub in_added_segment: bool,
     /// VLAN id of its segment on this DPU. `None` for an interface of an earlier release, which has that of its prefix.
     #[serde(default)]
     pub vlan: Option<u16>,

@@ -135,6 +135,19 @@ cases:
     facts: { state.path: Assigned/WaitingForDpaToBeReady }
     expect: { go: Assigned/WaitingForNetworkSegmentToBeReady }
 
+  - name: a service prepares the segments
+    facts:
+      state.path: Assigned/WaitingForNetworkSegmentToBeReady
+      site.segment_service: true
+      instance.generated_segments: 1
+    expect: { wait: Preparing, does: [segments.prepare] }
+  - name: a deleted instance needs no segments
+    facts:
+      state.path: Assigned/WaitingForNetworkSegmentToBeReady
+      site.segment_service: true
+      instance.generated_segments: 1
+      instance.deletion_requested: true
+    expect: { go: Assigned/WaitingForNetworkConfig }
   - name: segments not ready
     facts:
       state.path: Assigned/WaitingForNetworkSegmentToBeReady

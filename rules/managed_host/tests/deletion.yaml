@@ -267,6 +267,13 @@ cases:
     facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig }
     health: { dpu0_agent: {}, dpu1_agent: {} }
     expect: { wait: InfiniBand, does: [infiniband.detach] }
+  - name: a service removes the segments
+    facts:
+      state.path: Assigned/WaitingForNetworkReconfig
+      site.segment_service: true
+      instance.generated_segments: 1
+    health: { dpu0_agent: {}, dpu1_agent: {} }
+    expect: { wait: Removing, does: [segments.remove] }
   - name: InfiniBand still attached
     facts: { site.infiniband: true, state.path: Assigned/WaitingForNetworkReconfig, instance.infiniband_detached: "no", state.actions: { infiniband.detach: { status: done } } }
     health: { dpu0_agent: {}, dpu1_agent: {} }

@@ -12,7 +12,8 @@ use crate::{
     access::Caller,
     act::{self, JournalEntry, WorkFault},
     facts,
-    store::{Dpu, Finding, Host, HostRecord, Tx, WorkLease, WorkOrder, WorkResult},
+    network::changing_links,
+    store::{Dpu, Finding, Host, HostRecord, Instance, Tx, WorkLease, WorkOrder, WorkResult},
 };
 
 /// Length of a lease in seconds if the request names none.
@@ -233,16 +234,21 @@ pub(super) async fn shown(tx: &mut Tx, order: &WorkOrder, now: Timestamp) -> Res
     let host = tx.host(&order.host).await.map_err(from_store)?;
     let dpus = tx.dpus_of(&order.host).await.map_err(from_store)?;
     let missing = || Status::not_found(format!("there is no host `{}`", order.host));
-    Ok(view(order, &host.ok_or_else(missing)?, &dpus, now))
+    let instance = if names_segments(order) { tx.instance_on(&order.host).await.map_err(from_store)? } else { None };
+    Ok(view(order, &host.ok_or_else(missing)?, &dpus, instance.as_ref(), now))
 }
 
 /// The open orders of a host.
 pub(super) fn of_host(record: &HostRecord) -> Vec<site::WorkOrder> {
     let now = Timestamp::now();
-    record.work.iter().map(|order| view(order, &record.host, &record.dpus, now)).collect()
+    record.work.iter().map(|order| view(order, &record.host, &record.dpus, record.instance.as_ref(), now)).collect()
 }
 
-fn view(order: &WorkOrder, host: &Host, dpus: &[Dpu], now: Timestamp) -> site::WorkOrder {
+fn names_segments(order: &WorkOrder) -> bool {
+    order.end.is_none() && [act::PREPARE_SEGMENTS, act::REMOVE_SEGMENTS].contains(&order.line.name.as_str())
+}
+
+fn view(order: &WorkOrder, host: &Host, dpus: &[Dpu], instance: Option<&Instance>, now: Timestamp) -> site::WorkOrder {
     let entry = JournalEntry::of(&order.line);
     let is_open = |dpu: &&Dpu| entry.dpus.iter().any(|id| id == dpu.id.as_str() && !entry.is_done_for(id));
     let machine = |name: &str, id: &MachineId, mac: &str, bmc: &crate::store::Bmc| site::WorkMachine {
@@ -260,6 +266,7 @@ fn view(order: &WorkOrder, host: &Host, dpus: &[Dpu], now: Timestamp) -> site::W
         None => "offered".to_owned(),
     };
     let lease = order.lease.as_ref();
+    let links = instance.filter(|_| names_segments(order)).map(|instance| changing_links(host, instance));
     let host_machine = site::WorkMachine {
         oob_macs: host.oob_macs.clone().unwrap_or_default(),
         ..machine(&host.name, &host.id, &host.mac, &host.bmc)
@@ -280,6 +287,7 @@ fn view(order: &WorkOrder, host: &Host, dpus: &[Dpu], now: Timestamp) -> site::W
         progress: order.progress.clone(),
         ended_at: time(order.end.map(|end| end.at)),
         reason: order.line.error.clone(),
+        segments: links.iter().flatten().map(ToString::to_string).collect(),
         tells: tells(order).into_iter().map(str::to_owned).collect(),
     }
 }

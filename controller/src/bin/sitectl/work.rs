@@ -234,6 +234,7 @@ fn show(order: &WorkOrder, now: SystemTime) -> String {
         ("work", order.action.clone()),
         ("for", target(order)),
         ("arguments", arguments.collect::<Vec<_>>().join(" ")),
+        ("segments", order.segments.join(" ")),
         ("offered", format!("{}  ({})", clock(&order.offered_at), ago(&order.offered_at, now))),
         ("deadline", clock(&order.deadline)),
         ("state", state(order, now)),

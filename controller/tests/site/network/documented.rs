@@ -145,6 +145,7 @@ fn documented_instance(vpc: &Vpc) -> Instance {
             address: "192.168.98.11".parse().unwrap(),
             ipv6: None,
             vrf_loopback: None,
+            in_added_segment: false,
             vlan: None,
             anycast_prefixes: None,
             internal_uuid: uuid::Uuid::new_v4(),

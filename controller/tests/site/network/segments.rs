@@ -193,3 +193,40 @@ async fn a_vpc_has_the_routing_profile_that_it_names(database: &Database) {
     let error = adopt_settings(&site.store, &without, Timestamp::now()).await.unwrap_err().to_string();
     assert!(error.ends_with("fnn.routing_profiles: `closed` is missing, but VPC `blue` has it"), "{error}");
 }
+
+#[tokio::test]
+async fn a_service_prepares_and_removes_generated_segments() {
+    let database = Database::sqlite();
+    let site = ManagedSite::ready(&database).await;
+    let mut settings = crate::support::settings();
+    settings.site.segment_service = true;
+    let running = site.reconcile(settings);
+    // The links of the order, and the state and the addresses while it is open.
+    let serve = async |action: &str| {
+        site.until(1, action, |record| record.work.iter().any(|order| order.line.name == action)).await;
+        let orders = site.operators.list_work(Request::new(Default::default())).await.unwrap().into_inner().orders;
+        let links = orders.into_iter().find(|order| order.action == action).unwrap().segments;
+        let seen = [links.join(" "), site.state(1).await, site.instance_addresses().await.join(" ")];
+        site.event("work_done", &[("action", action)]).await.unwrap();
+        seen
+    };
+    let vpc = site.vpc_of(Fnn, "blue", &["10.1.0.0/24", "10.2.0.0/24"]).await;
+    let id = site.create_instance(1, &vpc).await;
+    assert_eq!(
+        serve("segments.prepare").await,
+        ["10.1.0.0/31", "Assigned/WaitingForNetworkSegmentToBeReady", "10.1.0.1"]
+    );
+    site.until_state(1, "Assigned/WaitingForNetworkConfig").await;
+    site.acknowledge_all(1).await;
+    site.until_state(1, "Assigned/Ready").await;
+
+    site.update(&id, instance_config(vec![interface(&vpc.prefixes[1])])).await.unwrap();
+    let (update, both) = (|state| format!("Assigned/NetworkConfigUpdate/{state}"), "10.1.0.1 10.2.0.1");
+    assert_eq!(serve("segments.prepare").await, ["10.2.0.0/31", &update("WaitingForNetworkSegmentToBeReady"), both]);
+    site.until_state(1, &update("WaitingForConfigSynced")).await;
+    site.acknowledge_all(1).await;
+    assert_eq!(serve("segments.remove").await, ["10.1.0.0/31", &update("ReleaseOldResources"), both]);
+    site.until_state(1, "Assigned/Ready").await;
+    assert_eq!(site.instance_addresses().await, ["10.2.0.1"]);
+    running.stop().await;
+}

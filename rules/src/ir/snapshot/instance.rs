@@ -23,7 +23,7 @@ area! {
             /// Desired version of the instance network config.
             #[serde(with = "super::values::version")]
             network_version: Option<ConfigVersion>,
-            /// Network segments generated for interfaces on VPC prefixes.
+            /// Segments generated for interfaces on prefixes of routed VPCs, as far as they are about to come or go.
             generated_segments: i64,
             /// All of them are ready.
             segments_ready: bool,

@@ -98,6 +98,8 @@ area! {
             dpf: Reported<bool>,
             /// No host has Dell's boot storage, so BMCs are not asked for it, and it is never erased.
             without_boss: bool,
+            /// A service prepares the links of routed interfaces before hosts get them, and removes them afterwards.
+            segment_service: bool,
             /// Install DPU images over Redfish with secure boot on.
             dpu_secure_boot: bool,
             /// Reset the BMC to factory settings when an instance is deleted.
