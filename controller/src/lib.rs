@@ -50,7 +50,7 @@ pub use config::{
     Timing, Tls, has_password,
 };
 pub use firmware::Catalogue;
-pub use ids::{InstanceId, VpcId, VpcPrefixId};
+pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use inventory::{AddedHosts, add_hosts};
 pub use listen::TlsFault;
 pub use reconcile::{BmcQuery, Evaluated, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler};
@@ -67,7 +67,7 @@ pub use types::Timestamp;
 mod tests {
     /// From the lowest to the highest.
     const ROOMS: [testbed::Room<'static>; 16] = [
-        ("ids", &["InstanceId", "VpcId", "VpcPrefixId"]),
+        ("ids", &["ExtensionServiceId", "InstanceId", "VpcId", "VpcPrefixId"]),
         (
             "config",
             &["Config", "ConfigError", "Access", "BmcAccess", "IssuerFiles", "NicoAgent", "OthersFulfil", "Tls"],

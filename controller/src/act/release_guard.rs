@@ -2,7 +2,10 @@
 //! confirmed that it no longer uses them. Rules wait for that; if they do not, the release is refused.
 
 use super::ActionError;
-use crate::{network::first_unconverged, store::HostRecord};
+use crate::{
+    network::{desired_services, first_unconverged},
+    store::HostRecord,
+};
 
 /// Refuses to release what the host's network used before its last change.
 ///
@@ -20,12 +23,19 @@ pub(super) fn check_former_network(record: &HostRecord) -> Result<(), ActionErro
     }
 }
 
-/// Refuses to release an instance while the tenant's network is still the DPUs' desired one.
+/// Refuses to release an instance while the tenant's network is still the DPUs' desired one, or a DPU may still run
+/// one of its extension services.
 ///
 /// # Errors
 /// [`ActionError::Held`], as above.
 pub(super) fn check_instance(record: &HostRecord) -> Result<(), ActionError> {
     check_former_network(record)?;
+    for desired in desired_services(&record.host, record.instance.as_ref()) {
+        if let Some((dpu, _)) = desired.unconfirmed(record) {
+            let why = format!("may still run extension service `{}`", desired.service.name);
+            return Err(ActionError::Held { dpu: dpu.name.clone(), why });
+        }
+    }
     match record.dpus.first() {
         Some(dpu) if record.instance.is_some() && !record.host.use_admin_network => {
             Err(ActionError::Held { dpu: dpu.name.clone(), why: "is still to run the tenant's network".to_owned() })

@@ -3,7 +3,7 @@
 use super::{findings::Findings, journal};
 use crate::{
     Timestamp, act,
-    network::changing_links,
+    network::{changing_links, desired_services},
     store::{Event, EventKind, HostRecord, RequestKind},
 };
 
@@ -41,6 +41,10 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
 pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::Site) -> rules::Instance {
     let facts = rules::Instance { segments_ready: true, phone_home_seen: true, ..found.area() };
     let Some(instance) = &record.instance else { return facts };
+    let services = desired_services(&record.host, Some(instance));
+    let confirmed = |removed: bool| {
+        services.iter().filter(|one| one.removed.is_some() == removed).all(|one| one.unconfirmed(record).is_none())
+    };
     let waits_for_home = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
     rules::Instance {
         present: true,
@@ -58,6 +62,9 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
             || journal::of_host(record)
                 .get(act::PREPARE_SEGMENTS)
                 .is_some_and(|last| last.status == rules::ActionStatus::Done),
+        extension_services: i64::try_from(services.len()).unwrap_or(i64::MAX),
+        extension_services_ready: confirmed(false).into(),
+        extension_services_terminated: confirmed(true).into(),
         ..facts
     }
 }

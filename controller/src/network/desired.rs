@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use proto::{common, forge};
 
 use super::{
-    Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork, host_sides,
+    DesiredService, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork, desired_services, host_sides,
     link::Attachment,
     security::{group_of, own_group, wire_rule},
 };
@@ -82,6 +82,10 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
         min_dpu_functioning_links: site.min_dpu_functioning_links,
         is_primary_dpu: dpu.primary(),
         datacenter_asn: site.datacenter_asn,
+        dpu_extension_services: desired_services(host, input.instance)
+            .into_iter()
+            .map(DesiredService::on_the_wire)
+            .collect(),
         network_security_policy_overrides: site.policy_overrides.iter().map(wire_rule).collect(),
         ..Default::default()
     };

@@ -7,7 +7,7 @@ use proto::{ConfigVersion, MachineId, forge};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Dpu, Finding, Parts, Result, StoreError, Tx,
+    Dpu, Finding, InstanceServices, Parts, Result, StoreError, Tx,
     batch::BatchStatement,
     error::failed,
     row::{Row, micros, to_json},
@@ -37,6 +37,8 @@ pub struct Instance {
     pub interfaces: Vec<InstanceInterface>,
     /// Live network update in progress.
     pub network_update: Option<NetworkUpdate>,
+    /// Its extension services, if it has ever had any.
+    pub services: Option<Box<InstanceServices>>,
     /// When it was created.
     pub created_at: Timestamp,
     /// When the tenant released it.
@@ -137,10 +139,13 @@ pub enum UpdateStage {
 }
 
 impl Instance {
-    /// Version of its extension services. It has none, so this never changes; but NICo's agent ignores an instance
-    /// without one.
+    /// Version of its extension services. NICo's agent ignores an instance without one, even if it has no services.
     pub(crate) fn extension_service_version(&self) -> ConfigVersion {
-        ConfigVersion::first(self.created_at.micros())
+        self.services.as_ref().map_or_else(|| ConfigVersion::first(self.created_at.micros()), |all| all.version)
+    }
+
+    fn stored_services(&self) -> Result<Option<String>> {
+        self.services.as_ref().map(|services| to_json("extension_services", services)).transpose()
     }
 
     /// Positions of the DPUs that must report the instance's network.
@@ -176,7 +181,8 @@ impl Instance {
 /// SQLite needs the `WHERE` to tell `ON CONFLICT` from a join.
 static ADD: BatchStatement = BatchStatement {
     text: "INSERT INTO instances (host_id, id, tenant, instance_type_id, config, metadata, config_version, \
-           network_version, interfaces, created_at) SELECT * FROM $rows WHERE TRUE ON CONFLICT DO NOTHING",
+           network_version, interfaces, extension_services, created_at) \
+           SELECT * FROM $rows WHERE TRUE ON CONFLICT DO NOTHING",
     doing: "adding an instance",
     refusal: Some(|host| StoreError::taken("the instance's id, or its host", host)),
 };
@@ -197,6 +203,7 @@ impl Tx {
             .text(instance.config_version)
             .text(instance.desired_instance_version)
             .text(to_json("interfaces", &instance.interfaces)?)
+            .text_if_any(instance.stored_services()?)
             .int(micros(instance.created_at));
         self.changing_only(&instance.host, Parts::INSTANCE).write(row).await
     }
@@ -239,15 +246,15 @@ impl Tx {
         rows.iter().map(|row| read_instance(&Row(row))).collect()
     }
 
-    /// Instances whose config names this security group, and perhaps others, oldest first.
+    /// Instances whose config names this security group or extension service, and perhaps others, oldest first.
     ///
     /// # Errors
     /// If the database fails.
-    pub(crate) async fn instances_naming(&mut self, group: &str) -> Result<Vec<Instance>> {
+    pub(crate) async fn instances_naming(&mut self, name: &str) -> Result<Vec<Instance>> {
         // Both databases have `REPLACE`, and it needs no escapes.
         let rows =
             sqlx::query("SELECT * FROM instances WHERE REPLACE(config, $1, '') <> config ORDER BY created_at, id")
-                .bind(to_json("config", &group)?)
+                .bind(to_json("config", &name)?)
                 .fetch_all(&mut *self.inner)
                 .await
                 .map_err(failed("listing instances"))?;
@@ -267,8 +274,8 @@ impl Tx {
         let update = instance.network_update.as_ref().map(|update| to_json("network_update", update)).transpose()?;
         let done = sqlx::query(
             "UPDATE instances SET config = $1, metadata = $2, config_version = $3, network_version = $4, \
-             interfaces = $5, network_update = $6, deletion_requested_at = $7, phone_home_at = $8 \
-             WHERE id = $9 AND config_version = $10 AND network_version = $11",
+             interfaces = $5, network_update = $6, deletion_requested_at = $7, phone_home_at = $8, \
+             extension_services = $9 WHERE id = $10 AND config_version = $11 AND network_version = $12",
         )
         .bind(to_json("config", &instance.config)?)
         .bind(to_json("metadata", &instance.metadata)?)
@@ -278,6 +285,7 @@ impl Tx {
         .bind(update)
         .bind(instance.deletion_requested_at.map(micros))
         .bind(instance.phone_home_at.map(micros))
+        .bind(instance.stored_services()?)
         .bind(instance.id.to_string())
         .bind(read_config_version.to_string())
         .bind(read_instance_version.to_string())
@@ -370,6 +378,7 @@ pub(super) fn read_instance(row: &Row<'_>) -> Result<Instance> {
         desired_instance_version: row.parsed("network_version")?,
         interfaces: row.json("interfaces")?,
         network_update: row.json_if_any("network_update")?,
+        services: row.json_if_any("extension_services")?,
         created_at: row.timestamp("created_at")?,
         deletion_requested_at: row.timestamp_if_any("deletion_requested_at")?,
         phone_home_at: row.timestamp_if_any("phone_home_at")?,

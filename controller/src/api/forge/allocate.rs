@@ -9,6 +9,7 @@ use tonic::Status;
 use super::{
     ForgeService,
     answer::{from_address, from_faults, from_group, from_store},
+    extension_services::{change_services, wanted_services},
     fields::{description, instance_id, invalid, machine_id, name, required_name},
     view,
     wishes::check_wishes,
@@ -152,11 +153,12 @@ impl ForgeService {
         let id = id.unwrap_or_else(InstanceId::random);
         let group = config.network_security_group_id.as_deref();
         check_security_group(tx, group, &tenant).await.map_err(from_group)?;
+        let services = wanted_services(tx, &config, &tenant, &record).await?;
         let vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await.map_err(from_store)?;
         let interfaces =
             desired_interfaces(site, &network, &vpcs, &tenant, &record).map_err(|all| from_faults(&all))?;
         let interfaces = allocate_interfaces(tx, site, &vpcs, id, &interfaces, &[], now).await.map_err(from_address)?;
-        let instance = Instance {
+        let mut instance = Instance {
             id,
             host,
             tenant,
@@ -167,10 +169,12 @@ impl ForgeService {
             desired_instance_version: ConfigVersion::first(now.micros()),
             interfaces,
             network_update: None,
+            services: None,
             created_at: now,
             deletion_requested_at: None,
             phone_home_at: None,
         };
+        change_services(&mut instance, services, now);
         tx.add_instance(&instance).await.map_err(from_store)?;
         tx.note_instance(&instance, "created", &caller.to_string(), now).await.map_err(from_store)?;
         let record = HostRecord { instance: Some(instance.clone()), ..record };

@@ -9,6 +9,7 @@ use tonic::Status;
 use super::{
     ForgeService,
     answer::from_store,
+    extension_services::drop_ended_services,
     fields::{dpu_id, instance_id, invalid, version},
     held::{Runs, hold},
     network_config::unknown,
@@ -59,6 +60,10 @@ impl ForgeService {
         }
         tx.put_observation(&observation).await.map_err(from_store)?;
         tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report }).await.map_err(from_store)?;
+        let services = record.instance.as_ref().and_then(|instance| instance.services.as_ref());
+        if services.is_some_and(|services| !services.removed.is_empty()) {
+            drop_ended_services(&mut tx, &dpu.host).await.map_err(from_store)?;
+        }
         tx.commit().await.map_err(from_store)?;
         self.dirty.mark(dpu.host.clone());
         Ok(())

@@ -3,6 +3,7 @@
 mod allocate;
 mod answer;
 mod dpu_status;
+mod extension_services;
 mod fields;
 mod find;
 mod health_reports;

@@ -7,6 +7,7 @@ use super::{
     ForgeService,
     allocate::{check_config, check_metadata},
     answer::{from_address, from_faults, from_group, from_store},
+    extension_services::{change_services, wanted_services},
     fields::{instance_id, invalid, version},
     find::known_instance,
     view,
@@ -67,6 +68,10 @@ impl ForgeService {
                     Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
             }
         }
+        if instance.config.dpu_extension_services != config.dpu_extension_services {
+            let record = tx.host_record(&instance.host).await.map_err(from_store)?;
+            change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);
+        }
         let metadata = metadata.unwrap_or_else(|| instance.metadata.clone());
         let changed = instance.config != config || instance.metadata != metadata;
         let (read_config_version, read_instance_version) = (instance.config_version, instance.desired_instance_version);
@@ -101,6 +106,7 @@ fn changed_fields(
         ("os", before.os != config.os),
         ("network", before.network != config.network),
         ("network_security_group_id", before.network_security_group_id != config.network_security_group_id),
+        ("dpu_extension_services", before.dpu_extension_services != config.dpu_extension_services),
         ("metadata", instance.metadata != *metadata),
     ];
     fields.into_iter().filter(|(_, differs)| *differs).map(|(field, _)| field).collect()

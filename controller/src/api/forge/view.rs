@@ -5,14 +5,16 @@ use rules::{Prevented, TenantState};
 
 use crate::{
     Judge,
-    network::{first_unconverged, host_sides},
+    network::{desired_services, first_unconverged, host_sides},
     store::{Dpu, HostRecord, Instance, InstanceInterface, Vpc},
 };
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied.
 pub(super) fn instance(instance: Instance, record: &HostRecord, vpcs: &[Vpc], judge: &Judge) -> forge::Instance {
     let pending = unsynced(&instance, record, judge);
-    let network_sync = if pending.is_none() { forge::SyncState::Synced } else { forge::SyncState::Pending } as i32;
+    let sync = |is_synced| if is_synced { forge::SyncState::Synced } else { forge::SyncState::Pending } as i32;
+    let network_sync = sync(pending.is_none());
+    let pending = pending.or_else(|| unconfirmed_service(&instance, record));
     let interfaces = instance.interfaces.iter().map(|interface| interface_status(&instance, interface, record, vpcs));
     let (state, details) = tenant_state(record, judge, pending.as_deref());
     forge::Instance {
@@ -24,7 +26,7 @@ pub(super) fn instance(instance: Instance, record: &HostRecord, vpcs: &[Vpc], ju
                 interfaces: interfaces.collect(),
                 configs_synced: network_sync,
             }),
-            configs_synced: network_sync,
+            configs_synced: sync(pending.is_none()),
         }),
         network_config_version: instance.desired_instance_version.to_string(),
         config_version: instance.config_version.to_string(),
@@ -36,7 +38,7 @@ pub(super) fn instance(instance: Instance, record: &HostRecord, vpcs: &[Vpc], ju
     }
 }
 
-/// State of an instance as its tenant sees it, with details if needed. It is never ready while its network is pending,
+/// State of an instance as its tenant sees it, with details if needed. It is never ready while a config is pending,
 /// whatever the rules say.
 fn tenant_state(record: &HostRecord, judge: &Judge, pending: Option<&str>) -> (forge::TenantState, String) {
     let (state, detail) = judge.tenant_sees(record);
@@ -76,6 +78,14 @@ fn unsynced(instance: &Instance, record: &HostRecord, judge: &Judge) -> Option<S
     }
     let told = judge.tenant_message(Prevented::Readiness, record)?;
     Some(if told.is_empty() { "the host is not healthy".to_owned() } else { told })
+}
+
+/// The first extension service that does not run or has not ended on all DPUs, in words for its tenant.
+fn unconfirmed_service(instance: &Instance, record: &HostRecord) -> Option<String> {
+    desired_services(&record.host, Some(instance)).into_iter().find_map(|desired| {
+        let (_, wait) = desired.unconfirmed(record)?;
+        Some(format!("extension service `{}` {wait}", desired.service.name))
+    })
 }
 
 /// Addresses are shown once the interface's DPU has confirmed the current version.

@@ -41,7 +41,7 @@ fn wishes(config: &forge::InstanceConfig) -> Vec<Wish> {
         network: _,
         network_security_group_id: _,
         infiniband,
-        dpu_extension_services,
+        dpu_extension_services: _,
         nvlink,
         spxconfig,
         power_profile,
@@ -53,7 +53,6 @@ fn wishes(config: &forge::InstanceConfig) -> Vec<Wish> {
         }
     };
     add("infiniband.ib_interfaces", None, encoded(infiniband.as_ref()));
-    add("dpu_extension_services.service_configs", None, encoded(dpu_extension_services.as_ref()));
     add("nvlink.gpu_configs", None, encoded(nvlink.as_ref()));
     add("spxconfig.spx_attachments", None, encoded(spxconfig.as_ref()));
     add("power_profile", None, power_profile.clone().unwrap_or_default().into_bytes());

@@ -7,6 +7,7 @@ mod answer;
 mod bmcs;
 mod dpus;
 mod explain;
+mod extension_services;
 mod follow;
 mod hosts;
 mod instances;
@@ -211,6 +212,24 @@ impl Site for SiteService {
         request: Request<site::DeleteSegmentRequest>,
     ) -> SiteResult<site::DeleteSegmentResponse> {
         self.remove_segment(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn put_extension_service(
+        &self,
+        request: Request<site::PutExtensionServiceRequest>,
+    ) -> SiteResult<site::ExtensionService> {
+        self.put_service(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn list_extension_services(
+        &self,
+        _: Request<site::ListExtensionServicesRequest>,
+    ) -> SiteResult<site::ListExtensionServicesResponse> {
+        self.services().await.map(Response::new)
+    }
+
+    async fn delete_extension_service(&self, request: Request<site::DeleteExtensionServiceRequest>) -> SiteResult<()> {
+        self.remove_service(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_instance_history(&self, request: Request<site::InstanceRef>) -> SiteResult<site::InstanceHistory> {

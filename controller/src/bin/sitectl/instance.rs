@@ -7,14 +7,14 @@ use std::{collections::HashMap, time::Duration};
 
 use proto::{common, forge, forge::TenantState, site};
 
-use crate::{connect::Controller, failure::Failure, output::Format};
+use crate::{connect::Controller, extension_service, failure::Failure, output::Format};
 use network::NetworkArgs;
 use view::View;
 
 #[derive(clap::Subcommand)]
 pub(crate) enum InstanceCommand {
     /// Allocates a host to a tenant
-    Create(Create),
+    Create(Box<Create>),
     /// Changes the network of an instance while it runs
     Update {
         /// Id or name of the instance, or the name of its host
@@ -24,6 +24,14 @@ pub(crate) enum InstanceCommand {
         /// The instance's own security group, or `none`; unchanged if left out
         #[arg(long)]
         security_group: Option<String>,
+    },
+    /// Replaces the extension services of an instance
+    Services {
+        /// Id or name of the instance, or the name of its host
+        instance: String,
+        /// All that it is to have, by default in their newest versions, or `none`
+        #[arg(value_name = "NAME[@VERSION]", required = true)]
+        services: Vec<String>,
     },
     /// Releases the host; its addresses are free once every DPU has confirmed it
     Delete {
@@ -69,6 +77,9 @@ pub(crate) struct Create {
     /// The instance's own security group, instead of those of its VPCs
     #[arg(long)]
     security_group: Option<String>,
+    /// Extension service for its DPUs, by default in its newest version; may be repeated
+    #[arg(long = "service", value_name = "NAME[@VERSION]")]
+    services: Vec<String>,
     /// Organization that gets the host; the VPC's if left out
     #[arg(long)]
     tenant: Option<String>,
@@ -95,21 +106,19 @@ pub(crate) async fn run(
         }
         InstanceCommand::Update { instance, network, security_group } => {
             let instance = find(&mut controller, &instance).await?;
-            let failure = controller.failure();
             let (network, _) = network.resolve(&mut controller).await?;
             let mut config = instance.config.clone().unwrap_or_default();
             config.network = Some(network);
             if let Some(group) = security_group {
                 config.network_security_group_id = Some(group).filter(|group| group != "none");
             }
-            let request = forge::InstanceConfigUpdateRequest {
-                instance_id: instance.id.clone(),
-                if_version_match: Some(instance.config_version.clone()),
-                config: Some(config),
-                metadata: instance.metadata.clone(),
-            };
-            let updated = controller.forge.update_instance_config(request).await.map_err(failure)?.into_inner();
-            format.answer(&view(&mut controller, updated).await?, View::text)
+            format.answer(&update(&mut controller, instance, config).await?, View::text)
+        }
+        InstanceCommand::Services { instance, services } => {
+            let instance = find(&mut controller, &instance).await?;
+            let mut config = instance.config.clone().unwrap_or_default();
+            config.dpu_extension_services = extension_service::resolve(&mut controller, &services).await?;
+            format.answer(&update(&mut controller, instance, config).await?, View::text)
         }
         InstanceCommand::Delete { instance, wait, timeout } => {
             let found = find(&mut controller, &instance).await?;
@@ -179,6 +188,7 @@ impl Create {
             }),
             network: Some(network),
             network_security_group_id: self.security_group.clone(),
+            dpu_extension_services: extension_service::resolve(controller, &self.services).await?,
             ..Default::default()
         };
         let request = |machine_id: String| forge::InstanceAllocationRequest {
@@ -217,6 +227,22 @@ impl Create {
             some => format!("no Ready host is available: {}", some.join("; ")),
         }))
     }
+}
+
+async fn update(
+    controller: &mut Controller,
+    instance: forge::Instance,
+    config: forge::InstanceConfig,
+) -> Result<View, Failure> {
+    let failure = controller.failure();
+    let request = forge::InstanceConfigUpdateRequest {
+        instance_id: instance.id,
+        if_version_match: Some(instance.config_version),
+        config: Some(config),
+        metadata: instance.metadata,
+    };
+    let updated = controller.forge.update_instance_config(request).await.map_err(failure)?.into_inner();
+    view(controller, updated).await
 }
 
 /// Repeats `step` until it returns a result or the time is up.

@@ -6,6 +6,7 @@ mod connect;
 mod dpu;
 mod events;
 mod explain;
+mod extension_service;
 mod failure;
 mod health;
 mod host;
@@ -61,6 +62,9 @@ enum Command {
     /// Which traffic of instances is permitted
     #[command(subcommand)]
     SecurityGroup(security_group::SecurityGroupCommand),
+    /// Pods that tenants can have on their DPUs
+    #[command(subcommand)]
+    ExtensionService(extension_service::ServiceCommand),
     /// Health reports by operators and tools on hosts and DPUs
     #[command(subcommand)]
     Health(health::HealthCommand),
@@ -115,6 +119,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Vpc(command) => vpc::run(command, connect().await?, format).await,
         Command::Segment(command) => segment::run(command, connect().await?, format).await,
         Command::SecurityGroup(command) => security_group::run(command, connect().await?, format).await,
+        Command::ExtensionService(command) => extension_service::run(command, connect().await?, format).await,
         Command::Health(command) => health::run(command, connect().await?, format).await,
         Command::Dpu(command) => dpu::run(command, connect().await?, format).await,
         Command::Work(command) => work::run(command, connect().await?, format).await,

@@ -153,6 +153,7 @@ fn documented_instance(vpc: &Vpc) -> Instance {
             device_instance: 0,
         }],
         network_update: None,
+        services: None,
         created_at: Timestamp::default(),
         deletion_requested_at: None,
         phone_home_at: None,

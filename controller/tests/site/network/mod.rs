@@ -2,6 +2,7 @@
 
 mod batches;
 mod documented;
+mod extension_services;
 mod free_addresses;
 mod instances;
 mod places;

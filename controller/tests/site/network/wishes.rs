@@ -94,7 +94,13 @@ fn wishes(blue: &Vpc, green: &Vpc) -> Vec<(Vec<(&'static str, Value)>, Answer)> 
         one("config.network_security_group_id", json!("web"), Compared(&["has no security group `web`"])),
         one("config.infiniband.ib_interfaces", json!([{}]), Refused),
         one("config.dpu_extension_services.service_configs.service_id", json!("dns"), Refused),
-        one("config.dpu_extension_services.service_configs.version", json!("V1-T1"), Refused),
+        (
+            vec![
+                ("config.dpu_extension_services.service_configs.version", json!("V1-T1")),
+                ("config.dpu_extension_services.service_configs.service_id", json!(uuid)),
+            ],
+            Refused,
+        ),
         one("config.nvlink.gpu_configs", json!([{}]), Refused),
         one("config.spxconfig.spx_attachments", json!([{}]), Refused),
         one("config.power_profile", json!("low"), Refused),

@@ -21,7 +21,6 @@ area! {
             phone_home_seen: bool,
         [Record]
             /// Desired version of the instance network config.
-            #[serde(with = "super::values::version")]
             network_version: Option<ConfigVersion>,
             /// Segments generated for interfaces on prefixes of routed VPCs, as far as they are about to come or go.
             generated_segments: i64,

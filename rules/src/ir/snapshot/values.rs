@@ -1,4 +1,4 @@
-//! Timestamps and config versions in snapshots. Rules see ages and orders of timestamps, never a clock.
+//! Timestamps in snapshots. Rules see ages and orders of timestamps, never a clock.
 
 use crate::ir::snapshot::dictionary::Value;
 
@@ -18,26 +18,4 @@ pub(super) fn age<'a>(now: Micros, since: Option<Micros>) -> Value<'a> {
 /// `timestamp` is known and strictly later than `than`.
 pub(super) fn after<'a>(timestamp: Option<Micros>, than: Micros) -> Value<'a> {
     Value::Bool(timestamp.is_some_and(|timestamp| timestamp > than))
-}
-
-/// Versions as text in the serialised form.
-pub(super) mod version {
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
-    use types::ConfigVersion;
-
-    pub(in crate::ir::snapshot) fn serialize<S: Serializer>(
-        version: &Option<ConfigVersion>,
-        serializer: S,
-    ) -> Result<S::Ok, S::Error> {
-        match version {
-            Some(version) => serializer.collect_str(version),
-            None => serializer.serialize_none(),
-        }
-    }
-
-    pub(in crate::ir::snapshot) fn deserialize<'de, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Option<ConfigVersion>, D::Error> {
-        Option::<String>::deserialize(deserializer)?.map(|text| text.parse().map_err(D::Error::custom)).transpose()
-    }
 }

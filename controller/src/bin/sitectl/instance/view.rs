@@ -23,6 +23,9 @@ pub(crate) struct View {
     /// The host's state, and what it waits for.
     host_state: String,
     synced: bool,
+    network_synced: bool,
+    /// Extension services, as `ID@VERSION`.
+    services: Vec<String>,
     config_version: String,
     network_config_version: String,
     interfaces: Vec<InterfaceView>,
@@ -73,6 +76,7 @@ impl View {
         let tenant = config.tenant.unwrap_or_default();
         let status = instance.status.unwrap_or_default();
         let network = status.network.clone().unwrap_or_default();
+        let services = config.dpu_extension_services.unwrap_or_default().service_configs;
         Self {
             id: instance.id.unwrap_or_default().value,
             name: instance.metadata.unwrap_or_default().name,
@@ -84,6 +88,8 @@ impl View {
             hostname: tenant.hostname.unwrap_or_default(),
             state,
             synced: status.configs_synced() == SyncState::Synced,
+            network_synced: network.configs_synced() == SyncState::Synced,
+            services: services.iter().map(|one| format!("{}@{}", one.service_id, one.version)).collect(),
             state_details: status.tenant.unwrap_or_default().state_details,
             config_version: instance.config_version,
             network_config_version: instance.network_config_version,
@@ -92,7 +98,7 @@ impl View {
     }
 
     pub(crate) fn text(&self) -> String {
-        let synced = if self.synced { "acknowledged by its DPUs" } else { "not acknowledged yet" };
+        let synced = if self.network_synced { "acknowledged by its DPUs" } else { "not acknowledged yet" };
         let head = fields(&[
             ("instance", self.id.clone()),
             ("name", self.name.clone()),
@@ -104,6 +110,7 @@ impl View {
             ("details", self.state_details.clone()),
             ("host state", self.host_state.clone()),
             ("network", format!("{}  {synced}", self.network_config_version)),
+            ("services", self.services.join(" ")),
         ]);
         let rows = self.interfaces.iter().map(|interface| {
             [
