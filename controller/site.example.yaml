@@ -27,6 +27,16 @@ network:
   # Rules for the traffic of all instances, which come before those of their security groups and look the same.
   policy_overrides: []            # e.g. [{direction: egress, action: deny, protocol: tcp, destination_ports: 25}]
   mtu: 9000
+  # If a gateway on each DPU intercepts traffic. `dpu-agent` routes to it, but does not set up its bridges.
+  # traffic_intercept:
+  #   vtep_prefix: 10.180.64.0/24   # one address per DPU
+  #   bridge_prefix: 10.255.0.0/29  # between HBN and the gateway, the same on each DPU
+  #   host_bridge: br-host
+  #   host_bridge_port: patch-br-host
+  #   vf_bridge: br-dpu
+  #   vf_bridge_port: patch-br-dpu
+  #   vf_bridge_sf: pf0dpu5
+  #   public_prefixes: []           # what the gateway may announce
   # For routed VPCs (fnn). If virtualization is fnn, admin needs vni, vpc_vni and svi, the DPUs' own address in it.
   fnn:
     asn_pool: {first: 4200000000, last: 4200009999}  # one AS number per DPU

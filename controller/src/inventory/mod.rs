@@ -100,7 +100,10 @@ pub(crate) async fn give_missing_addresses(
 ) -> Result<(), StoreError> {
     let (mut tx, known) = store.write_alone().await?;
     let lacks = |has: DpuNumbers| {
-        has.loopback.is_none() || has.admin_address.is_none() || (site.routed.is_some() && has.asn.is_none())
+        has.loopback.is_none()
+            || has.admin_address.is_none()
+            || (site.routed.is_some() && has.asn.is_none())
+            || (site.intercept.is_some() && has.intercept_vtep.is_none())
     };
     let mut dpus = Vec::new();
     for record in known.after("") {

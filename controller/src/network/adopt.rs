@@ -84,6 +84,9 @@ fn prefixes(site: &SiteNetwork) -> Vec<(AddressPool, IpNet, &'static str)> {
     all.extend(
         site.routed.iter().map(|routed| (AddressPool::VrfLoopback, routed.vrf_loopbacks, "fnn.vrf_loopback_prefix")),
     );
+    all.extend(
+        site.intercept.iter().map(|one| (AddressPool::InterceptVtep, one.vteps, "traffic_intercept.vtep_prefix")),
+    );
     all
 }
 
@@ -136,7 +139,9 @@ fn misfits_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
     for segment in &vpc.prefixes {
         misfits.extend(segment.vlan.and_then(|vlan| misfit_vlan(site, vlan, format_args!("VPC `{name}`"))));
         for net in segment.nets() {
-            for (_, prefix, what) in prefixes(site).into_iter().filter(|(_, prefix, _)| overlap(prefix, &net)) {
+            let bridge = site.intercept.iter().map(|one| (one.bridge_prefix, "traffic_intercept.bridge_prefix"));
+            let own = prefixes(site).into_iter().map(|(_, prefix, what)| (prefix, what)).chain(bridge);
+            for (prefix, what) in own.filter(|(prefix, _)| overlap(prefix, &net)) {
                 misfits.push(format!("{what}: {prefix} overlaps with {net} of VPC `{name}`"));
             }
         }

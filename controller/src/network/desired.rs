@@ -29,6 +29,8 @@ pub struct DesiredInput<'a> {
     pub admin_address: IpAddr,
     /// The DPU's AS number, in a site with routed VPCs.
     pub asn: Option<u32>,
+    /// Tunnel endpoint of its gateway, in a site that intercepts traffic.
+    pub intercept_vtep: Option<IpAddr>,
     /// The host's instance, if it has one.
     pub instance: Option<&'a Instance>,
     /// The instance's VPCs and their peers, or more.
@@ -86,6 +88,11 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
             .into_iter()
             .map(DesiredService::on_the_wire)
             .collect(),
+        traffic_intercept_config: site
+            .intercept
+            .as_ref()
+            .zip(input.intercept_vtep)
+            .map(|(all, vtep)| all.on_the_wire(vtep)),
         network_security_policy_overrides: site.policy_overrides.iter().map(wire_rule).collect(),
         ..Default::default()
     };

@@ -1,5 +1,5 @@
 //! Gives DPUs what they need before they can be configured: a loopback, an address of the host on the admin network, and
-//! an AS number if the site has routed VPCs.
+//! an AS number and a second tunnel endpoint if the site needs them.
 
 use proto::MachineId;
 
@@ -26,9 +26,10 @@ pub async fn give_dpu_addresses(
 ) -> Result<(), StoreError> {
     let admin = &site.admin;
     let not_for_hosts = [Some(admin.gateway), admin.svi].into_iter().flatten().collect();
-    for (pool, prefix, without) in
-        [(AddressPool::Loopback, site.loopbacks, Vec::new()), (AddressPool::Admin, admin.prefix, not_for_hosts)]
-    {
+    let mut pools =
+        vec![(AddressPool::Loopback, site.loopbacks, Vec::new()), (AddressPool::Admin, admin.prefix, not_for_hosts)];
+    pools.extend(site.intercept.iter().map(|intercept| (AddressPool::InterceptVtep, intercept.vteps, Vec::new())));
+    for (pool, prefix, without) in pools {
         let lacking = tx.without_address(pool, dpus).await?;
         let owners: Vec<&str> = lacking.iter().map(MachineId::as_str).collect();
         let given = give_addresses(tx, prefix, &Usable::Hosts { without }, pool, &owners, now).await?;

@@ -43,6 +43,7 @@ fn prefixes<'a>(site: &SiteNetwork, vpcs: impl Iterator<Item = &'a Vpc>) -> Vec<
         own(AddressPool::Admin, admin.prefix, [Some(admin.gateway), admin.svi].into_iter().flatten().collect()),
     ];
     all.extend(site.routed.iter().map(|routed| own(AddressPool::VrfLoopback, routed.vrf_loopbacks, Vec::new())));
+    all.extend(site.intercept.iter().map(|intercept| own(AddressPool::InterceptVtep, intercept.vteps, Vec::new())));
     all.extend(vpcs.flat_map(|vpc| {
         let nets = vpc.live_prefixes().flat_map(|prefix| prefix.nets().map(move |net| (prefix, net)));
         nets.map(move |(prefix, net)| {

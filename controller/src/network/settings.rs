@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, fmt, net::IpAddr, ops::RangeInclusive, str::Fro
 use ipnet::IpNet;
 use serde::Serialize;
 
+use super::TrafficIntercept;
 use crate::store::{SecurityRule, Virtualization, Vpc};
 
 /// Settings of the site for every DPU's configuration.
@@ -50,6 +51,9 @@ pub struct SiteNetwork {
     // Left out if there are none, so that settings from before keep their digest.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub policy_overrides: Vec<SecurityRule>,
+    /// Settings for a gateway on each DPU; `None` if the site has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub intercept: Option<TrafficIntercept>,
 }
 
 /// Additional settings for routed VPCs (FNN).

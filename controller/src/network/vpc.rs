@@ -230,6 +230,8 @@ fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError
         }
         let mut taken = vec![(site.loopbacks, "the site's loopbacks"), (site.admin.prefix, "the admin segment")];
         taken.extend(site.routed.iter().map(|routed| (routed.vrf_loopbacks, "the loopbacks within VPCs")));
+        let of_intercept = site.intercept.iter().flat_map(|intercept| [intercept.vteps, intercept.bridge_prefix]);
+        taken.extend(of_intercept.map(|net| (net, "the addresses for traffic interception")));
         if let Some((_, with)) = taken.iter().find(|(other, _)| overlap(other, prefix)) {
             return Err(VpcError::Overlap { prefix: *prefix, with: (*with).to_owned() });
         }

@@ -4,6 +4,7 @@
 mod firmware;
 mod host_spec;
 mod hosts;
+mod intercept;
 mod network;
 mod section;
 mod single;

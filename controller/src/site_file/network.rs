@@ -6,6 +6,7 @@ use ipnet::IpNet;
 use proto::site;
 
 use super::{
+    intercept,
     section::Section,
     single::{BootUrl, Domain, ipv4_prefix, range, within},
 };
@@ -61,6 +62,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         "mtu",
         "fnn",
         "policy_overrides",
+        "traffic_intercept",
     ]);
     let asn = within(section, "asn", section.required("asn"), ASNS);
     let loopbacks = ipv4_prefix(section, "loopback_prefix");
@@ -92,6 +94,9 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
     }
     check_prefixes(section, loopbacks, admin.as_ref(), routed.as_ref(), &route_servers);
     check_numbers(section, vnis.as_ref(), vlans.as_ref(), admin.as_ref(), routed.as_ref());
+    let own = [loopbacks, admin.as_ref().map(|admin| admin.prefix), routed.as_ref().map(|routed| routed.vrf_loopbacks)];
+    let taken = own.into_iter().flatten().chain(route_servers.iter().copied().map(IpNet::from)).collect();
+    let intercept = section.section("traffic_intercept").and_then(|section| intercept::read(&section, taken));
     Some(SiteNetwork {
         asn: asn?,
         datacenter_asn,
@@ -112,6 +117,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         mtu,
         routed,
         policy_overrides,
+        intercept,
     })
 }
 

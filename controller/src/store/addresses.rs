@@ -40,6 +40,8 @@ pub enum AddressPool {
     Instance,
     /// Loopback of a DPU within the routing table of an instance's VPC.
     VrfLoopback,
+    /// Tunnel endpoint of the gateway that intercepts traffic on a DPU.
+    InterceptVtep,
 }
 
 impl AddressPool {
@@ -50,6 +52,7 @@ impl AddressPool {
             Self::Admin => "admin",
             Self::Instance => "instance",
             Self::VrfLoopback => "vrf_loopback",
+            Self::InterceptVtep => "intercept_vtep",
         }
     }
 }
@@ -69,6 +72,7 @@ impl FromStr for AddressPool {
             "admin" => Ok(Self::Admin),
             "instance" => Ok(Self::Instance),
             "vrf_loopback" => Ok(Self::VrfLoopback),
+            "intercept_vtep" => Ok(Self::InterceptVtep),
             _ => Err(format!("unknown address pool `{text}`")),
         }
     }

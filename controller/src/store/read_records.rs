@@ -170,6 +170,7 @@ impl Tx {
             match row.parsed("pool")? {
                 AddressPool::Loopback => numbers.loopback = Some(row.parsed("address")?),
                 AddressPool::Admin => numbers.admin_address = Some(row.parsed("address")?),
+                AddressPool::InterceptVtep => numbers.intercept_vtep = Some(row.parsed("address")?),
                 AddressPool::Instance | AddressPool::VrfLoopback => {}
             }
             Ok(())

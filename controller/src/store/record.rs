@@ -48,6 +48,8 @@ pub struct DpuNumbers {
     pub admin_address: Option<IpAddr>,
     /// Its AS number, in a site with routed VPCs.
     pub asn: Option<u32>,
+    /// Tunnel endpoint of its gateway, in a site that intercepts traffic.
+    pub intercept_vtep: Option<IpAddr>,
     /// What it runs, if the site never assigned that.
     pub held: Option<HeldVersions>,
 }

@@ -137,7 +137,9 @@ impl Site {
                     instance.id.to_string() == held.owner
                         && instance.interfaces.iter().chain(update).any(|interface| interface.uses(held.address))
                 }),
-                AddressPool::Loopback | AddressPool::Admin => dpus.any(|dpu| dpu.id.as_str() == held.owner),
+                AddressPool::Loopback | AddressPool::Admin | AddressPool::InterceptVtep => {
+                    dpus.any(|dpu| dpu.id.as_str() == held.owner)
+                }
             };
             ensure!(owned, "{} is held by {}, which does not use it", held.address, held.owner);
         }

@@ -47,6 +47,9 @@ impl ForgeService {
         if site.routed.is_some() && numbers.asn.is_none() {
             return Err(Status::failed_precondition(format!("DPU {id} is known but has no AS number yet")));
         }
+        if site.intercept.is_some() && numbers.intercept_vtep.is_none() {
+            return Err(lacks(&id, "intercept_vtep"));
+        }
         let networks = cache.networks();
         let (vpcs, groups) = instance.map(|instance| networks_of(instance, &networks)).unwrap_or_default();
         // It names all that the configuration is made of; the site's settings change only with a restart.
@@ -60,6 +63,7 @@ impl ForgeService {
             loopback,
             admin_address,
             asn: numbers.asn,
+            intercept_vtep: numbers.intercept_vtep,
             instance,
             vpcs: &vpcs,
             groups: &groups,

@@ -64,6 +64,7 @@ fn made() -> ManagedHostNetworkConfigResponse {
         loopback: "192.168.96.36".parse().unwrap(),
         admin_address: "192.168.97.49".parse().unwrap(),
         asn: None,
+        intercept_vtep: None,
         instance: Some(&instance),
         groups: &[],
         vpcs: &[&vpc],
@@ -100,6 +101,7 @@ fn documented_site() -> SiteNetwork {
         mtu: None,
         routed: None,
         policy_overrides: Vec::new(),
+        intercept: None,
     }
 }
 

@@ -5,6 +5,7 @@ mod documented;
 mod extension_services;
 mod free_addresses;
 mod instances;
+mod intercept;
 mod places;
 mod pools;
 mod refused_allocations;

@@ -1,0 +1,51 @@
+//! The `network.traffic_intercept` part of the site file.
+
+use ipnet::IpNet;
+
+use super::{section::Section, single::ipv4_prefix};
+use crate::network::{TrafficIntercept, overlap};
+
+/// Linux allows 15 bytes for the name of a device.
+const LONGEST_DEVICE: usize = 15;
+
+/// `None` if something is missing, which is recorded. `taken` are the site's other prefixes.
+pub(super) fn read(section: &Section<'_>, mut taken: Vec<IpNet>) -> Option<TrafficIntercept> {
+    let prefixes = ["vtep_prefix", "bridge_prefix"];
+    let devices = ["host_bridge", "host_bridge_port", "vf_bridge", "vf_bridge_port"];
+    section.only(&[&prefixes[..], &devices, &["vf_bridge_sf", "public_prefixes"]].concat());
+    let [vteps, bridge_prefix] = prefixes.map(|key| {
+        let prefix = ipv4_prefix(section, key)?;
+        if let Some(other) = taken.iter().find(|other| overlap(other, &prefix)) {
+            section.fault(key, format_args!("overlaps with {other}"));
+        }
+        taken.push(prefix);
+        Some(prefix)
+    });
+    if bridge_prefix.is_some_and(|prefix| prefix.hosts().nth(2).is_none()) {
+        section.fault("bridge_prefix", "is too small for the bridge, HBN and the gateway");
+    }
+    let [host_bridge, vf_bridge] = ["host_bridge", "vf_bridge"].map(|key| device(section, key, LONGEST_DEVICE));
+    // Patch ports of Open vSwitch are no devices of Linux.
+    let [host_bridge_port, vf_bridge_port] = ["host_bridge_port", "vf_bridge_port"].map(|key| device(section, key, 63));
+    let vf_bridge_sf = device(section, "vf_bridge_sf", LONGEST_DEVICE - "_if".len());
+    let public_prefixes = section.list("public_prefixes");
+    Some(TrafficIntercept {
+        vteps: vteps?,
+        bridge_prefix: bridge_prefix?,
+        host_bridge: host_bridge?,
+        host_bridge_port: host_bridge_port?,
+        vf_bridge: vf_bridge?,
+        vf_bridge_port: vf_bridge_port?,
+        vf_bridge_sf: vf_bridge_sf?,
+        public_prefixes,
+    })
+}
+
+fn device(section: &Section<'_>, key: &str, longest: usize) -> Option<String> {
+    let name: String = section.required(key)?;
+    let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte));
+    if !is_plain || !(1..=longest).contains(&name.len()) {
+        section.fault(key, format_args!("must have 1 to {longest} letters, digits, `_`, `-` and `.`"));
+    }
+    Some(name)
+}
