@@ -9,7 +9,8 @@ use super::{
 use crate::{
     Timestamp,
     store::{
-        AppliedReport, ApplyMode, Finding, FindingId, HealthAlert, HealthReport, HostRecord, Origin, RequestKind, Tx,
+        AppliedReport, ApplyMode, Finding, FindingId, HealthAlert, HealthReport, HostRecord, Origin, RELEASED,
+        RequestKind, Tx,
     },
 };
 
@@ -98,7 +99,7 @@ impl Rows {
             // A host whose instance was removed already has nothing to release.
             Self::ReleaseInstance => {
                 if let Some(instance) = &record.instance {
-                    tx.note_instance(instance, "released", RULES, now).await?;
+                    tx.note_instance(instance, RELEASED, RULES, now).await?;
                     tx.release_instance(instance.id).await?;
                 }
             }

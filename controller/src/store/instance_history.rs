@@ -1,11 +1,15 @@
 //! What tenants asked of their instances, and what else changed those. It outlives the instance.
 
-use proto::{ConfigVersion, forge};
+use std::net::IpAddr;
+
+use proto::{ConfigVersion, MachineId, forge};
+use sqlx::AssertSqlSafe;
 
 use super::{
-    Instance, Result, Tx,
+    Instance, InstanceInterface, Result, Tx,
     batch::BatchStatement,
     error::failed,
+    many::{CHUNK, places},
     row::{Row, micros, to_json},
 };
 use crate::{InstanceId, Timestamp};
@@ -13,9 +17,16 @@ use crate::{InstanceId, Timestamp};
 /// Entries kept for all instances that a host has had.
 const KEPT: i64 = 100;
 
+/// The cause of an instance's last entry.
+pub(crate) const RELEASED: &str = "released";
+
 /// One entry of an instance's history.
 #[derive(Debug, Clone, PartialEq)]
 pub struct InstanceChange {
+    /// The instance.
+    pub instance: InstanceId,
+    /// Its host.
+    pub host: MachineId,
     /// When.
     pub at: Timestamp,
     /// What happened, for people.
@@ -28,11 +39,13 @@ pub struct InstanceChange {
     pub desired_instance_version: ConfigVersion,
     /// The config from then on, without its operating system, which can contain the tenant's secrets.
     pub config: forge::InstanceConfig,
+    /// The addresses of its interfaces in this network version.
+    pub addresses: Vec<IpAddr>,
 }
 
 static ADD: BatchStatement = BatchStatement {
     text: "INSERT INTO instance_history \
-           (host_id, instance_id, at, cause, author, config_version, network_version, config, number) \
+           (host_id, instance_id, at, cause, author, config_version, network_version, config, addresses, number) \
            SELECT given.*, COALESCE((SELECT MAX(number) FROM instance_history WHERE host_id = column1), 0) + 1 \
            FROM $rows",
     doing: "writing an instance's history",
@@ -60,6 +73,7 @@ impl Tx {
         now: Timestamp,
     ) -> Result<()> {
         let config = forge::InstanceConfig { os: None, ..instance.config.clone() };
+        let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
         let entry = ADD
             .row(&instance.host)
             .text(instance.id)
@@ -68,7 +82,8 @@ impl Tx {
             .text(super::author().map_or_else(|| author.to_owned(), |caller| caller.name))
             .text(instance.config_version)
             .text(instance.desired_instance_version)
-            .text(to_json("config", &config)?);
+            .text(to_json("config", &config)?)
+            .text(addresses.map(|address| address.to_string()).collect::<Vec<_>>().join(" "));
         self.inner.write(entry).await?;
         self.inner.write(TRIM.row(&instance.host).int(KEPT)).await
     }
@@ -83,16 +98,42 @@ impl Tx {
             .fetch_all(&mut *self.inner)
             .await
             .map_err(failed("reading an instance's history"))?;
-        let read = |row: Row<'_>| {
-            Ok(InstanceChange {
-                at: row.timestamp("at")?,
-                cause: row.text("cause")?,
-                author: row.text("author")?,
-                config_version: row.parsed("config_version")?,
-                desired_instance_version: row.parsed("network_version")?,
-                config: row.json("config")?,
-            })
-        };
-        rows.iter().map(|row| read(Row(row))).collect()
+        rows.iter().map(Row).map(read).collect()
     }
+
+    /// The last entries of those of the instances that were released after `since`.
+    pub(crate) async fn released_instances(
+        &mut self,
+        ids: &[InstanceId],
+        since: Timestamp,
+    ) -> Result<Vec<InstanceChange>> {
+        let mut rows = Vec::new();
+        for some in ids.chunks(CHUNK) {
+            let ids = places(3, some.len());
+            let text =
+                format!("SELECT * FROM instance_history WHERE cause = $1 AND at > $2 AND instance_id IN ({ids})");
+            let query = sqlx::query(AssertSqlSafe(text)).bind(RELEASED).bind(micros(since));
+            let query = some.iter().fold(query, |query, id| query.bind(id.to_string()));
+            rows.extend(query.fetch_all(&mut *self.inner).await.map_err(failed("reading released instances"))?);
+        }
+        let mut released = rows.iter().map(Row).map(read).collect::<Result<Vec<_>>>()?;
+        // Tenants can use an id again.
+        released.sort_by_key(|entry| (entry.instance, std::cmp::Reverse(entry.at)));
+        released.dedup_by_key(|entry| entry.instance);
+        Ok(released)
+    }
+}
+
+fn read(row: Row<'_>) -> Result<InstanceChange> {
+    Ok(InstanceChange {
+        instance: row.parsed("instance_id")?,
+        host: row.parsed("host_id")?,
+        at: row.timestamp("at")?,
+        cause: row.text("cause")?,
+        author: row.text("author")?,
+        config_version: row.parsed("config_version")?,
+        desired_instance_version: row.parsed("network_version")?,
+        config: row.json("config")?,
+        addresses: row.list("addresses")?,
+    })
 }

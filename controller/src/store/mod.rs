@@ -86,6 +86,7 @@ pub use held::HeldVersions;
 pub use holdings::{Holdings, PoolId};
 pub use hosts::{Added, Host, NewHost, Quarantine};
 pub use instance_history::InstanceChange;
+pub(crate) use instance_history::RELEASED;
 pub use instances::{Instance, InstanceInterface, NetworkUpdate, PortFunction, UpdateStage};
 pub use interference::{CommitFate, Interference};
 pub use lead::Lead;

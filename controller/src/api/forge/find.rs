@@ -10,7 +10,7 @@ use super::{
     view,
 };
 use crate::{
-    InstanceId, VpcId,
+    InstanceId, Timestamp, VpcId,
     access::Caller,
     network::networks_of,
     store::{HostRecord, Instance, Networks, Tx, Vpc},
@@ -18,6 +18,9 @@ use crate::{
 
 /// Limit for instances in one request.
 const MAX_INSTANCES: usize = 1_000;
+
+/// How long a released instance is shown as terminated, in microseconds.
+const SHOWN_AFTER_RELEASE: u64 = 10 * 60 * 1_000_000;
 
 /// An instance that a request names.
 pub(super) async fn known_instance(tx: &mut Tx, id: InstanceId) -> Result<Instance, Status> {
@@ -36,7 +39,7 @@ impl ForgeService {
         Ok(forge::InstanceIdList { instance_ids: found.into_iter().map(|instance| instance.id.into()).collect() })
     }
 
-    /// The response omits unknown ids.
+    /// The response omits unknown ids, and ends with the instances that have just been released.
     pub(super) async fn find_by_ids(
         &self,
         request: forge::InstancesByIdsRequest,
@@ -45,12 +48,20 @@ impl ForgeService {
             return Err(invalid("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
         }
         let cache = self.store.cached().await.map_err(from_store)?;
-        let networks = cache.networks();
-        let mut instances = Vec::new();
+        let (mut instances, mut gone) = (Vec::new(), Vec::new());
         for (place, id) in request.instance_ids.iter().enumerate() {
             let id = instance_id(&format!("instance_ids[{place}]"), Some(id))?;
             let record = cache.host_of_instance(id).and_then(|host| cache.current(&host));
-            instances.extend(record.and_then(|record| self.instance_of(&record, &networks)));
+            match record.and_then(|record| self.instance_of(&record, &cache.networks())) {
+                Some(instance) => instances.push(instance),
+                None => gone.push(id),
+            }
+        }
+        if !gone.is_empty() {
+            let since = Timestamp::from_micros(Timestamp::now().micros().saturating_sub(SHOWN_AFTER_RELEASE));
+            let mut tx = self.store.read().await.map_err(from_store)?;
+            let released = tx.released_instances(&gone, since).await.map_err(from_store)?;
+            instances.extend(released.into_iter().map(view::terminated));
         }
         Ok(forge::InstanceList { instances })
     }

@@ -6,7 +6,7 @@ use rules::{Prevented, TenantState};
 use crate::{
     Judge,
     network::{desired_services, first_unconverged, host_sides},
-    store::{Dpu, HostRecord, Instance, InstanceInterface, Vpc},
+    store::{Dpu, HostRecord, Instance, InstanceChange, InstanceInterface, Vpc},
 };
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied.
@@ -34,6 +34,20 @@ pub(super) fn instance(instance: Instance, record: &HostRecord, vpcs: &[Vpc], ju
         metadata: Some(instance.metadata),
         instance_type_id: instance.instance_type_id,
         config: Some(instance.config),
+        ..Default::default()
+    }
+}
+
+/// A released instance, from the last entry of its history.
+pub(super) fn terminated(last: InstanceChange) -> forge::Instance {
+    let tenant = forge::InstanceTenantStatus { state: forge::TenantState::Terminated.into(), ..Default::default() };
+    forge::Instance {
+        id: Some(last.instance.into()),
+        machine_id: Some((&last.host).into()),
+        status: Some(forge::InstanceStatus { tenant: Some(tenant), ..Default::default() }),
+        network_config_version: last.desired_instance_version.to_string(),
+        config_version: last.config_version.to_string(),
+        config: Some(last.config),
         ..Default::default()
     }
 }

@@ -23,6 +23,7 @@ impl SiteService {
 fn view(change: InstanceChange) -> Result<site::InstanceChange, Status> {
     Ok(site::InstanceChange {
         at: change.at.to_string(),
+        addresses: change.addresses.iter().map(ToString::to_string).collect(),
         cause: change.cause,
         author: change.author,
         config_version: change.config_version.to_string(),

@@ -128,7 +128,8 @@ pub(crate) async fn run(
             let id = found.id.unwrap_or_default();
             if wait {
                 until(timeout, &format!("instance {} is still there", id.value), &mut controller, async |controller| {
-                    Ok(by_id(controller, &id).await?.is_none().then_some(()))
+                    let state = by_id(controller, &id).await?.as_ref().map(view::state_of);
+                    Ok(matches!(state, None | Some(TenantState::Terminated)).then_some(()))
                 })
                 .await?;
             }
@@ -143,10 +144,13 @@ pub(crate) async fn run(
             let id = found.id.unwrap_or_default();
             let missed = format!("instance {} is not {}", id.value, view::state_name(wanted));
             let reached = until(timeout, &missed, &mut controller, async |controller| {
-                let Some(now) = by_id(controller, &id).await? else {
-                    return Err(Failure::NotFound(format!("instance {} is gone", id.value)));
-                };
-                Ok((view::state_of(&now) == wanted).then_some(now))
+                match by_id(controller, &id).await?.map(|now| (view::state_of(&now), now)) {
+                    Some((state, now)) if state == wanted => Ok(Some(now)),
+                    None | Some((TenantState::Terminated, _)) => {
+                        Err(Failure::NotFound(format!("instance {} is gone", id.value)))
+                    }
+                    Some(_) => Ok(None),
+                }
             })
             .await?;
             format.answer(&view(&mut controller, reached).await?, View::text)
@@ -322,6 +326,7 @@ async fn find(controller: &mut Controller, name: &str) -> Result<forge::Instance
 
 fn state(text: &str) -> Result<TenantState, String> {
     TenantState::from_str_name(&text.to_uppercase()).ok_or_else(|| {
-        "expected provisioning, ready, configuring, updating, terminating, repairing, failed or invalid".into()
+        "expected provisioning, ready, configuring, updating, terminating, terminated, repairing, failed or invalid"
+            .into()
     })
 }

@@ -23,6 +23,7 @@ on_each_database! {
     a_quarantined_host_blocks_its_traffic_and_goes_to_no_tenant,
     a_tenant_that_waits_for_a_call_home_is_ready_after_it,
     instances_are_found_by_tenant_vpc_and_label,
+    a_released_instance_is_found_for_ten_minutes,
     no_address_is_held_twice_when_many_ask_at_once,
 }
 
@@ -140,6 +141,22 @@ async fn a_tenant_sees_ready_only_after_every_dpu_said_so(database: &Database) {
     let repair = vec![alert("RequestOnlineRepair", "", &["PreventAllocations"])];
     site.put_report(&host(1), "request-online-repair", HealthReportApplyMode::Merge, repair).await.unwrap();
     assert_eq!(seen().await.0, TenantState::Repairing);
+}
+
+async fn a_released_instance_is_found_for_ten_minutes(database: &Database) {
+    let (site, vpc) = ready_site(database).await;
+    for (n, minutes, found) in [(1, 9, 1), (2, 11, 0)] {
+        let id = site.rent(n, &vpc).await.id.unwrap();
+        let at = controller::Timestamp::from_micros(controller::Timestamp::now().micros() - minutes * 60_000_000);
+        site.write(async |tx| {
+            let instance = tx.instance_on(&host(n)).await.unwrap().unwrap();
+            tx.note_instance(&instance, "released", "the rules", at).await.unwrap();
+        })
+        .await;
+        site.drop_instance(&id).await;
+        let request = Request::new(forge::InstancesByIdsRequest { instance_ids: vec![id] });
+        assert_eq!(site.forge.find_instances_by_ids(request).await.unwrap().into_inner().instances.len(), found);
+    }
 }
 
 async fn instances_are_found_by_tenant_vpc_and_label(database: &Database) {

@@ -229,6 +229,8 @@ async fn an_instance_has_a_history_that_outlives_it() {
     release(&site, instance.clone()).await;
     site.acknowledge_all(1).await;
     site.until(1, "release", |record| record.instance.is_none()).await;
+    let last = site.instance(&instance).await.status.unwrap().tenant.unwrap();
+    assert_eq!(last.state(), proto::forge::TenantState::Terminated);
     let asked = InstanceRef { instance_id: instance.value };
     let history = site.operators.get_instance_history(Request::new(asked)).await.unwrap().into_inner().changes;
     let lines: Vec<_> = history
@@ -250,6 +252,7 @@ async fn an_instance_has_a_history_that_outlives_it() {
             "released by the rules: V2 V2",
         ]
     );
+    assert_eq!([4, 2].map(|entry| history[entry].addresses.join(" ")), ["10.20.0.2", "10.20.0.2 10.20.1.2"]);
     assert!(history[0].config.contains(&vpc.prefixes[0].id.to_string()), "{}", history[0].config);
     running.stop().await;
 }

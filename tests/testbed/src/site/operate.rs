@@ -210,7 +210,9 @@ impl Site {
     /// The controller's error.
     pub async fn instance(&self, instance: &Instance) -> Result<Option<Instance>> {
         let request = InstancesByIdsRequest { instance_ids: instance.id.clone().into_iter().collect() };
-        Ok(self.tenant()?.find_instances_by_ids(request).await?.into_inner().instances.into_iter().next())
+        let found = self.tenant()?.find_instances_by_ids(request).await?.into_inner().instances;
+        let state = |instance: &Instance| Some(instance.status.as_ref()?.tenant.as_ref()?.state());
+        Ok(found.into_iter().find(|instance| state(instance) != Some(TenantState::Terminated)))
     }
 
     /// The instance on a host.

@@ -34,6 +34,8 @@ pub(crate) struct View {
 #[derive(Serialize)]
 struct InterfaceView {
     function: String,
+    /// `applied` once its own DPU has confirmed it, `pending` before.
+    state: &'static str,
     device: String,
     mac: String,
     addresses: Vec<String>,
@@ -116,12 +118,14 @@ impl View {
             [
                 interface.function.clone(),
                 interface.device.clone(),
+                interface.state.to_owned(),
                 interface.addresses.join(" "),
                 interface.gateways.join(" "),
                 interface.mac.clone(),
             ]
         });
-        let interfaces = table(["INTERFACE", "DEVICE", "ADDRESS", "GATEWAY", "MAC"], rows.collect(), "no interfaces");
+        let interfaces =
+            table(["INTERFACE", "DEVICE", "STATE", "ADDRESS", "GATEWAY", "MAC"], rows.collect(), "no interfaces");
         format!("{head}\n\n{interfaces}")
     }
 }
@@ -130,6 +134,7 @@ impl InterfaceView {
     fn new(interface: InstanceInterfaceStatus) -> Self {
         Self {
             function: interface.virtual_function_id.map_or("pf".to_owned(), |id| format!("vf{id}")),
+            state: if interface.addresses.is_empty() { "pending" } else { "applied" },
             device: interface.device.unwrap_or_default(),
             mac: interface.mac_address.unwrap_or_default(),
             addresses: interface.addresses,
@@ -148,9 +153,10 @@ pub(crate) fn history(changes: &[InstanceChange]) -> String {
             change.author.clone(),
             change.config_version.clone(),
             change.network_config_version.clone(),
+            change.addresses.join(" "),
         ]
     };
-    let head = ["AT", "WHAT", "BY", "CONFIG", "NETWORK"];
+    let head = ["AT", "WHAT", "BY", "CONFIG", "NETWORK", "ADDRESSES"];
     table(head, changes.iter().map(row).collect(), "no history")
 }
 
