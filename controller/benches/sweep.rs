@@ -90,6 +90,7 @@ async fn fill(store: &Store) {
         });
         let new = NewHost {
             instance_type: None,
+            rack: None,
             id: host_id(host),
             name: format!("host-{host}"),
             mac: String::new(),

@@ -11,12 +11,14 @@ classification("StopRebootForAutomaticRecoveryFromStateMachine");
 // Probes of the controller.
 probe("HeartbeatTimeout");
 probe("StaleAgentVersion");
+probe("MissingReport");
 probe("SkuValidation");
 probe("HostUpdateInProgress");
 probe("Quarantine");
 probe("IbCleanupPending");
 
-// Probes of repair services.
+// Probes of operators and repair services.
+probe("Maintenance");
 probe("OnLineRepair");
 probe("RequestOnlineRepair");
 probe("RequestRepair");
@@ -81,6 +83,8 @@ report("aggregate_health")
         .unclassified_when(|h| h.site.hardware_health.or("disabled") == "monitor_only")
         .or_alert("HeartbeatTimeout", ["PreventAllocations", "PreventHostStateChanges"],
             "No hardware health monitor has reported on the host")
+    .alert("MissingReport", [], "A hardware health monitor has not reported for longer than it may")
+        .when(|h| h.site.hardware_health.or("disabled") != "disabled" && monitor_is_silent(h))
     .alert("Quarantine", ["PreventAllocations"], "An operator has all traffic of the host blocked")
         .when(|h| h.host.quarantined)
     .with("rack_replace")
@@ -120,6 +124,10 @@ fn dpus_are_set_up(h) {
     h.state.path.within("DpuDiscoveringState")
         || h.state.path.within("DPUInit")
         || h.state.path.within("DPUReprovision")
+}
+
+fn monitor_is_silent(h) {
+    h.host.monitor_age.or(0) > timeout("monitor_reporting_timeout")
 }
 
 fn stale_agent(d) {

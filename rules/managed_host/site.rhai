@@ -24,6 +24,7 @@ limit("max_dpf_power_requests", 3);
 // Reports
 timeout("dpu_up_threshold", minutes(5));
 timeout("scout_reporting_timeout", minutes(5));
+timeout("monitor_reporting_timeout", minutes(30));
 timeout("waiting_for_measurements_timeout", hours(4));
 timeout("exploration_suppression_wait", minutes(10));
 

@@ -88,6 +88,9 @@ const OF_OBSERVERS: &[&str] = &[
     "/forge.Forge/ListMachineHealthReports",
     "/forge.Forge/InsertMachineHealthReport",
     "/forge.Forge/RemoveMachineHealthReport",
+    "/site.Site/ListRackReports",
+    "/site.Site/InsertRackReport",
+    "/site.Site/RemoveRackReport",
 ];
 
 const OF_SERVICES: &[&str] = &[
@@ -202,6 +205,8 @@ mod tests {
             ("/forge.Forge/FindInterfaces", [true, false, false, false, true, false, false]),
             ("/site.Site/ReportHostEvent", [false, true, false, true, true, false, false]),
             ("/forge.Forge/CleanupMachineCompleted", [false, true, false, false, true, false, false]),
+            ("/site.Site/InsertRackReport", [false, false, false, true, true, false, false]),
+            ("/site.Site/PutExtensionService", [false, false, false, false, true, false, false]),
             ("/site.Site/ForgetDpu", [false, false, false, false, true, false, false]),
             ("/site.Site/ApplyRules", [false, false, false, false, true, false, false]),
             (

@@ -6,6 +6,9 @@ use crate::{
     store::{AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind},
 };
 
+/// How the sources of hardware monitors begin.
+const MONITORS: &str = "hardware-health.";
+
 fn micros(at: Option<Timestamp>) -> Option<u64> {
     at.map(Timestamp::micros)
 }
@@ -16,6 +19,8 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
     let cleanup_failed = events.filter(|event| event.kind == EventKind::Cleaned).any(Event::says_failed);
     // A DPU that the instance needs counts even if the site knows none at its position.
     let missing = record.instance.as_ref().map_or(0, |instance| instance.missing_dpus(&record.dpus).len());
+    let reports = record.health.get(&record.host.id).into_iter().flatten().map(|applied| &applied.report);
+    let monitors = reports.filter(|report| report.source.starts_with(MONITORS));
     rules::Host {
         paired: true,
         associated_dpus: i64::try_from(record.dpus.len() + missing).unwrap_or(i64::MAX),
@@ -34,6 +39,7 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
         ]),
         reboot_requested_at: micros(found.at(FindingId::RESTART)),
         cleanup_failed,
+        monitored_at: micros(monitors.filter_map(|report| report.observed_at).min()),
         ..found.area()
     }
 }
@@ -122,8 +128,17 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
     }
 }
 
-/// Stored health reports of a host, by mode.
-pub(super) fn host_health(stored: Option<&Vec<AppliedReport>>) -> rules::HostHealth {
+/// Stored health reports of a host and its rack.
+pub(super) fn host_health(record: &HostRecord) -> rules::HostHealth {
+    let rack = by_mode(Some(&record.rack_health));
+    rules::HostHealth {
+        rack_replace: rack.replace,
+        rack_merges: rack.merges,
+        ..by_mode(record.health.get(&record.host.id))
+    }
+}
+
+fn by_mode(stored: Option<&Vec<AppliedReport>>) -> rules::HostHealth {
     let mut health = rules::HostHealth::default();
     for applied in stored.into_iter().flatten() {
         // No rule can read successes, and each transition would store them.
@@ -137,6 +152,6 @@ pub(super) fn host_health(stored: Option<&Vec<AppliedReport>>) -> rules::HostHea
 }
 
 fn dpu_health(stored: Option<&Vec<AppliedReport>>) -> rules::DpuHealth {
-    let rules::HostHealth { replace, mut merges, .. } = host_health(stored);
+    let rules::HostHealth { replace, mut merges, .. } = by_mode(stored);
     rules::DpuHealth { agent: merges.remove(AGENT_SOURCE), replace, merges }
 }

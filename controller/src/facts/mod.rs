@@ -85,7 +85,7 @@ pub(crate) fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) 
         firmware: machines::firmware(record, &found),
         decommission: decommission::decommission(record, &found),
         credentials: found.area(),
-        health: machines::host_health(record.health.get(&record.host.id)),
+        health: machines::host_health(record),
         site: site.clone(),
     }
 }

@@ -26,6 +26,7 @@ impl<'a> Preconditions<'a> {
         let host = &record.host;
         let reports =
             record.health.iter().flat_map(|(id, reports)| reports.iter().map(move |applied| (id, &applied.report)));
+        let reports = reports.chain(record.rack_health.iter().map(|applied| (&host.id, &applied.report)));
         let alerts = reports.flat_map(|(id, report)| {
             report.alerts.iter().map(move |alert| {
                 let target = alert.target.as_deref();

@@ -65,10 +65,11 @@ pub fn check_hosts(specs: &[site::HostSpec], initial: &StatePath) -> Result<Vec<
             }
         }
         let instance_type = check.label(&at, "instance_type", &spec.instance_type);
+        let rack = check.label(&at, "rack", &spec.rack);
         let state =
             if spec.initial_state.is_empty() { initial.clone() } else { StatePath::from(spec.initial_state.as_str()) };
         if let Some(id) = id {
-            hosts.push(NewHost { id, name, mac, oob_macs, bmc, instance_type, dpus, state });
+            hosts.push(NewHost { id, name, mac, oob_macs, bmc, instance_type, rack, dpus, state });
         }
     }
     if check.faults.is_empty() { Ok(hosts) } else { Err(check.faults) }

@@ -51,6 +51,12 @@ pub struct AppliedReport {
     pub report: HealthReport,
 }
 
+impl AppliedReport {
+    pub(super) fn read(row: &Row<'_>) -> Result<Self> {
+        Ok(Self { mode: row.parsed("mode")?, report: row.json("report")? })
+    }
+}
+
 static PUT: BatchStatement = BatchStatement {
     text: "INSERT INTO health_reports (machine_id, source, mode, report, alerts) SELECT * FROM $rows WHERE TRUE \
            ON CONFLICT (machine_id, source) DO UPDATE SET mode = excluded.mode, report = excluded.report, \
@@ -106,8 +112,6 @@ impl Tx {
             .fetch_all(&mut *self.inner)
             .await
             .map_err(failed("reading health reports"))?;
-        rows.iter()
-            .map(|row| Ok(AppliedReport { mode: Row(row).parsed("mode")?, report: Row(row).json("report")? }))
-            .collect()
+        rows.iter().map(|row| AppliedReport::read(&Row(row))).collect()
     }
 }

@@ -28,6 +28,8 @@ pub struct Host {
     pub bmc: Bmc,
     /// The kind of machine, as tenants ask for it.
     pub instance_type: Option<String>,
+    /// The rack that it is in.
+    pub rack: Option<String>,
     /// When the host was added to the site.
     pub added_at: Timestamp,
     /// Version of the desired managed-host network, which all DPUs of the host have to acknowledge.
@@ -42,7 +44,7 @@ impl Host {
     /// Whether its description says what is known.
     fn is_as(&self, new: &NewHost) -> bool {
         (&self.name, &self.mac, &self.oob_macs, &self.bmc) == (&new.name, &new.mac, &new.oob_macs, &new.bmc)
-            && self.instance_type == new.instance_type
+            && (&self.instance_type, &self.rack) == (&new.instance_type, &new.rack)
     }
 }
 
@@ -68,6 +70,8 @@ pub struct NewHost {
     pub bmc: Bmc,
     /// The kind of machine, as tenants ask for it.
     pub instance_type: Option<String>,
+    /// The rack that it is in.
+    pub rack: Option<String>,
     /// Its DPUs, the primary first.
     pub dpus: Vec<NewDpu>,
     /// State to start in.
@@ -133,8 +137,8 @@ impl Tx {
                 let desired_network_version = past.map_or(version.clone(), |past| past.next(now.micros()).to_string());
                 sqlx::query(
                     "INSERT INTO hosts (id, name, mac, bmc, added_at, network_version, use_admin_network, state, \
-                     state_version, oob_macs, instance_type, dpu_states, counters, notes, outcome) \
-                     VALUES ($1, $2, $3, $4, $5, $6, 1, $7, $8, $9, $10, '{}', '{}', '{}', '{}')",
+                     state_version, oob_macs, instance_type, rack, dpu_states, counters, notes, outcome) \
+                     VALUES ($1, $2, $3, $4, $5, $6, 1, $7, $8, $9, $10, $11, '{}', '{}', '{}', '{}')",
                 )
                 .bind(new.id.as_str())
                 .bind(&new.name)
@@ -146,6 +150,7 @@ impl Tx {
                 .bind(&version)
                 .bind(&oob_macs)
                 .bind(&new.instance_type)
+                .bind(&new.rack)
                 .execute(self.changing(&new.id))
                 .await
                 .map_err(|error| taken_or_failed(&error, "host name", &new.name, "adding a host"))?;
@@ -157,13 +162,15 @@ impl Tx {
                     self.remove_finding(&new.id, rules::Bmc::vendor).await?;
                 }
                 sqlx::query(
-                    "UPDATE hosts SET name = $1, mac = $2, bmc = $3, oob_macs = $4, instance_type = $5 WHERE id = $6",
+                    "UPDATE hosts SET name = $1, mac = $2, bmc = $3, oob_macs = $4, instance_type = $5, rack = $6 \
+                     WHERE id = $7",
                 )
                 .bind(&new.name)
                 .bind(&new.mac)
                 .bind(&bmc)
                 .bind(&oob_macs)
                 .bind(&new.instance_type)
+                .bind(&new.rack)
                 .bind(new.id.as_str())
                 .execute(self.changing(&new.id))
                 .await
@@ -284,7 +291,7 @@ impl Tx {
     pub async fn hosts(&mut self) -> Result<Vec<Host>> {
         let rows = sqlx::query(
             "SELECT id, name, mac, oob_macs, bmc, added_at, network_version, use_admin_network, quarantine, \
-             instance_type FROM hosts ORDER BY name",
+             instance_type, rack FROM hosts ORDER BY name",
         )
         .fetch_all(&mut *self.inner)
         .await
@@ -338,6 +345,7 @@ pub(super) fn read_host(row: &Row<'_>) -> Result<Host> {
         oob_macs: row.json_if_any("oob_macs")?,
         bmc: row.json("bmc")?,
         instance_type: row.text_if_any("instance_type")?,
+        rack: row.text_if_any("rack")?,
         added_at: row.timestamp("added_at")?,
         desired_network_version: row.parsed("network_version")?,
         use_admin_network: row.int("use_admin_network")? != 0,

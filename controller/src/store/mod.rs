@@ -46,6 +46,7 @@ mod open;
 mod packs;
 mod pool_numbers;
 mod publish;
+mod racks;
 mod read_records;
 mod record;
 mod report_times;

@@ -98,6 +98,14 @@ impl Tx {
             record.dpus.sort_by_key(|dpu| dpu.position);
         }
         self.read_numbers(&mut found).await?;
+        if found.records.iter().any(|record| record.host.rack.is_some()) {
+            let reports =
+                "SELECT id, mode, report FROM hosts JOIN rack_reports USING (rack) WHERE id IN ($) ORDER BY source";
+            self.fill(&mut found, Parts::MACHINES, "id", reports, |record, row| {
+                AppliedReport::read(row).map(|applied| record.rack_health.push(applied))
+            })
+            .await?;
+        }
         self.read_parts(found).await
     }
 
@@ -256,6 +264,7 @@ impl HostRecord {
             dpu_numbers,
             observations,
             health,
+            rack_health: Vec::new(),
             instance: None,
             requests,
             events,

@@ -25,6 +25,8 @@ pub struct HostRecord {
     pub observations: BTreeMap<MachineId, Box<Observation>>,
     /// Health reports on the host and each DPU.
     pub health: BTreeMap<MachineId, Vec<AppliedReport>>,
+    /// Health reports on its rack.
+    pub rack_health: Vec<AppliedReport>,
     /// From the allocation until its addresses are released.
     pub instance: Option<Instance>,
     /// Open requests.

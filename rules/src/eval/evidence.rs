@@ -119,7 +119,7 @@ impl Evidence {
     }
 }
 
-fn seen(alert: &HealthAlert, part: &Contribution<'_>) -> AlertSeen {
+pub(super) fn seen(alert: &HealthAlert, part: &Contribution<'_>) -> AlertSeen {
     AlertSeen {
         probe: alert.id.clone(),
         target: alert.target.clone(),

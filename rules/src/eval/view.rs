@@ -2,10 +2,11 @@
 //! prevent something.
 
 use crate::{
-    eval::{RuleSet, env::Env},
+    eval::{RuleSet, env::Env, evidence::seen, health::Content},
     ir::{
         expr::ReportRef,
         snapshot::{HealthAlert, Snapshot},
+        trace::AlertSeen,
         view::{Prevented, ScoutTask, TenantState},
     },
 };
@@ -28,6 +29,21 @@ impl RuleSet {
         };
         let mut views = self.views.scout.iter().filter(|view| view.guard.of_dpu == dpu.is_some());
         views.find(|view| view.guard.holds(&env) == Ok(true)).map(|view| view.task)
+    }
+
+    /// The alerts that the rules raise themselves in the report that hosts are judged by. No stored report has them.
+    #[must_use]
+    pub fn raised_alerts(&self, snapshot: &Snapshot) -> Vec<AlertSeen> {
+        let mut alerts = Vec::new();
+        let Some(report) = self.views.judged_by else { return alerts };
+        // `prevented_by` tells of a report that cannot be composed.
+        let _ = self.reports.visit(ReportRef { report, dpu: None }, &self.env(snapshot), &mut |part| {
+            if let Content::Made(alert) = part.content {
+                alerts.push(seen(alert, &part));
+            }
+            true
+        });
+        alerts
     }
 
     /// The first alert that prevents this, with the classification that does. A report that cannot be composed

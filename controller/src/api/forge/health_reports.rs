@@ -10,12 +10,12 @@ use super::{
     reports,
 };
 use crate::{
-    Timestamp,
+    Judge, Timestamp,
     facts::AGENT_SOURCE,
     store::{AppliedReport, ApplyMode, Tx},
 };
 
-/// Limit for sources of reports on one machine.
+/// Limit for sources of reports on one machine or rack.
 const MAX_SOURCES: usize = 64;
 
 impl ForgeService {
@@ -26,49 +26,22 @@ impl ForgeService {
         let machine = machine_id("id", Some(&request))?;
         let record = self.store.cached().await.map_err(from_store)?.current(&machine);
         let mut record = record.ok_or_else(|| unknown_machine(&machine))?;
-        let reports = record.health.remove(&machine).unwrap_or_default();
-        let health_report_entries = reports
-            .into_iter()
-            .map(|entry| forge::HealthReportEntry {
-                report: Some(entry.report.into()),
-                mode: match entry.mode {
-                    ApplyMode::Merge => forge::HealthReportApplyMode::Merge,
-                    ApplyMode::Replace => forge::HealthReportApplyMode::Replace,
-                } as i32,
-            })
-            .collect();
-        Ok(forge::ListHealthReportResponse { health_report_entries })
+        Ok(listed(record.health.remove(&machine).unwrap_or_default()))
     }
 
     pub(super) async fn insert_report(&self, request: forge::InsertMachineHealthReportRequest) -> Result<(), Status> {
         let machine = machine_id("machine_id", request.machine_id.as_ref())?;
-        let entry = request.health_report_entry.ok_or_else(|| invalid("health_report_entry", "is missing"))?;
-        let mode = match forge::HealthReportApplyMode::try_from(entry.mode) {
-            Ok(forge::HealthReportApplyMode::Merge) => ApplyMode::Merge,
-            Ok(forge::HealthReportApplyMode::Replace) => ApplyMode::Replace,
-            Err(_) => return Err(invalid("health_report_entry.mode", format_args!("unknown value {}", entry.mode))),
-        };
-        let report = entry.report.ok_or_else(|| invalid("health_report_entry.report", "is missing"))?;
-        let source = required_name("health_report_entry.report.source", &report.source)?;
-        if source == AGENT_SOURCE && machine.kind() == MachineKind::Dpu {
+        let mut tx = self.store.write().await.map_err(from_store)?;
+        let stored = tx.health_reports(&machine).await.map_err(from_store)?;
+        let applied = read_entry(request.health_report_entry, machine.as_str(), &stored, &self.judge)?;
+        if applied.report.source == AGENT_SOURCE && machine.kind() == MachineKind::Dpu {
             let fault =
                 format!("`{AGENT_SOURCE}` is the agent's own: use another source, with mode Replace if need be");
             return Err(invalid("health_report_entry.report.source", fault));
         }
-        let now = Timestamp::now();
-        let mut tx = self.store.write().await.map_err(from_store)?;
         let host = host_of(&mut tx, &machine).await?;
-        let stored = tx.health_reports(&machine).await.map_err(from_store)?;
-        let former = stored.iter().map(|entry| &entry.report).find(|former| former.source == source);
-        if former.is_none() && stored.len() >= MAX_SOURCES {
-            let fault = format!("{machine} has reports of {MAX_SOURCES} sources already: remove one first");
-            return Err(invalid("health_report_entry.report.source", fault));
-        }
-        let report =
-            reports::read("health_report_entry.report", report, source, former, now, reports::LongTexts::Refuse)?;
-        self.judge.check_names(&report).map_err(|fault| invalid("health_report_entry.report.alerts", fault))?;
-        tx.describe(format!("put the health report of `{}`", report.source));
-        tx.put_health_report(&machine, &AppliedReport { mode, report }).await.map_err(from_store)?;
+        tx.describe(format!("put the health report of `{}`", applied.report.source));
+        tx.put_health_report(&machine, &applied).await.map_err(from_store)?;
         tx.commit().await.map_err(from_store)?;
         self.dirty.mark(host);
         Ok(())
@@ -87,6 +60,43 @@ impl ForgeService {
         self.dirty.mark(host);
         Ok(())
     }
+}
+
+/// Checks a new report on the machine or rack `of`, which has the `stored` ones.
+pub(in crate::api) fn read_entry(
+    entry: Option<forge::HealthReportEntry>,
+    of: &str,
+    stored: &[AppliedReport],
+    judge: &Judge,
+) -> Result<AppliedReport, Status> {
+    let entry = entry.ok_or_else(|| invalid("health_report_entry", "is missing"))?;
+    let mode = match forge::HealthReportApplyMode::try_from(entry.mode) {
+        Ok(forge::HealthReportApplyMode::Merge) => ApplyMode::Merge,
+        Ok(forge::HealthReportApplyMode::Replace) => ApplyMode::Replace,
+        Err(_) => return Err(invalid("health_report_entry.mode", format_args!("unknown value {}", entry.mode))),
+    };
+    let report = entry.report.ok_or_else(|| invalid("health_report_entry.report", "is missing"))?;
+    let source = required_name("health_report_entry.report.source", &report.source)?;
+    let former = stored.iter().map(|entry| &entry.report).find(|former| former.source == source);
+    if former.is_none() && stored.len() >= MAX_SOURCES {
+        let fault = format!("{of} has reports of {MAX_SOURCES} sources already: remove one first");
+        return Err(invalid("health_report_entry.report.source", fault));
+    }
+    let now = Timestamp::now();
+    let report = reports::read("health_report_entry.report", report, source, former, now, reports::LongTexts::Refuse)?;
+    judge.check_names(&report).map_err(|fault| invalid("health_report_entry.report.alerts", fault))?;
+    Ok(AppliedReport { mode, report })
+}
+
+pub(in crate::api) fn listed(reports: Vec<AppliedReport>) -> forge::ListHealthReportResponse {
+    let entry = |applied: AppliedReport| forge::HealthReportEntry {
+        report: Some(applied.report.into()),
+        mode: match applied.mode {
+            ApplyMode::Merge => forge::HealthReportApplyMode::Merge,
+            ApplyMode::Replace => forge::HealthReportApplyMode::Replace,
+        } as i32,
+    };
+    forge::ListHealthReportResponse { health_report_entries: reports.into_iter().map(entry).collect() }
 }
 
 /// The host that a machine is or belongs to.

@@ -6,7 +6,7 @@ mod dpu_status;
 mod extension_services;
 mod fields;
 mod find;
-mod health_reports;
+pub(super) mod health_reports;
 mod held;
 mod network_config;
 mod nico_agent;

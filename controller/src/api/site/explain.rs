@@ -1,7 +1,7 @@
 //! `ExplainHost`: the decision for a host, arm by arm, with the facts that it read.
 
 use proto::site;
-use rules::{ArmResult, ArmTrace, Decision, Explanation, FactSeen, Snapshot};
+use rules::{AlertSeen, ArmResult, ArmTrace, Decision, Explanation, FactSeen, Snapshot};
 use tonic::Status;
 
 use super::{
@@ -46,6 +46,19 @@ impl SiteService {
     }
 }
 
+pub(super) fn alert(alert: AlertSeen) -> site::Alert {
+    site::Alert {
+        probe: alert.probe,
+        target: alert.target.unwrap_or_default(),
+        message: alert.message,
+        classifications: alert.classifications,
+        since: time(alert.since.map(Timestamp::from_micros)),
+        source: alert.source,
+        dpu: alert.dpu.unwrap_or_default(),
+        undeclared: Vec::new(),
+    }
+}
+
 /// The rules' explanation of a snapshot, as operators get it.
 #[must_use]
 pub fn told(explained: Explanation, snapshot: &Snapshot, pack_hash: &str) -> site::Explanation {
@@ -55,20 +68,7 @@ pub fn told(explained: Explanation, snapshot: &Snapshot, pack_hash: &str) -> sit
         state_since: Timestamp::from_micros(snapshot.state.since).to_string(),
         arms: explained.arms.into_iter().map(arm).collect(),
         facts: explained.facts.into_iter().map(fact).collect(),
-        alerts: explained
-            .alerts
-            .into_iter()
-            .map(|alert| site::Alert {
-                probe: alert.probe,
-                target: alert.target.unwrap_or_default(),
-                message: alert.message,
-                classifications: alert.classifications,
-                since: time(alert.since.map(Timestamp::from_micros)),
-                source: alert.source,
-                dpu: alert.dpu.unwrap_or_default(),
-                undeclared: Vec::new(),
-            })
-            .collect(),
+        alerts: explained.alerts.into_iter().map(alert).collect(),
         pack_hash: pack_hash.to_owned(),
         sla_seconds: explained.sla_seconds.and_then(|seconds| u64::try_from(seconds).ok()).unwrap_or_default(),
         above_sla: explained.above_sla,

@@ -6,6 +6,7 @@ use tonic::Status;
 use super::{
     SiteService, acts,
     answer::from_store,
+    explain,
     page::page,
     summary::{self, time},
     work,
@@ -90,6 +91,8 @@ impl SiteService {
             error: action.error,
         });
         let mut alerts = summary::alerts(&record);
+        let snapshot = facts::snapshot(&record, &self.switches, Timestamp::now());
+        alerts.extend(self.packs.rules().current().raised_alerts(&snapshot).into_iter().map(explain::alert));
         self.judge().mark_undeclared(&mut alerts);
         Ok(site::HostDetail {
             summary: Some(self.summary(&record)),

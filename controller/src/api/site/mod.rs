@@ -12,6 +12,7 @@ mod follow;
 mod hosts;
 mod instances;
 mod page;
+mod racks;
 mod requests;
 mod results;
 mod rule_packs;
@@ -87,7 +88,7 @@ impl SiteService {
         Judge::new(Arc::clone(self.packs.rules()), self.switches.clone())
     }
 
-    /// Commits a change that can affect the networks of instances, and marks the hosts that it has changed.
+    /// Commits a change that can affect instances, and marks the hosts that it has changed.
     async fn commit_for_tenants(&self, tx: Tx) -> Result<(), Status> {
         let hosts = tx.changed_machines();
         tx.commit().await.map_err(from_store)?;
@@ -230,6 +231,21 @@ impl Site for SiteService {
 
     async fn delete_extension_service(&self, request: Request<site::DeleteExtensionServiceRequest>) -> SiteResult<()> {
         self.remove_service(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn insert_rack_report(&self, request: Request<site::InsertRackReportRequest>) -> SiteResult<()> {
+        self.put_on_rack(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn remove_rack_report(&self, request: Request<site::RemoveRackReportRequest>) -> SiteResult<()> {
+        self.remove_from_rack(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn list_rack_reports(
+        &self,
+        request: Request<site::ListRackReportsRequest>,
+    ) -> SiteResult<proto::forge::ListHealthReportResponse> {
+        self.reports_of_rack(&request.get_ref().rack).await.map(Response::new)
     }
 
     async fn get_instance_history(&self, request: Request<site::InstanceRef>) -> SiteResult<site::InstanceHistory> {

@@ -5,7 +5,7 @@ use proto::site;
 use crate::{
     Timestamp, facts,
     network::{NetworkVersions, unconverged},
-    store::{Dpu, HostRecord, OutcomeKind},
+    store::{AppliedReport, Dpu, HostRecord, OutcomeKind},
 };
 
 pub(super) fn time(at: Option<Timestamp>) -> String {
@@ -35,6 +35,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
         quarantined: record.host.quarantine.is_some(),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
+        rack: record.host.rack.clone().unwrap_or_default(),
         ..site::HostSummary::default()
     }
 }
@@ -69,17 +70,24 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
     }
 }
 
-/// Alerts of all reports on the host and its DPUs.
+/// Alerts of all reports on the host, its DPUs and its rack.
 pub(super) fn alerts(record: &HostRecord) -> Vec<site::Alert> {
     let mut alerts = machine_alerts(record, &record.host.id, "");
     for dpu in &record.dpus {
         alerts.extend(machine_alerts(record, &dpu.id, &dpu.name));
     }
+    let rack = record.host.rack.as_deref().unwrap_or_default();
+    let of_rack = alerts_of(&record.rack_health, "").into_iter();
+    alerts.extend(of_rack.map(|alert| site::Alert { source: format!("{} on rack {rack}", alert.source), ..alert }));
     alerts
 }
 
 fn machine_alerts(record: &HostRecord, machine: &proto::MachineId, dpu: &str) -> Vec<site::Alert> {
-    let reports = record.health.get(machine).into_iter().flatten().map(|applied| &applied.report);
+    alerts_of(record.health.get(machine).map(Vec::as_slice).unwrap_or_default(), dpu)
+}
+
+fn alerts_of(reports: &[AppliedReport], dpu: &str) -> Vec<site::Alert> {
+    let reports = reports.iter().map(|applied| &applied.report);
     let alerts = reports.flat_map(|report| report.alerts.iter().map(move |alert| (report, alert)));
     alerts
         .map(|(report, alert)| site::Alert {

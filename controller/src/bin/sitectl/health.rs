@@ -3,7 +3,7 @@
 use proto::{
     common, forge,
     health::{HealthProbeAlert, HealthReport},
-    site::Alert,
+    site::{Alert, InsertRackReportRequest, ListRackReportsRequest, RemoveRackReportRequest},
 };
 use serde::Serialize;
 
@@ -19,7 +19,7 @@ pub(crate) enum HealthCommand {
     Insert(Insert),
     /// Removes the report of a source from a host or DPU
     Remove {
-        /// Machine id or name of a host or DPU
+        /// Machine id or name of a host or DPU, or `rack/NAME`
         machine: String,
         /// Source of the report
         #[arg(long)]
@@ -27,14 +27,14 @@ pub(crate) enum HealthCommand {
     },
     /// The stored reports of a host or DPU
     List {
-        /// Machine id or name of a host or DPU
+        /// Machine id or name of a host or DPU, or `rack/NAME`
         machine: String,
     },
 }
 
 #[derive(clap::Args)]
 pub(crate) struct Insert {
-    /// Machine id or name of a host or DPU
+    /// Machine id or name of a host or DPU, or `rack/NAME`
     machine: String,
     /// Source of the report
     #[arg(long, default_value = "operator")]
@@ -86,23 +86,38 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
     let failure = controller.failure();
     match command {
         HealthCommand::Insert(insert) => {
-            let id = controller.machine(&insert.machine).await?;
             let text = format!("report of {} is on {}", insert.source, insert.machine);
-            let request = forge::InsertMachineHealthReportRequest {
-                machine_id: Some((&id).into()),
-                health_report_entry: Some(insert.entry()),
-            };
-            controller.forge.insert_machine_health_report(request).await.map_err(failure)?;
+            if let Some(rack) = rack(&insert.machine) {
+                let request = InsertRackReportRequest { rack, health_report_entry: Some(insert.entry()) };
+                controller.site.insert_rack_report(request).await.map_err(failure)?;
+            } else {
+                let id = controller.machine(&insert.machine).await?;
+                let request = forge::InsertMachineHealthReportRequest {
+                    machine_id: Some((&id).into()),
+                    health_report_entry: Some(insert.entry()),
+                };
+                controller.forge.insert_machine_health_report(request).await.map_err(failure)?;
+            }
             format.answer(&serde_json::json!({}), |_| text)
         }
         HealthCommand::Remove { machine, source } => {
-            let id = controller.machine(&machine).await?;
             let text = format!("report of {source} is off {machine}");
-            let request = forge::RemoveMachineHealthReportRequest { machine_id: Some((&id).into()), source };
-            controller.forge.remove_machine_health_report(request).await.map_err(failure)?;
+            if let Some(rack) = rack(&machine) {
+                controller.site.remove_rack_report(RemoveRackReportRequest { rack, source }).await.map_err(failure)?;
+            } else {
+                let id = controller.machine(&machine).await?;
+                let request = forge::RemoveMachineHealthReportRequest { machine_id: Some((&id).into()), source };
+                controller.forge.remove_machine_health_report(request).await.map_err(failure)?;
+            }
             format.answer(&serde_json::json!({}), |_| text)
         }
         HealthCommand::List { machine } => {
+            if let Some(rack) = rack(&machine) {
+                let answer =
+                    controller.site.list_rack_reports(ListRackReportsRequest { rack }).await.map_err(failure)?;
+                let lines: Vec<Line> = answer.into_inner().health_report_entries.into_iter().flat_map(lines).collect();
+                return format.answer(&lines, |lines| list(lines));
+            }
             let id = controller.machine(&machine).await?;
             let wire: common::MachineId = (&id).into();
             let answer = controller.forge.list_machine_health_reports(wire).await.map_err(failure)?.into_inner();
@@ -117,6 +132,10 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
             format.answer(&lines, |lines| list(lines))
         }
     }
+}
+
+fn rack(name: &str) -> Option<String> {
+    name.strip_prefix("rack/").map(str::to_owned)
 }
 
 impl Insert {

@@ -124,6 +124,9 @@ pub(crate) struct Add {
     /// The kind of machine, as tenants ask for it
     #[arg(long = "type", default_value = "")]
     instance_type: String,
+    /// The rack whose health reports count for it
+    #[arg(long, default_value = "")]
+    rack: String,
     /// State to start in, for a host taken over from another system
     #[arg(long, default_value = "")]
     state: String,
@@ -212,6 +215,7 @@ impl Add {
             dpus: self.dpus.iter().map(dpu).collect::<Result<_, Failure>>()?,
             initial_state: self.state.clone(),
             mac: self.mac.clone(),
+            rack: self.rack.clone(),
             instance_type: self.instance_type.clone(),
             oob_macs: (!self.oob_macs.is_empty())
                 .then(|| OobMacs { macs: self.oob_macs.iter().filter(|mac| *mac != "none").cloned().collect() }),
@@ -260,6 +264,7 @@ fn show(host: &HostDetail) -> String {
         ("reason", summary.reason),
         ("withheld", summary.withheld),
         ("type", summary.instance_type),
+        ("rack", summary.rack),
         ("instance", summary.instance_id),
         ("network", format!("{network}  {}", host.network_config_version)),
         ("quarantine", quarantine),

@@ -42,6 +42,7 @@ fn made() -> ManagedHostNetworkConfigResponse {
         mac: String::new(),
         oob_macs: None,
         instance_type: None,
+        rack: None,
         bmc: Bmc::default(),
         added_at: Timestamp::default(),
         desired_network_version: "V3-T1733950583707475".parse().unwrap(),

@@ -1,6 +1,7 @@
 //! The reconciler with what it really works on: a database file, the shipped rules, and simulated BMCs.
 
 mod actions;
+mod alerts;
 mod archive;
 mod bmc_answers;
 mod bmc_words;

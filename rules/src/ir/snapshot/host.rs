@@ -67,6 +67,8 @@ area! {
         scout_seen_at: Option<Micros>,
         /// Last restart or power cycle that the controller asked for.
         reboot_requested_at: Option<Micros>,
+        /// The oldest among the last reports of hardware monitors.
+        monitored_at: Option<Micros>,
     }
     derived {
         [DiscoveryImage]
@@ -87,6 +89,8 @@ area! {
         [Record]
             /// Time since the controller last asked for a restart.
             reboot_age: Age(optional) = age(s.now, s.host.reboot_requested_at) => Age of reboot_requested_at,
+            /// Time since the last report of the hardware monitor that has been silent longest.
+            monitor_age: Age(optional) = age(s.now, s.host.monitored_at) => Age of monitored_at,
     }
 }
 
