@@ -256,3 +256,45 @@ async fn every_change_has_an_author_and_a_reason() {
     assert_eq!(events("host history host-2").await, made);
     assert_eq!(events("events --who nobody").await.len(), 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn types_racks_segments_and_services_have_their_commands() {
+    let site = Desk::start().await;
+    let (host, dpu) = (crate::support::host(3), crate::support::dpu(3, 0));
+    let machines = format!("--machine-id {host} --dpu dpu-3={dpu} --bmc-url http://127.0.0.1:3");
+    site.json(&format!("host add host-3 {machines} --state Ready --type gpu --rack r7")).await;
+    let mut status = healthy(&dpu);
+    status.dpu_agent_version = Some("v2026.04.1".into());
+    site.daemon.forge().await.record_dpu_network_status(status).await.unwrap();
+    let pod = site.dir.path().join("pod.yaml");
+    fs::write(&pod, "kind: Pod").unwrap();
+    let vpc = "vpc create blue --tenant acme --prefix fd00::/64 --prefix 10.20.0.0/24 --virtualization fnn";
+    let create = "instance create --host any --vpc blue --name web --segment back --service dns";
+    for (line, code, words) in [
+        (format!("{vpc} --routing-profile closed").as_str(), 0, "closed"),
+        ("segment create back --vpc blue --prefix 10.21.0.0/24", 0, "ready"),
+        ("segment create spare --vpc blue --prefix fd01::/64", 0, "ready"),
+        (&format!("extension-service put dns --tenant acme --file {}", pod.display()), 0, "V1-T"),
+        ("health insert rack/r7 --probe Maintenance --classification PreventAllocations", 0, "is on rack/r7"),
+        ("health list rack/r7", 0, "Maintenance"),
+        (&format!("{create} --type gpu"), 1, "alert Maintenance has PreventAllocations"),
+        ("health remove rack/r7 --source operator", 0, "is off rack/r7"),
+        (&format!("{create} --type cpu"), 1, "no host of that type"),
+        (&format!("{create} --type gpu"), 0, "pending"),
+        ("instance history web", 0, "10.21.0.3"),
+        ("instance update web --vpc blue --ipv6-prefix fd00::/64", 0, "host-3"),
+        ("address list", 0, "fd00::1"),
+        ("segment delete back --vpc blue", 1, "the segment is in use"),
+        ("segment delete spare --vpc blue", 1, "DPU dpu-3 has not confirmed that it is deleted"),
+        ("segment list", 0, "deleted, held"),
+        ("extension-service delete dns", 1, "is used by instance"),
+        ("instance services web none", 0, "host-3"),
+        ("extension-service delete dns", 0, "dns is deleted"),
+        ("extension-service list", 0, "no extension services"),
+    ] {
+        let output = site.run(line).await;
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(output.status.code() == Some(code) && text.contains(words), "{line}: {text}");
+    }
+    site.daemon.stop().await;
+}
