@@ -266,6 +266,13 @@ impl ManagedSite {
     /// Waits until a host is in a state, and fails with what it waits for if it never is.
     pub(crate) async fn until_state(&self, n: usize, state: &str) {
         self.until(n, &format!("state {state}"), |record| record.life.state.as_str() == state).await;
+        // DPUs are answered from memory, which has a commit a moment after the database.
+        super::eventually("DPUs to be told the stored version", async || {
+            let stored = self.store.read().await.unwrap().host(&host(n)).await.unwrap();
+            let told = self.config(&dpu(n, 0)).await.ok().map(|config| config.managed_host_config_version);
+            stored.zip(told).is_none_or(|(stored, told)| stored.desired_network_version.to_string() == told)
+        })
+        .await;
     }
 
     pub(crate) async fn until(&self, n: usize, what: &str, holds: impl Fn(&HostRecord) -> bool) {
