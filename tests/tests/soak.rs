@@ -154,7 +154,7 @@ async fn round(site: &mut Site, tenants: &mut [Tenant], prefixes: &[String]) -> 
 
 async fn soak(name: &str, database: Option<String>) -> Result<()> {
     let kills = env::var("SOAK_KILLS").map_or(Ok(5), |kills| kills.parse())?;
-    // A boot that is reported before the state after its restart is committed does not count, and is repeated.
+    // A boot whose report is lost with the controller has to be repeated.
     on_site(SitePlan { database, recovery_secs: Some(15), ..SitePlan::new(3, 1) }, async |site| {
         site.ready_host().await?;
         let vpc = site.create_vpc("blue", &["10.20.0.0/24", "10.20.1.0/24"]).await?;

@@ -7,7 +7,7 @@ use rules::{Action, Argument, OnFailure, StatePath};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    registry::{ActionSpec, Kind},
+    registry::{ActionSpec, Kind, RESTART_HOST},
     remote::{Progress, Remote},
     target::{dpu_of, machine_of, machines},
 };
@@ -92,6 +92,12 @@ impl Step {
     /// Of a DPU, for its move to `to` or, if there is none, while it waits.
     pub(crate) fn dpu(to: Option<&StatePath>) -> Self {
         Self { to: to.cloned(), of_dpu: true }
+    }
+
+    /// The last try to restart the host for this step, in the state with that version.
+    pub(crate) fn last_restart<'r>(&self, record: &'r HostRecord, stay: ConfigVersion) -> Option<&'r store::Action> {
+        let mut restarts = record.actions.iter().filter(|line| line.state_version == stay && line.name == RESTART_HOST);
+        restarts.find(|line| JournalEntry::of(line).step == self.to_string())
     }
 }
 

@@ -188,6 +188,9 @@ pub(crate) fn is_latest_suppression(record: &HostRecord, line: &store::Action) -
     is_suppression(&line.name) && same.map(|other| other.number).max() == Some(line.number)
 }
 
+/// Restarts the host.
+pub(super) const RESTART_HOST: &str = "redfish.force_restart";
+
 /// Restarts the DPUs that an arm selects.
 pub(crate) const RESTART_DPU: &str = "redfish.restart_dpu";
 pub(crate) const PREPARE_SEGMENTS: &str = "segments.prepare";
@@ -197,7 +200,7 @@ pub(crate) const FIND_SKU_MATCH: &str = "sku.find_match";
 
 /// Every action that rules can name.
 const ACTIONS: &[ActionSpec] = &[
-    power("redfish.force_restart", PowerWork::Reset(ResetType::ForceRestart)).seen_by(Evidence::LastReset).stales(BOOT),
+    power(RESTART_HOST, PowerWork::Reset(ResetType::ForceRestart)).seen_by(Evidence::LastReset).stales(BOOT),
     power(RESTART_DPU, PowerWork::RestartDpus).seen_by(Evidence::LastReset).stales(&[Dpu::secure_boot]),
     power("redfish.restart_all_dpus", PowerWork::RestartDpus).seen_by(Evidence::LastReset),
     power("redfish.power_off", PowerWork::Reset(ResetType::ForceOff)),

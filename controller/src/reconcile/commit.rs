@@ -2,7 +2,7 @@
 //! actions change, in one transaction. That fails with a conflict if the host was moved or other rules were activated
 //! meanwhile, or, if rows change, if a precondition of the decision no longer holds.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use rules::{Action, DpuStep, FailureChange, Go, Wait};
 
@@ -10,8 +10,11 @@ use super::preconditions::Preconditions;
 use crate::rule_packs::ActiveRules;
 use crate::{
     Timestamp,
-    act::{self, ActionError, ActionSpec, Kind},
-    store::{DpuLife, FailureRecord, HostRecord, Life, Outcome, OutcomeKind, Store, StoreError, Transition, Tx},
+    act::{self, ActionError, ActionSpec, Kind, Step},
+    store::{
+        ActionStatus, DpuLife, Event, EventKind, FailureRecord, HostRecord, Life, Outcome, OutcomeKind, Store,
+        StoreError, Transition, Tx,
+    },
 };
 
 /// A move to be committed.
@@ -67,7 +70,25 @@ impl Move<'_> {
             return Err(StoreError::Conflict { what: "rules for host", id: host.to_string() }.into());
         }
         change(&mut tx, self.record, &changes, now).await?;
+        self.carry_over_boot(&mut tx, now).await?;
         tx.commit().await?;
+        Ok(())
+    }
+
+    /// If the move was interrupted after its restart, the host can have reported that boot already. It does so only once,
+    /// and the new state waits for it, so the report moves there, too.
+    async fn carry_over_boot(&self, tx: &mut Tx, entered: Timestamp) -> Result<(), StoreError> {
+        let (host, stay, step) = (&self.record.host.id, self.record.life.version, Step::host(Some(&self.go.to)));
+        let Some(earlier) = step.last_restart(self.record, stay) else { return Ok(()) };
+        let fresh = tx.host_record(host).await?;
+        let has_happened = step
+            .last_restart(&fresh, stay)
+            .is_some_and(|last| last.number == earlier.number && last.status == ActionStatus::Done);
+        let restarted = earlier.finished_at.unwrap_or(earlier.intended_at);
+        if has_happened && fresh.event_at(host, &[EventKind::Rebooted]) > Some(restarted) {
+            let at = entered.after(Duration::from_micros(1));
+            tx.put_event(host, &Event { kind: EventKind::Rebooted, at, arguments: BTreeMap::new() }).await?;
+        }
         Ok(())
     }
 }

@@ -65,3 +65,30 @@ async fn an_action_that_hangs_is_cut_off_and_tried_again() {
     site.until_state(1, "Assigned/Ready").await;
     running.stop().await;
 }
+
+#[tokio::test]
+async fn a_boot_counts_if_the_interrupted_restart_caused_it() {
+    for (has_restarted, reason) in
+        [(true, "Waiting for machine validation to end"), (false, "Waiting for the host to report its boot")]
+    {
+        let mut validating = settings();
+        validating.site.machine_validation = true;
+        let site = ManagedSite::start(1, "Validation/RebootHost").await;
+        let bmc = site.bmc(1);
+        bmc.set_faults(|faults| (faults.terse, faults.holds_resets) = (false, true));
+        let running = site.reconcile(validating.clone());
+        site.until_intended(1, "redfish.force_restart").await;
+        running.kill().await;
+        bmc.set_faults(|faults| faults.holds_resets = false);
+        if has_restarted {
+            bmc.reset("ForceRestart");
+        }
+
+        let site = site.reopen().await;
+        site.event("rebooted", &[]).await.unwrap();
+        let running = site.reconcile(validating);
+        site.until(1, reason, |record| record.life.outcome.reason == reason).await;
+        assert_eq!(bmc.resets(), ["ForceRestart"]);
+        running.stop().await;
+    }
+}
