@@ -9,7 +9,7 @@ use tonic::Status;
 use super::{
     ForgeService,
     answer::from_store,
-    fields::{description, instance_id},
+    fields::{description, instance_id, invalid},
     find::known_instance,
 };
 use crate::{
@@ -27,6 +27,10 @@ impl ForgeService {
         request: forge::InstanceReleaseRequest,
     ) -> Result<forge::InstanceReleaseResult, Status> {
         let id = instance_id("id", request.id.as_ref())?;
+        if request.is_repair_tenant() {
+            let fault = "a release does not end a repair here: leave it out, and remove the repair's health report";
+            return Err(invalid("is_repair_tenant", fault));
+        }
         if let Some(issue) = &request.issue {
             description("issue.summary", &issue.summary)?;
             description("issue.details", &issue.details)?;

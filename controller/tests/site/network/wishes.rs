@@ -295,3 +295,17 @@ async fn an_instance_type_has_to_be_that_of_the_host() {
         assert_eq!(answer.as_ref().map(forge::Instance::instance_type_id).map_err(tonic::Status::message), expected);
     }
 }
+
+#[tokio::test]
+async fn a_release_that_should_end_a_repair_is_refused() {
+    let database = Database::sqlite();
+    let (site, vpc) = crate::support::ready_site(&database).await;
+    let id = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap().id;
+    let release = |repairs| {
+        let request = forge::InstanceReleaseRequest { id: id.clone(), issue: None, is_repair_tenant: Some(repairs) };
+        site.forge.release_instance(Request::new(request))
+    };
+    let refusal = release(true).await.unwrap_err();
+    assert!(refusal.message().starts_with("is_repair_tenant: "), "{refusal:?}");
+    release(false).await.unwrap();
+}
