@@ -46,8 +46,8 @@ fi
 
 say "building"
 export PATH="$WORK/toolchain/bin:$WORK/venv/bin:$PATH" RUSTC_BOOTSTRAP=1 CARGO_ZIGBUILD_ZIG_PATH="$WORK/venv/bin/python-zig"
-# zig brings the start files and musl itself.
-export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_MUSL_RUSTFLAGS="-Clink-self-contained=no"
+# zig brings the start files and musl itself. No unwind tables, as with `cargo agent`.
+export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_MUSL_RUSTFLAGS="-Clink-self-contained=no -Cforce-unwind-tables=no"
 unset RUSTUP_TOOLCHAIN
 cargo zigbuild --package agent --bin dpu-agent --profile agent --target "$triple" -Zbuild-std=std,panic_abort
 

@@ -4,6 +4,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 target=$(cargo metadata --format-version 1 --no-deps | sed 's/.*"target_directory":"\([^"]*\)".*/\1/')
-cargo build --quiet --package agent --bin dpu-agent --profile agent
+cargo --quiet agent
 # What measures need not be fast itself: built like the tests, it takes its libraries from them.
 DPU_AGENT="$target/agent/dpu-agent" cargo bench --quiet --workspace --profile dev --bench footprint
