@@ -4,6 +4,7 @@
 
 mod certificate;
 mod connection;
+mod extension_services;
 mod fetch;
 mod renewal;
 mod report;

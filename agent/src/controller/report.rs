@@ -10,7 +10,10 @@ use proto::{
 };
 use types::HealthReport;
 
-use super::connection::{Controller, bounded, describe};
+use super::{
+    connection::{Controller, bounded, describe},
+    extension_services,
+};
 use crate::{config::MacAddress, hbn::HostPorts, state::Versions};
 
 /// What one pass has to report.
@@ -45,8 +48,6 @@ impl Controller {
 
 /// The report as a message.
 fn message(id: &MachineId, certificate_expiry: Option<i64>, report: &Report<'_>) -> DpuNetworkStatus {
-    let text = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
-    let instance = report.desired.and_then(|desired| desired.instance.as_ref());
     DpuNetworkStatus {
         dpu_machine_id: Some(id.into()),
         network_config_version: report.runs.map(|runs| runs.managed_host.clone()),
@@ -65,7 +66,8 @@ fn message(id: &MachineId, certificate_expiry: Option<i64>, report: &Report<'_>)
         dpu_health: Some(report.health.clone().into()),
         last_dhcp_requests: report.dhcp_requests.clone(),
         instance_config_version: report.runs.and_then(|runs| runs.instance_config.clone()),
-        dpu_extension_service_version: instance.and_then(|instance| text(&instance.dpu_extension_service_version)),
+        dpu_extension_service_version: report.desired.and_then(extension_services::version),
+        dpu_extension_services: report.desired.map(extension_services::observations).unwrap_or_default(),
         ..DpuNetworkStatus::default()
     }
 }
