@@ -9,6 +9,7 @@
 //! ```text
 //! agent                                   one pass after the other
 //! apply                                   makes the DPU run a target
+//! metadata                                tells the host about its instance
 //! desired                                 what the controller wants, and the files for it
 //! controller                              the link to the site
 //! health                                  probes
@@ -27,6 +28,7 @@ mod desired;
 mod hbn;
 mod health;
 pub mod lint;
+mod metadata;
 pub mod parse;
 pub mod render;
 mod state;
@@ -39,7 +41,7 @@ pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};
 #[cfg(test)]
 mod tests {
     /// From the lowest to the highest.
-    const ROOMS: [testbed::Room<'static>; 12] = [
+    const ROOMS: [testbed::Room<'static>; 13] = [
         ("parse", &[]),
         ("lint", &[]),
         ("render", &[]),
@@ -49,6 +51,7 @@ mod tests {
         ("health", &[]),
         ("controller", &[]),
         ("desired", &[]),
+        ("metadata", &[]),
         ("apply", &[]),
         ("agent", &[]),
         ("cli", &[]),

@@ -20,6 +20,7 @@ use crate::{
     desired::Desired,
     hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, last_dhcp_requests},
     health::{self, Findings, Probe, Severity},
+    metadata::MetadataService,
     render::Expectations,
     state::{AppliedDir, Digest, Marker, StatusFile},
 };
@@ -35,6 +36,7 @@ pub struct Agent {
     release: Release,
     desired: Desired,
     dpu: Dpu,
+    metadata: MetadataService,
     applied: AppliedDir,
     drift: DriftWatch,
     /// Spaces out the attempts to apply one target.
@@ -86,6 +88,7 @@ impl Agent {
             release: Release::new(&settings),
             desired: Desired::open(&settings),
             dpu: known_dpu(&settings, &applied),
+            metadata: MetadataService::new(&settings),
             applied,
             drift: DriftWatch::new(period.drift_check, Instant::now()),
             retry: Retry::new(period.pass, period.longest_backoff),
@@ -100,10 +103,15 @@ impl Agent {
             self.container.look_up(&mut self.settings).await;
         }
         let fetched = self.site.fetch(self.dpu.marker()).await;
+        // Before the network changes, which takes time and may fail.
+        self.metadata.follow(&fetched.instruction);
+        self.metadata.serve(self.dpu.verified_versions());
         self.follow(fetched.instruction).await;
         self.look_for_drift().await;
         self.converge().await;
-        let findings = self.check().await;
+        self.metadata.serve(self.dpu.verified_versions());
+        let mut findings = self.check().await;
+        self.metadata.listen(&mut findings).await;
         match self.dpu.probed(findings.is_hbn_unreachable()) {
             Contact::Steady => (),
             Contact::Lost => self.release.invalidate(),
@@ -114,6 +122,7 @@ impl Agent {
         }
         if fetched.reachable {
             self.report(findings.report()).await;
+            self.metadata.relay(&mut self.site).await;
         }
         self.write_status(&findings.report().alerts);
         let reconnect = self.settings.tls.renew && self.site.renew().await;

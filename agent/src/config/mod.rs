@@ -18,7 +18,7 @@ pub(crate) use mac::MacAddress;
 use read::{one_or_more, parsed};
 pub use sections::LogFormat;
 pub(crate) use sections::{CommandPrefix, DhcpSection, HbnSection, NvueRest, ProbeFamily, RpcSection, TlsSection};
-use sections::{HealthSection, LogSection, PeriodSection, TemplatesSection};
+use sections::{HealthSection, LogSection, MetadataSection, PeriodSection, TemplatesSection};
 
 /// Placeholder in a command for the id of HBN's container.
 const CONTAINER: &str = "{container}";
@@ -51,6 +51,9 @@ pub struct Settings {
     /// The DHCP server for the host.
     #[serde(default)]
     pub dhcp: DhcpSection,
+    /// The metadata service for the host.
+    #[serde(default)]
+    pub metadata: MetadataSection,
     /// Table `[health]`: which probes run, and the commands that they need.
     #[serde(default)]
     pub health: HealthSection,
@@ -239,7 +242,8 @@ mod tests {
 
     #[test]
     fn the_example_has_every_key() {
-        for section in ["", "tls", "rpc", "period", "hbn", "hbn.rest", "dhcp", "health", "templates", "log"] {
+        for section in ["", "tls", "rpc", "period", "hbn", "hbn.rest", "dhcp", "metadata", "health", "templates", "log"]
+        {
             let header = if section.is_empty() { String::new() } else { format!("[{section}]\n") };
             // A key that is not there is answered with all that are.
             let fault = Settings::parse(&format!("{LEAST}{header}no_such_key = 1")).unwrap_err();

@@ -1,6 +1,11 @@
 //! The sections of the configuration file and their defaults. `config.example.toml` shows each key.
 
-use std::{net::Ipv4Addr, num::NonZeroU32, path::PathBuf, time::Duration};
+use std::{
+    net::{Ipv4Addr, SocketAddrV4},
+    num::NonZeroU32,
+    path::PathBuf,
+    time::Duration,
+};
 
 use serde::Deserialize;
 
@@ -149,6 +154,16 @@ pub struct DhcpSection {
     /// The file in which the server records the host's requests; absent: they are not reported, and Kea does not record
     /// them.
     pub requests_file: Option<PathBuf>,
+}
+
+/// The metadata service for the host.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct MetadataSection {
+    /// Addresses with ports; empty: the service is off.
+    pub listen: Vec<SocketAddrV4>,
+    /// What the host is told as `sitename`.
+    pub site_name: String,
 }
 
 /// Probes and what they need.

@@ -4,8 +4,8 @@ use proto::{
     MachineId,
     common::InstanceId,
     forge::{
-        DpuNetworkStatus, FlatInterfaceConfig, InstanceInterfaceStatusObservation, InterfaceFunctionType,
-        LastDhcpRequest, ManagedHostNetworkConfigResponse, NetworkSecurityGroupStatus,
+        DpuNetworkStatus, FlatInterfaceConfig, InstanceInterfaceStatusObservation, InstancePhoneHomeLastContactRequest,
+        InterfaceFunctionType, LastDhcpRequest, ManagedHostNetworkConfigResponse, NetworkSecurityGroupStatus,
     },
 };
 use types::HealthReport;
@@ -43,6 +43,19 @@ impl Controller {
             self.after(&status);
             describe(&status)
         })
+    }
+
+    /// Reports that an instance's operating system is up.
+    pub(super) async fn phone_home(&mut self, instance: &str) -> Result<(), String> {
+        let mut client = self.client().map_err(|fault| fault.to_string())?;
+        let call = InstancePhoneHomeLastContactRequest { instance_id: Some(InstanceId { value: instance.into() }) };
+        match bounded(self.call_limit(), client.update_instance_phone_home_last_contact(call)).await {
+            Ok(_) => Ok(()),
+            Err(status) => {
+                self.after(&status);
+                Err(describe(&status))
+            }
+        }
     }
 }
 

@@ -88,6 +88,11 @@ impl Site {
         }
     }
 
+    /// Reports that an instance's operating system is up.
+    pub(crate) async fn phone_home(&mut self, instance: &str) -> Result<(), String> {
+        self.controller.phone_home(instance).await
+    }
+
     /// Alerts people before this DPU's certificate expires.
     pub(crate) fn check_certificate(&mut self, findings: &mut Findings) {
         let Some(validity) = self.controller.certificate() else { return };

@@ -49,6 +49,8 @@ probes! {
     HealthProbes,
     /// The configuration of the interfaces is valid.
     Ifreload,
+    /// The metadata service listens.
+    MetadataService,
     /// The configuration that the site wants could be applied.
     NetworkConfig,
     /// NVUE answers on its REST interface.

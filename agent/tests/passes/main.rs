@@ -7,6 +7,7 @@ mod answers;
 mod authority;
 mod hostile_templates;
 mod looking;
+mod metadata;
 mod process;
 mod renewal;
 mod scenario;

@@ -9,6 +9,7 @@
 mod changes;
 mod dpu;
 mod host;
+mod metadata;
 mod mutation;
 mod names;
 mod process;
@@ -25,6 +26,7 @@ pub use dpu::{
     run_nv, run_supervisorctl, run_vtysh, serve_nvue, sessions,
 };
 pub use host::{BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults, serve_bmcs};
+pub use metadata::MetadataClient;
 pub use mutation::{Mutation, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, dpu_id, dpu_name, host_id, host_name};
 pub use process::Process;

@@ -8,9 +8,9 @@ use std::{
 };
 
 use proto::forge::{
-    BuildInfo, DpuNetworkStatus, FlatInterfaceConfig, MachineCertificate, MachineCertificateRenewRequest,
-    MachineCertificateResult, ManagedHostNetworkConfig, ManagedHostNetworkConfigRequest,
-    ManagedHostNetworkConfigResponse, VersionRequest,
+    BuildInfo, DpuNetworkStatus, FlatInterfaceConfig, InstancePhoneHomeLastContactRequest,
+    InstancePhoneHomeLastContactResponse, MachineCertificate, MachineCertificateRenewRequest, MachineCertificateResult,
+    ManagedHostNetworkConfig, ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse, VersionRequest,
     forge_server::{Forge, ForgeServer},
 };
 use tokio::{net::TcpListener, sync::oneshot};
@@ -46,6 +46,8 @@ pub struct Script {
     pub asked: usize,
     /// Reports so far, oldest first.
     pub reports: Vec<DpuNetworkStatus>,
+    /// The instance of each call home. These calls fail while `answer` is an error.
+    pub phoned_home: Vec<String>,
     /// Response to requests for a new certificate; without it, they are refused.
     pub renewed: Option<MachineCertificate>,
     /// Requests for one: the certificate in each, in DER, if there was one.
@@ -59,6 +61,7 @@ impl Default for Script {
             delay: Duration::ZERO,
             asked: 0,
             reports: Vec::new(),
+            phoned_home: Vec::new(),
             renewed: None,
             renewals: Vec::new(),
         }
@@ -234,6 +237,16 @@ impl Forge for SharedScript {
     async fn record_dpu_network_status(&self, report: Request<DpuNetworkStatus>) -> Result<Response<()>, Status> {
         self.script().reports.push(report.into_inner());
         Ok(Response::new(()))
+    }
+
+    async fn update_instance_phone_home_last_contact(
+        &self,
+        request: Request<InstancePhoneHomeLastContactRequest>,
+    ) -> Result<Response<InstancePhoneHomeLastContactResponse>, Status> {
+        let mut script = self.script();
+        script.answer.as_ref().map_err(|code| Status::new(*code, "says the test"))?;
+        script.phoned_home.push(request.into_inner().instance_id.unwrap_or_default().value);
+        Ok(Response::new(InstancePhoneHomeLastContactResponse::default()))
     }
 
     async fn renew_machine_certificate(

@@ -1,6 +1,11 @@
 //! The plan of a site, and the files in its directory that its programs read. Starts nothing.
 
-use std::{collections::BTreeMap, fs, net::Ipv4Addr, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    fs,
+    net::{Ipv4Addr, SocketAddr},
+    path::PathBuf,
+};
 
 use anyhow::{Context as _, Result};
 use proto::{
@@ -63,6 +68,8 @@ pub struct DpuPlan {
     pub name: String,
     /// Machine id.
     pub id: MachineId,
+    /// Where its agent serves metadata, if it does.
+    pub metadata: Option<SocketAddr>,
 }
 
 /// Route server of the simulated fabric.
@@ -72,7 +79,7 @@ impl SitePlan {
     /// A site of `hosts` hosts with `dpus` DPUs each, with short times for tests.
     #[must_use]
     pub fn new(hosts: usize, dpus: usize) -> Self {
-        let dpu = |host, place| DpuPlan { name: dpu_name(host, place), id: dpu_id(host, place) };
+        let dpu = |host, place| DpuPlan { name: dpu_name(host, place), id: dpu_id(host, place), metadata: None };
         let host = |host| HostPlan {
             name: host_name(host),
             id: host_id(host),
@@ -223,6 +230,10 @@ impl SiteDir {
             "rule_timeouts": { "power_down_wait": 1, "uefi_boot_wait": 1, "dpu_wait_time": 1, "dpu_reboot_wait": 1 },
             "bmc": { "uefi_password_file": self.write("uefi-password", "simulated-uefi")? },
         });
+        if plan.dpus().any(|dpu| dpu.metadata.is_some()) {
+            config["instances"] =
+                json!({ "fulfilled_by_others": ["os.ipxe", "os.user_data", "os.phone_home_enabled"] });
+        }
         if let Some(secs) = plan.recovery_secs {
             config["rule_timeouts"]["failure_retry_time"] = secs.into();
         }
@@ -268,6 +279,7 @@ impl SiteDir {
                 "ntp_servers": ["10.180.61.123"],
                 "provisioning_server": "10.180.61.80",
             },
+            "metadata": { "listen": dpu.metadata.as_slice() },
             "health": { "services": ["frr", "nl2doca", "rsyslog"] },
         });
         if plan.tls {

@@ -1,0 +1,65 @@
+//! What a host is told about its instance, by path. Pure.
+
+use std::net::IpAddr;
+
+use hyper::body::Bytes;
+use proto::forge::{
+    InterfaceFunctionType, ManagedHostNetworkConfigResponse, instance_operating_system_config::Variant,
+};
+
+/// An instance as its host sees it. Not `Debug`: user data and scripts hold secrets.
+#[derive(PartialEq, Eq)]
+pub(super) struct Instance {
+    pub(super) id: String,
+    /// The addresses that may ask. Other hosts can have a route to this DPU's service too.
+    pub(super) addresses: Vec<IpAddr>,
+    documents: Vec<(&'static str, Bytes)>,
+}
+
+impl Instance {
+    /// The instance of a response; none on the admin network and in quarantine.
+    pub(super) fn of(response: &ManagedHostNetworkConfigResponse, site_name: &str) -> Option<Self> {
+        if response.use_admin_network || response.managed_host_config.as_ref()?.quarantine_state.is_some() {
+            return None;
+        }
+        let (instance, ports) = (response.instance.as_ref()?, &response.tenant_interfaces);
+        let id = instance.id.as_ref()?.value.clone();
+        let physical = ports.iter().find(|port| port.function_type == i32::from(InterfaceFunctionType::Physical))?;
+        let config = instance.config.as_ref();
+        let os = config.and_then(|config| config.os.as_ref());
+        let script = match os.and_then(|os| os.variant.as_ref()) {
+            Some(Variant::Ipxe(ipxe)) => ipxe.ipxe_script.as_str(),
+            _ => "",
+        };
+        let hostname = config.and_then(|config| config.tenant.as_ref()?.hostname.as_deref());
+        let hostname = hostname.filter(|name| !name.is_empty()).unwrap_or(&physical.fqdn);
+        let asn = response.asn.to_string();
+        let texts = [
+            ("ipxe", script),
+            ("user-data", os.map_or("", |os| os.user_data())),
+            ("meta-data/asn", &asn),
+            ("meta-data/hostname", hostname),
+            ("meta-data/instance-id", &id),
+            ("meta-data/instance-name", instance.metadata.as_ref().map_or("", |metadata| &metadata.name)),
+            // The one that cloud-init names the host by.
+            ("meta-data/local-hostname", hostname),
+            ("meta-data/machine-id", instance.machine_id.as_ref().map_or("", |machine| &machine.id)),
+            ("meta-data/public-ipv4", &physical.ip),
+            ("meta-data/public-ipv6", physical.ipv6_interface_config.as_ref().map_or("", |ipv6| &ipv6.ip)),
+            ("meta-data/sitename", site_name),
+        ];
+        let given = || texts.iter().filter(|(_, text)| !text.is_empty());
+        // cloud-init gives up if a name in the index is not found.
+        let index: Vec<&str> = given().filter_map(|(path, _)| path.strip_prefix("meta-data/")).collect();
+        let mut documents = vec![("meta-data", index.join("\n").into())];
+        documents.extend(given().map(|(path, text)| (*path, Bytes::copy_from_slice(text.as_bytes()))));
+        // The service is in the VPC of the physical function, where addresses of other VPCs may be other hosts'.
+        let in_vpc = ports.iter().filter(|port| port.vpc_vni == physical.vpc_vni);
+        Some(Self { id, addresses: in_vpc.filter_map(|port| port.ip.parse().ok()).collect(), documents })
+    }
+
+    /// The document at a path without its version, such as `user-data`.
+    pub(super) fn document(&self, path: &str) -> Option<Bytes> {
+        self.documents.iter().find(|(name, _)| *name == path).map(|(_, text)| text.clone())
+    }
+}

@@ -1,0 +1,93 @@
+//! The metadata service: tells a tenant's host about its instance, and takes its call home. `agent` says what the
+//! controller wants and what runs; the host is answered beside the loop, from memory.
+
+mod instance;
+mod phone_home;
+mod server;
+
+use std::{net::SocketAddrV4, sync::Arc};
+
+use tokio::{net::TcpListener, sync::watch, task::JoinSet};
+
+use crate::{
+    Settings,
+    controller::{Instruction, Site},
+    health::{Findings, Probe, Severity},
+    state::Versions,
+};
+use instance::Instance;
+use phone_home::PhoneHome;
+
+/// The loop's side of the service. Dropping it closes all ports and connections.
+pub(crate) struct MetadataService {
+    /// Each address, and whether it is listened on.
+    addresses: Vec<(SocketAddrV4, bool)>,
+    site_name: String,
+    /// The instance of the last response. It is never restored from disk: the host may have changed hands since.
+    wanted: Option<Arc<Instance>>,
+    served: watch::Sender<Option<Arc<Instance>>>,
+    phone_home: Arc<PhoneHome>,
+    servers: JoinSet<()>,
+}
+
+impl MetadataService {
+    pub(crate) fn new(settings: &Settings) -> Self {
+        Self {
+            addresses: settings.metadata.listen.iter().map(|address| (*address, false)).collect(),
+            site_name: settings.metadata.site_name.clone(),
+            wanted: None,
+            served: watch::Sender::new(None),
+            phone_home: Arc::new(PhoneHome::open(&settings.state_dir)),
+            servers: JoinSet::new(),
+        }
+    }
+
+    /// Follows the controller, even if its response cannot be rendered.
+    pub(crate) fn follow(&mut self, instruction: &Instruction) {
+        match instruction {
+            Instruction::Config(response) if !self.addresses.is_empty() => {
+                self.wanted = Instance::of(response, &self.site_name).map(Arc::new);
+            }
+            Instruction::Config(_) | Instruction::Isolate => self.wanted = None,
+            Instruction::KeepLast => (),
+        }
+    }
+
+    /// Serves the wanted instance if its network is the one that runs, and otherwise nothing.
+    pub(crate) fn serve(&self, runs: Option<&Versions>) {
+        let runs = runs.filter(|runs| runs.instance_network.is_some()).and_then(|runs| runs.instance_id.as_ref());
+        let instance = self.wanted.clone().filter(|wanted| Some(&wanted.id) == runs);
+        self.served.send_if_modified(|served| std::mem::replace(served, instance) != *served);
+    }
+
+    /// Opens the ports that are not open yet: their address may appear after the agent has started.
+    pub(crate) async fn listen(&mut self, findings: &mut Findings) {
+        for (address, listens) in &mut self.addresses {
+            if !*listens {
+                match TcpListener::bind(*address).await {
+                    Ok(listener) => {
+                        self.servers.spawn(server::accept(listener, self.served.subscribe(), self.phone_home.clone()));
+                        *listens = true;
+                    }
+                    Err(error) => {
+                        let message = format!("Cannot listen on {address} of `metadata.listen`: {error}");
+                        findings.alert(Probe::MetadataService, None, Severity::Notice, message);
+                        continue;
+                    }
+                }
+            }
+            findings.success(Probe::MetadataService, None);
+        }
+    }
+
+    /// Passes the host's call on to the controller: once in a pass, however often the host calls.
+    pub(crate) async fn relay(&self, site: &mut Site) {
+        let Some(instance) = self.wanted.as_ref().filter(|wanted| self.phone_home.is_pending(&wanted.id)) else {
+            return;
+        };
+        match site.phone_home(&instance.id).await {
+            Ok(()) => self.phone_home.delivered(),
+            Err(why) => tracing::warn!("the host's call home has not reached the controller yet: {why}"),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! HTTP for the host, which is not trusted: connections are limited in number, rate, time and size, and nothing that it
+//! sends is kept or logged.
+
+use std::{convert::Infallible, sync::Arc, time::Duration};
+
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::{
+    Method, Request, Response, StatusCode,
+    body::{Bytes, Incoming},
+    header::{CONTENT_TYPE, HeaderValue},
+    server::conn::http1,
+    service::service_fn,
+};
+use hyper_util::rt::TokioIo;
+use tokio::{
+    net::{TcpListener, TcpStream},
+    sync::watch,
+    task::JoinSet,
+    time::sleep,
+};
+
+use super::{Instance, PhoneHome};
+
+/// Most open connections on a port; further ones are closed.
+const MAX_CONNECTIONS: usize = 16;
+/// Pause after each new connection, which leaves the agent's only thread to its loop.
+const PAUSE: Duration = Duration::from_millis(10);
+/// Longest life of a connection, which has one request.
+const LIFETIME: Duration = Duration::from_secs(10);
+/// Most bytes of a request's head, and of its body. cloud-init posts the host's public keys.
+const MAX_BYTES: usize = 16 * 1024;
+/// Versions of EC2's interface; cloud-init needs the dated one.
+const VERSIONS: [&str; 2] = ["/latest/", "/2009-04-04/"];
+
+type Served = watch::Receiver<Option<Arc<Instance>>>;
+
+/// Answers the host of the served instance. Connections of anybody else are closed unread.
+pub(super) async fn accept(listener: TcpListener, mut served: Served, phone_home: Arc<PhoneHome>) {
+    let mut connections = JoinSet::new();
+    loop {
+        if let Ok((stream, peer)) = listener.accept().await {
+            while connections.try_join_next().is_some() {}
+            let instance = served.borrow_and_update().clone();
+            if let Some(instance) = instance
+                && instance.addresses.contains(&peer.ip())
+                && connections.len() < MAX_CONNECTIONS
+            {
+                connections.spawn(converse(stream, instance, served.clone(), phone_home.clone()));
+            }
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+/// Answers one request, unless the instance changes first.
+async fn converse(stream: TcpStream, instance: Arc<Instance>, mut served: Served, phone_home: Arc<PhoneHome>) {
+    let (instance, phone_home) = (&*instance, &*phone_home);
+    let service = service_fn(|request| async move {
+        let (status, body) = match answer(request, instance, phone_home).await {
+            Ok(body) => (StatusCode::OK, body),
+            Err(status) => (status, Bytes::new()),
+        };
+        let mut response = Response::new(Full::new(body));
+        *response.status_mut() = status;
+        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
+        Ok::<_, Infallible>(response)
+    });
+    let mut http = http1::Builder::new();
+    http.keep_alive(false).half_close(true).max_buf_size(MAX_BYTES).auto_date_header(false);
+    tokio::select! {
+        biased;
+        _ = served.changed() => (),
+        () = sleep(LIFETIME) => (),
+        _ = http.serve_connection(TokioIo::new(stream), service) => (),
+    }
+}
+
+async fn answer(request: Request<Incoming>, instance: &Instance, phone_home: &PhoneHome) -> Result<Bytes, StatusCode> {
+    let (head, body) = request.into_parts();
+    let path = VERSIONS.iter().find_map(|version| head.uri.path().strip_prefix(version));
+    match (head.method, path.ok_or(StatusCode::NOT_FOUND)?.trim_end_matches('/')) {
+        (Method::GET | Method::HEAD, path) => instance.document(path).ok_or(StatusCode::NOT_FOUND),
+        (Method::POST, "meta-data/phone_home") => {
+            // Closing with unread data would reset the connection before the host has the response.
+            let mut body = Limited::new(body, MAX_BYTES);
+            while let Some(frame) = body.frame().await {
+                frame.map_err(|_| StatusCode::PAYLOAD_TOO_LARGE)?;
+            }
+            phone_home.called(&instance.id);
+            Ok(Bytes::new())
+        }
+        _ => Err(StatusCode::METHOD_NOT_ALLOWED),
+    }
+}
