@@ -67,6 +67,9 @@
 - what: The limit of a configuration is 35,000 rules in access and prefix lists, and is found before anything is rendered.
   why: NICo renders any number and then refuses a text of more than 1 MiB, without saying what makes it so long.
 
+- what: A bridged port with IPv6 does not pass DHCPv6 requests to the overlay.
+  why: The DHCPv6 server of another DPU would answer with the address of its own host.
+
 - what: HBN versions are compared as numbers.
   why: NICo's templates compare them as text, where 10.0 is older than 2.3.
 

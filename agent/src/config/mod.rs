@@ -131,6 +131,9 @@ impl Settings {
                 "`dhcp.requests_file` is for the servers kea and nico: dhcpd records nothing about fixed addresses",
             );
         }
+        if self.dhcp.ipv6 && self.dhcp.server != DhcpServer::Kea {
+            return fault("`dhcp.ipv6` needs the server kea");
+        }
         if self.names_container() && self.health.crictl.is_empty() {
             return fault("`health.crictl` must say how containers are listed, for commands with `{container}`");
         }
@@ -185,6 +188,8 @@ impl Settings {
                 nameservers: dhcp.nameservers.clone(),
                 ntp_servers: dhcp.ntp_servers.clone(),
                 provisioning_server: dhcp.provisioning_server,
+                ipv6: dhcp.ipv6,
+                ipv6_nameservers: dhcp.ipv6_nameservers.clone(),
                 kea_hooks: dhcp.kea_hooks.clone(),
                 kea_leases: dhcp.requests_file.as_ref().map(|file| file.display().to_string()),
                 ..DhcpSettings::default()
@@ -275,6 +280,7 @@ mod tests {
             (&format!("{LEAST}[dhcp]\nserver = \"dnsmasq\""), "dnsmasq"),
             (&format!("{LEAST}[dhcp]\nserver = \"dhcpd\"\nreload = [\"true\"]"), "dhcp.stop"),
             (&format!("{LEAST}[dhcp]\nserver = \"dhcpd\"\nrequests_file = \"/x\""), "dhcp.requests_file"),
+            (&format!("{LEAST}[dhcp]\nserver = \"nico\"\nipv6 = true"), "dhcp.ipv6"),
             (&format!("{LEAST}[hbn]\nhost_mac = \"02:00\""), "not a MAC address"),
             (&format!("{LEAST}[tls]\ncert = \"a\""), "tls.key"),
             (&LEAST.replace("http://", "ftp://"), "http://"),

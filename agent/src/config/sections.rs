@@ -1,7 +1,7 @@
 //! The sections of the configuration file and their defaults. `config.example.toml` shows each key.
 
 use std::{
-    net::{Ipv4Addr, SocketAddrV4},
+    net::{Ipv4Addr, Ipv6Addr, SocketAddrV4},
     num::NonZeroU32,
     path::PathBuf,
     time::Duration,
@@ -148,6 +148,10 @@ pub struct DhcpSection {
     pub ntp_servers: Vec<Ipv4Addr>,
     /// Server that the host boots from.
     pub provisioning_server: Option<Ipv4Addr>,
+    /// Whether the host is told its IPv6 addresses, by router advertisements and Kea's DHCPv6 server.
+    pub ipv6: bool,
+    /// Name servers handed to the host by DHCPv6.
+    pub ipv6_nameservers: Vec<Ipv6Addr>,
     /// Directory of Kea's hook libraries, as Kea sees it; absent: Kea identifies a host by its MAC address, not by its
     /// port.
     pub kea_hooks: Option<String>,
@@ -309,6 +313,8 @@ impl Default for DhcpSection {
             nameservers: Vec::new(),
             ntp_servers: Vec::new(),
             provisioning_server: None,
+            ipv6: false,
+            ipv6_nameservers: Vec::new(),
             kea_hooks: None,
             requests_file: None,
         }

@@ -1,6 +1,12 @@
 //! The inputs of rendering that come from the DPU and the agent's configuration, not from the controller.
 
-use std::{cmp::Ordering, fmt, net::Ipv4Addr, str::FromStr, time::Duration};
+use std::{
+    cmp::Ordering,
+    fmt,
+    net::{Ipv4Addr, Ipv6Addr},
+    str::FromStr,
+    time::Duration,
+};
 
 /// The DPU that files are rendered for. Interface names depend on the version of HBN, unless they are set here.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -153,6 +159,10 @@ pub struct DhcpSettings {
     pub ntp_servers: Vec<Ipv4Addr>,
     /// Server that hosts boot from: the `next-server`, and the source of the default boot file.
     pub provisioning_server: Option<Ipv4Addr>,
+    /// Whether the host is told its IPv6 addresses, by router advertisements and Kea's DHCPv6 server.
+    pub ipv6: bool,
+    /// Name servers handed to the host by DHCPv6.
+    pub ipv6_nameservers: Vec<Ipv6Addr>,
     /// Directory of Kea's hook libraries, as Kea sees it. With them Kea identifies a host by its port, without them by
     /// its MAC address.
     pub kea_hooks: Option<String>,
@@ -219,6 +229,8 @@ impl Default for DhcpSettings {
             nameservers: Vec::new(),
             ntp_servers: Vec::new(),
             provisioning_server: None,
+            ipv6: false,
+            ipv6_nameservers: Vec::new(),
             kea_hooks: None,
             kea_leases: None,
             lease: Duration::from_secs(604_800),

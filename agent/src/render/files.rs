@@ -9,7 +9,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Acknowledgement, DhcpServer, Environment, HbnVersion, NetworkConfig, TemplateError, Templates, Underlay,
+    Acknowledgement, Environment, HbnVersion, NetworkConfig, TemplateError, Templates, Underlay,
     config::{Network, Port, Virtualization},
     dhcp, nvue,
 };
@@ -67,7 +67,7 @@ impl Dhcp {
 pub struct DhcpFiles {
     /// Text of the main configuration file.
     pub config: String,
-    /// Further files, written into the same directory; only NICo's own server has any.
+    /// Further files, written into the same directory: those of NICo's own server, or Kea's for IPv6.
     pub beside: Vec<ConfigFile>,
 }
 
@@ -212,9 +212,12 @@ fn all(config: &NetworkConfig, environment: &Environment, templates: &Templates)
     };
     let has_peers = config.virtualization == Virtualization::Fnn || config.network == Network::Tenant;
     let uplinks = environment.uplinks();
+    let nvue = nvue::render(config, environment, templates)?;
+    let dhcp = dhcp::render(config, environment, templates)?;
+    let dhcp_served = matches!(dhcp, Dhcp::Serve(_));
     Ok(RenderedFiles {
-        nvue: nvue::render(config, environment, templates)?,
-        dhcp: dhcp::render(config, environment, templates)?,
+        nvue,
+        dhcp,
         acknowledge: Some(config.acknowledge.clone()),
         expected: Expectations {
             min_links: config.min_links.min(uplinks.len()),
@@ -222,7 +225,7 @@ fn all(config: &NetworkConfig, environment: &Environment, templates: &Templates)
             evpn_on_uplinks: config.underlay.route_servers.is_empty(),
             route_servers: config.underlay.route_servers.clone(),
             tenant_peers: config.ports.iter().filter(|_| has_peers).flat_map(peers).collect(),
-            dhcp_served: config.serves_dhcp() && environment.dhcp.server != DhcpServer::None,
+            dhcp_served,
             isolated: false,
         },
     })

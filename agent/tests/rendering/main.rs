@@ -6,6 +6,7 @@ mod choices;
 mod cli;
 mod dhcp;
 mod generated;
+mod ipv6;
 mod laws;
 mod lists;
 mod pairs;

@@ -30,7 +30,8 @@ pub(crate) struct Port {
     pub(crate) vlan: Option<u32>,
     pub(crate) vni: Option<u32>,
     pub(crate) vpc_vni: Option<u32>,
-    pub(crate) gateway: Prefix,
+    /// The IPv4 gateway; none on a port with IPv6 only.
+    pub(crate) gateway: Option<Prefix>,
     pub(crate) address: Option<Ipv4Addr>,
     pub(crate) route: Option<Prefix>,
     pub(crate) vpc_prefixes: Vec<Prefix>,
@@ -51,7 +52,7 @@ pub(crate) struct Port {
     pub(crate) security_group: Option<usize>,
 }
 
-/// The IPv6 half of a dual-stack port.
+/// The IPv6 side of a port.
 #[derive(Debug, Clone)]
 pub(crate) struct PortIpv6 {
     pub(crate) address: Option<Ipv6Addr>,
@@ -106,8 +107,12 @@ impl Port {
             vlan: number_some(format_args!("{at}.vlan_id"), message.vlan_id, MAX_VLAN, "a VLAN, 1 to 4094")?,
             vni: number_some(format_args!("{at}.vni"), message.vni, MAX_VNI, VNI)?,
             vpc_vni: number_some(format_args!("{at}.vpc_vni"), message.vpc_vni, MAX_VNI, VNI)?,
-            gateway: v4("gateway", &message.gateway)?
-                .ok_or_else(|| fault(format_args!("{at}.gateway"), "is missing: it must be an IPv4 prefix"))?,
+            gateway: match v4("gateway", &message.gateway)? {
+                None if !is_ipv6_only(message) => {
+                    return Err(fault(format_args!("{at}.gateway"), "is missing: it must be an IPv4 prefix"));
+                }
+                gateway => gateway,
+            },
             address: parse_some(format_args!("{at}.ip"), &message.ip, "an IPv4 address")?,
             route: v4("interface_prefix", &message.interface_prefix)?,
             vpc_prefixes: list("vpc_prefixes", scope.listed(&message.vpc_prefixes))?,
@@ -148,6 +153,12 @@ impl Port {
         let v6 = self.ipv6.as_ref().and_then(|ipv6| ipv6.address).map(IpAddr::from);
         self.address.map(IpAddr::from).into_iter().chain(v6)
     }
+}
+
+fn is_ipv6_only(message: &FlatInterfaceConfig) -> bool {
+    let ipv4 = [message.ip.as_str(), &message.prefix, &message.interface_prefix, message.svi_ip()];
+    let ipv6 = message.ipv6_interface_config.as_ref();
+    ipv4.iter().all(|text| text.is_empty()) && ipv6.is_some_and(|ipv6| !ipv6.interface_prefix.is_empty())
 }
 
 fn function(at: impl fmt::Display, message: &FlatInterfaceConfig) -> Result<Function, ConfigError> {

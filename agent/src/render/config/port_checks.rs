@@ -39,7 +39,11 @@ impl NetworkConfig {
         if self.is_fnn() {
             need(port.vpc_vni.is_some(), "vpc_vni", "is missing on an FNN network")?;
             need(!port.layer2 || port.vni.is_some(), "vni", "is missing on a layer 2 port")?;
-            need(!port.layer2 || port.svi.is_some(), "svi_ip", "is missing on a layer 2 port of an FNN network")?;
+            let (svi, field) = match (&port.gateway, &port.ipv6) {
+                (None, Some(ipv6)) => (&ipv6.svi, "ipv6_interface_config.svi_ip"),
+                _ => (&port.svi, "svi_ip"),
+            };
+            need(!port.layer2 || svi.is_some(), field, "is missing on a layer 2 port of an FNN network")?;
             let profile = port.vpc_profile.is_some() || self.routing.site_profile.is_some();
             need(profile, "vpc_routing_profile", "is missing, and the site has no routing_profile either")?;
         }

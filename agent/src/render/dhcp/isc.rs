@@ -1,16 +1,18 @@
-//! ISC's servers, Kea and dhcpd: one file each, rendered with the same values.
+//! ISC's servers, Kea and dhcpd: their files are rendered with the same values.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
 use serde::Serialize;
 
-use super::networks::DhcpNetwork;
-use crate::render::{DhcpFiles, DhcpServer, Environment, RenderError, Templates};
+use super::{Ipv6Network, networks::DhcpNetwork};
+use crate::render::{ConfigFile, DhcpFiles, DhcpServer, Environment, RenderError, Templates};
 
 #[derive(Serialize)]
 struct IscContext<'a> {
     networks: &'a [DhcpNetwork],
     nameservers: &'a [Ipv4Addr],
+    ipv6_networks: &'a [Ipv6Network],
+    ipv6_nameservers: &'a [Ipv6Addr],
     ntp_servers: &'a [Ipv4Addr],
     provisioning_server: Option<Ipv4Addr>,
     kea_hooks: Option<&'a str>,
@@ -20,9 +22,10 @@ struct IscContext<'a> {
     rebind_secs: u64,
 }
 
-/// The configuration file; without networks, the server answers nobody.
+/// The configuration files; without networks, the server answers nobody.
 pub(super) fn render(
     networks: &[DhcpNetwork],
+    ipv6_networks: &[Ipv6Network],
     environment: &Environment,
     templates: &Templates,
 ) -> Result<DhcpFiles, RenderError> {
@@ -30,6 +33,8 @@ pub(super) fn render(
     let context = IscContext {
         networks,
         nameservers: &settings.nameservers,
+        ipv6_networks,
+        ipv6_nameservers: &settings.ipv6_nameservers,
         ntp_servers: &settings.ntp_servers,
         provisioning_server: settings.provisioning_server,
         kea_hooks: settings.kea_hooks.as_deref(),
@@ -39,8 +44,12 @@ pub(super) fn render(
         rebind_secs: settings.rebind.as_secs(),
     };
     let config = match settings.server {
-        DhcpServer::Dhcpd => templates.render("dhcp/dhcpd.conf.j2", context)?,
-        _ => templates.json("dhcp/kea-dhcp4.json.j2", context)?,
+        DhcpServer::Dhcpd => templates.render("dhcp/dhcpd.conf.j2", &context)?,
+        _ => templates.json("dhcp/kea-dhcp4.json.j2", &context)?,
     };
-    Ok(DhcpFiles { config, beside: Vec::new() })
+    let mut beside = Vec::new();
+    if settings.ipv6 {
+        beside.push(ConfigFile { name: "kea-dhcp6.conf", text: templates.json("dhcp/kea-dhcp6.json.j2", &context)? });
+    }
+    Ok(DhcpFiles { config, beside })
 }

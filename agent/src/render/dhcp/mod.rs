@@ -1,10 +1,12 @@
 //! The DHCP server's configuration: one address per port, for any host that asks on it.
 
+mod ipv6;
 mod isc;
 mod networks;
 mod nico;
 
 use super::{Dhcp, DhcpServer, Environment, NetworkConfig, RenderError, Templates};
+pub(super) use ipv6::{Ipv6Network, ipv6_networks};
 
 /// The DHCP server's mode and files for a configuration.
 pub(super) fn render(
@@ -12,12 +14,17 @@ pub(super) fn render(
     environment: &Environment,
     templates: &Templates,
 ) -> Result<Dhcp, RenderError> {
+    let ipv6 = ipv6_networks(config, environment)?;
+    // dhcpd does not start without a network.
+    if config.serves_dhcp() && ipv6.is_empty() && config.ports.iter().all(|port| port.gateway.is_none()) {
+        return stopped(environment, templates);
+    }
     let files = match environment.dhcp.server {
         DhcpServer::None => return Ok(Dhcp::Unmanaged),
         DhcpServer::Nico => nico::render(config, environment, templates)?,
-        DhcpServer::Kea | DhcpServer::Dhcpd if !config.serves_dhcp() => isc::render(&[], environment, templates)?,
+        DhcpServer::Kea | DhcpServer::Dhcpd if !config.serves_dhcp() => isc::render(&[], &[], environment, templates)?,
         DhcpServer::Kea | DhcpServer::Dhcpd => {
-            isc::render(&networks::networks(config, environment)?, environment, templates)?
+            isc::render(&networks::networks(config, environment)?, &ipv6, environment, templates)?
         }
     };
     Ok(if config.serves_dhcp() { Dhcp::Serve(files) } else { Dhcp::Stop(files) })
@@ -28,6 +35,6 @@ pub(super) fn stopped(environment: &Environment, templates: &Templates) -> Resul
     match environment.dhcp.server {
         DhcpServer::None => Ok(Dhcp::Unmanaged),
         DhcpServer::Nico => Ok(Dhcp::Stop(nico::stopped())),
-        DhcpServer::Kea | DhcpServer::Dhcpd => Ok(Dhcp::Stop(isc::render(&[], environment, templates)?)),
+        DhcpServer::Kea | DhcpServer::Dhcpd => Ok(Dhcp::Stop(isc::render(&[], &[], environment, templates)?)),
     }
 }

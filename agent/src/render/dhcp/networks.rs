@@ -68,9 +68,9 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
     let mut by_interface = BTreeMap::new();
     let mut subnets = BTreeSet::new();
     for port in &config.ports {
-        let Some(address) = port.address else { continue };
+        let (Some(address), Some(gateway)) = (port.address, &port.gateway) else { continue };
         let interface = interface(config, environment, port);
-        let subnet = subnet(port, address)?;
+        let subnet = subnet(port, gateway, address)?;
         let host = Host { address, name: port.host_name.clone(), mtu: port.mtu.unwrap_or(DEFAULT_MTU) };
         match by_interface.get(&interface).and_then(|index: &usize| networks.get_mut(*index)) {
             Some(network) if network.subnet == subnet => network.hosts.push(host),
@@ -95,7 +95,7 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
                     broadcast: subnet.broadcast(),
                     hosts: vec![host],
                     // A parsed gateway is always IPv4.
-                    gateway: port.gateway.v4().unwrap_or(Ipv4Addr::UNSPECIFIED),
+                    gateway: gateway.v4().unwrap_or(Ipv4Addr::UNSPECIFIED),
                     boot: boot(port, environment),
                     vendor_options: config.host_interface_id.as_deref().and_then(vendor_options),
                 });
@@ -106,13 +106,13 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
 }
 
 /// The network of a port's address: that of `prefix`, or that of the gateway if `prefix` is narrower.
-fn subnet(port: &Port, address: Ipv4Addr) -> Result<Ipv4Net, RenderError> {
-    let length = port.subnet.as_ref().and_then(Prefix::length).or(port.gateway.length());
+fn subnet(port: &Port, gateway: &Prefix, address: Ipv4Addr) -> Result<Ipv4Net, RenderError> {
+    let length = port.subnet.as_ref().and_then(Prefix::length).or(gateway.length());
     let of = |prefix: &Prefix| match (prefix.cidr(length).parse::<IpNet>(), prefix.is_v4()) {
         (Ok(IpNet::V4(net)), true) => Some(net.trunc()),
         _ => None,
     };
-    let candidates = port.subnet.iter().chain(std::iter::once(&port.gateway));
+    let candidates = port.subnet.iter().chain(std::iter::once(gateway));
     candidates.filter_map(of).find(|net| net.contains(&address)).ok_or_else(|| {
         RenderError::Dhcp(format!(
             "{}.ip: {address} is neither in the interface's prefix nor in its gateway's",

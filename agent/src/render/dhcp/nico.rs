@@ -91,7 +91,7 @@ fn hosts<'a>(
     let mut hosts: Vec<NicoHost<'a>> = Vec::new();
     let mut seen = BTreeMap::new();
     for port in ports {
-        let Some(address) = port.address else { continue };
+        let (Some(address), Some(gateway)) = (port.address, &port.gateway) else { continue };
         let interface = networks::interface(config, environment, port);
         if let Some(other) = seen.insert(interface.clone(), &port.field) {
             let fault = format!("{} has the interface `{interface}` of {other}", port.field);
@@ -100,8 +100,8 @@ fn hosts<'a>(
         hosts.push(NicoHost {
             interface,
             address: address.to_string(),
-            gateway: port.gateway.address().to_string(),
-            prefix: port.subnet.as_ref().map_or_else(|| port.gateway.net().to_string(), Prefix::to_string),
+            gateway: gateway.address().to_string(),
+            prefix: port.subnet.as_ref().map_or_else(|| gateway.net().to_string(), Prefix::to_string),
             host_name: port.host_name.as_deref().unwrap_or_default(),
             boot_url: port.boot_url.as_deref(),
             mtu: port.mtu,

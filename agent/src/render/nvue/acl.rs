@@ -166,6 +166,20 @@ pub(super) fn no_dhcp_flood(name: &str) -> Acl {
     Acl { name: name.into(), family: IpFamily::V4.name(), rules: vec![rule] }
 }
 
+/// The same for DHCPv6, even if this DPU does not serve it: another one would answer with its own host's address.
+pub(super) fn no_dhcpv6_flood() -> Acl {
+    let rule = AclRule {
+        number: 10,
+        action: "deny",
+        in_software: true,
+        protocol: Some("udp"),
+        destination: Some("ff02::1:2".into()),
+        destination_port: Some(547),
+        ..Default::default()
+    };
+    Acl { name: "dhcpv6_flood_prevention".into(), family: IpFamily::V6.name(), rules: vec![rule] }
+}
+
 /// Denies everything, in both directions and families, for a quarantined host.
 pub(super) fn quarantine(name: impl Fn(Direction, IpFamily) -> String) -> Result<Vec<(Direction, Acl)>, RenderError> {
     each_side(|direction, family| {

@@ -119,6 +119,7 @@ fn lists(config: &NetworkConfig) -> Result<Vec<(Direction, Acl)>, RenderError> {
         config.site_fabric_prefixes.len(),
     )?);
     from_host(Some(acl::no_dhcp_flood("drop_dhcp_flood_over_overlay")));
+    from_host(config.ports.iter().any(|port| port.ipv6.is_some()).then(acl::no_dhcpv6_flood));
     if config.isolation && config.security_groups.is_empty() {
         from_host(acl::to_prefixes(
             "p0010_vpc_isolation_ipv4".into(),

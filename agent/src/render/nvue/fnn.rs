@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::{
     Base, METADATA_ADDRESS, Metadata, PrefixRule,
     acl::{self, Acl, IpFamily, Peer, PortPermits},
-    base, gateways, port_index, port_name, prefix_rules,
+    base, gateways, ipv4_gateway, port_index, port_name, prefix_rules,
     security::{self, Attached},
     svi_name, text,
 };
@@ -118,7 +118,7 @@ pub(super) fn render(
         base: base(config, environment, metadata)?,
         ports,
         vrfs: vpcs.iter().map(|vpc| vrf(config, vpc)).collect::<Result<_, _>>()?,
-        leaked_gateways: leaked.flat_map(|port| gateways(port).into_iter().take(1)).collect(),
+        leaked_gateways: leaked.filter_map(ipv4_gateway).collect(),
         acls: acls.into_iter().map(|list| list.acl).collect(),
     };
     text(templates, "nvue/fnn.nv.j2", context)
@@ -157,7 +157,7 @@ fn port_view(
 ) -> Result<FnnPort, RenderError> {
     let profile = config.profile_of(port);
     let v6 = port.ipv6.as_ref();
-    let svi_length = port.gateway.length().or(port.subnet.as_ref().and_then(Prefix::length));
+    let svi_length = port.gateway.as_ref().and_then(Prefix::length).or(port.subnet.as_ref().and_then(Prefix::length));
     let svi_addresses = port.svi.iter().map(|svi| svi.cidr(svi_length));
     let svi_v6 = v6.and_then(|v6| v6.svi.as_ref().map(|svi| svi.cidr(v6.gateway.as_ref().and_then(Prefix::length))));
     let policy = policy_name(position, port);
@@ -280,6 +280,9 @@ impl List {
 fn shared_lists(config: &NetworkConfig) -> Result<Vec<List>, RenderError> {
     let flood = acl::no_dhcp_flood("dhcp_flood_prevention");
     let mut lists = vec![List { direction: Direction::Egress, acl: flood, on: On::Layer2 }];
+    if config.ports.iter().any(|port| port.layer2 && port.ipv6.is_some()) {
+        lists.push(List { direction: Direction::Egress, acl: acl::no_dhcpv6_flood(), on: On::Layer2 });
+    }
     for family in IpFamily::BOTH {
         let name = format!("p0000_deny_prefixes_{}", family.name());
         let offset = config.site_fabric_prefixes.len();

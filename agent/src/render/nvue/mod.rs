@@ -14,6 +14,7 @@ use serde::Serialize;
 use super::{
     Environment, NetworkConfig, RenderError, TemplateError, Templates, Underlay,
     config::{Function, Port, Prefix, Virtualization},
+    dhcp::{Ipv6Network, ipv6_networks},
     marks::TemplateLine,
     statements,
 };
@@ -96,6 +97,7 @@ struct Base<'a> {
     stateful_acls: bool,
     password: Option<&'a str>,
     tenant_asn: String,
+    ipv6_networks: Vec<Ipv6Network>,
 }
 
 #[derive(Serialize)]
@@ -159,6 +161,7 @@ fn base<'a>(
         evpn_on_uplinks: route_servers.is_empty(),
         stateful_acls: config.stateful_acls && config.security_groups.iter().any(|group| group.stateful_egress),
         password: password.as_ref().map(|password| password.reveal()),
+        ipv6_networks: ipv6_networks(config, environment)?,
         tenant_asn: config.routing.tenant_asn.map_or_else(|| "external".into(), |asn| asn.to_string()),
     })
 }
@@ -189,11 +192,14 @@ pub(super) fn svi_name(vlan: u32) -> String {
     format!("vlan{vlan}")
 }
 
+fn ipv4_gateway(port: &Port) -> Option<String> {
+    Some(port.gateway.as_ref()?.cidr(port.subnet.as_ref().and_then(Prefix::length)))
+}
+
 /// The gateway addresses of a port, IPv4 first.
 fn gateways(port: &Port) -> Vec<String> {
-    let length = port.subnet.as_ref().and_then(Prefix::length);
     let v6 = port.ipv6.as_ref().and_then(|ipv6| ipv6.gateway.as_ref());
-    std::iter::once(port.gateway.cidr(length)).chain(v6.map(|gateway| gateway.cidr(None))).collect()
+    ipv4_gateway(port).into_iter().chain(v6.map(|gateway| gateway.cidr(None))).collect()
 }
 
 /// The number of a port's first rule.

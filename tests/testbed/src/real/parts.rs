@@ -20,6 +20,8 @@ pub enum Part {
     Frr,
     /// `kea-dhcp4`.
     Kea,
+    /// `kea-dhcp6`, and `dhcpcd` as its client.
+    Dhcp6,
     /// ISC's `dhcpd`.
     Dhcpd,
     /// `udhcpc`, the DHCP client of simulated hosts.
@@ -39,6 +41,7 @@ impl Part {
             Self::Namespaces => "root and the Debian package iproute2",
             Self::Frr => "the Debian package frr",
             Self::Kea => "the Debian package kea-dhcp4-server",
+            Self::Dhcp6 => "the Debian packages kea-dhcp6-server and dhcpcd-base",
             Self::Dhcpd => "the Debian package isc-dhcp-server",
             Self::DhcpClient => "the Debian package udhcpc",
             Self::Postgres => "the Debian package postgresql",
@@ -52,6 +55,7 @@ impl Part {
             Self::Namespaces => namespaces_work(),
             Self::Frr => frr_program("bgpd").is_file() && program("vtysh").is_some(),
             Self::Kea => program("kea-dhcp4").is_some(),
+            Self::Dhcp6 => program("kea-dhcp6").is_some() && program("dhcpcd").is_some(),
             Self::Dhcpd => program("dhcpd").is_some(),
             Self::DhcpClient => program("udhcpc").is_some(),
             Self::Postgres => postgres_program("initdb").is_some(),
