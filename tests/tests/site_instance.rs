@@ -282,3 +282,19 @@ async fn a_new_host_is_discovered_and_becomes_ready() -> Result<()> {
     })
     .await
 }
+
+#[tokio::test]
+async fn an_instance_with_ipv6_only_becomes_ready() -> Result<()> {
+    on_site(SitePlan::new(1, 1), async |site| {
+        let host = site.ready_host().await?;
+        let vpc = site.create_vpc("blue", &["2001:db8:20::/64"]).await?;
+        let instance = site.create_instance(&host, "web", &[&vpc.prefixes[0].id]).await?;
+        site.reaches(&host, "Assigned/Ready", SECS).await?;
+        assert_eq!(site.tenant_state(&instance).await?, TenantState::Ready);
+        let runs = site.runs(host.primary()?)?;
+        let gateways = runs.entries(&["interface", "vlan100", "ip", "address"]).map(|(address, _)| address);
+        assert_eq!(gateways.collect::<Vec<_>>(), ["2001:db8:20::1/64"]);
+        Ok(())
+    })
+    .await
+}
