@@ -12,7 +12,7 @@ use super::{
     extension_services::{change_services, wanted_services},
     fields::{description, instance_id, invalid, machine_id, name, required_name},
     view,
-    wishes::check_wishes,
+    wishes::{check_metadata_is_reached, check_wishes},
 };
 use crate::{
     InstanceId, Timestamp,
@@ -174,6 +174,7 @@ impl ForgeService {
             deletion_requested_at: None,
             phone_home_at: None,
         };
+        check_metadata_is_reached(&instance.config, &instance)?;
         change_services(&mut instance, services, now);
         tx.add_instance(&instance).await.map_err(from_store)?;
         tx.note_instance(&instance, "created", &caller.to_string(), now).await.map_err(from_store)?;

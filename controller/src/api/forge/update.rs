@@ -11,7 +11,7 @@ use super::{
     fields::{instance_id, invalid, version},
     find::known_instance,
     view,
-    wishes::check_wishes,
+    wishes::{check_metadata_is_reached, check_wishes},
 };
 use crate::{
     Timestamp,
@@ -68,6 +68,7 @@ impl ForgeService {
                     Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
             }
         }
+        check_metadata_is_reached(&config, &instance)?;
         if instance.config.dpu_extension_services != config.dpu_extension_services {
             let record = tx.host_record(&instance.host).await.map_err(from_store)?;
             change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);

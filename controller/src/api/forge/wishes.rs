@@ -7,7 +7,10 @@ use prost::Message;
 use proto::forge::{self, instance_operating_system_config::Variant};
 use tonic::Status;
 
-use crate::OthersFulfil;
+use crate::{
+    OthersFulfil,
+    store::{Instance, PortFunction, UpdateStage},
+};
 
 /// A wish: its field within the config, and its value.
 #[derive(Debug, PartialEq)]
@@ -31,6 +34,21 @@ pub(super) fn check_wishes(
     let faults: Vec<String> =
         lost.map(|wish| format!("config.{}: nobody on this site does that", wish.field)).collect();
     if faults.is_empty() { Ok(()) } else { Err(Status::invalid_argument(faults.join("; "))) }
+}
+
+/// Refuses wishes that need the metadata service if the host will have IPv6 only, and so cannot reach it.
+pub(super) fn check_metadata_is_reached(config: &forge::InstanceConfig, instance: &Instance) -> Result<(), Status> {
+    let update = instance.network_update.as_ref().filter(|update| update.stage == UpdateStage::Requested);
+    let interfaces = update.map_or(&instance.interfaces, |update| &update.interfaces);
+    let mut physical = interfaces.iter().filter(|one| one.function == PortFunction::Physical).peekable();
+    if physical.peek().is_none() || physical.any(|one| one.address.is_ipv4()) {
+        return Ok(());
+    }
+    let needs_it =
+        |wish: &Wish| matches!(wish.by, Some(OthersFulfil::Ipxe | OthersFulfil::PhoneHome | OthersFulfil::UserData));
+    wishes(config).into_iter().find(needs_it).map_or(Ok(()), |wish| {
+        Err(Status::invalid_argument(format!("config.{}: needs a physical interface with IPv4", wish.field)))
+    })
 }
 
 fn wishes(config: &forge::InstanceConfig) -> Vec<Wish> {

@@ -309,3 +309,22 @@ async fn a_release_that_should_end_a_repair_is_refused() {
     assert!(refusal.message().starts_with("is_repair_tenant: "), "{refusal:?}");
     release(false).await.unwrap();
 }
+
+#[tokio::test]
+async fn user_data_is_refused_for_a_host_with_ipv6_only() {
+    const REFUSAL: &str = "config.os.user_data: needs a physical interface with IPv4";
+    let database = Database::sqlite();
+    let (site, ipv4) = crate::support::ready_site(&database).await;
+    let ipv6 = site.vpc("six", &["2001:db8:66::/64"]).await;
+    let request = |vpc: &Vpc| {
+        let mut request = allocation(1, vec![interface(&vpc.prefixes[0])]);
+        request.config.as_mut().unwrap().os.get_or_insert_default().user_data = Some("#cloud-config".into());
+        request
+    };
+    assert_eq!(site.allocate(request(&ipv6)).await.unwrap_err().message(), REFUSAL);
+
+    let instance_id = site.allocate(request(&ipv4)).await.unwrap().id;
+    let change =
+        forge::InstanceConfigUpdateRequest { instance_id, config: request(&ipv6).config, ..Default::default() };
+    assert_eq!(site.forge.update_instance_config(Request::new(change)).await.unwrap_err().message(), REFUSAL);
+}
