@@ -40,11 +40,22 @@ impl Revision {
         is_under_way(&self.state)
     }
 
+    /// Whether NVUE broke off applying it, so that a part of it may run.
+    #[must_use]
+    pub fn is_aborted(&self) -> bool {
+        is_aborted(&self.state)
+    }
+
     /// It runs until it is confirmed or rolled back.
     #[must_use]
     pub fn is_on_trial(&self) -> bool {
         self.state == "confirm"
     }
+}
+
+/// With `ignore_fail`, services did not come back, and NVUE asks whether to ignore that.
+fn is_aborted(state: &str) -> bool {
+    matches!(state, "ignore_fail" | "apply_fail" | "reload_fail" | "save_fail")
 }
 
 /// Whether NVUE is working on a revision in this state.
@@ -104,8 +115,7 @@ pub fn revision_state(answer: &serde_json::Value) -> RevisionState {
         state if is_applied(state) => RevisionState::Applied,
         "confirm" => RevisionState::OnTrial,
         "confirm_fail" | "confirm_no" => RevisionState::RolledBack(reason()),
-        // Services did not come back, and NVUE asks whether to ignore that.
-        "ignore_fail" | "apply_fail" | "reload_fail" | "save_fail" => RevisionState::Aborted(reason()),
+        state if is_aborted(state) => RevisionState::Aborted(reason()),
         // "Are you sure?" was answered with no, or not at all.
         "invalid" | "verify_error" | "verify_fail" | "ays_fail" | "ays_no" => RevisionState::Refused(reason()),
         "ays" => RevisionState::Asks,

@@ -134,6 +134,7 @@ impl<'a> NvCommand<'a> {
             let answer = format!("revision {} is still under way ({})", busy.id, busy.state);
             return Err(NvueFault::Unclear { step: APPLY, answer });
         }
+        journal.ended_unseen(&revisions);
         match unresolved {
             Some(fault @ NvueFault::DaemonGone { .. }) => return Err(fault),
             Some(fault) if revisions.iter().any(Revision::is_on_trial) => return Err(fault),

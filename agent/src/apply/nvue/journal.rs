@@ -3,7 +3,10 @@
 use std::{cell::Cell, time::Duration};
 
 use super::{NvueDone, NvueFault};
-use crate::state::{AppliedDir, Note};
+use crate::{
+    parse::Revision,
+    state::{AppliedDir, Note},
+};
 
 /// The longest time that an apply can take.
 const MAX_APPLY: Duration = Duration::from_secs(900);
@@ -72,6 +75,18 @@ impl<'a> Journal<'a> {
     /// No change is on trial any more.
     pub(super) fn end_trial(&self) {
         self.note(Note::OnTrial, false);
+    }
+
+    /// Nobody saw how the last apply ended. Unless NVUE's revisions show otherwise, it may have failed half-way.
+    pub(super) fn ended_unseen(&self, revisions: &[Revision]) {
+        if revisions.iter().rfind(|revision| revision.state != "pending").is_none_or(Revision::is_aborted) {
+            self.broke_off();
+        }
+    }
+
+    /// An earlier apply turns out to have failed half-way.
+    pub(super) fn broke_off(&self) {
+        self.note(Note::HalfApplied, true);
     }
 
     /// An apply failed half-way: NVUE's applied revision may not run, so even an equal text is applied.

@@ -13,7 +13,7 @@ use super::{APPLY, Attempt, Journal, NvueDone, NvueFault};
 use crate::{
     config::NvueRest,
     hbn::{HttpFault, Reply, send},
-    parse::{Diff, RevisionState, is_unknown_option, json_diff, revision_state},
+    parse::{Diff, RevisionState, is_unknown_option, json_diff, nv_revisions, revision_state},
 };
 
 /// NVUE through its REST interface. A successful response to the last step only means that NVUE accepted the request,
@@ -235,6 +235,7 @@ impl<'a> NvRest<'a> {
     /// nothing can be compared. A revision on trial is rolled back.
     async fn resolve_earlier(&self, journal: &Journal<'_>) -> Result<(), NvueFault> {
         let revisions = self.ask(APPLY, Method::GET, "/nvue_v1/revision", None).await?;
+        journal.ended_unseen(&nv_revisions(&revisions.to_string()).unwrap_or_default());
         let Some(revisions) = revisions.as_object() else {
             return Err(NvueFault::Unclear { step: APPLY, answer: revisions.to_string() });
         };
@@ -243,7 +244,11 @@ impl<'a> NvRest<'a> {
         for (id, revision) in revisions.iter().filter(|(id, _)| own(id)) {
             let state = match revision_state(revision) {
                 RevisionState::InProgress | RevisionState::Asks if journal.may_be_under_way() => {
-                    self.outcome(id, true).await?
+                    let end = self.outcome(id, true).await?;
+                    if let RevisionState::Aborted(_) = end {
+                        journal.broke_off();
+                    }
+                    end
                 }
                 state => state,
             };

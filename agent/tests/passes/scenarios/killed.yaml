@@ -56,6 +56,20 @@
     - faults: []
       then: { reported: V2, runs: V2 }
 
+- scenario: an apply that broke off unseen is not taken for one that changed nothing
+  cases:
+    - by command: { rest: false }
+      by REST: { rest: true }
+  rest: $rest
+  steps:
+    - controller: V2
+      faults: [{ on: apply, does: half, hangs_secs: 60 }]
+      killed: true
+    # NVUE still calls V1 applied.
+    - controller: V1
+      faults: []
+      then: { reported: V1, runs: V1 }
+
 - scenario: the command after a change runs once for each change
   settings: { hbn: { command_timeout_secs: 1, after_apply: [sh, -c, "echo 0 after the change >> {dpu}/journal"] } }
   steps:
