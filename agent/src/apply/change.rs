@@ -159,7 +159,7 @@ impl Change<'_> {
         self.nvue
             .replace(&text, ReplaceOptions { believed_running: true, ..ReplaceOptions::default() })
             .await
-            .map_err(|fault| fault.to_string())
+            .map_err(|fault| without_passwords_of(&text, fault.to_string()))
     }
 
     /// Restores the DHCP server's files from before a change that was never completed.
@@ -171,4 +171,15 @@ impl Change<'_> {
         }
         Ok(())
     }
+}
+
+/// NVUE may quote a former configuration, whose passwords are not those of the desired one.
+fn without_passwords_of(nvue: &str, fault: String) -> String {
+    let written = nvue.lines().filter_map(|line| line.trim_start().strip_prefix("password: "));
+    written.fold(fault, |fault, written| match serde_yaml::from_str(written) {
+        Ok(serde_yaml::Value::String(password)) if !password.is_empty() => {
+            fault.replace(written, "***").replace(&password, "***")
+        }
+        _ => fault.replace(written, "***"),
+    })
 }

@@ -211,6 +211,26 @@
       faults: [{ on: apply, says: "Invalid config [rev_id: 8]\n  password hunter22 is too weak\n" }]
       then: { error: password *** is too weak, secret: hunter22 }
 
+- scenario: nor is the password of a former configuration that cannot be restored
+  settings: { hbn: { confirm_secs: 0 } }
+  steps:
+    - controller:
+        like: V2
+        change:
+          /bgp_leaf_session_password: hunter22
+          /network_virtualization_type: 5
+          /datacenter_asn: 65000
+          /routing_profile: {}
+          /admin_interface/vni: 1014
+          /admin_interface/vpc_vni: 2014
+          /admin_interface/svi_ip: 198.51.100.2/24
+      then: { error: none }
+    - controller: V3
+      faults:
+        - { on: dhcp_start, complains: no such interface, given: 198.51.100.51 }
+        - { on: apply, says: "Invalid config [rev_id: 8]\n  password hunter22 is too weak\n", given: hunter22 }
+      then: { error: password *** is too weak, secret: hunter22 }
+
 - scenario: a change that was refused is not tried at each pass, unless somebody hurries
   settings: { period: { loop_secs: 30, longest_backoff_secs: 60 } }
   steps:
