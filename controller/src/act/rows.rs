@@ -10,7 +10,7 @@ use crate::{
     Timestamp,
     store::{
         AppliedReport, ApplyMode, Finding, FindingId, HealthAlert, HealthReport, HostRecord, Origin, RELEASED,
-        RequestKind, Tx,
+        RequestKind, Store, Tx,
     },
 };
 
@@ -63,6 +63,17 @@ impl Rows {
             Self::ReleaseInstance => release_guard::check_instance(record),
             _ => Ok(()),
         }
+    }
+
+    /// Does what has to be certain before the decision is committed. Logins are put back if a commit fails, also if only
+    /// its answer was lost; then the host has moved on, and nobody would delete them again.
+    pub(crate) async fn prepare(self, store: &Store, record: &HostRecord) -> Result<(), ActionError> {
+        if self == Self::ForgetCredentials {
+            let mut tx = store.write().await?;
+            forget_logins(&mut tx, record);
+            tx.commit().await?;
+        }
+        Ok(())
     }
 
     /// Changes the rows in the transaction that commits the decision.
@@ -144,13 +155,17 @@ impl Rows {
                 }
             }
             Self::ForgetCredentials => {
-                for machine in std::iter::once(&host.id).chain(record.dpus.iter().map(|dpu| &dpu.id)) {
-                    tx.forget_login(machine);
-                }
+                forget_logins(tx, record);
                 tx.put_finding(&host.id, &Finding::new(FindingId::LOGINS_DELETED, true, now)).await?;
             }
         }
         Ok(())
+    }
+}
+
+fn forget_logins(tx: &mut Tx, record: &HostRecord) {
+    for machine in std::iter::once(&record.host.id).chain(record.dpus.iter().map(|dpu| &dpu.id)) {
+        tx.forget_login(machine);
     }
 }
 

@@ -29,7 +29,7 @@ impl Evaluation<'_> {
         }
         let journal = Journal::new(&self.context.store, self.record, spec, action, step);
         match spec.kind {
-            Kind::Rows(_) => Ok(()),
+            Kind::Rows(rows) => rows.prepare(&self.context.store, self.record).await,
             // Journalled, because rules ask whether it is done.
             Kind::Nothing => match journal.prior_run(Timestamp::now()) {
                 PriorRun::Done => Ok(()),

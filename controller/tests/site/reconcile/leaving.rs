@@ -1,6 +1,6 @@
 //! A host that has left management keeps no way into its BMCs.
 
-use crate::support::{ManagedSite, host, new_hosts, settings};
+use crate::support::{ManagedSite, host, lose_answer, new_hosts, settings};
 
 #[tokio::test]
 async fn a_site_file_gives_no_login_back_to_a_host_that_left() {
@@ -137,5 +137,17 @@ async fn a_host_that_leaves_can_only_be_deleted() {
         }
         site.request("force_delete", &[]).await.unwrap();
         assert_eq!(site.explain(1).await.next_state, "ForceDeletion");
+    }
+}
+
+#[tokio::test]
+async fn logins_are_deleted_even_if_a_commit_is_not_answered() {
+    for commit in [1, 2] {
+        let site = ManagedSite::start(1, "Decommissioning/DeletingManagedCredentials").await;
+        lose_answer(&site.store, commit);
+        let running = site.reconcile(settings());
+        site.until_state(1, "Decommissioning/Decommissioned").await;
+        running.stop().await;
+        assert_eq!(site.record(1).await.host.bmc.password, "", "commit {commit}");
     }
 }

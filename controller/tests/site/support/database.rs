@@ -1,5 +1,11 @@
 //! A database for each test, of each kind that the store knows.
 
+use std::sync::{
+    Arc,
+    atomic::{AtomicI32, Ordering},
+};
+
+use controller::store::{CommitFate, Interference, Store};
 use sqlx::Connection;
 use testbed::real::SITE_TEST_POSTGRES;
 
@@ -53,5 +59,26 @@ impl Database {
         let make = sqlx::AssertSqlSafe(format!("CREATE DATABASE {name}"));
         sqlx::query(make).execute(&mut connection).await.unwrap();
         Some(Self { url: format!("{server}/{name}"), _dir: None })
+    }
+}
+
+/// One of the next commits, counted from 1, is done, but its answer is lost.
+pub(crate) fn lose_answer(store: &Store, commit: i32) {
+    store.interfere(Arc::new(LostAnswer(commit.into())));
+}
+
+#[derive(Debug)]
+struct LostAnswer(AtomicI32);
+
+#[async_trait::async_trait]
+impl Interference for LostAnswer {
+    async fn before_transaction(&self) {}
+
+    fn statement(&self) -> bool {
+        true
+    }
+
+    fn commit(&self) -> CommitFate {
+        if self.0.fetch_sub(1, Ordering::Relaxed) == 1 { CommitFate::Unanswered } else { CommitFate::Answered }
     }
 }

@@ -31,7 +31,7 @@ use proto::{
 use tonic::{Request, Status};
 
 pub(crate) use daemon::{Daemon, config, config_of, refused, start};
-pub(crate) use database::Database;
+pub(crate) use database::{Database, lose_answer};
 pub(crate) use guarded::{Guarded, ISSUER, Pair, Signer, now, write_tls};
 pub(crate) use managed::{ManagedSite, Running, UEFI_PASSWORD, settings};
 pub(crate) use messages::{
