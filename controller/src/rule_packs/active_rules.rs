@@ -26,8 +26,8 @@ pub struct Offers {
 impl ActiveRules {
     /// Starts with these rules.
     #[must_use]
-    pub fn new(rules: RuleSet) -> Self {
-        Self { current: ArcSwap::from_pointee(rules), offers: Mutex::default() }
+    pub fn new(rules: impl Into<Arc<RuleSet>>) -> Self {
+        Self { current: ArcSwap::new(rules.into()), offers: Mutex::default() }
     }
 
     /// The active rules. A decision uses the same set from beginning to end.

@@ -194,6 +194,13 @@ impl RulePacks {
         Ok(packs)
     }
 
+    /// Starts with rules that are loaded already, and were active last. For simulations, which start very often.
+    #[must_use]
+    pub fn resume(store: Store, dirty: DirtyHosts, settings: RuleSettings, rules: Arc<RuleSet>) -> Self {
+        let settings = RuleSettings { options: with_actions(settings.options), ..settings };
+        Self { store, rules: Arc::new(ActiveRules::new(rules)), dirty, settings, permit: Arc::default() }
+    }
+
     /// The active rules, to share with the reconciler.
     #[must_use]
     pub fn rules(&self) -> &Arc<ActiveRules> {
@@ -251,6 +258,10 @@ impl RulePacks {
             let (hash, files) = (rules.hash().to_owned(), proposal.files);
             tx.describe(format!("activated rules {hash:.12}"));
             tx.put_pack(&StoredPack { hash, files, stored_at: Timestamp::now() }).await?;
+            // An activation of others may have been committed although its answer was lost.
+            if tx.pack_uses(1).await?.first().is_none_or(|last| last.hash != rules.hash()) {
+                tx.use_pack(rules.hash(), Timestamp::now()).await?;
+            }
             tx.commit().await?;
             self.rules.took();
             return Ok(Verdict { applied: true, ..verdict });

@@ -15,12 +15,15 @@ use controller::{
 };
 use sqlx::Connection;
 
-use crate::support::{Database, TestSite, change_pack, config, copy_pack, host, refused, shipped_pack, start};
+use crate::support::{
+    Database, TestSite, change_pack, config, copy_pack, host, lose_answer, refused, shipped_pack, start,
+};
 
 on_each_database! {
     rules_that_cannot_be_used_any_more_are_not_replaced_unasked,
     rules_are_activated_to_the_end_if_the_client_hangs_up,
     a_pack_of_which_only_tests_changed_is_kept_with_the_new_ones,
+    going_back_after_a_lost_answer_outlasts_a_restart,
 }
 
 /// The shipped pack in a directory of its own, with a change that makes it another one.
@@ -133,4 +136,17 @@ async fn a_pack_of_which_only_tests_changed_is_kept_with_the_new_ones(database: 
     let tests: Vec<_> =
         kept.iter().filter(|file| file.path.ends_with(".yaml")).map(|file| file.path.as_str()).collect();
     assert_eq!(tests, ["tests/rest.yaml"]);
+}
+
+async fn going_back_after_a_lost_answer_outlasts_a_restart(database: &Database) {
+    let (dir, store) = (tempfile::tempdir().unwrap(), Store::open(&database.url).await.unwrap());
+    let packs = RulePacks::open(store.clone(), DirtyHosts::default(), settings(shipped_pack())).await.unwrap();
+    let shipped = active_hash(&store).await;
+    let of = |dir: &Path| Proposal { files: controller::read_pack_dir(dir).unwrap(), dry_run: false, force: true };
+    another_pack(&dir.path().join("other"));
+    lose_answer(&store, 1);
+    packs.apply(of(&dir.path().join("other"))).await.unwrap_err();
+    assert_ne!(active_hash(&store).await, shipped);
+    assert!(packs.apply(of(&shipped_pack())).await.unwrap().applied);
+    assert_eq!(active_hash(&store).await, shipped);
 }
