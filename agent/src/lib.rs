@@ -18,6 +18,7 @@
 //! state                                   what survives a restart
 //! render, lint                            files from a response, and faults in them
 //! parse                                   readers of what commands print
+//! simulated                               only for simulations: stands in for commands and the controller
 //! ```
 
 mod agent;
@@ -31,6 +32,8 @@ pub mod lint;
 mod metadata;
 pub mod parse;
 pub mod render;
+#[cfg(feature = "simulated")]
+pub mod simulated;
 mod state;
 
 pub use agent::{Agent, AgentError, Pass};
@@ -41,7 +44,8 @@ pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};
 #[cfg(test)]
 mod tests {
     /// From the lowest to the highest.
-    const ROOMS: [testbed::Room<'static>; 13] = [
+    const ROOMS: [testbed::Room<'static>; 14] = [
+        ("simulated", &[]),
         ("parse", &[]),
         ("lint", &[]),
         ("render", &[]),

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use types::{HealthAlert, HealthReport};
+use types::{HealthAlert, HealthReport, steady_now, system_now};
 
 use crate::{
     Settings,
@@ -90,7 +90,7 @@ impl Agent {
             dpu: known_dpu(&settings, &applied),
             metadata: MetadataService::new(&settings),
             applied,
-            drift: DriftWatch::new(period.drift_check, Instant::now()),
+            drift: DriftWatch::new(period.drift_check, steady_now()),
             retry: Retry::new(period.pass, period.longest_backoff),
             status: None,
             settings,
@@ -159,7 +159,7 @@ impl Agent {
 
     /// Checks every few minutes whether somebody else changed NVUE's configuration. If so, it is restored.
     async fn look_for_drift(&mut self) {
-        let (hbn, now) = (&self.settings.hbn, Instant::now());
+        let (hbn, now) = (&self.settings.hbn, steady_now());
         if !self.dpu.is_verified() || !self.drift.is_due(now) {
             return;
         }
@@ -199,7 +199,7 @@ impl Agent {
             return;
         }
         let what = (target.nvue.clone(), target.dhcp.clone());
-        if !self.retry.may_try(&what, Instant::now()) {
+        if !self.retry.may_try(&what, steady_now()) {
             return;
         }
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
@@ -213,7 +213,7 @@ impl Agent {
                 let runs = versions.map_or("isolated", |versions| versions.managed_host.as_str());
                 let how = if done.changed { "changed" } else { "unchanged" };
                 tracing::info!("the DPU runs {runs} ({how})");
-                self.dpu.applied(done.marker, done.changed, &target.files.expected, Instant::now());
+                self.dpu.applied(done.marker, done.changed, &target.files.expected, steady_now());
                 self.retry.reset();
                 if self.drift.is_on() && plan.verifies_nvue() {
                     self.drift.verified(applied_revision(&self.settings.hbn).await.ok());
@@ -223,7 +223,7 @@ impl Agent {
                 }
             }
             Err(fault) => {
-                let pause = self.retry.failed(what, Instant::now());
+                let pause = self.retry.failed(what, steady_now());
                 let reason = self.desired.redacted(&fault.reason);
                 tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
                 self.dpu.failed(fault.former_runs, reason);
@@ -305,7 +305,7 @@ impl Agent {
 
     /// How long the last change still has to settle.
     fn settles_in(&self) -> Option<Duration> {
-        self.dpu.settles_in(self.settings.period.post_config_check, Instant::now())
+        self.dpu.settles_in(self.settings.period.post_config_check, steady_now())
     }
 
     /// The next pass starts no later than the last change has settled, so that the site is told at once.
@@ -331,8 +331,8 @@ fn known_dpu(settings: &Settings, applied: &AppliedDir) -> Dpu {
 fn unsettled_since(marker: &Marker, wait: Duration) -> Option<Instant> {
     let since: prost_types::Timestamp = marker.since.parse().ok()?;
     // If the clock was set back, the age is unknown and counts as zero.
-    let age = SystemTime::now().duration_since(SystemTime::try_from(since).ok()?).unwrap_or_default();
-    if age < wait { Instant::now().checked_sub(age) } else { None }
+    let age = system_now().duration_since(SystemTime::try_from(since).ok()?).unwrap_or_default();
+    if age < wait { steady_now().checked_sub(age) } else { None }
 }
 
 /// An alert as a line: `probe target: message`.

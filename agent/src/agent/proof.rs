@@ -1,10 +1,13 @@
 //! Proves that a change on trial leaves the DPU connected: the same uplinks are up and the controller responds.
 
-use std::{
-    collections::BTreeSet,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeSet, time::Duration};
 
+#[cfg(not(feature = "simulated"))]
+use tokio::time::sleep;
+use types::steady_now;
+
+#[cfg(feature = "simulated")]
+use crate::simulated::sleep;
 use crate::{Settings, controller::Site, health::established_uplinks};
 
 /// Uplinks whose session is up before a change, and must be up after it.
@@ -26,17 +29,17 @@ pub(crate) async fn prove(
     time: Duration,
 ) -> Result<(), String> {
     const PAUSE: Duration = Duration::from_millis(500);
-    let deadline = Instant::now() + time;
+    let deadline = steady_now() + time;
     loop {
         let up = if before.is_empty() { BTreeSet::new() } else { established_uplinks(settings).await };
         let missing: Vec<&str> = before.difference(&up).map(String::as_str).collect();
         let silent = if missing.is_empty() { site.responds().await.err() } else { None };
-        let left = deadline.saturating_duration_since(Instant::now());
+        let left = deadline.saturating_duration_since(steady_now());
         match (missing.is_empty(), silent) {
             (true, None) => return Ok(()),
             (true, Some(why)) if left.is_zero() => return Err(format!("the controller does not answer: {why}")),
             (false, _) if left.is_zero() => return Err(format!("no BGP session on {}", missing.join(", "))),
-            _ => tokio::time::sleep(PAUSE.min(left)).await,
+            _ => sleep(PAUSE.min(left)).await,
         }
     }
 }

@@ -151,6 +151,8 @@ impl<'a> DhcpService<'a> {
 /// Replaces a file as a whole; the server, which runs as another user, may read it.
 fn write_public(path: &Path, text: &str) -> Result<(), DhcpFault> {
     let write = || {
+        #[cfg(feature = "simulated")]
+        crate::simulated::disk_has_room(text.len())?;
         if let Some(directory) = path.parent() {
             std::fs::create_dir_all(directory)?;
         }

@@ -12,7 +12,7 @@ mod dhcp;
 mod nvue;
 mod plan;
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use backup::DhcpBackup;
 use change::Change;
@@ -144,7 +144,7 @@ async fn isolate(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault> {
 fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<Done, ApplyFault> {
     let since = match before.marker {
         Some(former) if !changed => former.since.clone(),
-        _ => timestamp(SystemTime::now()),
+        _ => timestamp(types::system_now()),
     };
     let marker = Marker {
         nvue: target.nvue.clone(),

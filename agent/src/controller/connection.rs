@@ -78,6 +78,8 @@ impl Controller {
     /// Whether the controller responds at all.
     pub(super) async fn responds(&mut self) -> Result<(), String> {
         let mut client = self.client().map_err(|fault| fault.to_string())?;
+        #[cfg(feature = "simulated")]
+        let client = crate::simulated::Client(&mut client);
         match bounded(self.call_limit(), client.version(VersionRequest::default())).await {
             Err(status) if may_be_transport(&status) => {
                 self.after(&status);

@@ -48,6 +48,8 @@ impl Controller {
                 Ok(client) => client,
                 Err(fault) => return Response::Failed(Failure { reason: fault.to_string(), reachable: false }),
             };
+            #[cfg(feature = "simulated")]
+            let client = crate::simulated::Client(&mut client);
             let status = match bounded(self.call_limit(), client.get_managed_host_network_config(request)).await {
                 Ok(response) => return Response::Config(self.config_of(response)),
                 Err(status) if status.code() == Code::NotFound => return Response::NotFound,

@@ -39,6 +39,8 @@ impl Controller {
         let mut client = self.client().map_err(|fault| fault.to_string())?;
         let expiry = self.certificate().map(|validity| validity.end);
         let message = message(id, expiry, report);
+        #[cfg(feature = "simulated")]
+        let client = crate::simulated::Client(&mut client);
         bounded(self.call_limit(), client.record_dpu_network_status(message)).await.map(drop).map_err(|status| {
             self.after(&status);
             describe(&status)

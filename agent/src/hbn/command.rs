@@ -67,6 +67,14 @@ pub(crate) async fn run(prefix: &[String], arguments: &[&str], limit: Duration) 
     let name = || prefix.iter().map(String::as_str).chain(arguments.iter().copied()).collect::<Vec<_>>().join(" ");
     let start = |reason: String| CommandFault::Start { command: name(), reason };
     let Some((program, first)) = prefix.split_first() else { return Err(start("no command is configured".into())) };
+    #[cfg(feature = "simulated")]
+    if crate::simulated::is_on() {
+        let words = prefix.iter().cloned().chain(arguments.iter().map(|&word| word.to_owned())).collect();
+        let ended = crate::simulated::ask(|answer| crate::simulated::Call::Command(words, answer)).await;
+        let (code, stdout) = ended.ok_or_else(|| CommandFault::TimedOut { command: name(), limit })?;
+        let status = std::os::unix::process::ExitStatusExt::from_raw(i32::from(code) << 8);
+        return Ok(CommandOutput { status, stdout, stderr: String::new() });
+    }
     let mut child = Command::new(program)
         .args(first)
         .args(arguments)

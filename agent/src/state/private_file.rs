@@ -25,6 +25,8 @@ pub(crate) fn modified(path: &Path) -> Option<SystemTime> {
 
 /// Replaces a file as a whole, readable by its owner only; its directory is created if necessary.
 pub(crate) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    #[cfg(feature = "simulated")]
+    crate::simulated::disk_has_room(bytes.len())?;
     if let Some(directory) = path.parent() {
         std::fs::create_dir_all(directory)?;
     }

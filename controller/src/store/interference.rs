@@ -5,7 +5,7 @@ use std::{fmt::Debug, io, sync::Arc};
 
 use async_trait::async_trait;
 
-use super::Store;
+use super::{HostRecord, Store};
 
 /// Interferes with the transactions of a store.
 #[async_trait]
@@ -35,6 +35,12 @@ impl Store {
     /// Interferes with all transactions from now on. For simulations; only the first call has an effect.
     pub fn interfere(&self, interference: Arc<dyn Interference>) {
         let _ = self.load().interference.set(interference);
+    }
+
+    /// All hosts in any order, unless the site has to be read first. For simulations, which look after every step.
+    #[must_use]
+    pub fn hosts_in_memory(&self) -> Option<Vec<Arc<HostRecord>>> {
+        self.known_site().map(|site| site.all())
     }
 
     pub(super) async fn before_transaction(&self) {

@@ -12,6 +12,12 @@ pub fn steady_now() -> Instant {
     Instant::now()
 }
 
+/// The wall clock.
+#[must_use]
+pub fn system_now() -> SystemTime {
+    UNIX_EPOCH + wall_now()
+}
+
 /// The wall clock, since the epoch. A clock before 1970 reads as the epoch.
 pub(crate) fn wall_now() -> Duration {
     #[cfg(feature = "simulated-clock")]

@@ -15,7 +15,7 @@ mod timestamp;
 
 #[cfg(feature = "simulated-clock")]
 pub use clock::simulate;
-pub use clock::steady_now;
+pub use clock::{steady_now, system_now};
 pub use config_version::{ConfigVersion, ConfigVersionError};
 pub use health::{HealthAlert, HealthReport, HealthSuccess};
 pub use machine_id::{MachineId, MachineIdError, MachineKind};

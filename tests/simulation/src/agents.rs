@@ -1,25 +1,33 @@
-//! The agents of the DPUs: each pass asks for the configuration, applies it and reports.
+//! Runs the real agents, and stands between them and their DPUs and the controller. Between any two awaits of a pass,
+//! others can act, or the agent is killed.
 
 use std::{sync::Arc, time::Duration};
 
-use agent::render::NetworkConfig;
-use anyhow::{Context as _, Result, ensure};
-use proto::{
-    forge::{DpuNetworkStatus, ManagedHostNetworkConfigRequest, forge_server::Forge as _},
-    health::HealthProbeAlert,
+use agent::simulated::Call;
+use anyhow::{Context as _, Result, bail, ensure};
+use proto::forge::{
+    DpuNetworkStatus, ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse, forge_server::Forge as _,
 };
-use tonic::{Code, Request, Status};
+use tonic::{Code, Request, Response, Status};
 
 use crate::{
+    hbn::Effect,
+    logs::SECRET,
     machines::{Told, versions},
     site::Site,
 };
 
+/// This long after its last fault, an agent has ended its backoff and looked for drift.
+const RECOVERY: Duration = Duration::from_secs(301);
+
+type Answer<T> = Result<Response<T>, Status>;
+
 impl Site {
+    /// An agent begins a pass, or goes on with one.
     pub(crate) async fn agent_pass(&mut self, at: usize) -> Result<()> {
         let name = self.dpus[at].name.clone();
-        self.dpus[at].next_pass = self.clock.elapsed() + Duration::from_secs(self.rng.u64(40..110));
-        if !self.busy.insert(name.clone()) {
+        self.dpus[at].next_pass = self.after(40..110);
+        if self.dpus[at].is_plain || !self.busy.insert(name.clone()) {
             return Ok(());
         }
         let passed = self.pass(at).await;
@@ -28,150 +36,217 @@ impl Site {
     }
 
     async fn pass(&mut self, at: usize) -> Result<()> {
-        self.fetch(at).await?;
-        self.apply(at);
-        if self.dpus[at].told == Told::Nothing {
-            return Ok(());
+        if !self.dpus[at].agent.is_in_pass() {
+            self.dpus[at].hbn.misses_pass = false;
+            self.dpus[at].pass_began = self.clock.elapsed();
         }
-        let report = self.report_of(at);
-        match self.rng.u32(..100) {
-            0..=4 if self.faults => self.say(&format!("the report of {} is lost", self.dpus[at].name), ""),
-            5..=9 if self.faults => {
-                self.say(&format!("the report of {} is late", self.dpus[at].name), "");
-                self.mail.push(report);
-            }
-            doubled => {
-                if doubled < 13 && self.faults {
-                    self.mail.push(report.clone());
+        loop {
+            let dpu = &mut self.dpus[at];
+            let (call, changes) = (dpu.agent.take_call(), dpu.hbn.changes);
+            match call {
+                // An agent that was killed does not wait for answers.
+                Some(Call::Command(words, to)) => drop(self.command(at, &words)?.map(|output| to.send(output))),
+                Some(Call::Fetch(request, to)) => drop(self.fetch(at, request).await?.map(|answer| to.send(answer))),
+                Some(Call::Report(report, to)) => drop(self.report(at, *report).await?.map(|answer| to.send(answer))),
+                Some(Call::Version(to)) => {
+                    if self.is_cut_off(at) {
+                        self.trouble(at, "cannot reach the controller");
+                    } else {
+                        let _ = to.send(Ok(Response::new(Default::default())));
+                    }
                 }
-                self.deliver(report).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn fetch(&mut self, at: usize) -> Result<()> {
-        let dpu = &self.dpus[at];
-        let mut request = Request::new(ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&dpu.id).into()) });
-        if let Some(config) = dpu.certain() {
-            let (network, instance) = versions(config);
-            let metadata = request.metadata_mut();
-            metadata.insert(proto::RUNNING_VERSION, network.parse()?);
-            if let Some(id) = &config.instance_id {
-                metadata.insert(proto::RUNNING_INSTANCE, id.value.parse()?);
-                metadata.insert(proto::RUNNING_INSTANCE_VERSION, instance.parse()?);
-            }
-        }
-        let forge = self.controller.forge.clone();
-        let is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
-        let answer = self.call(async move { forge.get_managed_host_network_config(request).await }).await?;
-        if self.fails(3) {
-            return Ok(());
-        }
-        let cut_off = answer.as_ref().is_err_and(|status| status.code() == Code::NotFound);
-        let dpu = &mut self.dpus[at];
-        dpu.unknown_for = if is_known || cut_off { 0 } else { dpu.unknown_for + 1 };
-        ensure!(dpu.unknown_for < 6, "{} is unknown to the site, which does not let it cut its host off", dpu.name);
-        match answer {
-            Ok(response) => {
-                let config = Arc::new(response.into_inner());
-                if !matches!(&self.dpus[at].told, Told::Run(last) if *last == config) {
-                    NetworkConfig::try_from(&*config).context("the agent refuses what the controller sends")?;
+                Some(Call::Sleep(time, to)) => {
+                    self.trouble(at, "waits for the proof of a change");
+                    self.dpus[at].next_pass = self.after(10..40) + time;
+                    let _ = to.send(());
+                    return Ok(());
                 }
-                let id = self.dpus[at].id.clone();
-                self.given.check(&id, &config)?;
-                self.dpus[at].told = Told::Run(config);
+                None => {
+                    dpu.agent.go_on(self.clock.elapsed() < dpu.full_until)?;
+                    if !dpu.agent.is_in_pass() {
+                        return self.end_pass(at);
+                    }
+                }
             }
-            Err(status) if status.code() == Code::NotFound => self.dpus[at].told = Told::Isolate,
-            Err(status) => self.refused("the configuration", &status)?,
-        }
-        Ok(())
-    }
-
-    fn apply(&mut self, at: usize) {
-        let (refuses, half) = (self.fails(5), self.fails(5));
-        let dpu = &mut self.dpus[at];
-        let what = match dpu.told.clone() {
-            Told::Isolate if !dpu.runs.is_empty() => {
-                dpu.runs.clear();
-                (dpu.half, dpu.error) = (false, None);
-                "cuts its host off".to_owned()
-            }
-            Told::Run(config) if dpu.certain() != Some(&config) => {
-                let (network, instance) = versions(&config);
-                let version = |text: &str| text.split('-').next().unwrap_or_default().to_owned();
-                let what = format!("{} {}", version(&network), version(&instance));
-                if refuses {
-                    dpu.error = Some("NVUE refuses it".to_owned());
-                    format!("refuses {what}")
-                } else if half {
-                    dpu.run_half(&config);
-                    format!("applies a part of {what}")
+            // Most awaits are dull; those right after a change are not.
+            let has_changed = self.dpus[at].hbn.changes != changes;
+            if self.fails(if has_changed { 25 } else { 1 }) {
+                self.dpus[at].next_pass = self.after(1..20);
+                if self.chance(20) {
+                    self.trouble(at, "has its agent killed");
+                    self.count("agents killed");
+                    self.dpus[at].agent.kill();
                 } else {
-                    dpu.run(&config);
-                    format!("runs {what}")
+                    self.trouble(at, "is slow");
                 }
+                return Ok(());
             }
-            _ => return,
-        };
+        }
+    }
+
+    /// Something keeps a DPU from doing what it was told.
+    pub(crate) fn trouble(&mut self, at: usize, what: &str) {
+        let dpu = &mut self.dpus[at];
+        dpu.troubled_until = dpu.troubled_until.max(self.clock.elapsed()).max(dpu.full_until).max(dpu.hbn.away_until);
         self.say(&format!("{} {what}", self.dpus[at].name), "");
     }
 
-    fn report_of(&mut self, at: usize) -> DpuNetworkStatus {
-        let uplink_is_down = self.fails(4);
-        let dpu = &self.dpus[at];
-        let mut report = match dpu.certain() {
-            Some(config) => testbed::acknowledgement(&dpu.id, config),
-            None => testbed::healthy(&dpu.id),
-        };
-        report.network_config_error.clone_from(&dpu.error);
-        let alert = |id: &str, classes: &[&str]| HealthProbeAlert {
-            id: id.to_owned(),
-            message: "simulated".to_owned(),
-            classifications: classes.iter().map(|&class| class.to_owned()).collect(),
-            ..Default::default()
-        };
-        let health = report.dpu_health.get_or_insert_default();
-        if dpu.error.is_some() {
-            health.alerts.push(alert("NetworkConfig", &["PreventAllocations", "PreventHostStateChanges"]));
+    /// After a pass that nothing has disturbed, a DPU runs what it was told.
+    fn end_pass(&mut self, at: usize) -> Result<()> {
+        self.count("passes of agents");
+        let dpu = &mut self.dpus[at];
+        if dpu.pass_began <= dpu.troubled_until {
+            dpu.troubled_until = dpu.troubled_until.max(self.clock.elapsed());
         }
-        if uplink_is_down {
-            health.alerts.push(alert("BgpPeeringTor", &["PreventAllocations"]));
+        if dpu.pass_began < dpu.troubled_until + RECOVERY {
+            return Ok(());
         }
-        report
+        match &dpu.told {
+            Told::Nothing => {}
+            Told::Isolate => ensure!(dpu.hbn.is_closed(), "{} is unknown to the site, but lets its host out", dpu.name),
+            Told::Run(config) => {
+                if let Some(why) = dpu.hbn.differs_from(config) {
+                    bail!("nothing keeps {} from running {:?}, but {why}", dpu.name, versions(config));
+                }
+            }
+        }
+        Ok(())
     }
 
-    async fn deliver(&mut self, report: DpuNetworkStatus) -> Result<()> {
-        let forge = self.controller.forge.clone();
-        match self.call(async move { forge.record_dpu_network_status(Request::new(report)).await }).await? {
-            Err(status) if status.code() != Code::NotFound => self.refused("a report", &status),
-            _ => Ok(()),
+    /// None if it does not end in time.
+    fn command(&mut self, at: usize, words: &[String]) -> Result<Option<(u8, String)>> {
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        // Paths differ from run to run.
+        let shown = || words.iter().copied().filter(|word| !word.contains('/')).collect::<Vec<_>>().join(" ");
+        let changes = matches!(words[..], ["nv", "config", "apply", ..] | ["dhcp", "reload" | "stop"]);
+        let (mut effect, mut hangs) = (Effect::All, false);
+        if self.fails(if changes { 12 } else { 1 }) {
+            effect = [Effect::All, Effect::Refused, Effect::Half][self.rng.usize(..3)];
+            hangs = effect == Effect::All || self.chance(25);
+            self.trouble(at, &format!("fails at `{}`: {effect:?}{}", shown(), if hangs { ", no answer" } else { "" }));
+            self.count("commands that failed");
         }
+        let output = self.dpus[at].hbn.run(&words, effect, self.clock.elapsed())?;
+        if changes && words[0] == "nv" {
+            let dpu = &self.dpus[at];
+            let runs: Vec<_> = dpu.hbn.planes().map(|plane| plane.addresses()).collect();
+            self.say(&format!("{} forwards for {runs:?} after `{}`", dpu.name, shown()), "");
+        }
+        Ok(Some(output).filter(|_| !hangs))
+    }
+
+    fn is_cut_off(&self, at: usize) -> bool {
+        self.controller.database.is_killed() || self.clock.elapsed() < self.dpus[at].cut_until
+    }
+
+    async fn fetch(
+        &mut self,
+        at: usize,
+        request: Request<ManagedHostNetworkConfigRequest>,
+    ) -> Result<Option<Answer<ManagedHostNetworkConfigResponse>>> {
+        // An agent that was killed may not have heard the last answer.
+        self.dpus[at].told = Told::Nothing;
+        if self.is_cut_off(at) {
+            return Ok(None);
+        }
+        let (forge, tag) = (self.controller.forge.clone(), request.metadata().get(proto::CONFIG_TAG).cloned());
+        let is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
+        let answer = self.call(async move { forge.get_managed_host_network_config(request).await }).await?;
+        if self.fails(3) || self.is_cut_off(at) {
+            return Ok(None);
+        }
+        let dpu = &mut self.dpus[at];
+        match &answer {
+            Ok(response) => {
+                // Within a step, the truth can be behind.
+                ensure!(is_known || self.depth > 0, "{} is unknown to the site, but gets a configuration", dpu.name);
+                let is_same = tag.is_some() && tag.as_ref() == response.metadata().get(proto::CONFIG_TAG);
+                if !is_same && dpu.given.last().is_none_or(|last| **last != *response.get_ref()) {
+                    let config = Arc::new(response.get_ref().clone());
+                    self.given.check(&dpu.id, &config)?;
+                    dpu.given.push(config);
+                }
+                dpu.told = dpu.given.last().cloned().map_or(Told::Nothing, Told::Run);
+            }
+            Err(status) if status.code() == Code::NotFound => {
+                ensure!(!is_known || self.depth > 0, "{} is told to cut its host off, but is known", dpu.name);
+                dpu.told = Told::Isolate;
+                self.count("orders to isolate");
+            }
+            Err(status) => {
+                let is_excused = is_known || status.code() == Code::Unavailable;
+                ensure!(is_excused, "{} is unknown to the site, which does not let it cut its host off", dpu.name);
+                self.refused("the configuration", status)?;
+            }
+        }
+        Ok(Some(answer))
+    }
+
+    /// A version is acknowledged only if it really runs.
+    fn check_report(&mut self, at: usize, report: &DpuNetworkStatus) -> Result<()> {
+        let dpu = &mut self.dpus[at];
+        let (name, error) = (&dpu.name, report.network_config_error());
+        ensure!(!error.contains(SECRET), "{name} reports a secret: {error}");
+        let Some(network) = report.network_config_version.clone() else { return Ok(()) };
+        let said = (network, report.instance_network_config_version().to_owned());
+        let place = dpu.given.iter().position(|config| versions(config) == said);
+        let place = place.with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
+        if let Some(why) = dpu.hbn.differs_from(&dpu.given[place]).filter(|_| !dpu.hbn.has_forgotten) {
+            bail!("{name} acknowledges {said:?}, but {why}");
+        }
+        dpu.given.drain(..place);
+        if !dpu.ran.contains(&said) {
+            let [network, instance] = [&said.0, &said.1].map(|text| text.split('-').next().unwrap_or_default());
+            let what = format!("{name} acknowledges {network} {instance}");
+            dpu.ran.insert(said);
+            self.say(&what, "");
+            self.count("versions acknowledged");
+        }
+        Ok(())
+    }
+
+    async fn report(&mut self, at: usize, report: DpuNetworkStatus) -> Result<Option<Answer<()>>> {
+        self.check_report(at, &report)?;
+        if self.fails(8) {
+            let fate = ["lost", "late", "doubled"][self.rng.usize(..3)];
+            self.say(&format!("the report of {} is {fate}", self.dpus[at].name), "");
+            if fate != "lost" {
+                self.mail.push(report.clone());
+            }
+            if fate != "doubled" {
+                return Ok(None);
+            }
+        }
+        if self.is_cut_off(at) { Ok(None) } else { self.deliver(report).await.map(Some) }
+    }
+
+    async fn deliver(&mut self, report: DpuNetworkStatus) -> Result<Answer<()>> {
+        let forge = self.controller.forge.clone();
+        let answer = self.call(async move { forge.record_dpu_network_status(Request::new(report)).await }).await?;
+        if let Some(status) = answer.as_ref().err().filter(|status| status.code() != Code::NotFound) {
+            self.refused("a report", status)?;
+        }
+        Ok(answer)
     }
 
     /// A report that was on its way for long, or comes a second time.
     pub(crate) async fn late_report(&mut self) -> Result<()> {
-        if let Some(cleaned) = self.late_cleanups.pop() {
-            self.say("an old report of a cleanup arrives", "");
-            let forge = self.controller.forge.clone();
-            return self
-                .call(async move { forge.cleanup_machine_completed(Request::new(cleaned)).await })
-                .await
-                .map(drop);
-        }
         if self.mail.is_empty() {
             return Ok(());
         }
-        let report = self.mail.swap_remove(self.rng.usize(..self.mail.len()));
+        // Mostly one of the last, as these are the easiest to mistake for news.
+        let first = if self.chance(70) { self.mail.len().saturating_sub(6) } else { 0 };
+        let report = self.mail.remove(self.rng.usize(first..self.mail.len()));
         let of = report.dpu_machine_id.as_ref().map(|id| id.id.clone()).unwrap_or_default();
         let name = self.dpus.iter().find(|dpu| dpu.id.as_str() == of).map_or(of, |dpu| dpu.name.clone());
         self.say(&format!("an old report of {name} arrives"), report.network_config_version());
-        self.deliver(report).await
+        self.deliver(report).await.map(drop)
     }
 
     /// An answer that is no success. Without a fault, the controller owes a better one.
     pub(crate) fn refused(&self, what: &str, status: &Status) -> Result<()> {
         self.say(&format!("{what} is refused: {:?}", status.code()), status.message());
+        ensure!(!status.message().contains(SECRET), "the refusal of {what} tells a secret: {status}");
         ensure!(
             !matches!(status.code(), Code::Internal | Code::Unknown | Code::DataLoss),
             "the controller has an error of its own about {what}: {status}"

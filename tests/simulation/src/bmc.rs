@@ -1,8 +1,9 @@
-//! The BMCs of all machines. They know power, boots and lockdown; everything else is as it should be.
+//! The BMCs of all machines. They know power, boots, lockdown and images; everything else is as it should be.
 
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, PoisonError},
+    time::{Duration, Instant},
 };
 
 use async_trait::async_trait;
@@ -25,18 +26,27 @@ pub(crate) enum Mood {
     Late,
     /// It answers with an error.
     Refuses,
+    /// It takes requests, and neither does nor answers them.
+    Hangs,
+    /// It forgets the tasks that it begins.
+    Forgetful,
 }
 
 /// One machine as its BMC knows it.
 #[derive(Debug, Clone)]
 pub(crate) struct Machine {
-    pub(crate) mood: Mood,
+    mood: Mood,
+    mood_until: Instant,
+    /// The BMC has its factory settings.
+    pub(crate) is_reset: bool,
+    /// A plain image was installed.
+    pub(crate) is_plain: bool,
     pub(crate) on: bool,
     /// How often it was started or restarted.
     pub(crate) boots: u32,
     /// How often it lost power.
     pub(crate) power_losses: u32,
-    last_reset: Timestamp,
+    last_reset: Option<Timestamp>,
     locked: bool,
     secure_boot: bool,
     /// From the next boot on.
@@ -47,14 +57,31 @@ impl Machine {
     fn new() -> Self {
         Self {
             mood: Mood::Fine,
+            mood_until: types::steady_now(),
+            is_reset: false,
+            is_plain: false,
             on: true,
             boots: 0,
             power_losses: 0,
-            last_reset: now(),
+            last_reset: None,
             locked: true,
             secure_boot: true,
             next_secure_boot: true,
         }
+    }
+
+    pub(crate) fn set_mood(&mut self, mood: Mood, time: Duration) {
+        (self.mood, self.mood_until) = (mood, types::steady_now() + time);
+    }
+
+    fn mood(&self) -> Mood {
+        if types::steady_now() < self.mood_until { self.mood } else { Mood::Fine }
+    }
+
+    /// Somebody makes it ready for the site, and starts it.
+    pub(crate) fn set_up(&mut self) {
+        (self.is_reset, self.is_plain, self.locked) = (false, false, true);
+        self.reset(ResetType::ForceRestart);
     }
 
     fn reset(&mut self, reset: ResetType) {
@@ -63,7 +90,7 @@ impl Machine {
         let starts = self.on && (!was_on || reset != ResetType::On);
         if starts {
             self.boots += 1;
-            self.last_reset = now();
+            self.last_reset = Some(now());
             self.secure_boot = self.next_secure_boot;
         }
         if was_on && (!self.on || reset == ResetType::PowerCycle) {
@@ -77,6 +104,15 @@ impl Machine {
 pub(crate) struct Machines(Arc<Mutex<BTreeMap<String, Machine>>>);
 
 impl Machines {
+    /// For a clock that is set back: the controller would take an earlier reset for that of an unanswered request.
+    pub(crate) fn forget_resets(&self) {
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .values_mut()
+            .for_each(|machine| machine.last_reset = None);
+    }
+
     pub(crate) fn with<T>(&self, url: &str, act: impl FnOnce(&mut Machine) -> T) -> T {
         let mut machines = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         act(machines.entry(url.to_owned()).or_insert_with(Machine::new))
@@ -105,8 +141,12 @@ impl Bmcs {
         if self.database.is_killed() {
             return Err(silent());
         }
-        self.machines.with(&access.url, |machine| match machine.mood {
-            Mood::Fine => Ok(act(machine)),
+        if access.password != crate::logs::SECRET {
+            return Err(BmcError::Refused { bmc, doing, status: 400, message: "no login".to_owned() });
+        }
+        self.machines.with(&access.url, |machine| match machine.mood() {
+            Mood::Hangs => Err(BmcError::Late { bmc: bmc.clone(), doing, seconds: 30 }),
+            Mood::Fine | Mood::Forgetful => Ok(act(machine)),
             Mood::Silent => Err(silent()),
             Mood::Late => {
                 act(machine);
@@ -134,8 +174,8 @@ impl BmcClient for Bmcs {
             class: Class::Generic,
             default_login: false,
             power: Some(if machine.on { PowerState::On } else { PowerState::Off }),
-            last_reset: Some(machine.last_reset),
-            os_running: None,
+            last_reset: machine.last_reset,
+            os_running: machine.is_plain.then_some(true),
             booting: false,
             faults: Vec::new(),
         };
@@ -158,7 +198,8 @@ impl BmcClient for Bmcs {
     }
 
     async fn task(&self, access: &Access, _: &str) -> Answer<Task> {
-        self.ask(access, "reading a task", |_| forgotten()).await
+        let done = Task { state: TaskState::Completed, percent: 100, message: String::new() };
+        self.ask(access, "reading a task", |machine| if machine.is_plain { done } else { forgotten() }).await
     }
 
     async fn job(&self, access: &Access, _: &str) -> Answer<Task> {
@@ -236,7 +277,7 @@ impl BmcClient for Bmcs {
     }
 
     async fn factory_reset_bmc(&self, access: &Access) -> Answer<()> {
-        self.ask(access, "resetting the BMC", |machine| machine.locked = false).await
+        self.ask(access, "resetting the BMC", |machine| (machine.locked, machine.is_reset) = (false, true)).await
     }
 
     async fn boot_once_uefi_http(&self, access: &Access) -> Answer<()> {
@@ -304,6 +345,13 @@ impl BmcClient for Bmcs {
     }
 
     async fn simple_update(&self, access: &Access, _: &str) -> Answer<String> {
-        Self::lacks(access, "updates")
+        let install = |machine: &mut Machine| {
+            if machine.mood() != Mood::Forgetful {
+                machine.is_plain = true;
+                machine.reset(ResetType::ForceRestart);
+            }
+            "install".to_owned()
+        };
+        self.ask(access, "installing an image", install).await
     }
 }

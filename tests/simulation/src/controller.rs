@@ -1,19 +1,19 @@
 //! The controller's core as the daemon builds it: API handlers, reconciler and store, without listeners and tasks.
 
-use std::{
-    path::Path,
-    sync::{Arc, OnceLock},
-};
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use controller::{
-    DirtyHosts, ForgeService, Judge, ReconcileSettings, Reconciler, RulePacks, RuleSettings, SiteFile, SiteService,
-    network::SiteNetwork, store::Store,
+    ActiveRules, DirtyHosts, ForgeService, Judge, OthersFulfil, ReconcileSettings, Reconciler, RulePacks, RuleSettings,
+    SiteFile, SiteService, network::SiteNetwork, store::Store,
 };
 
 use crate::{
     bmc::{Bmcs, Machines},
     database::Database,
+    logs::SECRET,
+    packs::Pack,
+    storage::Storage,
 };
 
 /// One life of the controller's process.
@@ -22,6 +22,7 @@ pub(crate) struct Controller {
     pub(crate) forge: ForgeService,
     pub(crate) operators: SiteService,
     pub(crate) reconciler: Reconciler,
+    pub(crate) rules: Arc<ActiveRules>,
     pub(crate) dirty: DirtyHosts,
     pub(crate) database: Arc<Database>,
 }
@@ -41,42 +42,29 @@ fn switches() -> rules::Site {
     }
 }
 
-/// The shipped rules, compiled once for all simulations of this process.
-async fn packs() -> Result<Arc<RulePacks>> {
-    static PACKS: OnceLock<Arc<RulePacks>> = OnceLock::new();
-    if let Some(packs) = PACKS.get() {
-        return Ok(Arc::clone(packs));
-    }
-    let settings = RuleSettings {
-        switches: switches(),
-        options: rules::LoadOptions::default(),
-        dir: Some(testbed::workspace().join("rules/managed_host")),
-        changed_share: 0.2,
-        replace: false,
-    };
-    let packs = RulePacks::open(Store::open("sqlite::memory:").await?, DirtyHosts::default(), settings).await?;
-    Ok(Arc::clone(PACKS.get_or_init(|| Arc::new(packs))))
-}
-
 impl Controller {
-    /// Starts on a database file, as after a crash if there is one already.
+    /// Starts on a database, as after a crash if there is one already.
     pub(crate) async fn start(
-        file: &Path,
+        storage: &Storage,
         network: &Arc<SiteNetwork>,
         machines: &Machines,
         database: Arc<Database>,
     ) -> Result<Self> {
-        let packs = packs().await?;
-        let store = Store::open(&format!("sqlite:{}", file.display())).await?;
+        let store = Store::open_with(&storage.url(), Some(storage.dir().join("logins"))).await?;
+        let (dirty, pack) = (DirtyHosts::default(), Pack::last_active(&store).await?);
         store.interfere(Arc::clone(&database) as _);
-        let (dirty, rules) = (DirtyHosts::default(), Arc::clone(packs.rules()));
+        let options = rules::LoadOptions::default();
+        let settings = RuleSettings { switches: switches(), options, dir: None, changed_share: 0.2, replace: false };
+        let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, Arc::clone(&pack.rules)));
+        let rules = Arc::clone(packs.rules());
         let judge = Judge::new(Arc::clone(&rules), switches());
-        let forge = ForgeService::new(store.clone(), Some(Arc::clone(network)), judge, dirty.clone());
+        let forge = ForgeService::new(store.clone(), Some(Arc::clone(network)), judge, dirty.clone())
+            .with_others([OthersFulfil::UserData].into());
         let operators = SiteService::new(store.clone(), Some(Arc::clone(network)), packs, switches(), dirty.clone());
         let bmcs = Arc::new(Bmcs { machines: machines.clone(), database: Arc::clone(&database) });
         let settings = ReconcileSettings { site: switches(), ..ReconcileSettings::default() };
-        let reconciler = Reconciler::new(store.clone(), dirty.clone(), rules, bmcs, settings);
-        Ok(Self { store, forge, operators, reconciler, dirty, database })
+        let reconciler = Reconciler::new(store.clone(), dirty.clone(), Arc::clone(&rules), bmcs, settings);
+        Ok(Self { store, forge, operators, reconciler, rules, dirty, database })
     }
 }
 
@@ -90,14 +78,14 @@ network:
   vni_pool: {first: 10000, last: 10015}
   vlan_pool: {first: 100, last: 105}
   route_servers: [10.180.61.5]
-  site_fabric_prefixes: [10.180.0.0/16]
+  site_fabric_prefixes: [10.180.0.0/16, 10.20.0.0/16]
   domain: site.example
   fnn:
     asn_pool: {first: 4200000000, last: 4200000009}
     vrf_loopback_prefix: 10.180.63.0/29
     common_internal_route_target: 65001:200
     tenant_host_asn: 65100
-    leaf_session_password: leaf-secret
+    leaf_session_password: leaf-SECRET
     routing_profile: {leak_default_route_from_underlay: true}
 hosts:
 "
@@ -105,16 +93,18 @@ hosts:
     for n in 1..=hosts {
         text += &format!(
             "- name: host-{n}\n  machine_id: {}\n  initial_state: Ready\n  oob_macs: []\n  mac: 02:00:00:00:{n:02x}:01\n  \
-             bmc: {{url: 'http://host-{n}', username: root, password: secret, vendor: generic}}\n  dpus:\n",
+             bmc: {{url: 'http://host-{n}', username: root, password: SECRET, vendor: generic, \
+             mac: '02:00:00:00:{n:02x}:02'}}\n  dpus:\n",
             testbed::host_id(n)
         );
         for place in 0..dpus {
             text += &format!(
-                "  - machine_id: {}\n    bmc: {{url: 'http://host-{n}-dpu{place}', username: root, password: secret, \
-                 vendor: generic}}\n",
+                "  - machine_id: {}\n    bmc: {{url: 'http://host-{n}-dpu{place}', username: root, password: SECRET, \
+                 vendor: generic, mac: '02:00:00:01:{n:02x}:{place:02x}'}}\n    name: host-{n}-dpu{place}\n    \
+                 oob_mac: 02:00:00:02:{n:02x}:{place:02x}\n",
                 testbed::dpu_id(n, place)
             );
         }
     }
-    SiteFile::parse("site.yaml", &text).context("the site's file")
+    SiteFile::parse("site.yaml", &text.replace("SECRET", SECRET)).context("the site's file")
 }

@@ -39,6 +39,8 @@ struct State {
     /// Statements and commits until the fault.
     due: Option<(u32, Fault)>,
     killed: bool,
+    /// Its disk is full.
+    full: bool,
     commits: u64,
 }
 
@@ -71,9 +73,10 @@ impl Database {
         self.state().due = Some((at, fault));
     }
 
-    /// No fault happens any more, unless the controller was killed.
-    pub(crate) fn calm(&self) {
-        self.state().due = None;
+    /// The planned fault does not happen any more. With a full disk, every commit fails.
+    pub(crate) fn calm(&self, full: bool) {
+        let mut state = self.state();
+        (state.due, state.full) = (None, full);
     }
 
     /// The controller is killed now.
@@ -128,7 +131,7 @@ impl Interference for Database {
 
     fn commit(&self) -> CommitFate {
         let mut state = self.state();
-        if state.killed {
+        if state.killed || state.full {
             return CommitFate::Refused;
         }
         state.commits += 1;

@@ -7,7 +7,7 @@ use proto::{
     common::MachineId,
     forge::{
         ForgeAgentControlRequest, MachineCleanupInfo, MachineDiscoveryCompletedRequest, MachineRebootCompletedRequest,
-        forge_agent_control_response::Action, forge_server::Forge as _,
+        forge_agent_control_response::Action, forge_server::Forge as _, machine_cleanup_info::CleanupResult,
     },
 };
 use tonic::Request;
@@ -19,10 +19,15 @@ impl Site {
     pub(crate) async fn host_looks(&mut self, at: usize) -> Result<()> {
         let name = self.hosts[at].name.clone();
         self.hosts[at].next_look = self.clock.elapsed() + Duration::from_secs(self.rng.u64(40..90));
+        if self.controller.database.is_killed() {
+            return Ok(());
+        }
+        self.suppress_dhcp(at).await?;
         let on = self.machines.with(&self.hosts[at].bmc, |machine| machine.on);
         if !on || !self.busy.insert(name.clone()) {
             return Ok(());
         }
+        self.late_cleanup(at).await?;
         let looked = match self.hosts[at].system {
             System::None => self.boot(at).await,
             System::Discovery => self.discovery_image(at).await,
@@ -33,6 +38,21 @@ impl Site {
         };
         self.busy.remove(&name);
         looked
+    }
+
+    /// The report of an earlier cleaning arrives. The protocol cannot tell it from a new one once the image has the next
+    /// order, so it comes before that.
+    async fn late_cleanup(&mut self, at: usize) -> Result<()> {
+        self.read_truth().await?;
+        let host = &mut self.hosts[at];
+        let mut orders = self.truth.host(&host.id).into_iter().flat_map(|record| &record.work);
+        if !orders.any(|order| order.line.name == "scout.clean" && order.lease.is_none()) || !host.late_cleanup {
+            return Ok(());
+        }
+        host.late_cleanup = false;
+        let (what, forge) = (format!("an old report that {} is cleaned", host.name), self.controller.forge.clone());
+        let clean = MachineCleanupInfo { machine_id: Some((&host.id).into()), ..Default::default() };
+        self.told(&what, async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await
     }
 
     /// The site's boot service lets a host boot what its state asks for.
@@ -79,13 +99,16 @@ impl Site {
                 self.say(&format!("{name} reports its inventory"), &format!("{:?}", done.map(drop)));
             }
             Some(Action::Reset(_)) => {
-                self.hosts[at].disk = None;
-                let clean = MachineCleanupInfo { machine_id: machine_id(), ..Default::default() };
-                if self.fails(30) {
-                    self.late_cleanups.push(clean.clone());
+                let mut clean = MachineCleanupInfo { machine_id: machine_id(), ..Default::default() };
+                if self.fails(15) {
+                    clean.set_result(CleanupResult::Error);
+                } else {
+                    self.hosts[at].disk = None;
+                    self.hosts[at].late_cleanup = self.fails(80);
                 }
+                let what = format!("{name} is cleaned: {:?}", clean.result());
                 let done = self.call(async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await?;
-                self.say(&format!("{name} is cleaned"), &format!("{:?}", done.map(drop)));
+                self.say(&what, &format!("{:?}", done.map(drop)));
             }
             _ => {}
         }

@@ -1,18 +1,19 @@
 //! A whole site in one process, one thread and simulated time, which searches for a way to break the safety rules.
 //!
-//! The controller's core is the real one: API handlers, reconciler, rules and store. DPUs, hosts, BMCs, tenants and
-//! operators are models. One operation runs at a time, chosen by a seed, and others come between where it begins a
-//! transaction or calls a BMC, so that a seed always tells the same story. After every step, what the DPUs forward is
-//! compared with the rules of safety (`safety`).
+//! The agents and the controller's core are the real ones. NVUE, DHCP, hosts, BMCs, tenants and operators are models.
+//! One operation runs at a time, chosen by a seed, and others come between where it begins a transaction, calls a BMC or
+//! runs a command, so that a seed always tells the same story.
 //!
 //! ```text
-//! search      runs plans, and shortens those that break a rule
-//! steps       who acts next; faults              settle     the end without faults
-//! agents, images, tenants, operators             what each of them does
-//! safety      what must hold at any time
-//! site        the machines, the controller, the order of everything
-//! truth       the database                       machines   DPUs and hosts
-//! controller, bmc, database, clock, trace        what it stands on
+//! search                                      runs plans, and shortens those that break a rule
+//! steps, faults, settle                       who acts next, what fails, and the end without faults
+//! agents, images, tenants                     what each of them does
+//! operators, racks, packs                     what operators do to networks, machines and rules
+//! safety, records, logs                       what must hold at any time
+//! site                                        the machines, the controller, the order of everything
+//! controller, process                         the real controller, a real agent
+//! machines, hbn, plane, bmc                   the models
+//! truth, database, storage, clock, trace      what it stands on
 //! ```
 
 mod agents;
@@ -20,14 +21,23 @@ mod bmc;
 mod clock;
 mod controller;
 mod database;
+mod faults;
+mod hbn;
 mod images;
+mod logs;
 mod machines;
 mod operators;
+mod packs;
+mod plane;
+mod process;
+mod racks;
+mod records;
 mod safety;
 mod search;
 mod settle;
 mod site;
 mod steps;
+mod storage;
 mod tenants;
 mod trace;
 mod truth;

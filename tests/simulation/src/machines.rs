@@ -4,6 +4,8 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use proto::{MachineId, forge::ManagedHostNetworkConfigResponse};
 
+use crate::{hbn::Hbn, process::Process};
+
 /// A configuration as the controller sent it.
 pub(crate) type Config = Arc<ManagedHostNetworkConfigResponse>;
 
@@ -14,7 +16,7 @@ pub(crate) fn versions(config: &Config) -> Versions {
     (config.managed_host_config_version.clone(), config.instance_network_config_version.clone())
 }
 
-/// What an agent was last told to do.
+/// What an agent was told in its last pass.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Told {
     Nothing,
@@ -24,7 +26,6 @@ pub(crate) enum Told {
 }
 
 /// A DPU with its agent.
-#[derive(Debug)]
 pub(crate) struct Dpu {
     pub(crate) id: MachineId,
     pub(crate) name: String,
@@ -33,47 +34,32 @@ pub(crate) struct Dpu {
     /// Redfish address of its BMC.
     pub(crate) bmc: String,
     pub(crate) told: Told,
-    /// Configurations by which it may forward: several after one was applied by half, none if its host is cut off.
-    pub(crate) runs: Vec<Config>,
-    /// The last one was applied by half.
-    pub(crate) half: bool,
-    /// Why it does not run what it was told.
-    pub(crate) error: Option<String>,
-    /// The last configuration whose loopback it announces, also while its host is cut off.
-    pub(crate) underlay: Option<Config>,
-    /// All that it ever ran and knew to run.
+    pub(crate) agent: Process,
+    pub(crate) hbn: Hbn,
+    /// The configuration that it acknowledged last, and all that it was given since.
+    pub(crate) given: Vec<Config>,
+    /// All that it ever ran and acknowledged.
     pub(crate) ran: BTreeSet<Versions>,
     pub(crate) boots: u32,
-    /// How often the site has told its agent something else since it forgot the DPU.
-    pub(crate) unknown_for: u32,
-    /// When its agent has its next pass.
+    /// It has an image without an agent.
+    pub(crate) is_plain: bool,
+    /// It was added while its host was being decommissioned. The rules do not make up for the steps that it has missed.
+    pub(crate) joined_late: bool,
+    /// When its agent goes on.
     pub(crate) next_pass: Duration,
+    pub(crate) pass_began: Duration,
+    /// The end of its last fault.
+    pub(crate) troubled_until: Duration,
+    /// Until when its disk is full.
+    pub(crate) full_until: Duration,
+    /// Until when it does not reach the controller.
+    pub(crate) cut_until: Duration,
 }
 
 impl Dpu {
-    /// The configuration that certainly runs.
-    pub(crate) fn certain(&self) -> Option<&Config> {
-        match self.runs.as_slice() {
-            [one] if !self.half => Some(one),
-            _ => None,
-        }
-    }
-
-    pub(crate) fn run(&mut self, config: &Config) {
-        self.runs = vec![Arc::clone(config)];
-        self.underlay = Some(Arc::clone(config));
-        (self.half, self.error) = (false, None);
-        self.ran.insert(versions(config));
-    }
-
-    /// Some of the new configuration is in force, and some of the former one.
-    pub(crate) fn run_half(&mut self, config: &Config) {
-        if !self.runs.contains(config) {
-            self.runs.push(Arc::clone(config));
-        }
-        self.half = true;
-        self.underlay = Some(Arc::clone(config));
-        self.error = Some("only a part was applied".to_owned());
+    /// Whether it was told to serve an instance, and has acknowledged nothing else since.
+    pub(crate) fn may_serve(&self, instance: &str) -> bool {
+        self.given.iter().filter_map(|config| config.instance_id.as_ref()).any(|id| id.value == instance)
     }
 }
 
@@ -98,6 +84,11 @@ pub(crate) struct Host {
     /// Tenant whose data is on its disks.
     pub(crate) disk: Option<String>,
     pub(crate) boots: u32,
+    /// How often it had booted when the truth was last read, and at least before it entered its state.
+    pub(crate) boots_at_look: u32,
+    pub(crate) boots_before_state: u32,
+    /// A report of a cleaning is still on its way.
+    pub(crate) late_cleanup: bool,
     pub(crate) power_losses: u32,
     /// The last instance that the site stored for it, and how often it had booted then.
     pub(crate) rented: Option<(String, u32)>,

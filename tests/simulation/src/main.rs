@@ -1,25 +1,42 @@
 //! `simulate`: runs simulations of a site by their seeds.
 
-use std::process::ExitCode;
+use std::{
+    collections::BTreeMap,
+    num::ParseIntError,
+    ops::RangeInclusive,
+    process::ExitCode,
+    sync::{
+        atomic::{AtomicU64, Ordering},
+        mpsc,
+    },
+    thread,
+    time::Instant,
+};
 
 use clap::Parser;
 use simulation::Plan;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Searches for a way to break the safety rules of a simulated site.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Seed of the first simulation.
+    /// Seed of the first simulation; without it, a fresh one.
     #[arg(long)]
     seed: Option<u64>,
     /// Number of simulations, with seeds that rise by one.
     #[arg(long, default_value_t = 1)]
     seeds: u64,
     /// Steps of each.
-    #[arg(long, default_value_t = 400)]
+    #[arg(long, default_value_t = 10_000)]
     steps: u32,
-    /// Only these steps, e.g. 3,17,20.
-    #[arg(long, value_delimiter = ',', conflicts_with = "steps")]
-    only: Vec<u32>,
+    /// Only these steps, e.g. 3,17-20.
+    #[arg(long, value_delimiter = ',', conflicts_with = "steps", value_parser = range)]
+    only: Vec<RangeInclusive<u32>>,
+    /// Uses the PostgreSQL server that SITE_TEST_POSTGRES names, instead of SQLite.
+    #[arg(long)]
+    postgres: bool,
     /// Prints the story of each simulation while it happens.
     #[arg(long)]
     trace: bool,
@@ -31,28 +48,60 @@ struct Arguments {
     as_it_is: bool,
 }
 
-fn main() -> ExitCode {
-    let arguments = Arguments::parse();
-    let first = arguments.seed.unwrap_or_else(|| fastrand::u64(..1_000_000_000));
-    for seed in first..first.saturating_add(arguments.seeds) {
-        let mut plan = Plan::new(seed, arguments.steps);
-        plan.settles = !arguments.unsettled;
-        if !arguments.only.is_empty() {
-            plan.steps.clone_from(&arguments.only);
+fn range(text: &str) -> Result<RangeInclusive<u32>, ParseIntError> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    Ok(first.parse()?..=last.parse()?)
+}
+
+impl Arguments {
+    fn plan(&self, seed: u64) -> Plan {
+        let mut plan = Plan { settles: !self.unsettled, on_postgres: self.postgres, ..Plan::new(seed, self.steps) };
+        if !self.only.is_empty() {
+            plan.steps = self.only.iter().cloned().flatten().collect();
         }
-        let outcome = if arguments.trace { plan.simulate_aloud() } else { plan.simulate() };
-        println!("seed {seed}: {} lines, hash {:016x}", outcome.story.len(), outcome.hash);
-        if let Some((_, rule)) = &outcome.broken {
-            println!("seed {seed} breaks a rule: {rule}");
-            if !arguments.as_it_is {
-                let shorter = plan.shortened(&outcome);
-                println!("{}", shorter.simulate());
-                println!("{}", shorter.command());
-            } else if !arguments.trace {
-                println!("{outcome}");
-            }
-            return ExitCode::FAILURE;
-        }
+        plan
     }
-    ExitCode::SUCCESS
+}
+
+fn main() -> ExitCode {
+    let (arguments, began) = (&Arguments::parse(), Instant::now());
+    let first = arguments.seed.unwrap_or_else(|| fastrand::u64(1_000..1_000_000_000));
+    let (next, end) = (&AtomicU64::new(first), first.saturating_add(arguments.seeds));
+    let workers = if arguments.trace { 1 } else { thread::available_parallelism().map_or(1, usize::from) };
+    let (mut counts, mut failed) = (BTreeMap::<_, u64>::new(), None);
+    thread::scope(|scope| {
+        let (sender, outcomes) = mpsc::channel();
+        for sender in vec![sender; workers] {
+            scope.spawn(move || {
+                for seed in std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed)).take_while(|it| *it < end) {
+                    let plan = arguments.plan(seed);
+                    let outcome = if arguments.trace { plan.simulate_aloud() } else { plan.simulate() };
+                    if outcome.broken.is_some() {
+                        next.store(end, Ordering::Relaxed);
+                    }
+                    let _ = sender.send((plan, outcome));
+                }
+            });
+        }
+        for (plan, outcome) in outcomes {
+            println!("seed {}: {} lines, hash {:016x}", plan.seed, outcome.story.len(), outcome.hash);
+            outcome.counts.iter().for_each(|(what, count)| *counts.entry(*what).or_default() += count);
+            if let Some((_, rule)) = &outcome.broken {
+                println!("seed {} breaks a rule: {rule}", plan.seed);
+                failed.get_or_insert((plan, outcome));
+            }
+        }
+    });
+    let Some((plan, outcome)) = failed else {
+        let counts: Vec<_> = counts.iter().map(|(what, count)| format!("{count} {what}")).collect();
+        println!("No rule was broken in {:.0} s: {}.", began.elapsed().as_secs_f32(), counts.join(", "));
+        return ExitCode::SUCCESS;
+    };
+    if !arguments.as_it_is {
+        let shorter = plan.shortened(&outcome);
+        println!("{}\n{}", shorter.simulate(), shorter.command());
+    } else if !arguments.trace {
+        println!("{outcome}");
+    }
+    ExitCode::FAILURE
 }

@@ -9,8 +9,7 @@ use proto::{
     },
     health::{HealthProbeAlert, HealthReport},
     site::{
-        AddHostsRequest, CreateVpcRequest, DeleteVpcRequest, ForgetDpuRequest, HostRef, HostRequest, PeerVpcsRequest,
-        ReleaseAddressRequest, site_server::Site as _,
+        CreateVpcRequest, DeleteVpcRequest, HostRequest, PeerVpcsRequest, ReleaseAddressRequest, site_server::Site as _,
     },
 };
 use tonic::{Request, Response, Status};
@@ -37,8 +36,14 @@ impl Site {
         Ok(())
     }
 
-    async fn told<T>(&mut self, what: &str, order: impl Future<Output = Result<Response<T>, Status>>) -> Result<()> {
-        match self.call(order).await? {
+    pub(crate) async fn told<T>(
+        &mut self,
+        what: &str,
+        order: impl Future<Output = Result<Response<T>, Status>>,
+    ) -> Result<()> {
+        let answer = self.call(order).await?;
+        self.was_operated = true;
+        match answer {
             Ok(_) => self.say(what, ""),
             Err(status) => self.refused(what, &status)?,
         }
@@ -48,17 +53,17 @@ impl Site {
     pub(crate) async fn operator_acts(&mut self) -> Result<()> {
         let at = self.rng.usize(..self.hosts.len());
         let (name, id) = (self.hosts[at].name.clone(), self.hosts[at].id.clone());
-        let (forge, operators) = (self.controller.forge.clone(), self.controller.operators.clone());
+        let forge = self.controller.forge.clone();
         let machine_id = Some((&id).into());
-        match self.rng.u32(..24) {
-            0 | 1 => {
+        match self.rng.u32(..100) {
+            0..=5 => {
                 let state = ManagedHostQuarantineState { reason: Some("audit".to_owned()), ..Default::default() };
                 let request = SetManagedHostQuarantineStateRequest { machine_id, quarantine_state: Some(state) };
                 let order = async move { forge.set_managed_host_quarantine_state(Request::new(request)).await };
                 self.told(&format!("{name} is quarantined"), order).await
             }
-            2 | 3 => self.end_quarantine(at).await,
-            4 | 5 => {
+            6..=9 => self.end_quarantine(at).await,
+            10..=14 => {
                 let mode = if self.chance(50) { HealthReportApplyMode::Merge } else { HealthReportApplyMode::Replace };
                 let classes = ["PreventAllocations", "PreventHostStateChanges"];
                 let alert = HealthProbeAlert {
@@ -75,18 +80,20 @@ impl Site {
                 let order = async move { forge.insert_machine_health_report(Request::new(request)).await };
                 self.told(&what, order).await
             }
-            6..=8 => self.end_override(at).await,
-            9 => {
-                let dpu = self.dpus[self.rng.usize(..self.dpus.len())].name.clone();
-                let request = ForgetDpuRequest { dpu: dpu.clone() };
-                let order = async move { operators.forget_dpu(Request::new(request)).await };
-                self.told(&format!("{dpu} is taken out of the site"), order).await
+            15..=17 => {
+                let dpu = self.rng.usize(..self.dpus.len());
+                self.forget_dpu(dpu).await
             }
-            10 | 11 => self.ask_for(at, "force_delete").await,
-            12..=15 => self.bring_back(at).await,
-            16..=18 => self.change_vpcs().await,
-            19 | 20 => self.peer().await,
-            _ => self.free_an_address().await,
+            18 | 19 => self.ask_for(at, "force_delete").await,
+            20 => self.ask_for(at, "decommission").await,
+            21..=23 => self.move_dpus(at).await,
+            24..=26 => self.bring_back(at).await,
+            // Loading a pack takes as long as hundreds of steps.
+            27 if self.chance(30) => self.swap_rules().await,
+            28..=37 => self.change_vpcs().await,
+            38..=44 => self.peer().await,
+            45..=54 => self.free_addresses().await,
+            _ => self.attend(at).await,
         }
     }
 
@@ -113,20 +120,6 @@ impl Site {
         self.told(&what, async move { forge.remove_machine_health_report(Request::new(request)).await }).await
     }
 
-    /// A host that was deleted, or lacks a DPU, is added again.
-    pub(crate) async fn bring_back(&mut self, at: usize) -> Result<()> {
-        let (name, spec) = (self.hosts[at].name.clone(), self.specs[at].clone());
-        let operators = self.controller.operators.clone();
-        if self.truth.host(&self.hosts[at].id).is_none() {
-            let (host, operators) = (HostRef { host: name.clone() }, operators.clone());
-            let order = async move { operators.restore_host(Request::new(host)).await };
-            self.told(&format!("{name} may come back"), order).await?;
-        }
-        let request = AddHostsRequest { hosts: vec![spec] };
-        let order = async move { operators.add_hosts(Request::new(request)).await };
-        self.told(&format!("{name} is added as the site file has it"), order).await
-    }
-
     async fn change_vpcs(&mut self) -> Result<()> {
         let place = self.rng.usize(..VPCS.len());
         let name = VPCS[place].0;
@@ -151,27 +144,17 @@ impl Site {
         self.told(&what, async move { operators.peer_vpcs(Request::new(request)).await }).await
     }
 
-    /// Operators release an address of a forgotten instance once nothing uses it or is told to.
-    async fn free_an_address(&mut self) -> Result<()> {
-        let is_used = |address: &str| {
-            self.dpus.iter().any(|dpu| {
-                let told = match &dpu.told {
-                    crate::machines::Told::Run(config) => Some(config),
-                    _ => None,
-                };
-                let mut all = dpu.runs.iter().chain(told).flat_map(|config| &config.tenant_interfaces);
-                all.any(|one| one.ip == address || one.tenant_vrf_loopback_ip.as_deref() == Some(address))
-            })
-        };
+    /// Operators release the addresses of a forgotten instance once its DPUs have acknowledged something else.
+    async fn free_addresses(&mut self) -> Result<()> {
         let forgotten = self.truth.addresses.iter().filter(|held| held.forgotten_at.is_some());
-        let of_instances = forgotten.filter(|held| held.owner.parse::<proto::MachineId>().is_err());
-        let Some(address) = of_instances.map(|held| held.address.to_string()).find(|address| !is_used(address)) else {
-            return Ok(());
-        };
-        let what = format!("an operator frees {address}");
-        let operators = self.controller.operators.clone();
-        let request = ReleaseAddressRequest { address };
-        self.told(&what, async move { operators.release_address(Request::new(request)).await }).await
+        let of_instances = forgotten.filter(|held| self.tenants.contains_key(&held.owner));
+        let unused = of_instances.filter(|held| !self.dpus.iter().any(|dpu| dpu.may_serve(&held.owner)));
+        for address in unused.map(|held| held.address.to_string()).collect::<std::collections::BTreeSet<_>>() {
+            let (what, operators) = (format!("an operator frees {address}"), self.controller.operators.clone());
+            let request = ReleaseAddressRequest { address };
+            self.told(&what, async move { operators.release_address(Request::new(request)).await }).await?;
+        }
+        Ok(())
     }
 }
 

@@ -1,33 +1,27 @@
 //! The rules of safety, checked after every step against what DPUs really forward.
 
-use std::{collections::BTreeMap, fmt::Display};
+use std::{collections::BTreeMap, fmt::Display, net::IpAddr};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use controller::store::{AddressPool, Vpc};
 
-use crate::{machines::Config, site::Site};
+use crate::{machines::Dpu, plane::Port, site::Site};
 
 /// Things of which each may have only one holder.
-struct Holders<'a>(&'static str, BTreeMap<String, &'a str>);
+struct Holders<'a, T>(&'static str, BTreeMap<T, &'a str>);
 
-impl<'a> Holders<'a> {
+impl<'a, T: Ord + Display + Copy> Holders<'a, T> {
     fn of(what: &'static str) -> Self {
         Self(what, BTreeMap::new())
     }
 
-    fn claim(&mut self, thing: impl Display, holder: &'a str) -> Result<()> {
-        let thing = thing.to_string();
-        match self.1.get(&thing) {
-            Some(other) if *other != holder => bail!("{} {thing} is used by {other} and by {holder}", self.0),
-            _ => drop(self.1.insert(thing, holder)),
+    fn claim(&mut self, things: impl IntoIterator<Item = T>, holder: &'a str) -> Result<()> {
+        for thing in things {
+            let first = *self.1.entry(thing).or_insert(holder);
+            ensure!(first == holder, "{} {thing} is used by {first} and by {holder}", self.0);
         }
         Ok(())
     }
-}
-
-fn tenant_of(config: &Config) -> &str {
-    let instance = config.instance.as_ref().and_then(|instance| instance.config.as_ref());
-    instance.and_then(|config| config.tenant.as_ref()).map_or("", |tenant| &tenant.tenant_organization_id)
 }
 
 impl Site {
@@ -44,6 +38,7 @@ impl Site {
             if let Some(former) = &host.disk {
                 bail!("{} is given to {} with data of {former}", host.name, instance.tenant);
             }
+            self.tenants.insert(id.clone(), instance.tenant.clone());
             host.rented = Some((id, self.machines.with(&host.bmc, |machine| machine.boots)));
         }
         Ok(())
@@ -52,75 +47,60 @@ impl Site {
     /// Everything that must hold at any time.
     pub(crate) fn check(&self) -> Result<()> {
         self.nothing_is_used_twice()?;
-        self.what_is_used_is_held()?;
+        self.tenants_never_meet()?;
         self.what_is_held_has_an_owner()?;
         self.no_dpu_is_a_stranger()?;
         self.quarantine_is_in_force()
     }
 
-    /// What the DPUs forward: hosts of two tenants never meet, and no two use the same address or number.
+    /// Who holds an address that a DPU uses: the DPU, or an instance that it was told to serve. So an address is
+    /// released only after no DPU uses it, and no two use the same.
+    fn holder(&self, dpu: &Dpu, address: IpAddr) -> Result<&str> {
+        let held = self.truth.addresses.iter().find(|held| held.address == address);
+        let owner = held.map_or("nobody", |held| &held.owner);
+        ensure!(owner == dpu.id.as_str() || dpu.may_serve(owner), "{} uses {address}, held by {owner}", dpu.name);
+        Ok(owner)
+    }
+
     fn nothing_is_used_twice(&self) -> Result<()> {
-        let (mut addresses, mut vnis) = (Holders::of("address"), Holders::of("VNI"));
-        let (mut loopbacks, mut asns) = (Holders::of("loopback"), Holders::of("AS number"));
+        let (mut asns, mut vnis, mut vlans) = (Holders::of("AS number"), Holders::of("VNI"), Holders::of("VLAN"));
         for dpu in &self.dpus {
-            if let Some(config) = &dpu.underlay {
-                let loopback = config.managed_host_config.as_ref().map_or("", |managed| &managed.loopback_ip);
-                loopbacks.claim(loopback, &dpu.name)?;
-                if config.asn >= 4_200_000_000 {
-                    asns.claim(config.asn, &dpu.name)?;
+            dpu.hbn.leases.iter().try_for_each(|address| self.holder(dpu, *address).map(drop))?;
+            for plane in dpu.hbn.planes() {
+                // Bridging DPUs share the site's number.
+                asns.claim(plane.asn.filter(|asn| *asn >= 4_200_000_000), &dpu.name)?;
+                for loopback in plane.ports.iter().filter_map(|port| port.vrf_loopback).chain(plane.loopback) {
+                    self.holder(dpu, loopback)?;
                 }
+                let mut own: Vec<u32> = plane.ports.iter().filter_map(|port| port.vlan).collect();
+                own.sort_unstable();
+                ensure!(own.windows(2).all(|two| two[0] != two[1]), "{} has two ports in a VLAN: {own:?}", dpu.name);
             }
-            for config in &dpu.runs {
-                let instance = config.instance_id.as_ref().map_or("", |id| id.value.as_str());
-                if let Some(admin) = config.admin_interface.as_ref().filter(|_| config.use_admin_network) {
-                    addresses.claim(&admin.ip, &dpu.name)?;
-                    vnis.claim(admin.vni, "the admin network")?;
-                }
-                let mut vlans = BTreeMap::new();
-                for interface in &config.tenant_interfaces {
-                    let tenant = tenant_of(config);
-                    addresses.claim(&interface.ip, instance)?;
-                    if let Some(loopback) = &interface.tenant_vrf_loopback_ip {
-                        addresses.claim(loopback, instance)?;
-                    }
-                    for vni in [interface.vni, interface.vpc_vni].iter().chain(&interface.vpc_peer_vnis) {
-                        vnis.claim(vni, tenant)?;
-                    }
-                    let vni = *vlans.entry(interface.vlan_id).or_insert(interface.vni);
-                    ensure!(vni == interface.vni, "{} has VLAN {} for two segments", dpu.name, interface.vlan_id);
-                }
-            }
+        }
+        for vpc in &self.truth.vpcs {
+            vnis.claim(vpc.prefixes.iter().map(|segment| segment.vni).chain([vpc.vni]), &vpc.name)?;
+            vlans.claim(vpc.prefixes.iter().filter_map(|segment| segment.vlan), &vpc.name)?;
         }
         Ok(())
     }
 
-    /// An address is released only after no DPU uses it.
-    fn what_is_used_is_held(&self) -> Result<()> {
+    /// A tenant's port is in that tenant's networks, and nothing that it sends arrives at another tenant's.
+    fn tenants_never_meet(&self) -> Result<()> {
+        let mut ports: Vec<(&String, &Port)> = Vec::new();
         for dpu in &self.dpus {
-            for config in &dpu.runs {
-                let Some(instance) = config.instance_id.as_ref().map(|id| id.value.as_str()) else { continue };
-                for interface in &config.tenant_interfaces {
-                    for vni in [interface.vni, interface.vpc_vni].iter().chain(&interface.vpc_peer_vnis) {
-                        let of = |vpc: &&Vpc| vpc.vni == *vni || vpc.prefixes.iter().any(|segment| segment.vni == *vni);
-                        let vpc = self.truth.vpcs.iter().find(of);
-                        ensure!(
-                            vpc.is_some_and(|vpc| vpc.tenant == tenant_of(config)),
-                            "{} uses VNI {vni} of a VPC that {} does not have",
-                            dpu.name,
-                            tenant_of(config)
-                        );
-                    }
-                    for used in [&interface.ip].into_iter().chain(&interface.tenant_vrf_loopback_ip) {
-                        let held = self.truth.addresses.iter().find(|held| held.address.to_string() == *used);
-                        let owner = held.map(|held| held.owner.as_str());
-                        ensure!(
-                            owner == Some(instance),
-                            "{} uses {used} of instance {instance}, but it is held by {}",
-                            dpu.name,
-                            owner.unwrap_or("nobody")
-                        );
-                    }
+            for port in dpu.hbn.planes().flat_map(|plane| &plane.ports) {
+                let Some(tenant) = self.tenants.get(self.holder(dpu, port.address)?) else { continue };
+                for vni in &port.vnis {
+                    let has = |vpc: &&Vpc| vpc.vni == *vni || vpc.prefixes.iter().any(|segment| segment.vni == *vni);
+                    let own = self.truth.vpcs.iter().find(has).filter(|vpc| vpc.tenant == *tenant);
+                    own.with_context(|| format!("{} uses VNI {vni} of a VPC that {tenant} does not have", dpu.name))?;
                 }
+                ports.push((tenant, port));
+            }
+        }
+        for (tenant, from) in &ports {
+            if let Some((other, to)) = ports.iter().find(|(other, to)| other != tenant && from.reaches(to)) {
+                bail!("{} of {tenant} reaches {} of {other}", from.address, to.address);
             }
         }
         Ok(())
@@ -155,21 +135,18 @@ impl Site {
         Ok(())
     }
 
-    /// A DPU that runs the desired version of its host's network blocks a quarantined host, and no other one.
+    /// Once the controller has a DPU's acknowledgement of a quarantine, the DPU blocks its host.
     fn quarantine_is_in_force(&self) -> Result<()> {
         for dpu in &self.dpus {
-            let (Some(record), Some(config)) = (self.truth.host_of_dpu(&dpu.id), dpu.certain()) else { continue };
-            let host = &record.host;
-            if config.managed_host_config_version != host.desired_network_version.to_string() {
-                continue;
-            }
-            let blocks = config.managed_host_config.as_ref().is_some_and(|managed| managed.quarantine_state.is_some());
+            let Some(record) = self.truth.host_of_dpu(&dpu.id) else { continue };
+            let (host, seen) = (&record.host, record.observations.get(&dpu.id));
+            let is_confirmed =
+                seen.and_then(|seen| seen.observed_network_version) == Some(host.desired_network_version);
             ensure!(
-                blocks == host.quarantine.is_some(),
-                "{} runs the desired version of {}, quarantined: {}, and blocks its traffic: {blocks}",
+                host.quarantine.is_none() || !is_confirmed || dpu.hbn.planes().all(|plane| plane.blocks()),
+                "{} has confirmed the quarantine of {}, but lets it out",
                 dpu.name,
-                host.name,
-                host.quarantine.is_some()
+                host.name
             );
         }
         Ok(())

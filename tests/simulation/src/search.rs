@@ -1,14 +1,17 @@
 //! Runs simulations, and shortens those that break a rule of safety.
 
 use std::{
-    fmt, thread,
+    collections::BTreeMap,
+    fmt,
+    rc::Rc,
+    thread,
     time::{Duration, Instant},
 };
 
 use anyhow::{Context as _, Result};
 use fastrand::Rng;
 
-use crate::{site::Site, trace::Trace};
+use crate::{site::Site, storage::Storage, trace::Trace};
 
 /// Time that may be spent on shortening a simulation.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -23,6 +26,8 @@ pub struct Plan {
     pub steps: Vec<u32>,
     /// Whether the faults end afterwards, and every host has to arrive where the rules let it.
     pub settles: bool,
+    /// Whether the database is on the PostgreSQL server that `SITE_TEST_POSTGRES` names.
+    pub on_postgres: bool,
 }
 
 /// What came of a simulation.
@@ -34,21 +39,30 @@ pub struct Outcome {
     pub broken: Option<(Option<u32>, String)>,
     /// One line for everything that happened.
     pub story: Vec<String>,
+    /// How often things happened: a simulation in which nothing does proves nothing.
+    pub counts: BTreeMap<&'static str, u64>,
 }
 
 impl Plan {
     /// The first steps of a seed.
     #[must_use]
     pub fn new(seed: u64, steps: u32) -> Self {
-        Self { seed, steps: (1..=steps).collect(), settles: true }
+        Self { seed, steps: (1..=steps).collect(), settles: true, on_postgres: false }
     }
 
     /// The command that simulates it again.
     #[must_use]
     pub fn command(&self) -> String {
-        let steps: Vec<String> = self.steps.iter().map(ToString::to_string).collect();
+        let runs = self.steps.chunk_by(|one, next| one + 1 == *next).map(|run| match run {
+            [first, .., last] => format!("{first}-{last}"),
+            _ => run.iter().map(ToString::to_string).collect(),
+        });
+        let (seed, steps) = (self.seed, runs.collect::<Vec<_>>().join(","));
         let end = if self.settles { "" } else { " --unsettled" };
-        format!("cargo run -p simulation -- --trace --as-it-is{end} --seed {} --only {}", self.seed, steps.join(","))
+        let database = if self.on_postgres { " --postgres" } else { "" };
+        // With debug assertions the store has more statements, so faults strike elsewhere.
+        let program = if cfg!(debug_assertions) { "cargo run --bin simulate --" } else { "cargo simulate" };
+        format!("{program} --trace --as-it-is{end}{database} --seed {seed} --only {steps}")
     }
 
     /// Simulates it in a thread of its own, which has its own clock.
@@ -74,16 +88,17 @@ impl Plan {
         let broken = simulated.join().unwrap_or_else(|panic| {
             let text = panic.downcast_ref::<String>().cloned();
             let text = text.or_else(|| panic.downcast_ref::<&str>().map(|&text| text.to_owned()));
-            Some((trace.step(), format!("the controller panics: {}", text.unwrap_or_default())))
+            Some((trace.step(), format!("a panic: {}", text.unwrap_or_default())))
         });
-        Outcome { hash: trace.hash(), broken, story: trace.story() }
+        Outcome { hash: trace.hash(), broken, story: trace.story(), counts: trace.counts() }
     }
 
     fn run(&self, trace: &Trace, step: &mut Option<u32>) -> Result<()> {
-        let dir = tempfile::Builder::new().prefix("simulation").tempdir_in(memory_dir())?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
-        runtime.block_on(async {
-            let mut site = Site::start(dir.path().join("site.db"), trace.clone()).await.context("starting the site")?;
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let storage = Rc::new(runtime.block_on(Storage::new(self.on_postgres))?);
+        let done = runtime.block_on(async {
+            let site = Site::start(Rc::clone(&storage), trace.clone(), Rng::with_seed(self.seed)).await;
+            let mut site = site.context("starting the site")?;
             for number in &self.steps {
                 *step = Some(*number);
                 trace.begin_step(*number);
@@ -96,7 +111,8 @@ impl Plan {
             }
             site.rng = Rng::with_seed(self.seed);
             site.settle().await
-        })
+        });
+        done.and(runtime.block_on(storage.remove()))
     }
 
     /// The shortest plan that was found to break a rule, too.
@@ -128,12 +144,6 @@ impl Plan {
         }
         self
     }
-}
-
-/// A directory in memory, where there is one: the databases need no disk.
-fn memory_dir() -> std::path::PathBuf {
-    let memory = std::path::PathBuf::from("/dev/shm");
-    if memory.is_dir() { memory } else { std::env::temp_dir() }
 }
 
 /// The story, and what it broke.

@@ -4,21 +4,19 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 
-use crate::{bmc::Mood, machines::versions, site::Site};
+use crate::{machines::versions, site::Site};
 
 /// Simulated time by which everything has to be in order.
 const LIMIT: Duration = Duration::from_secs(4 * 3_600);
 /// Time between two looks of an operator at hosts that need one.
-const ROUND: Duration = Duration::from_secs(3_600);
+const ROUND: Duration = Duration::from_secs(600);
 
 impl Site {
     pub(crate) async fn settle(&mut self) -> Result<()> {
-        self.faults = false;
+        (self.faults, self.down_until, self.full_until) = (0, Duration::ZERO, Duration::ZERO);
         self.say("from here on, nothing fails", "");
         self.mail.clear();
-        self.late_cleanups.clear();
-        let bmcs = self.hosts.iter().map(|host| &host.bmc).chain(self.dpus.iter().map(|dpu| &dpu.bmc));
-        bmcs.for_each(|bmc| self.machines.with(bmc, |machine| machine.mood = Mood::Fine));
+        self.end_step().await?;
         let end = self.clock.elapsed() + LIMIT;
         let mut round = self.clock.elapsed();
         loop {
@@ -28,7 +26,7 @@ impl Site {
             }
             self.next_actor().await?;
             self.end_step().await?;
-            let Some(open) = self.still_open() else { return Ok(()) };
+            let Some(open) = self.still_open() else { return self.check_memory().await };
             if self.clock.elapsed() > end {
                 bail!("after {} h without a fault, {open}", LIMIT.as_secs() / 3_600);
             }
@@ -38,16 +36,10 @@ impl Site {
     /// What an operator does about hosts that need one.
     async fn tidy_up(&mut self) -> Result<()> {
         for at in 0..self.hosts.len() {
-            self.bring_back(at).await?;
             self.end_override(at).await?;
             self.end_quarantine(at).await?;
             self.read_truth().await?;
-            let state = self.truth.host(&self.hosts[at].id).map(|record| record.life.state.to_string());
-            match state.as_deref() {
-                Some("Failed") => self.ask_for(at, "retry").await?,
-                Some("Assigned/Failed") => self.ask_for(at, "force_delete").await?,
-                _ => {}
-            }
+            self.attend(at).await?;
         }
         Ok(())
     }
@@ -69,9 +61,11 @@ impl Site {
                 return Some(format!("{} is in {state}: {}", host.name, record.life.outcome.reason));
             }
             for dpu in self.dpus.iter().filter(|dpu| self.hosts[dpu.host].id == host.id) {
-                let runs = dpu.certain().map(versions).unwrap_or_default().0;
-                if runs != record.host.desired_network_version.to_string() {
-                    return Some(format!("{} runs `{runs}`, not {}", dpu.name, record.host.desired_network_version));
+                let desired = record.host.desired_network_version.to_string();
+                let config = dpu.given.first().filter(|config| versions(config).0 == desired);
+                let open = config.map_or(Some("it has not said so".to_owned()), |config| dpu.hbn.differs_from(config));
+                if let Some(why) = open {
+                    return Some(format!("{} does not run {desired}: {why}", dpu.name));
                 }
             }
         }

@@ -1,13 +1,20 @@
 //! The site: its machines, its controller, and the order in which they act. One operation runs at a time; where it
 //! pauses, whole others can come between.
 
-use std::{collections::BTreeSet, future::ready, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    future::ready,
+    ops::Range,
+    rc::Rc,
+    sync::Arc,
+    time::Duration,
+};
 
 use anyhow::{Context as _, Result, ensure};
 use controller::{Evaluated, network::SiteNetwork};
 use fastrand::Rng;
 use proto::{
-    forge::{DpuNetworkStatus, MachineCleanupInfo},
+    forge::DpuNetworkStatus,
     site::{AddHostsRequest, HostSpec, site_server::Site as _},
 };
 use tokio::sync::mpsc;
@@ -18,7 +25,11 @@ use crate::{
     clock::Clock,
     controller::{Controller, site_file},
     database::{Database, Pause},
+    hbn::Hbn,
+    logs,
     machines::{Dpu, Host, System, Told},
+    process::{DHCP_FILE, Process},
+    storage::Storage,
     trace::Trace,
     truth::{Given, Truth},
 };
@@ -37,15 +48,22 @@ pub(crate) struct Site {
     pub(crate) clock: Clock,
     pub(crate) rng: Rng,
     pub(crate) trace: Trace,
-    /// Whether anything fails.
-    pub(crate) faults: bool,
+    /// How often things fail, in per cent of the highest rate.
+    pub(crate) faults: u32,
+    /// A killed controller does not start before this time.
+    pub(crate) down_until: Duration,
+    /// Until when the controller's disk is full.
+    pub(crate) full_until: Duration,
     pub(crate) controller: Controller,
     pub(crate) machines: Machines,
     pub(crate) hosts: Vec<Host>,
     pub(crate) dpus: Vec<Dpu>,
     /// Reports that are still on their way.
     pub(crate) mail: Vec<DpuNetworkStatus>,
-    pub(crate) late_cleanups: Vec<MachineCleanupInfo>,
+    /// The tenant of each instance that there ever was.
+    pub(crate) tenants: BTreeMap<String, String>,
+    /// An operator may have changed more than hosts since the truth was read.
+    pub(crate) was_operated: bool,
     pub(crate) specs: Vec<HostSpec>,
     pub(crate) truth: Truth,
     pub(crate) given: Given,
@@ -54,22 +72,25 @@ pub(crate) struct Site {
     pub(crate) busy: BTreeSet<String>,
     pub(crate) depth: usize,
     network: Arc<SiteNetwork>,
-    file: PathBuf,
+    storage: Rc<Storage>,
     pauses: mpsc::UnboundedReceiver<Pause>,
     sender: mpsc::UnboundedSender<Pause>,
     /// Commits of the controller when the truth was read.
     read_at: Option<u64>,
+    /// Changes of all DPUs when the rules of safety were checked; none if the truth was read since.
+    checked_at: Option<u64>,
 }
 
 impl Site {
-    pub(crate) async fn start(file: PathBuf, trace: Trace) -> Result<Self> {
+    pub(crate) async fn start(storage: Rc<Storage>, trace: Trace, mut rng: Rng) -> Result<Self> {
+        logs::listen();
         let clock = Clock::start();
         let described = site_file(HOSTS, DPUS)?;
         let network = Arc::new(described.network.context("the site has a network")?);
         let machines = Machines::default();
         let (sender, pauses) = mpsc::unbounded_channel();
         let database = Arc::new(Database::new(sender.clone()));
-        let controller = Controller::start(&file, &network, &machines, database).await?;
+        let controller = Controller::start(&storage, &network, &machines, database).await?;
         let hosts = (1..=HOSTS).map(|n| Host {
             id: testbed::host_id(n),
             name: testbed::host_name(n),
@@ -78,37 +99,53 @@ impl Site {
             announced: false,
             disk: None,
             boots: 0,
+            boots_at_look: 0,
+            boots_before_state: 0,
+            late_cleanup: false,
             power_losses: 0,
             rented: None,
             next_look: Duration::ZERO,
             evaluation: Duration::ZERO,
         });
-        let dpus = (1..=HOSTS).flat_map(|n| (0..DPUS).map(move |place| (n, place))).map(|(n, place)| Dpu {
-            id: testbed::dpu_id(n, place),
-            name: testbed::dpu_name(n, place),
-            host: n - 1,
-            bmc: format!("http://host-{n}-dpu{place}"),
-            told: Told::Nothing,
-            runs: Vec::new(),
-            half: false,
-            error: None,
-            underlay: None,
-            ran: BTreeSet::new(),
-            boots: 0,
-            unknown_for: 0,
-            next_pass: Duration::ZERO,
+        let dpus = (1..=HOSTS).flat_map(|n| (0..DPUS).map(move |place| (n, place))).map(|(n, place)| {
+            let (id, name) = (testbed::dpu_id(n, place), testbed::dpu_name(n, place));
+            let dir = storage.dir().join(&name);
+            Ok(Dpu {
+                agent: Process::new(&id, &dir, rng.u32(..4) > 0)?,
+                hbn: Hbn::new(dir.join(DHCP_FILE)),
+                bmc: format!("http://{name}"),
+                id,
+                name,
+                host: n - 1,
+                told: Told::Nothing,
+                given: Vec::new(),
+                ran: BTreeSet::new(),
+                boots: 0,
+                is_plain: false,
+                joined_late: false,
+                next_pass: Duration::ZERO,
+                pass_began: Duration::ZERO,
+                troubled_until: Duration::ZERO,
+                full_until: Duration::ZERO,
+                cut_until: Duration::ZERO,
+            })
         });
+        let dpus = dpus.collect::<Result<_>>()?;
         let mut site = Self {
             clock,
-            rng: Rng::with_seed(0),
+            // With few faults hosts get far; with many, faults meet.
+            faults: [15, 40, 100][rng.usize(..3)],
+            rng,
             trace,
-            faults: true,
+            down_until: Duration::ZERO,
+            full_until: Duration::ZERO,
             controller,
             machines,
             hosts: hosts.collect(),
-            dpus: dpus.collect(),
+            dpus,
             mail: Vec::new(),
-            late_cleanups: Vec::new(),
+            tenants: BTreeMap::new(),
+            was_operated: true,
             specs: described.hosts,
             truth: Truth::default(),
             given: Given::default(),
@@ -116,7 +153,8 @@ impl Site {
             busy: BTreeSet::new(),
             depth: 0,
             network,
-            file,
+            storage,
+            checked_at: None,
             pauses,
             sender,
             read_at: None,
@@ -133,13 +171,30 @@ impl Site {
         self.trace.say(self.clock.elapsed(), self.depth, what, detail);
     }
 
+    pub(crate) fn count(&self, what: &'static str) {
+        self.trace.count(what);
+    }
+
+    /// Some of these seconds from now.
+    pub(crate) fn after(&mut self, seconds: Range<u64>) -> Duration {
+        self.clock.elapsed() + Duration::from_secs(self.rng.u64(seconds))
+    }
+
+    /// The simulation's own look at the controller: nothing fails or comes between.
+    pub(crate) async fn watch<T>(&self, look: impl Future<Output = T>) -> T {
+        self.controller.database.set_watching(true);
+        let seen = look.await;
+        self.controller.database.set_watching(false);
+        seen
+    }
+
     pub(crate) fn chance(&mut self, percent: u32) -> bool {
         self.rng.u32(..100) < percent
     }
 
     /// The same for faults, of which there are none in the end.
     pub(crate) fn fails(&mut self, percent: u32) -> bool {
-        self.faults && self.chance(percent)
+        self.rng.u32(..10_000) < percent * self.faults
     }
 
     /// Runs one operation of the controller to its end. Others can come between where it pauses.
@@ -153,7 +208,12 @@ impl Site {
                 Some(pause) = self.pauses.recv() => pause,
                 done = &mut operation => break done,
             };
-            if self.faults && self.depth < DEEPEST && self.chance(12) {
+            // While the site is read into memory, all others would wait for that.
+            if self.faults > 0
+                && self.depth < DEEPEST
+                && self.chance(12)
+                && self.controller.store.hosts_in_memory().is_some()
+            {
                 self.depth += 1;
                 let between = Box::pin(self.act()).await;
                 self.depth -= 1;
@@ -187,11 +247,13 @@ impl Site {
     pub(crate) async fn evaluate(&mut self, at: usize) -> Result<()> {
         let (id, name) = (self.hosts[at].id.clone(), self.hosts[at].name.clone());
         let who = format!("evaluation of {name}");
-        if !self.busy.insert(who.clone()) {
+        if self.controller.database.is_killed() || !self.busy.insert(who.clone()) {
+            self.hosts[at].evaluation = self.after(1..2).max(self.down_until);
             return Ok(());
         }
         self.hosts[at].evaluation = self.clock.elapsed() + SWEEP;
         let reconciler = self.controller.reconciler.clone();
+        self.count("evaluations");
         let done = self.call(async move { reconciler.evaluate(&id).await }).await?;
         let rest = match &done {
             Ok(Evaluated::Moved | Evaluated::Conflict) => Duration::ZERO,
@@ -210,28 +272,38 @@ impl Site {
 
     /// After a step: a killed controller starts again, machines boot, and everything is compared with the rules of safety.
     pub(crate) async fn end_step(&mut self) -> Result<()> {
-        if self.controller.database.is_killed() {
+        let now = self.clock.elapsed();
+        if self.controller.database.is_killed() && now >= self.down_until {
             self.restart().await?;
         }
-        self.controller.database.calm();
-        self.follow_power();
-        if self.read_at != Some(self.controller.database.commits()) {
-            self.read_truth().await?;
-            // Each commit compares a host, too.
-            if self.chance(15) {
-                let differing = self.controller.store.check_cache().await?;
-                ensure!(differing == 0, "{differing} hosts in memory differ from the database");
-            }
+        self.controller.database.calm(now < self.full_until);
+        self.follow_power()?;
+        self.read_truth().await?;
+        if self.checked_at.is_none() && self.chance(2) {
+            self.check_memory().await?;
         }
-        self.check()
+        self.dpus.iter_mut().for_each(|dpu| dpu.hbn.follow_time(now));
+        let changes = self.dpus.iter().map(|dpu| dpu.hbn.changes).sum();
+        if self.checked_at.replace(changes) != Some(changes) {
+            self.check()?;
+        }
+        logs::check()
+    }
+
+    pub(crate) async fn check_memory(&self) -> Result<()> {
+        let differing =
+            self.watch(self.controller.store.check_cache()).await.context("comparing memory and database")?;
+        ensure!(differing == 0, "{differing} hosts in memory differ from the database");
+        Ok(())
     }
 
     /// Another process opens the database that the former one left.
     pub(crate) async fn restart(&mut self) -> Result<()> {
         self.say("the controller starts again", "");
+        self.count("controllers killed");
         self.controller.store.close().await;
         let database = Arc::new(Database::new(self.sender.clone()));
-        self.controller = Controller::start(&self.file, &self.network, &self.machines, database).await?;
+        self.controller = Controller::start(&self.storage, &self.network, &self.machines, database).await?;
         self.read_at = None;
         let now = self.clock.elapsed();
         self.hosts.iter_mut().for_each(|host| host.evaluation = now);
@@ -240,15 +312,17 @@ impl Site {
 
     pub(crate) async fn read_truth(&mut self) -> Result<()> {
         let commits = self.controller.database.commits();
-        self.controller.database.set_watching(true);
-        let truth = Truth::read(&self.controller.store).await;
-        self.controller.database.set_watching(false);
-        let truth = truth?;
+        if self.read_at == Some(commits) {
+            return Ok(());
+        }
+        let all = std::mem::take(&mut self.was_operated);
+        let truth = self.watch(Truth::read(&self.controller.store, &self.truth, all)).await?;
         for (name, state) in truth.new_states(&self.truth) {
             self.say(&format!("{name} is in {state}"), "");
         }
-        self.truth = truth;
-        self.read_at = Some(commits);
-        self.follow_instances()
+        let before = std::mem::replace(&mut self.truth, truth);
+        (self.read_at, self.checked_at) = (Some(commits), None);
+        self.follow_instances()?;
+        self.check_records(&before).await
     }
 }

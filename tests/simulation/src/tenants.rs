@@ -1,18 +1,19 @@
 //! What tenants ask for. They do not know what others do, and believe what they are shown.
 
 use anyhow::{Context as _, Result, ensure};
-use controller::store::{HostRecord, VpcPrefix};
+use controller::store::HostRecord;
 use proto::{
     common::InstanceId,
     forge::{
         InstanceAllocationRequest, InstanceConfig, InstanceConfigUpdateRequest, InstanceInterfaceConfig,
-        InstanceNetworkConfig, InstanceReleaseRequest, InstancesByIdsRequest, InterfaceFunctionType, TenantConfig,
-        TenantState, forge_server::Forge as _, instance_interface_config::NetworkDetails,
+        InstanceNetworkConfig, InstanceOperatingSystemConfig, InstanceReleaseRequest, InstancesByIdsRequest,
+        InterfaceFunctionType, SyncState, TenantConfig, TenantState, forge_server::Forge as _,
+        instance_interface_config::NetworkDetails,
     },
 };
 use tonic::Request;
 
-use crate::{machines::Versions, site::Site};
+use crate::{logs::SECRET, machines::Versions, site::Site};
 
 /// Tenant organizations.
 pub(crate) const TENANTS: [&str; 2] = ["amber", "blue"];
@@ -30,26 +31,30 @@ impl Site {
             return self.allocate().await;
         }
         let (id, tenant) = rented[self.rng.usize(..rented.len())].clone();
-        match self.rng.u32(..10) {
-            0..=4 => self.look_at(id).await,
-            5..=7 => self.update(id, &tenant).await,
-            _ => self.release(id).await,
+        match self.rng.u32(..100) {
+            0..=9 => self.update(id, &tenant).await,
+            10..=15 => self.release(id).await,
+            _ => self.look_at(id).await,
         }
     }
 
     /// A config with interfaces in some of the tenant's networks.
     fn some_config(&mut self, tenant: &str) -> Option<(InstanceConfig, String)> {
-        let own: Vec<&VpcPrefix> =
-            self.truth.vpcs.iter().filter(|vpc| vpc.tenant == tenant).flat_map(|vpc| &vpc.prefixes).collect();
+        let vpcs = self.truth.vpcs.iter().filter(|vpc| vpc.tenant == tenant);
+        let own: Vec<_> = vpcs.flat_map(|vpc| vpc.prefixes.iter().map(|prefix| (vpc.virtualization, prefix))).collect();
         if own.is_empty() {
             return None;
         }
+        // Mostly wishes that can be fulfilled: one kind of VPC, and another segment for each port.
+        let (first, is_careful) = (self.rng.usize(..own.len()), self.rng.u32(..5) > 0);
+        let kind = own[first].0;
+        let own: Vec<_> = own.into_iter().filter(|(its, _)| *its == kind || !is_careful).collect();
         let (mut interfaces, mut what) = (Vec::new(), Vec::new());
         for (place, function) in [(0, None), (0, Some(0)), (0, Some(1)), (1, None), (1, Some(0))] {
             if (place, function) != (0, None) && self.rng.u32(..4) != 0 {
                 continue;
             }
-            let prefix = own[self.rng.usize(..own.len())];
+            let (_, prefix) = own[(first + interfaces.len()) % own.len()];
             let kind =
                 if function.is_some() { InterfaceFunctionType::Virtual } else { InterfaceFunctionType::Physical };
             interfaces.push(InstanceInterfaceConfig {
@@ -65,6 +70,7 @@ impl Site {
         let config = InstanceConfig {
             tenant: Some(TenantConfig { tenant_organization_id: tenant.to_owned(), ..Default::default() }),
             network: Some(InstanceNetworkConfig { interfaces, auto: false }),
+            os: Some(InstanceOperatingSystemConfig { user_data: Some(SECRET.to_owned()), ..Default::default() }),
             ..Default::default()
         };
         Some((config, what.join(", ")))
@@ -97,10 +103,20 @@ impl Site {
     async fn update(&mut self, id: InstanceId, tenant: &str) -> Result<()> {
         let Some((config, what)) = self.some_config(tenant) else { return Ok(()) };
         let what = format!("{tenant} changes instance {} to {what}", short(&id));
-        let request = InstanceConfigUpdateRequest { instance_id: Some(id), config: Some(config), ..Default::default() };
+        let stale = self.chance(10).then(|| "V1-T1".to_owned());
+        let request = InstanceConfigUpdateRequest {
+            instance_id: Some(id),
+            config: Some(config),
+            if_version_match: stale.clone(),
+            ..Default::default()
+        };
         let forge = self.controller.forge.clone();
         match self.call(async move { forge.update_instance_config(Request::new(request)).await }).await? {
-            Ok(_) => self.say(&what, ""),
+            Ok(_) => {
+                ensure!(stale.is_none(), "{what}, although it names a version that the instance does not have");
+                self.say(&what, "");
+                self.count("instances changed");
+            }
             Err(status) => self.refused(&what, &status)?,
         }
         Ok(())
@@ -117,17 +133,14 @@ impl Site {
         Ok(())
     }
 
-    /// An instance that is shown as ready is ready: every DPU has run its desired versions, and the host has booted.
+    /// If an instance is shown as applied, every DPU has run its desired versions; if as ready, the host has booted, too.
     async fn look_at(&mut self, id: InstanceId) -> Result<()> {
         let request = InstancesByIdsRequest { instance_ids: vec![id.clone()] };
         let forge = self.controller.forge.clone();
-        // Nothing comes between, so that the answer can be compared with the truth.
-        let depth = std::mem::replace(&mut self.depth, usize::MAX);
-        let answer = self.call(async move { forge.find_instances_by_ids(Request::new(request)).await }).await;
-        self.depth = depth;
-        let Ok(mut answer) = answer?.map(tonic::Response::into_inner) else { return Ok(()) };
+        let mut answer = self.watch(forge.find_instances_by_ids(Request::new(request))).await?.into_inner();
         let Some(status) = answer.instances.pop().and_then(|instance| instance.status) else { return Ok(()) };
-        if status.tenant.is_none_or(|tenant| tenant.state() != TenantState::Ready) {
+        let is_ready = status.tenant.as_ref().is_some_and(|tenant| tenant.state() == TenantState::Ready);
+        if !is_ready && status.configs_synced() != SyncState::Synced {
             return Ok(());
         }
         self.read_truth().await?;
@@ -139,7 +152,10 @@ impl Site {
         let record = record.with_context(|| format!("instance {} is shown, but is not stored", id.value))?;
         for (dpu, wanted) in wanted(record) {
             let ran = self.dpus.iter().any(|known| known.id.as_str() == dpu && known.ran.contains(&wanted));
-            ensure!(ran, "instance {} is shown as ready, but {dpu} never ran {wanted:?}", id.value);
+            ensure!(ran, "instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);
+        }
+        if !is_ready {
+            return Ok(());
         }
         for host in &self.hosts {
             let of_this = host.rented.as_ref().filter(|(rented, _)| *rented == id.value);

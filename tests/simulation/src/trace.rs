@@ -1,6 +1,7 @@
 //! What happened, as a story for people, with a hash that is the same whenever the same seed runs again.
 
 use std::{
+    collections::BTreeMap,
     hash::{DefaultHasher, Hash, Hasher as _},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -12,6 +13,7 @@ struct Lines {
     hasher: DefaultHasher,
     step: u32,
     live: bool,
+    counts: BTreeMap<&'static str, u64>,
 }
 
 /// Shared, so that it outlives a simulation that panics.
@@ -49,6 +51,14 @@ impl Trace {
             println!("{line}");
         }
         lines.lines.push(line);
+    }
+
+    pub(crate) fn count(&self, what: &'static str) {
+        *self.lines().counts.entry(what).or_default() += 1;
+    }
+
+    pub(crate) fn counts(&self) -> BTreeMap<&'static str, u64> {
+        self.lines().counts.clone()
     }
 
     pub(crate) fn hash(&self) -> u64 {

@@ -1,6 +1,6 @@
 //! What the controller's database says, and what it has told each DPU so far.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use anyhow::{Result, ensure};
 use controller::store::{Address, HostRecord, Store, Vpc};
@@ -12,31 +12,45 @@ use prost::Message as _;
 /// The database at one moment.
 #[derive(Debug, Default)]
 pub(crate) struct Truth {
-    pub(crate) hosts: Vec<HostRecord>,
+    pub(crate) hosts: Vec<Arc<HostRecord>>,
     pub(crate) addresses: Vec<Address>,
     pub(crate) vpcs: Vec<Vpc>,
 }
 
 impl Truth {
-    pub(crate) async fn read(store: &Store) -> Result<Self> {
-        let mut tx = store.read().await?;
-        let ids = tx.host_ids().await?;
-        let mut hosts = tx.host_records(&ids).await?;
+    /// Hosts come from the controller's memory, which is compared with the database now and then. The rest is read if a
+    /// host has moved or an instance has changed, or if `all` says so.
+    pub(crate) async fn read(store: &Store, before: &Self, all: bool) -> Result<Self> {
+        let mut hosts = match store.hosts_in_memory() {
+            Some(hosts) => hosts,
+            None => {
+                let mut tx = store.read().await?;
+                let ids = tx.host_ids().await?;
+                tx.host_records(&ids).await?.into_iter().map(Arc::new).collect()
+            }
+        };
         hosts.sort_by(|one, other| one.host.name.cmp(&other.host.name));
+        let same = |(one, other): (&Arc<HostRecord>, &Arc<HostRecord>)| {
+            (one.life.version, &one.instance) == (other.life.version, &other.instance)
+        };
+        if !all && hosts.len() == before.hosts.len() && hosts.iter().zip(&before.hosts).all(same) {
+            return Ok(Self { hosts, addresses: before.addresses.clone(), vpcs: before.vpcs.clone() });
+        }
+        let mut tx = store.read().await?;
         Ok(Self { hosts, addresses: tx.addresses().await?, vpcs: tx.vpcs().await? })
     }
 
-    pub(crate) fn host(&self, id: &MachineId) -> Option<&HostRecord> {
+    pub(crate) fn host(&self, id: &MachineId) -> Option<&Arc<HostRecord>> {
         self.hosts.iter().find(|record| record.host.id == *id)
     }
 
-    pub(crate) fn host_of_dpu(&self, dpu: &MachineId) -> Option<&HostRecord> {
+    pub(crate) fn host_of_dpu(&self, dpu: &MachineId) -> Option<&Arc<HostRecord>> {
         self.hosts.iter().find(|record| record.dpus.iter().any(|known| known.id == *dpu))
     }
 
     /// Hosts that have entered a state since then.
     pub(crate) fn new_states(&self, before: &Self) -> Vec<(String, String)> {
-        let state = |record: &HostRecord| (record.life.state.clone(), record.life.version);
+        let state = |record: &Arc<HostRecord>| (record.life.state.clone(), record.life.version);
         let news = self.hosts.iter().filter(|record| before.host(&record.host.id).map(state) != Some(state(record)));
         let mut states: Vec<_> = news.map(|record| (record.host.name.clone(), record.life.state.to_string())).collect();
         let gone = before.hosts.iter().filter(|record| self.host(&record.host.id).is_none());

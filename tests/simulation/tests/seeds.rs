@@ -1,31 +1,22 @@
-//! Simulations in every run of the tests: the same seeds each time, and a few fresh ones.
+//! Short simulations. `tests/run` searches for longer, with fresh seeds and on PostgreSQL, too.
 
 use simulation::Plan;
 
-/// Steps of each simulation.
-const STEPS: u32 = 300;
-
-fn breaks_nothing(seed: u64) {
-    let plan = Plan::new(seed, STEPS);
+fn breaks_nothing(plan: &Plan) {
     let outcome = plan.simulate();
-    println!("seed {seed}: {:?}", outcome.broken);
     let shortened = || {
         let shorter = plan.clone().shortened(&outcome);
         format!("{}\n{}", shorter.simulate(), shorter.command())
     };
     assert!(outcome.broken.is_none(), "{}", shortened());
+    for what in ["transitions", "versions acknowledged"] {
+        assert!(outcome.counts.contains_key(what), "no {what}: {:?}", outcome.counts);
+    }
 }
 
 #[test]
 fn the_usual_seeds_break_no_rule_of_safety() {
-    (1..=8).for_each(breaks_nothing);
-}
-
-#[test]
-fn fresh_seeds_break_no_rule_of_safety() {
-    for _ in 0..3 {
-        breaks_nothing(fastrand::u64(1_000..1_000_000_000));
-    }
+    (1..=2).for_each(|seed| breaks_nothing(&Plan::new(seed, 500)));
 }
 
 #[test]

@@ -1,0 +1,114 @@
+//! What the controller records agrees with itself and with what happened: states, history, journal and versions.
+
+use anyhow::{Result, ensure};
+use controller::store::{ActionStatus, HostRecord};
+use proto::ConfigVersion;
+
+use crate::{site::Site, truth::Truth};
+
+/// Where decommissioning ends.
+pub(crate) const DECOMMISSIONED: &str = "Decommissioning/Decommissioned";
+
+impl Site {
+    /// Compares the hosts with what they were at the last look.
+    pub(crate) async fn check_records(&mut self, before: &Truth) -> Result<()> {
+        for dpu in self.dpus.iter_mut().filter(|dpu| before.host_of_dpu(&dpu.id).is_none()) {
+            let record = self.truth.host_of_dpu(&dpu.id);
+            dpu.joined_late = record.is_some_and(|record| record.life.state.as_str().starts_with("Decommissioning"));
+        }
+        for at in 0..self.hosts.len() {
+            let host = &self.hosts[at];
+            let boots = self.machines.with(&host.bmc, |machine| machine.boots);
+            let (former, record) = (before.host(&host.id), self.truth.host(&host.id).cloned());
+            match (former, record) {
+                (Some(former), Some(record)) if !std::sync::Arc::ptr_eq(former, &record) => {
+                    self.check_journal(at, former, &record, boots)?;
+                    if former.life.version.number() != record.life.version.number() {
+                        self.check_history(former, &record).await?;
+                        self.check_arrival(at, &record, boots)?;
+                        self.hosts[at].boots_before_state = self.hosts[at].boots_at_look;
+                    }
+                    if former.instance.is_some() && record.instance.is_none() {
+                        self.count("instances released");
+                    }
+                }
+                (Some(_), None) => self.count("hosts deleted"),
+                _ => {}
+            }
+            self.hosts[at].boots_at_look = boots;
+        }
+        Ok(())
+    }
+
+    fn check_journal(&self, at: usize, former: &HostRecord, record: &HostRecord, boots: u32) -> Result<()> {
+        let (name, state) = (&record.host.name, record.life.version.number());
+        let rises = |of: fn(&HostRecord) -> ConfigVersion| of(former).number() <= of(record).number();
+        ensure!(rises(|it| it.life.version), "the version of the state of {name} has fallen");
+        ensure!(rises(|it| it.host.desired_network_version), "the version of the network of {name} has fallen");
+        for line in record.actions.iter().take(4) {
+            let (action, of) = (&line.name, line.state_version.number());
+            ensure!(of <= state, "the journal of {name} has {action} for a state that it has not reached");
+            let has_restarted = action.ends_with("force_restart") && line.status == ActionStatus::Done;
+            ensure!(
+                !has_restarted || of < former.life.version.number() || boots > self.hosts[at].boots_before_state,
+                "the journal of {name} has {action} as done, but it was not restarted"
+            );
+        }
+        Ok(())
+    }
+
+    /// The history leads from the former state to this one, one version at a time.
+    async fn check_history(&self, former: &HostRecord, record: &HostRecord) -> Result<()> {
+        let (mut state, mut number) = (&record.life.state, record.life.version.number());
+        let moves = u32::try_from(number - former.life.version.number())?;
+        let read = async { self.controller.store.read().await?.history(&record.host.id, moves + 1).await };
+        let (history, name) = (self.watch(read).await?, &record.host.name);
+        for entry in &history {
+            let (to, version) = (&entry.to, entry.version.number());
+            ensure!(
+                (to, version) == (state, number),
+                "the history of {name} has {to} V{version} for {state} V{number}"
+            );
+            let told =
+                [&entry.reason].into_iter().chain(&entry.snapshot).any(|text| text.contains(crate::logs::SECRET));
+            ensure!(!told, "the history of {name} has a secret");
+            let seen = entry.snapshot.as_deref().map(serde_json::from_str::<serde_json::Value>).transpose()?;
+            let is_stale = seen.is_some_and(|seen| seen["state"]["path"] != entry.from.as_str());
+            ensure!(!is_stale, "{name} went from {} to {to} by a decision for another state", entry.from);
+            (state, number) = (&entry.from, number - 1);
+        }
+        ensure!(number <= former.life.version.number(), "the history of {name} lacks {state} V{number}");
+        Ok(())
+    }
+
+    /// A host is what its new state says.
+    fn check_arrival(&mut self, at: usize, record: &HostRecord, boots: u32) -> Result<()> {
+        self.count("transitions");
+        let (host, name) = (&self.hosts[at], &record.host.name);
+        let dpus = || self.dpus.iter().filter(|dpu| record.dpus.iter().any(|known| known.id == dpu.id));
+        match (record.life.state.as_str(), &record.instance) {
+            ("Assigned/Ready", Some(instance)) if instance.deletion_requested_at.is_none() => {
+                let has_booted = host.rented.as_ref().is_some_and(|(_, before)| boots > *before);
+                ensure!(has_booted, "{name} is ready for its tenant, but was not restarted");
+                let id = instance.id.to_string();
+                let runs_it = |config: &crate::machines::Config| config.instance_id.iter().any(|of| of.value == id);
+                let is_served = dpus().any(|dpu| dpu.given.first().is_some_and(runs_it));
+                ensure!(is_served, "{name} is ready for its tenant, but no DPU has acknowledged the instance");
+                self.count("instances ready");
+            }
+            (DECOMMISSIONED, _) => {
+                ensure!(host.disk.is_none(), "{name} is decommissioned with a tenant's data");
+                for bmc in dpus().filter(|dpu| !dpu.joined_late).map(|dpu| &dpu.bmc).chain([&host.bmc]) {
+                    let machine = self.machines.with(bmc, |machine| machine.clone());
+                    ensure!(machine.is_reset, "{name} is decommissioned, but {bmc} was not reset");
+                    ensure!(*bmc == host.bmc || machine.is_plain, "{name} is decommissioned, but {bmc} has its image");
+                }
+                let mut logins = record.dpus.iter().map(|dpu| &dpu.bmc).chain([&record.host.bmc]);
+                ensure!(logins.all(|bmc| bmc.password.is_empty()), "{name} is decommissioned, but its logins are kept");
+                self.count("hosts decommissioned");
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
