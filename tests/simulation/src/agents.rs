@@ -46,7 +46,11 @@ impl Site {
             match call {
                 // An agent that was killed does not wait for answers.
                 Some(Call::Command(words, to)) => drop(self.command(at, &words)?.map(|output| to.send(output))),
-                Some(Call::Fetch(request, to)) => drop(self.fetch(at, request).await?.map(|answer| to.send(answer))),
+                Some(Call::Fetch(request, to)) => {
+                    if let Some(answer) = self.fetch(at, request).await? {
+                        let _ = to.send(answer);
+                    }
+                }
                 Some(Call::Report(report, to)) => drop(self.report(at, *report).await?.map(|answer| to.send(answer))),
                 Some(Call::Version(to)) => {
                     if self.is_cut_off(at) {
