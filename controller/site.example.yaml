@@ -16,7 +16,7 @@ network:
   vlan_pool: {first: 100, last: 3999}         # each DPU uses them for its own interfaces
   route_servers: [10.180.61.5, 10.180.61.11]  # none: top-of-rack switches carry EVPN
   deny_prefixes: []               # prefixes that tenants can never reach
-  site_fabric_prefixes: [10.180.0.0/16]       # prefixes that are blocked between VPCs
+  site_fabric_prefixes: [10.180.0.0/16, 10.20.0.0/14]  # blocked between VPCs; bridged VPCs must be within them
   anycast_site_prefixes: []
   vpc_isolation: mutual           # or open
   virtualization: etv             # default for VPCs: etv or fnn

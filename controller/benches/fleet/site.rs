@@ -35,6 +35,7 @@ pub(crate) struct Plan {
 const NETWORK: &str = "network:
   asn: 65001
   loopback_prefix: 10.0.0.0/12
+  site_fabric_prefixes: [10.64.0.0/10]
   admin: {prefix: 10.16.0.0/12, vlan: 16}
   vni_pool: {first: 10000, last: 999999}
   vlan_pool: {first: 100, last: 4094}

@@ -41,6 +41,7 @@ pub use security::{
 };
 pub(crate) use security_rules::parse_rules;
 pub(crate) use segments::{create_segment, delete_segment};
+pub(crate) use settings::EXPOSED;
 pub use settings::{AdminSegment, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};
 pub(crate) use vpc::OPERATOR;
 pub use vpc::{VpcError, create_vpc, delete_vpc, peer_vpcs};

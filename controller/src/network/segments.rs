@@ -30,7 +30,7 @@ pub(crate) async fn create_segment(
     }
     let (id, vni) = (VpcPrefixId::random(), next_number(tx, NumberPool::Vni, &site.vnis, &[]).await?);
     let segment = VpcPrefix { id, prefix, ipv6, vni, vlan: None, name: Some(name.to_owned()), deleted: false };
-    check_free(tx, site, &segment.nets().collect::<Vec<_>>()).await?;
+    check_free(tx, site, vpc.virtualization, &segment.nets().collect::<Vec<_>>()).await?;
     let attachment = Attachment::of(vpc, &segment);
     if let Some(prefix) = segment.nets().find(|net| Usable::in_vpc(attachment, *net).capacity(*net) == 0) {
         return Err(VpcError::Prefix { prefix, fault: "it is too small for the DPUs' addresses and a host" });

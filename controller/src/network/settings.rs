@@ -80,7 +80,20 @@ pub struct RoutedVpcs {
     pub profiles: BTreeMap<String, RoutingProfile>,
 }
 
+/// What is wrong with a prefix that the site [exposes](SiteNetwork::exposes).
+pub(crate) const EXPOSED: &str =
+    "it is not isolated from other VPCs: `network.site_fabric_prefixes` in the site file has to contain it";
+
 impl SiteNetwork {
+    /// Whether other tenants could reach a VPC's prefix although VPCs should be isolated. Bridged VPCs share their IPv4
+    /// routes, and are kept apart only by lists of denied prefixes.
+    pub(crate) fn exposes(&self, virtualization: Virtualization, prefix: IpNet) -> bool {
+        let mut denied = self.site_fabric_prefixes.iter().chain(&self.deny_prefixes);
+        (self.isolation, virtualization) == (Isolation::Mutual, Virtualization::Etv)
+            && prefix.addr().is_ipv4()
+            && !denied.any(|denied| denied.contains(&prefix))
+    }
+
     /// The routing profile of a VPC; `None` if it is bridged, or names one that the site does not have.
     pub(crate) fn profile_of(&self, vpc: &Vpc) -> Option<&RoutingProfile> {
         let routed = self.routed.as_ref().filter(|_| vpc.virtualization == Virtualization::Fnn)?;

@@ -8,6 +8,7 @@ use super::{
     SiteNetwork,
     addresses::overlap,
     pools::{PoolError, next_number},
+    settings::EXPOSED,
     vpc_holders::{check_unused, hold, instances_in},
 };
 use crate::{
@@ -104,7 +105,7 @@ pub async fn create_vpc(
     if virtualization == Virtualization::Fnn && site.routed.is_none() {
         return Err(VpcError::NotRouted(name.to_owned()));
     }
-    check_free(tx, site, prefixes).await?;
+    check_free(tx, site, virtualization, prefixes).await?;
     let mut vnis = Vec::new();
     let vni = next_number(tx, NumberPool::Vni, &site.vnis, &vnis).await?;
     vnis.push(vni);
@@ -207,12 +208,20 @@ pub async fn delete_vpc(tx: &mut Tx, vpc: &Vpc) -> Result<(), VpcError> {
     Ok(())
 }
 
-/// Refuses new prefixes that are not usable, or overlap with something.
-pub(super) async fn check_free(tx: &mut Tx, site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError> {
+/// Refuses new prefixes that are not usable, overlap with something, or would be open to other tenants.
+pub(super) async fn check_free(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    virtualization: Virtualization,
+    prefixes: &[IpNet],
+) -> Result<(), VpcError> {
     check_prefixes(site, prefixes)?;
     for prefix in prefixes {
         if let Some(with) = overlaps_with(tx, *prefix).await? {
             return Err(VpcError::Overlap { prefix: *prefix, with });
+        }
+        if site.exposes(virtualization, *prefix) {
+            return Err(VpcError::Prefix { prefix: *prefix, fault: EXPOSED });
         }
     }
     Ok(())

@@ -12,8 +12,8 @@ use super::{
 use crate::{
     Catalogue, Config, DirtyHosts, RulePacks, RuleSettings, SiteFile, SpecFault, Timestamp, add_hosts, check_hosts,
     inventory::give_missing_addresses,
-    network::{SiteNetwork, adopt_settings},
-    store::{LeaderLock, Patience, Replica, Store},
+    network::{EXPOSED, SiteNetwork, adopt_settings},
+    store::{LeaderLock, Networks, Patience, Replica, Store},
 };
 
 /// An open site, which only this process changes.
@@ -126,6 +126,9 @@ async fn import_site_file(
     {
         info!("the site's network settings have changed: all hosts have a new network version");
     }
+    if let Some(site) = site {
+        warn_of_exposed_vpcs(site, &store.cached().await?.networks());
+    }
     if let Some(file) = site_file {
         let rules = packs.rules().current();
         let refuse = |faults: Vec<SpecFault>| {
@@ -151,4 +154,13 @@ async fn import_site_file(
         give_missing_addresses(store, site, now).await?;
     }
     Ok(())
+}
+
+/// They are from an earlier release or from other settings. Refusing to start would not isolate them either.
+fn warn_of_exposed_vpcs(site: &SiteNetwork, networks: &Networks) {
+    for vpc in networks.vpcs() {
+        for exposed in vpc.live_prefixes().filter(|one| site.exposes(vpc.virtualization, one.prefix)) {
+            warn!("prefix {} of VPC `{}`: {EXPOSED}", exposed.prefix, vpc.name);
+        }
+    }
 }

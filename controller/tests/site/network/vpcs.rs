@@ -65,6 +65,12 @@ async fn prefixes_that_overlap_or_are_malformed_are_refused(database: &Database)
             vec!["198.51.100.0/24", "2001:db8:2::/48"],
             "prefix 2001:db8:2::/48 overlaps with prefix 2001:db8:2::/64 of VPC `blue`",
         ),
+        (
+            "red",
+            vec!["198.51.100.0/23"],
+            "prefix 198.51.100.0/23: it is not isolated from other VPCs: `network.site_fabric_prefixes` in the site \
+             file has to contain it",
+        ),
         ("blue", vec!["198.51.100.0/24"], "VPC name `blue` is already taken"),
     ] {
         let prefixes: Vec<_> = prefixes.iter().map(|prefix| prefix.parse().unwrap()).collect();

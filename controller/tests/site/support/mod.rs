@@ -109,7 +109,7 @@ network:
   vni_pool: {first: 10000, last: 10999}
   vlan_pool: {first: 100, last: 199}
   route_servers: [10.180.61.5]
-  site_fabric_prefixes: [10.180.0.0/16]
+  site_fabric_prefixes: [10.0.0.0/8, 192.0.2.0/24, 198.51.100.0/24, 203.0.113.0/24]
   domain: site.example
   fnn:
     asn_pool: {first: 4200000000, last: 4200000099}
