@@ -7,6 +7,7 @@
 //! A module calls only modules below it, which a test checks:
 //!
 //! ```text
+//! cli                                     the commands of `dpu-agent`
 //! agent                                   one pass after the other
 //! apply                                   makes the DPU run a target
 //! metadata                                tells the host about its instance

@@ -25,7 +25,7 @@ type Answer<T> = Result<Response<T>, Status>;
 pub enum Call {
     /// The exit code and output of a command.
     Command(Vec<String>, Sender<(u8, String)>),
-    /// Its configuration.
+    /// `GetManagedHostNetworkConfig`, and where its answer goes.
     Fetch(Request<ManagedHostNetworkConfigRequest>, Sender<Answer<ManagedHostNetworkConfigResponse>>),
     /// That the controller takes a report.
     Report(Box<DpuNetworkStatus>, Sender<Answer<()>>),

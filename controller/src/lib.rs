@@ -42,7 +42,7 @@ pub use access::{AccessFault, IssuerFault, leaf_certificate, set_validity};
 pub use act::{ActionError, JournalEntry};
 pub use api::{
     forge::ForgeService,
-    site::{SiteService, told},
+    site::{SiteService, explanation},
 };
 pub use bmc::{BmcClient, BmcError, Redfish, RedfishSettings, RedfishSetupError};
 pub use config::{

@@ -51,7 +51,7 @@ state("RotatingBmc")
         .does("credentials.rotate_bmc")
     .wait("Waiting for the BMCs to take their new credentials");
 
-// The new password is in force after a restart, and is checked then. Some jobs restart the host by themselves.
+// The new password is in effect after a restart, and is checked then. Some jobs restart the host by themselves.
 state("RotatingHostUefi")
     .sla(minutes(40))
     .wait("Locking the host again after the change of its UEFI password")

@@ -122,10 +122,10 @@ fn an_explanation_names_alerts_with_their_dpu_source_and_time() {
     h.dpus[0].health.agent = Some(agent);
     let explained = rules.explain(&h);
     assert_eq!(explained.alerts.len(), 1);
-    let alert = &explained.alerts[0];
+    let seen = &explained.alerts[0];
     assert_eq!(
-        (alert.probe.as_str(), alert.dpu.as_deref(), alert.source.as_str(), alert.since),
-        ("Link", Some("dpu0"), "agent", Some(5))
+        (seen.alert.id.as_str(), seen.dpu.as_deref(), seen.source.as_str(), seen.alert.in_alert_since),
+        ("Link", Some("dpu0"), "agent", Some(Timestamp::from_micros(5)))
     );
     assert_eq!(explained.facts[0].name, "health(Stop)");
     assert_eq!(explained.facts[0].value, "Link of dpu0");

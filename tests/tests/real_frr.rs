@@ -159,9 +159,9 @@ fn needs_frr_strange_and_missing_peers_are_told_by_name() {
         "address-family ipv4 unicast",
         "neighbor 203.0.113.9 activate",
     ]);
-    site.shows("a stranger", &[("UnexpectedBgpPeer", "203.0.113.9", critical)]);
+    site.shows("an unknown peer", &[("UnexpectedBgpPeer", "203.0.113.9", critical)]);
     site.fabric.configure_dpu(&["no neighbor 203.0.113.9"]);
-    site.shows("the stranger gone", &[]);
+    site.shows("the unknown peer gone", &[]);
 
     // An operator shut the session: nothing is down, and still there is no session.
     site.fabric.configure_dpu(&["neighbor p0_if shutdown"]);
@@ -188,7 +188,7 @@ fn needs_frr_without_a_route_server_evpn_over_uplinks_counts() {
     });
     let critical: &[&str] = &[ALLOCATIONS, STATE_CHANGES];
     let evpn = ["address-family l2vpn evpn", "neighbor p0_if activate", "neighbor p1_if activate"];
-    // The route server is a stranger now, and EVPN does not run where it should.
+    // The route server is an unknown peer now, and EVPN does not run where it should.
     let alerts = [
         ("BgpPeeringTor", "p0_if", critical),
         ("BgpPeeringTor", "p1_if", critical),

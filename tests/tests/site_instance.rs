@@ -107,7 +107,7 @@ fn healthy_report(dpu: &DpuPlan, version: &str, instance: &Instance) -> DpuNetwo
 }
 
 #[tokio::test]
-async fn a_deleted_instance_keeps_its_address_until_every_dpu_let_go() -> Result<()> {
+async fn a_deleted_instance_keeps_its_address_until_dpus_confirm() -> Result<()> {
     on_site(SitePlan::new(1, 2), async |site| {
         let (host, instance, _) = ready_instance(site).await?;
         let address = held(site).await?;

@@ -41,12 +41,12 @@ mod tests {
     #[test]
     fn only_a_version_without_services_is_acknowledged() {
         let (failed, unknown) = (State::DpuExtensionServiceFailed, State::DpuExtensionServiceUnknown);
-        let (wanted, removed) = (json!({ "service_id": "a" }), json!({ "service_id": "b", "removed": "2031-01-01" }));
+        let (desired, removed) = (json!({ "service_id": "a" }), json!({ "service_id": "b", "removed": "2031-01-01" }));
         for (wishes, sent, acknowledged, states) in [
             (json!([]), json!([]), Some("V2-T2"), vec![]),
-            (json!([wanted]), json!([wanted]), None, vec![failed]),
-            (json!([wanted]), json!([]), None, vec![]),
-            (json!([]), json!([wanted, removed]), None, vec![failed, unknown]),
+            (json!([desired]), json!([desired]), None, vec![failed]),
+            (json!([desired]), json!([]), None, vec![]),
+            (json!([]), json!([desired, removed]), None, vec![failed, unknown]),
             (json!([]), json!([removed]), None, vec![unknown]),
         ] {
             let config = json!({ "dpu_extension_services": { "service_configs": wishes } });

@@ -24,7 +24,7 @@ pub(crate) struct MetadataService {
     addresses: Vec<(SocketAddrV4, bool)>,
     site_name: String,
     /// The instance of the last response. It is never restored from disk: the host may have changed hands since.
-    wanted: Option<Arc<Instance>>,
+    desired: Option<Arc<Instance>>,
     served: watch::Sender<Option<Arc<Instance>>>,
     phone_home: Arc<PhoneHome>,
     servers: JoinSet<()>,
@@ -35,7 +35,7 @@ impl MetadataService {
         Self {
             addresses: settings.metadata.listen.iter().map(|address| (*address, false)).collect(),
             site_name: settings.metadata.site_name.clone(),
-            wanted: None,
+            desired: None,
             served: watch::Sender::new(None),
             phone_home: Arc::new(PhoneHome::open(&settings.state_dir)),
             servers: JoinSet::new(),
@@ -46,17 +46,17 @@ impl MetadataService {
     pub(crate) fn follow(&mut self, instruction: &Instruction) {
         match instruction {
             Instruction::Config(response) if !self.addresses.is_empty() => {
-                self.wanted = Instance::of(response, &self.site_name).map(Arc::new);
+                self.desired = Instance::of(response, &self.site_name).map(Arc::new);
             }
-            Instruction::Config(_) | Instruction::Isolate => self.wanted = None,
+            Instruction::Config(_) | Instruction::Isolate => self.desired = None,
             Instruction::KeepLast => (),
         }
     }
 
-    /// Serves the wanted instance if its network is the one that runs, and otherwise nothing.
+    /// Serves the desired instance if its network is the one that runs, and otherwise nothing.
     pub(crate) fn serve(&self, runs: Option<&Versions>) {
         let runs = runs.filter(|runs| runs.instance_network.is_some()).and_then(|runs| runs.instance_id.as_ref());
-        let instance = self.wanted.clone().filter(|wanted| Some(&wanted.id) == runs);
+        let instance = self.desired.clone().filter(|desired| Some(&desired.id) == runs);
         self.served.send_if_modified(|served| std::mem::replace(served, instance) != *served);
     }
 
@@ -82,7 +82,7 @@ impl MetadataService {
 
     /// Passes the host's call on to the controller: once in a pass, however often the host calls.
     pub(crate) async fn relay(&self, site: &mut Site) {
-        let Some(instance) = self.wanted.as_ref().filter(|wanted| self.phone_home.is_pending(&wanted.id)) else {
+        let Some(instance) = self.desired.as_ref().filter(|desired| self.phone_home.is_pending(&desired.id)) else {
             return;
         };
         match site.phone_home(&instance.id).await {

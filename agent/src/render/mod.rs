@@ -10,6 +10,7 @@ mod dialect;
 mod environment;
 mod files;
 mod marks;
+mod names;
 mod nvue;
 mod statements;
 mod templates;

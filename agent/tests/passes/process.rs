@@ -159,7 +159,7 @@ async fn people_can_have_a_dpu_checked() {
 async fn sessions_that_frr_counts_as_failed_are_told() {
     let (_controller, dpu) = new_dpu();
     assert!(dpu.agent().pass().await.healthy);
-    // FRR calls them all Established, and its text, which would name them, is not to be had.
+    // FRR calls them all Established, and its text, which would name them, is unavailable.
     let peers = r#""p0_if": {"state": "Established"}, "p1_if": {"state": "Established"}"#;
     let table = |failed: u8| format!(r#"{{"peers": {{{peers}}}, "failedPeers": {failed}}}"#);
     for (failed, expected) in [

@@ -21,4 +21,4 @@ macro_rules! files {
     };
 }
 
-files!(asking, doubting, drifting, following, killed, orders, probing, refusing, releases, rest, silence, trials);
+files!(asking, drifting, following, killed, orders, probing, refusing, releases, rest, silence, trials, unverified);

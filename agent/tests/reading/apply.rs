@@ -38,7 +38,7 @@ fn a_failed_replace_says_why() {
 
 #[test]
 fn other_words_are_told_apart() {
-    for (text, wanted) in [
+    for (text, expected) in [
         ("", ApplyAnswer::Silent),
         (
             "applied [rev_id: changeset/agent/2031-04-06_20.22.44_T2XP]\n",
@@ -79,7 +79,7 @@ fn other_words_are_told_apart() {
         ("reloadingError: 500\n", ApplyAnswer::Failed("reloadingError: 500".into())),
         ("Failure during apply. Ignore? [y/N] ", ApplyAnswer::Aborted("Failure during apply. Ignore? [y/N]".into())),
     ] {
-        assert_eq!(apply_answer(text), wanted, "{text}");
+        assert_eq!(apply_answer(text), expected, "{text}");
     }
 }
 

@@ -147,7 +147,7 @@ fn a_warning_says_why_there_are_no_sessions() {
 fn sessions_are_never_put_into_a_family_or_vrf_that_is_not_told() {
     let peers = r#""peers": {"p0_if": {"state": "Established"}}"#;
     let other = Family::Other("bgpLs".into());
-    for (text, wanted) in [
+    for (text, expected) in [
         (format!(r#"{{"bgpLs": {{"vrfName": "default", {peers}}}}}"#), ("default", &other)),
         (format!(r#"{{"default": {{"bgpLs": {{{peers}}}}}}}"#), ("default", &other)),
         (format!(r#"{{"vpc-1": {{"bgpLs": {{{peers}}}}}}}"#), ("vpc-1", &other)),
@@ -156,7 +156,7 @@ fn sessions_are_never_put_into_a_family_or_vrf_that_is_not_told() {
         (format!(r#"{{"default": {{{peers}}}}}"#), ("default", &Family::Ipv4Unicast)),
     ] {
         let summary = bgp_json(&text).unwrap_or_else(|fault| panic!("{text}: {fault}"));
-        assert_eq!(outline(&summary), [(wanted.0, wanted.1, vec!["p0_if"])], "{text}");
+        assert_eq!(outline(&summary), [(expected.0, expected.1, vec!["p0_if"])], "{text}");
     }
     // Either a VRF or a family.
     let fault = bgp_json(&format!(r#"{{"bgpLs": {{{peers}}}}}"#)).unwrap_err();

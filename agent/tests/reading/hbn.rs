@@ -8,7 +8,7 @@ use super::{case, fixture};
 fn services_are_read_and_a_silent_supervisor_is_a_fault() {
     let programs = supervisorctl(&case("supervisorctl-status.txt")).unwrap();
     let state = |name: &str| programs.iter().find(|it| it.name == name).map(|it| it.state.as_str());
-    for (name, wanted) in [
+    for (name, expected) in [
         ("frr", Some("BACKOFF")),
         ("nl2doca", Some("STARTING")),
         ("nvued", Some("FATAL")),
@@ -17,7 +17,7 @@ fn services_are_read_and_a_silent_supervisor_is_a_fault() {
         ("rsyslog", Some("RUNNING")),
         ("nobody", None),
     ] {
-        assert_eq!(state(name), wanted, "{name}");
+        assert_eq!(state(name), expected, "{name}");
     }
     let fault = supervisorctl(&case("supervisorctl-refused.txt")).unwrap_err();
     assert_eq!(fault.found, "unix:///var/run/supervisor.sock refused connection");
@@ -27,7 +27,7 @@ fn services_are_read_and_a_silent_supervisor_is_a_fault() {
 
 #[test]
 fn the_container_of_hbn_is_the_running_attempt() {
-    for (name, wanted) in [
+    for (name, expected) in [
         ("cases/crictl-restarting.json", None),
         ("cases/crictl-two-attempts.json", Some("3333")),
         ("cases/crictl-none.json", None),
@@ -36,7 +36,7 @@ fn the_container_of_hbn_is_the_running_attempt() {
     ] {
         let all = containers(&fixture(name)).unwrap_or_else(|fault| panic!("{name}: {fault}"));
         let id = running(&all, "doca-hbn").and_then(|container| container.id.get(..4));
-        assert_eq!(id, wanted, "{name}");
+        assert_eq!(id, expected, "{name}");
     }
 }
 
@@ -45,14 +45,14 @@ fn the_tag_of_an_image_is_found_by_id_or_in_its_name() {
     let images = images(&fixture("commands/crictl_images.json")).unwrap();
     assert_eq!(images.len(), 3);
     let mut container = containers(&fixture("commands/crictl_ps_all.json")).unwrap().remove(0);
-    for (image, wanted) in [
+    for (image, expected) in [
         (container.image.clone(), &["2.3.0-doca2.8.0"][..]),
         ("nvcr.io:5000/nvidia/doca/doca_hbn:3.2.0".to_owned(), &["3.2.0"]),
         ("nvcr.io:5000/nvidia/doca/doca_hbn".to_owned(), &[]),
         (String::new(), &[]),
     ] {
         container.image = image;
-        assert_eq!(image_tags(&container, &images).collect::<Vec<_>>(), wanted);
+        assert_eq!(image_tags(&container, &images).collect::<Vec<_>>(), expected);
     }
     assert!(agent::parse::images("time=\"now\" level=fatal msg=\"connect: no such file\"").is_err());
 }

@@ -163,11 +163,11 @@ fn revisions_are_in_order() {
             "changeset/agent/2031-04-06_20.22.44_T2XP": {"state": "applied"}}"#,
     );
     let seen: Vec<_> = old.unwrap().into_iter().map(|it| (it.id, it.state)).collect();
-    let wanted = [
+    let expected = [
         ("changeset/agent/2031-04-06_20.22.44_T2XP", "applied"),
         ("changeset/root/2031-04-07_08.00.00_AAAA", "pending"),
     ];
-    assert_eq!(seen, wanted.map(|(id, state)| (id.to_owned(), state.to_owned())));
+    assert_eq!(seen, expected.map(|(id, state)| (id.to_owned(), state.to_owned())));
 }
 
 #[test]
@@ -194,21 +194,21 @@ fn the_header_takes_no_part_in_the_configuration() {
 
 #[test]
 fn the_release_stands_in_several_places_or_nowhere() {
-    for (name, wanted) in [
+    for (name, expected) in [
         ("system-hbn.json", SystemVersion::Hbn("3.2.0".into())),
         ("system-cumulus.json", SystemVersion::Other("Cumulus Linux 5.4.0".into())),
         ("system-no-build.json", SystemVersion::Other("Cumulus Linux 5.16.0".into())),
     ] {
-        assert_eq!(system_version(&case(name)).unwrap(), wanted, "{name}");
+        assert_eq!(system_version(&case(name)).unwrap(), expected, "{name}");
     }
-    for (text, wanted) in [
+    for (text, expected) in [
         ("{}", SystemVersion::Unknown),
         (r#"{"build": " ", "image": 7}"#, SystemVersion::Unknown),
         (r#"{"product-name": "HBN", "product-release": "3.3.0"}"#, SystemVersion::Hbn("3.3.0".into())),
         (r#"{"image": {"build-id": "HBN 3.3.0"}}"#, SystemVersion::Hbn("3.3.0".into())),
         (r#"{"image": {"build-id": "5.16.0.0042"}}"#, SystemVersion::Other("5.16.0.0042".into())),
     ] {
-        assert_eq!(system_version(text).unwrap(), wanted, "{text}");
+        assert_eq!(system_version(text).unwrap(), expected, "{text}");
     }
 }
 

@@ -155,9 +155,9 @@ proptest! {
             let denied: BTreeSet<_> = acls["p0000_deny_prefixes_ipv4"]["rule"].as_mapping().into_iter().flatten()
                 .filter(|(_, rule)| rule["action"]["deny"].is_mapping())
                 .filter_map(|(_, rule)| rule["match"]["ip"]["dest-ip"].as_str()?.parse().ok()).collect();
-            let wanted: BTreeSet<Ipv4Net> =
+            let expected: BTreeSet<Ipv4Net> =
                 response.deny_prefixes.iter().filter_map(|prefix| prefix.parse().ok()).map(|net: Ipv4Net| net.trunc()).collect();
-            prop_assert_eq!(denied, wanted);
+            prop_assert_eq!(denied, expected);
         }
     }
 

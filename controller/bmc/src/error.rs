@@ -17,7 +17,7 @@ pub enum BmcError {
     /// A setting is missing.
     #[error("the controller's configuration lacks `{what}`")]
     NotConfigured {
-        /// The setting.
+        /// Name of the setting, in words.
         what: &'static str,
     },
     /// The address cannot be used.
@@ -45,7 +45,7 @@ pub enum BmcError {
         bmc: String,
         /// What was attempted.
         doing: &'static str,
-        /// The limit.
+        /// The time limit that was exceeded.
         seconds: u64,
     },
     /// User or password is wrong. They are not tried again for a while, because BMCs lock accounts.

@@ -158,7 +158,7 @@ pub trait BmcClient: Send + Sync {
     /// password only in their job are sent another one of those known with each of the `tries`.
     async fn change_uefi_password(&self, access: &Access, new: &str, tries: usize) -> Result<Option<String>, BmcError>;
 
-    /// Checks that this UEFI password is in force, by changing it to itself. Not for BMCs with jobs, which show it.
+    /// Checks that this UEFI password is in effect, by changing it to itself. Not for BMCs with jobs, which show it.
     async fn check_uefi_password(&self, access: &Access, password: &str) -> Result<(), BmcError>;
 
     /// The same for the password of [`Self::set_uefi_password`].

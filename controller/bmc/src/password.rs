@@ -26,7 +26,7 @@ pub(crate) async fn change(machine: &Machine<'_>, new: &str, former: &[&str]) ->
     }
 }
 
-/// Checks that `password` is in force.
+/// Checks that `password` is in effect.
 pub(crate) async fn check(machine: &Machine<'_>, password: &str) -> Result<(), BmcError> {
     let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("a UEFI password"))?;
     match machine.class {

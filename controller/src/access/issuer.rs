@@ -40,7 +40,7 @@ pub enum IssuerFault {
     /// A file cannot be read.
     #[error("[issuer]: cannot use {path}: {fault}")]
     File {
-        /// The file.
+        /// Path of the file, as it was configured.
         path: PathBuf,
         /// Why.
         fault: String,

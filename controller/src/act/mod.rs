@@ -63,7 +63,7 @@ pub enum ActionError {
     /// The action is for a DPU that the host does not have.
     #[error("action `{action}` is for DPU `{dpu}`, which the host does not have")]
     NoSuchDpu {
-        /// The action.
+        /// Name of the action in the rules.
         action: String,
         /// Machine id.
         dpu: String,
@@ -71,9 +71,9 @@ pub enum ActionError {
     /// The action lacks an argument, or one of another type.
     #[error("action `{action}` needs the argument `{argument}`: {what}")]
     Argument {
-        /// The action.
+        /// Name of the action in the rules.
         action: String,
-        /// The argument.
+        /// Name of the wrong argument.
         argument: &'static str,
         /// What it has to be.
         what: &'static str,
@@ -81,7 +81,7 @@ pub enum ActionError {
     /// The instance or network update that the action is for does not exist.
     #[error("action `{action}` needs {what}")]
     Nothing {
-        /// The action.
+        /// Name of the action in the rules.
         action: String,
         /// What is missing.
         what: &'static str,
@@ -111,7 +111,7 @@ pub enum ActionError {
     /// It is work for a service of the site, which has not reported it yet.
     #[error("Waiting for a service of the site to do `{action}`")]
     Awaited {
-        /// The action.
+        /// Name of the action in the rules.
         action: String,
         /// It was offered to services just now, not earlier.
         began: bool,
@@ -119,7 +119,7 @@ pub enum ActionError {
     /// A machine did not turn off in time, so the power cycle was aborted.
     #[error("the machine did not turn off within {seconds} s")]
     NotOff {
-        /// The limit.
+        /// The time limit that was exceeded.
         seconds: u64,
     },
     /// No new password could be made.
@@ -139,9 +139,9 @@ pub enum ActionError {
     /// It took too long.
     #[error("action `{action}` did not end within {seconds} s")]
     Late {
-        /// The action.
+        /// Name of the action in the rules.
         action: String,
-        /// The limit.
+        /// The time limit that was exceeded.
         seconds: u64,
     },
     /// It failed, and will be tried again later.

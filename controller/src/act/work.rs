@@ -20,7 +20,7 @@ pub(crate) enum WorkFault {
     /// Somebody else has it.
     #[error("taken: {holder} has {work} until {until}")]
     Taken {
-        /// The work.
+        /// Name of the work, and the machine that it is for.
         work: String,
         /// Who has it.
         holder: String,
@@ -30,7 +30,7 @@ pub(crate) enum WorkFault {
     /// The order has ended.
     #[error("over: {work} is {result} since {at}")]
     Over {
-        /// The work.
+        /// Name of the work, and the machine that it is for.
         work: String,
         /// How the order has ended.
         result: WorkResult,
@@ -40,13 +40,13 @@ pub(crate) enum WorkFault {
     /// The order never had this lease.
     #[error("no such lease: {work} has to be taken first, and reported with the number of that lease")]
     NoSuchLease {
-        /// The work.
+        /// Name of the work, and the machine that it is for.
         work: String,
     },
     /// The lease expired without a report, and then somebody else took the order.
     #[error("lost lease: lease {lease} of {work} ended, and {holder} took it after that")]
     LostLease {
-        /// The work.
+        /// Name of the work, and the machine that it is for.
         work: String,
         /// The lease that was reported with.
         lease: u32,
@@ -56,7 +56,7 @@ pub(crate) enum WorkFault {
     /// The same was reported before.
     #[error("doubled report: {work} was reported {result} at {at}, and nothing is done again")]
     Doubled {
-        /// The work.
+        /// Name of the work, and the machine that it is for.
         work: String,
         /// What was reported first.
         result: WorkResult,
@@ -66,7 +66,7 @@ pub(crate) enum WorkFault {
     /// The order expired or was withdrawn before the report.
     #[error("late report: {work} is {result} since {at}, and nobody waits for it any more")]
     Late {
-        /// The work.
+        /// Name of the work, and the machine that it is for.
         work: String,
         /// Why nobody waits.
         result: WorkResult,

@@ -35,7 +35,7 @@ pub(crate) enum CommandFault {
     /// It did not end in time.
     #[error("`{program}` did not end within {seconds} s")]
     Late {
-        /// The program.
+        /// Its name or path, without the arguments.
         program: String,
         /// The time limit.
         seconds: u64,
@@ -43,7 +43,7 @@ pub(crate) enum CommandFault {
     /// Its exit code was not 0.
     #[error("`{program}` ended with {status}; what it wrote is not shown, since it can hold a secret")]
     Failed {
-        /// The program.
+        /// Its name or path, without the arguments.
         program: String,
         /// Exit code or signal.
         status: String,
@@ -51,7 +51,7 @@ pub(crate) enum CommandFault {
     /// Its output is not a password.
     #[error("`{program}` wrote {what} instead of a password")]
     Unusable {
-        /// The program.
+        /// Its name or path, without the arguments.
         program: String,
         /// What it wrote instead.
         what: &'static str,

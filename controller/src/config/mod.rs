@@ -106,7 +106,7 @@ pub enum ConfigError {
     /// It cannot be read.
     #[error("cannot read {path}: {fault}")]
     Read {
-        /// The file.
+        /// Path of the file, as it was configured.
         path: String,
         /// Why.
         fault: String,
@@ -114,7 +114,7 @@ pub enum ConfigError {
     /// It has invalid content.
     #[error("{path}: {fault}")]
     Wrong {
-        /// The file.
+        /// Path of the file, as it was configured.
         path: String,
         /// All errors, one per line.
         fault: String,

@@ -46,7 +46,7 @@ pub(crate) enum ArgumentFault {
         what: &'static str,
         /// Name of the event or request.
         kind: String,
-        /// The argument.
+        /// Name of the wrong argument.
         name: &'static str,
         /// What it can be.
         hint: String,

@@ -15,14 +15,14 @@ pub struct Catalogue {
     pub(crate) hosts: Vec<HostFirmware>,
     /// Entries for DPUs, likewise.
     pub(crate) dpus: Vec<DpuFirmware>,
-    /// Why a later change of its file is not in force.
+    /// Why a later change of its file is not active.
     pub(crate) refused_change: Option<String>,
 }
 
 /// Firmware of a vendor's hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HostFirmware {
-    /// The vendor.
+    /// Class of the BMCs that the entry is for.
     pub(crate) vendor: Class,
     /// Models as the BMCs report them; empty for all.
     pub(crate) models: Vec<String>,

@@ -18,7 +18,7 @@ pub enum ImageFault {
     Unreadable {
         /// The file that the catalogue names.
         path: String,
-        /// The error.
+        /// The operating system's message.
         why: String,
     },
     /// Its checksum differs.

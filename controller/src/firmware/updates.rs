@@ -25,7 +25,7 @@ pub enum ImageError {
     /// The catalogue no longer has it.
     #[error("the catalogue has no file {file} for `{component}` any more")]
     Gone {
-        /// The component.
+        /// Its name in the catalogue, e.g. `uefi`.
         component: String,
         /// Number of the file, from 1.
         file: usize,
@@ -41,18 +41,18 @@ impl FirmwareUpdates {
         Self { catalogue: ArcSwap::new(catalogue), uploads, files: ImageFiles::default() }
     }
 
-    /// The catalogue in force.
+    /// The active catalogue.
     pub(crate) fn catalogue(&self) -> Arc<Catalogue> {
         self.catalogue.load_full()
     }
 
-    /// Puts another catalogue in force. Running uploads go on.
+    /// Activates another catalogue. Running uploads go on.
     pub(crate) fn use_catalogue(&self, catalogue: Catalogue) {
         self.uploads.allow(self.catalogue().uploads_at_once, catalogue.uploads_at_once);
         self.catalogue.store(Arc::new(catalogue));
     }
 
-    /// Records why a change of the catalogue's file is refused. The former content stays in force.
+    /// Records why a change of the catalogue's file is refused. The former content stays active.
     pub(crate) fn refuse_change(&self, why: String) {
         self.catalogue.store(Arc::new(Catalogue { refused_change: Some(why), ..Catalogue::clone(&self.catalogue()) }));
     }

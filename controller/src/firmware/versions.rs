@@ -11,7 +11,7 @@ pub(crate) enum VersionFault {
     /// The BMC's inventory does not list it.
     #[error("the firmware inventory has no `{inventory}`, which the catalogue names for `{component}`")]
     Missing {
-        /// The component.
+        /// Its name in the catalogue, e.g. `uefi`.
         component: String,
         /// The pattern of its id.
         inventory: String,
@@ -19,7 +19,7 @@ pub(crate) enum VersionFault {
     /// The BMC does not report its version.
     #[error("the BMC does not tell the version of `{component}` ({id})")]
     Untold {
-        /// The component.
+        /// Its name in the catalogue, e.g. `uefi`.
         component: String,
         /// Its id in the inventory.
         id: String,
@@ -29,7 +29,7 @@ pub(crate) enum VersionFault {
 /// A component with an outdated version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Gap<'c> {
-    /// The component.
+    /// The catalogue's entry for it.
     pub(crate) component: &'c Component,
     /// The installed version.
     pub(crate) has: String,

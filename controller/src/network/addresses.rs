@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use ipnet::IpNet;
 
-use super::{PoolError, link::Attachment};
+use super::PoolError;
 use crate::{
     Timestamp,
     store::{Address, AddressPool, Holdings, StoreError, Tx},
@@ -16,7 +16,7 @@ pub enum AddressError {
     /// All addresses of the prefix are held.
     #[error("prefix {prefix} has no free address: {holdings}")]
     UsedUp {
-        /// The prefix.
+        /// Where an address was looked for.
         prefix: IpNet,
         /// Who holds them.
         holdings: Holdings,
@@ -49,14 +49,6 @@ pub(super) enum Usable {
 }
 
 impl Usable {
-    /// Those of a VPC's prefix.
-    pub(super) fn in_vpc(attachment: Attachment, prefix: IpNet) -> Self {
-        match attachment {
-            Attachment::Link => Self::LinkEnds,
-            shared => Self::Hosts { without: gateway_of(prefix).into_iter().chain(shared.svi(prefix)).collect() },
-        }
-    }
-
     /// How many addresses of `prefix` can be allocated, or the highest number for more.
     pub(super) fn capacity(&self, prefix: IpNet) -> u64 {
         let bits = prefix.max_prefix_len() - prefix.prefix_len();

@@ -40,7 +40,7 @@ pub async fn allocate_interfaces(
         let former = present.iter().find(|has| {
             has.dpu_position == want.dpu_position && has.function == want.function && has.prefix == want.prefix
         });
-        let usable = |net: IpNet| Usable::in_vpc(Attachment::of(vpc, prefix), net);
+        let usable = |net: IpNet| Attachment::of(vpc, prefix).usable(net);
         let is_wanted = |has: &IpAddr, wanted: Option<IpAddr>| wanted.is_none_or(|wanted| wanted == *has);
         let address = match former.map(|has| has.address).filter(|has| is_wanted(has, want.address)) {
             Some(has) => has,

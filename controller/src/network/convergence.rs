@@ -8,7 +8,7 @@ use std::fmt;
 
 use proto::ConfigVersion;
 
-use crate::store::{Dpu, HostRecord};
+use crate::store::{Dpu, HostRecord, Instance, Observation};
 
 /// Versions of a DPU's networks; `None` for a network that it does not have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -64,6 +64,11 @@ pub(crate) fn unconverged(record: &HostRecord, dpu: &Dpu) -> Option<Unconverged>
         .into_iter()
         .find(|(_, desired, observed)| desired != observed)
         .map(|(network, desired, observed)| Unconverged { network, desired, observed })
+}
+
+/// Whether a report shows the instance's current network, whatever it shows of the host's.
+pub(crate) fn runs_instance_network(seen: &Observation, instance: &Instance) -> bool {
+    seen.observed_instance_version == Some(instance.desired_instance_version)
 }
 
 /// The first DPU of a host that has not converged. The host's network is checked on all DPUs before the instance's.

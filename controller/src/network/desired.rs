@@ -19,9 +19,9 @@ use crate::store::{
 pub struct DesiredInput<'a> {
     /// Settings of the site.
     pub site: &'a SiteNetwork,
-    /// The host.
+    /// Gives the version, and whether the admin network is used.
     pub host: &'a Host,
-    /// The DPU.
+    /// The DPU that the configuration is for.
     pub dpu: &'a Dpu,
     /// The DPU's loopback.
     pub loopback: IpAddr,

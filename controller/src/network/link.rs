@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::addresses::{after, gateway_of};
+use super::addresses::{Usable, after, gateway_of};
 use crate::store::{Host, Instance, InstanceInterface, Virtualization, Vpc, VpcPrefix};
 
 /// How hosts are attached to a prefix.
@@ -25,6 +25,14 @@ impl Attachment {
             (Virtualization::Etv, _) => Self::Bridged,
             (Virtualization::Fnn, Some(_)) => Self::RoutedSegment,
             (Virtualization::Fnn, None) => Self::Link,
+        }
+    }
+
+    /// Which addresses of the prefix hosts can have.
+    pub(super) fn usable(self, prefix: IpNet) -> Usable {
+        match self {
+            Self::Link => Usable::LinkEnds,
+            shared => Usable::Hosts { without: gateway_of(prefix).into_iter().chain(shared.svi(prefix)).collect() },
         }
     }
 

@@ -47,7 +47,7 @@ fn prefixes<'a>(site: &SiteNetwork, vpcs: impl Iterator<Item = &'a Vpc>) -> Vec<
     all.extend(vpcs.flat_map(|vpc| {
         let nets = vpc.live_prefixes().flat_map(|prefix| prefix.nets().map(move |net| (prefix, net)));
         nets.map(move |(prefix, net)| {
-            let capacity = Usable::in_vpc(Attachment::of(vpc, prefix), net).capacity(net);
+            let capacity = Attachment::of(vpc, prefix).usable(net).capacity(net);
             Prefix { pool: AddressPool::Instance, vpc: Some(vpc), net, capacity }
         })
     }));

@@ -19,7 +19,7 @@ pub enum SecurityGroupError {
     Unknown {
         /// Requested name.
         name: String,
-        /// The tenant.
+        /// Id of the tenant organization.
         tenant: String,
     },
     /// A VPC or an instance uses it.

@@ -5,7 +5,6 @@ use ipnet::IpNet;
 
 use super::{
     SiteNetwork, VpcError,
-    addresses::Usable,
     link::Attachment,
     pools::next_number,
     vpc::{check_free, renew_networks},
@@ -32,7 +31,7 @@ pub(crate) async fn create_segment(
     let segment = VpcPrefix { id, prefix, ipv6, vni, vlan: None, name: Some(name.to_owned()), deleted: false };
     check_free(tx, site, vpc.virtualization, &segment.nets().collect::<Vec<_>>()).await?;
     let attachment = Attachment::of(vpc, &segment);
-    if let Some(prefix) = segment.nets().find(|net| Usable::in_vpc(attachment, *net).capacity(*net) == 0) {
+    if let Some(prefix) = segment.nets().find(|net| attachment.usable(*net).capacity(*net) == 0) {
         return Err(VpcError::Prefix { prefix, fault: "it is too small for the DPUs' addresses and a host" });
     }
     tx.add_vpc_prefix(vpc.id, &segment, now).await?;

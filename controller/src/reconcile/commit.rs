@@ -24,7 +24,7 @@ pub(super) struct Move<'a> {
     pub(super) reason: String,
     /// Hash of the rules that decided.
     pub(super) pack_hash: &'a str,
-    pub(super) in_force: &'a ActiveRules,
+    pub(super) active: &'a ActiveRules,
     /// What the rules saw.
     pub(super) snapshot: String,
 }
@@ -66,7 +66,7 @@ impl Move<'_> {
         }
         tx.commit_transition(host, read, &transition, now).await?;
         // Rules are activated in a transaction of their own, so not before this one ends.
-        if self.in_force.replaced_since(self.pack_hash) {
+        if self.active.replaced_since(self.pack_hash) {
             return Err(StoreError::Conflict { what: "rules for host", id: host.to_string() }.into());
         }
         change(&mut tx, self.record, &changes, now).await?;

@@ -148,7 +148,7 @@ impl Evaluation<'_> {
             go,
             reason,
             pack_hash: self.rules.hash(),
-            in_force: &self.context.rules,
+            active: &self.context.rules,
             snapshot: facts::compact(self.snapshot),
         };
         match movement.commit(&self.context.store, &all_actions(&go.actions, &go.dpus)).await {

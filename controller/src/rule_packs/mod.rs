@@ -151,7 +151,7 @@ impl RulePacks {
             None => None,
         };
         drop(tx);
-        let last = match used.first().map(|hash| last_in_force(hash, kept, &settings.options)).transpose() {
+        let last = match used.first().map(|hash| last_active(hash, kept, &settings.options)).transpose() {
             Err(error) if settings.replace => {
                 warn!(%error, "the rules that were active last will be replaced");
                 let rules = replace_with_dir(&store, &settings).await?;
@@ -266,11 +266,11 @@ impl RulePacks {
             self.rules.took();
             return Ok(Verdict { applied: true, ..verdict });
         }
-        let (store, in_force, dirty) = (self.store.clone(), Arc::clone(&self.rules), self.dirty.clone());
+        let (store, active, dirty) = (self.store.clone(), Arc::clone(&self.rules), self.dirty.clone());
         // Runs to the end even if the caller is gone, because the active rules and the database have to agree.
         let swapping = tokio::spawn(store::by(store::author(), async move {
             let _permit = permit;
-            swap(&store, &in_force, &dirty, rules, proposal.files).await
+            swap(&store, &active, &dirty, rules, proposal.files).await
         }));
         let broke_off = |error: JoinError| StoreError::Failed { doing: "activating rules", fault: error.to_string() };
         let stranded = swapping.await.map_err(broke_off)??;
@@ -326,7 +326,7 @@ type Stranded = Vec<(String, String)>;
 /// of hosts also use write transactions, so none is decided by one rule set and committed under another.
 async fn swap(
     store: &Store,
-    in_force: &ActiveRules,
+    active: &ActiveRules,
     dirty: &DirtyHosts,
     rules: RuleSet,
     files: Vec<PackFile>,
@@ -338,10 +338,10 @@ async fn swap(
     }
     tx.describe(format!("activated rules {:.12}", rules.hash()));
     keep(&mut tx, &rules, files).await?;
-    let former = in_force.current();
-    in_force.swap(Arc::new(rules));
-    tx.commit().await.inspect_err(|_| in_force.swap(former))?;
-    in_force.took();
+    let former = active.current();
+    active.swap(Arc::new(rules));
+    tx.commit().await.inspect_err(|_| active.swap(former))?;
+    active.took();
     dirty.mark_many(site.after("").map(|record| record.host.id.clone()));
     Ok(Vec::new())
 }
@@ -351,7 +351,7 @@ fn stranded_by(site: &SiteCache, rules: &RuleSet) -> Stranded {
 }
 
 /// Loads the last active pack.
-fn last_in_force(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> Result<RuleSet, RulePackError> {
+fn last_active(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> Result<RuleSet, RulePackError> {
     let refused = |faults| RulePackError::LastActive { hash: hash.to_owned(), faults };
     let kept = kept.ok_or_else(|| refused("the database no longer has them".to_owned()))?;
     compile(&kept.files, options).map_err(|faults| refused(faults.join("\n\n")))

@@ -68,7 +68,7 @@ pub enum ServeError {
     /// The server cannot listen on an address.
     #[error("cannot listen on {address}: {fault}")]
     Listen {
-        /// The address.
+        /// Where the controller was to listen.
         address: SocketAddr,
         /// Why.
         fault: String,
@@ -76,7 +76,7 @@ pub enum ServeError {
     /// A file cannot be read or written.
     #[error("cannot use {path}: {fault}")]
     File {
-        /// The file.
+        /// Path of the file, as it was configured.
         path: String,
         /// Why.
         fault: String,

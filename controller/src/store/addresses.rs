@@ -17,7 +17,7 @@ use crate::Timestamp;
 /// An address that is in use. It has only one owner in a site.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Address {
-    /// The address.
+    /// Unique in the whole site, across pools.
     pub address: IpAddr,
     /// What it is for.
     pub pool: AddressPool,

@@ -24,7 +24,7 @@ use crate::Timestamp;
 /// Where writers queue.
 pub(super) type WriterQueue = Arc<Mutex<Option<CommitGroup>>>;
 
-/// The turn of one writer, which finds the transaction of those before it.
+/// The permit of one writer, which finds the transaction of those before it.
 pub(super) type WritePermit = OwnedMutexGuard<Option<CommitGroup>>;
 
 /// Writers in one transaction at most. PostgreSQL becomes slow with more than 64 savepoints.

@@ -40,7 +40,7 @@ pub enum StoreError {
     /// Two machines would have the same address.
     #[error("{address} of {machine} is that of {owner}, too: no two machines have one")]
     Shared {
-        /// The address.
+        /// A MAC, or the address of a BMC.
         address: String,
         /// The machine to add it to, with the field.
         machine: String,
@@ -69,7 +69,7 @@ pub enum StoreError {
          stop, restore the file, e.g. from a backup, and start again"
     )]
     Gone {
-        /// The file.
+        /// Path of the file, as it was configured.
         path: String,
         /// What is there instead.
         fault: String,

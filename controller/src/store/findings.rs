@@ -16,6 +16,11 @@ use crate::Timestamp;
 pub struct FindingId(&'static str);
 
 impl FindingId {
+    /// Whether a stored name is the controller's own note of what it has requested of a BMC.
+    pub(crate) fn is_request(name: &str) -> bool {
+        name.starts_with("requested.")
+    }
+
     /// A machine was told to restart, or lost power.
     pub const RESTART: Self = Self("requested.restart");
     /// The newest restart in a BMC's event log before the host was last told to restart.

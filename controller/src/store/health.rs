@@ -47,7 +47,7 @@ impl FromStr for ApplyMode {
 pub struct AppliedReport {
     /// How it is combined with others.
     pub mode: ApplyMode,
-    /// The report.
+    /// What its source last reported.
     pub report: HealthReport,
 }
 

@@ -23,9 +23,9 @@ pub(crate) const RELEASED: &str = "released";
 /// One entry of an instance's history.
 #[derive(Debug, Clone, PartialEq)]
 pub struct InstanceChange {
-    /// The instance.
+    /// Id of the instance, which may be gone.
     pub instance: InstanceId,
-    /// Its host.
+    /// The host that it ran on at that time.
     pub host: MachineId,
     /// When.
     pub at: Timestamp,

@@ -19,7 +19,7 @@ use crate::{InstanceId, Timestamp, VpcId, VpcPrefixId};
 pub struct Instance {
     /// Id.
     pub id: InstanceId,
-    /// The host.
+    /// Has no other instance meanwhile.
     pub host: MachineId,
     /// Tenant organization.
     pub tenant: String,

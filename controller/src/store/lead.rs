@@ -7,7 +7,7 @@ use std::{
 
 use sqlx::{Any, Transaction};
 
-use super::{Result, Store, StoreError, error::failed, open::BEGIN_ON_SERVER, session::SessionId};
+use super::{Result, Store, StoreError, error::failed, session::SessionId};
 
 /// How long one successful check of the leader lock counts. The server ends the lock's session after
 /// [`super::session::SILENCE_SECS`] without a check, which is later, so no other controller can lead before.
@@ -15,6 +15,21 @@ const LEASE: Duration = Duration::from_secs(4);
 
 /// Site note with the term of the controller that leads.
 const TERM: &str = "leader";
+
+/// Takes the advisory lock that serialises writers of a PostgreSQL database.
+macro_rules! lock_writers {
+    () => {
+        "SET LOCAL lock_timeout = '10s'; SELECT pg_advisory_xact_lock(7237117975334838630)"
+    };
+}
+
+/// Writers find their rows by keys. Without being told so, PostgreSQL keeps the scans that it has planned for batches
+/// while a table was empty.
+pub(super) const BEGIN_ON_SERVER: &str = concat!(
+    "BEGIN; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; ",
+    "SET LOCAL jit = off; ",
+    lock_writers!()
+);
 
 /// The lead over a database. Clones share it; without a lock, nobody leads.
 #[derive(Debug, Clone, Default)]

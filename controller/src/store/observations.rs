@@ -14,7 +14,7 @@ use crate::{InstanceId, Timestamp};
 /// What a DPU last reported about its network.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Observation {
-    /// The DPU.
+    /// The DPU that has reported.
     pub dpu: MachineId,
     /// When the report was received.
     pub observed_at: Timestamp,
@@ -32,7 +32,7 @@ pub struct Observation {
     pub network_error: Option<String>,
     /// Expiry of its client certificate, in seconds since the epoch.
     pub certificate_expiry: Option<i64>,
-    /// The rest.
+    /// Interfaces, services and all else that no rule compares.
     pub details: ObservationDetails,
 }
 

@@ -18,7 +18,7 @@ use super::{
     error::failed,
     file::{DatabaseFile, keep_private},
     in_use::{Changes, InUse},
-    lead::Lead,
+    lead::{BEGIN_ON_SERVER, Lead},
     migrations::migrate,
     site_cache::SiteCache,
     touched::Touched,
@@ -55,21 +55,6 @@ enum Backend {
 
 /// Time limit for a connection to the read replica.
 const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Takes the advisory lock that serialises writers of a PostgreSQL database.
-macro_rules! lock_writers {
-    () => {
-        "SET LOCAL lock_timeout = '10s'; SELECT pg_advisory_xact_lock(7237117975334838630)"
-    };
-}
-
-/// Writers find their rows by keys. Without being told so, PostgreSQL keeps the scans that it has planned for batches
-/// while a table was empty.
-pub(super) const BEGIN_ON_SERVER: &str = concat!(
-    "BEGIN; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; ",
-    "SET LOCAL jit = off; ",
-    lock_writers!()
-);
 
 /// A replica of a PostgreSQL database, which need not be running yet.
 #[derive(Debug, Clone)]

@@ -13,7 +13,7 @@ use crate::Timestamp;
 /// All data of one host at one point in time.
 #[derive(Debug, Clone, PartialEq)]
 pub struct HostRecord {
-    /// The host.
+    /// Names, BMC and desired network of the host itself.
     pub host: Host,
     /// Its place in its lifecycle.
     pub life: Life,

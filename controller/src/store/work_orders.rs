@@ -18,7 +18,7 @@ use crate::{Timestamp, ids::WorkOrderId};
 pub struct WorkOrder {
     /// What services name in their reports.
     pub id: WorkOrderId,
-    /// The host.
+    /// The host that waits for it, also if the work is for a DPU.
     pub host: MachineId,
     /// The action in the host's journal: when it was offered, its arguments, why it failed.
     pub line: Action,

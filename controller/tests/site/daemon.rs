@@ -122,7 +122,7 @@ async fn rules_that_changed_meanwhile_are_offered_like_any_others() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_changed_catalogue_of_firmware_is_in_force_at_once() {
+async fn a_changed_catalogue_of_firmware_is_active_at_once() {
     let (dir, bmc) = (tempfile::tempdir().unwrap(), testbed::VendorBmc::start("dell").await.unwrap());
     bmc.set_login("root", "wont-tell");
     let write = |text: &str| fs::write(dir.path().join("firmware.yaml"), text).unwrap();

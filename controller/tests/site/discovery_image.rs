@@ -161,7 +161,7 @@ async fn operators_see_what_becomes_of_a_cleaning() {
 }
 
 #[tokio::test]
-async fn a_discovery_counts_once_it_was_taken_and_a_failed_one_is_offered_again() {
+async fn a_discovery_counts_once_taken_and_is_retried_on_failure() {
     const UPDATING: &str = "BomValidating/UpdatingInventory";
     let site = ManagedSite::start(1, UPDATING).await;
     let discovered = async || {

@@ -203,7 +203,7 @@ cases:
   - name: the task is not found for a quarter of an hour
     facts: { state.path: HostReprovision/WaitingForFirmwareUpgrade, firmware.task: missing, state.elapsed: 900 }
     expect: { go: HostReprovision/CheckingFirmwareRepeat }
-  - name: the task is not found because it is over
+  - name: the task is not found because it has ended
     facts:
       state.path: HostReprovision/WaitingForFirmwareUpgrade
       firmware.task: query_error

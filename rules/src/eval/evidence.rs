@@ -98,9 +98,9 @@ impl Observer for Evidence {
             (Ok(()), _) if self.alerts.len() == before => "no such alert".to_owned(),
             (Ok(()), _) => self.alerts[before..]
                 .iter()
-                .map(|alert| match &alert.dpu {
-                    Some(dpu) => format!("{} of {dpu}", alert.probe),
-                    None => alert.probe.clone(),
+                .map(|seen| match &seen.dpu {
+                    Some(dpu) => format!("{} of {dpu}", seen.alert.id),
+                    None => seen.alert.id.clone(),
                 })
                 .collect::<Vec<_>>()
                 .join(", "),
@@ -120,12 +120,9 @@ impl Evidence {
 }
 
 pub(super) fn seen(alert: &HealthAlert, part: &Contribution<'_>) -> AlertSeen {
+    let classifications = if part.classified { alert.classifications.clone() } else { Vec::new() };
     AlertSeen {
-        probe: alert.id.clone(),
-        target: alert.target.clone(),
-        message: alert.message.clone(),
-        classifications: if part.classified { alert.classifications.clone() } else { Vec::new() },
-        since: alert.in_alert_since.map(|since| since.micros()),
+        alert: HealthAlert { classifications, ..alert.clone() },
         source: match part.content {
             Content::Stored(report) => report.source.clone(),
             Content::Made(_) => "rules".to_owned(),

@@ -1,13 +1,14 @@
 //! How a decision was reached: the short trace of every decision, and the explanation for operators.
 
 use serde::{Deserialize, Serialize};
+use types::HealthAlert;
 
-use crate::ir::{decision::Decision, snapshot::Micros, state_path::StatePath};
+use crate::ir::{decision::Decision, state_path::StatePath};
 
 /// A decision and the arms that led to it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Decided {
-    /// The decision.
+    /// What the rules have decided on the snapshot.
     pub decision: Decision,
     /// The arms that were tried, in order. [`crate::RuleSet::explain`] adds texts and facts.
     pub trace: Trace,
@@ -54,7 +55,7 @@ pub enum ArmResult {
 pub struct Explanation {
     /// State of the host.
     pub state: StatePath,
-    /// The decision.
+    /// What the rules have decided on the snapshot.
     pub decision: Decision,
     /// Time limit of the state in seconds, none if it has none.
     pub sla_seconds: Option<i64>,
@@ -99,16 +100,8 @@ pub struct FactSeen {
 /// One alert that blocks a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AlertSeen {
-    /// Id of the probe.
-    pub probe: String,
-    /// What the probe checked.
-    pub target: Option<String>,
-    /// The alert's text for operators.
-    pub message: String,
-    /// Its classifications, by which rules react to it.
-    pub classifications: Vec<String>,
-    /// Since when, in microseconds since the epoch.
-    pub since: Option<Micros>,
+    /// Without its classifications if the rules ignore those of its report.
+    pub alert: HealthAlert,
     /// The report that contains it.
     pub source: String,
     /// Name of the DPU it is about, if it is about one.

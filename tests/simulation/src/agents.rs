@@ -20,7 +20,7 @@ use crate::{
 /// This long after its last fault, an agent has ended its backoff and looked for drift.
 const RECOVERY: Duration = Duration::from_secs(301);
 
-type Answer<T> = Result<Response<T>, Status>;
+type RpcResult<T> = Result<Response<T>, Status>;
 
 impl Site {
     /// An agent begins a pass, or goes on with one.
@@ -147,7 +147,7 @@ impl Site {
         &mut self,
         at: usize,
         request: Request<ManagedHostNetworkConfigRequest>,
-    ) -> Result<Option<Answer<ManagedHostNetworkConfigResponse>>> {
+    ) -> Result<Option<RpcResult<ManagedHostNetworkConfigResponse>>> {
         // An agent that was killed may not have heard the last answer.
         self.dpus[at].told = Told::Nothing;
         if self.is_cut_off(at) {
@@ -209,7 +209,7 @@ impl Site {
         Ok(())
     }
 
-    async fn report(&mut self, at: usize, report: DpuNetworkStatus) -> Result<Option<Answer<()>>> {
+    async fn report(&mut self, at: usize, report: DpuNetworkStatus) -> Result<Option<RpcResult<()>>> {
         self.check_report(at, &report)?;
         if self.fails(8) {
             let fate = ["lost", "late", "doubled"][self.rng.usize(..3)];
@@ -224,7 +224,7 @@ impl Site {
         if self.is_cut_off(at) { Ok(None) } else { self.deliver(report).await.map(Some) }
     }
 
-    async fn deliver(&mut self, report: DpuNetworkStatus) -> Result<Answer<()>> {
+    async fn deliver(&mut self, report: DpuNetworkStatus) -> Result<RpcResult<()>> {
         let forge = self.controller.forge.clone();
         let answer = self.call(async move { forge.record_dpu_network_status(Request::new(report)).await }).await?;
         if let Some(status) = answer.as_ref().err().filter(|status| status.code() != Code::NotFound) {

@@ -126,7 +126,7 @@ pub(crate) struct Bmcs {
     pub(crate) database: Arc<Database>,
 }
 
-type Answer<T> = Result<T, BmcError>;
+type BmcResult<T> = Result<T, BmcError>;
 
 impl Bmcs {
     async fn ask<T>(
@@ -134,7 +134,7 @@ impl Bmcs {
         access: &Access,
         doing: &'static str,
         act: impl FnOnce(&mut Machine) -> T + Send,
-    ) -> Answer<T> {
+    ) -> BmcResult<T> {
         self.database.pause().await;
         let bmc = access.url.clone();
         let silent = || BmcError::Unreachable { bmc: bmc.clone(), doing, why: "no route to host".to_owned() };
@@ -158,7 +158,7 @@ impl Bmcs {
         })
     }
 
-    fn lacks<T>(access: &Access, what: &str) -> Answer<T> {
+    fn lacks<T>(access: &Access, what: &str) -> BmcResult<T> {
         Err(BmcError::Unsupported { bmc: access.url.clone(), what: what.to_owned() })
     }
 }
@@ -169,7 +169,7 @@ fn forgotten() -> Task {
 
 #[async_trait]
 impl BmcClient for Bmcs {
-    async fn system(&self, access: &Access) -> Answer<System> {
+    async fn system(&self, access: &Access) -> BmcResult<System> {
         let system = |machine: &mut Machine| System {
             class: Class::Generic,
             default_login: false,
@@ -182,63 +182,63 @@ impl BmcClient for Bmcs {
         self.ask(access, "reading the system", system).await
     }
 
-    async fn secure_boot(&self, access: &Access) -> Answer<SecureBoot> {
+    async fn secure_boot(&self, access: &Access) -> BmcResult<SecureBoot> {
         let state = |machine: &mut Machine| {
             if machine.secure_boot { SecureBoot::Enabled } else { SecureBoot::Disabled }
         };
         self.ask(access, "reading secure boot", state).await
     }
 
-    async fn has_platform_key(&self, access: &Access) -> Answer<bool> {
+    async fn has_platform_key(&self, access: &Access) -> BmcResult<bool> {
         self.ask(access, "looking for the platform key", |_| true).await
     }
 
-    async fn logged_restart(&self, _: &Access) -> Answer<Option<String>> {
+    async fn logged_restart(&self, _: &Access) -> BmcResult<Option<String>> {
         Ok(None)
     }
 
-    async fn task(&self, access: &Access, _: &str) -> Answer<Task> {
+    async fn task(&self, access: &Access, _: &str) -> BmcResult<Task> {
         let done = Task { state: TaskState::Completed, percent: 100, message: String::new() };
         self.ask(access, "reading a task", |machine| if machine.is_plain { done } else { forgotten() }).await
     }
 
-    async fn job(&self, access: &Access, _: &str) -> Answer<Task> {
+    async fn job(&self, access: &Access, _: &str) -> BmcResult<Task> {
         self.ask(access, "reading a job", |_| forgotten()).await
     }
 
-    async fn firmware_version(&self, access: &Access) -> Answer<Option<String>> {
+    async fn firmware_version(&self, access: &Access) -> BmcResult<Option<String>> {
         self.ask(access, "reading firmware", |_| None).await
     }
 
-    async fn model(&self, access: &Access) -> Answer<Model> {
+    async fn model(&self, access: &Access) -> BmcResult<Model> {
         self.ask(access, "reading the model", |_| Model { class: Class::Generic, name: String::new() }).await
     }
 
-    async fn firmware(&self, access: &Access, _: &[String]) -> Answer<Vec<InstalledFirmware>> {
+    async fn firmware(&self, access: &Access, _: &[String]) -> BmcResult<Vec<InstalledFirmware>> {
         self.ask(access, "reading firmware", |_| Vec::new()).await
     }
 
-    async fn update_firmware(&self, access: &Access, _: &FirmwareImage) -> Answer<String> {
+    async fn update_firmware(&self, access: &Access, _: &FirmwareImage) -> BmcResult<String> {
         Self::lacks(access, "updates")
     }
 
-    async fn firmware_task(&self, access: &Access, _: &str) -> Answer<Task> {
+    async fn firmware_task(&self, access: &Access, _: &str) -> BmcResult<Task> {
         self.ask(access, "reading a task", |_| forgotten()).await
     }
 
-    async fn firmware_task_since(&self, access: &Access, _: Option<Timestamp>) -> Answer<Option<String>> {
+    async fn firmware_task_since(&self, access: &Access, _: Option<Timestamp>) -> BmcResult<Option<String>> {
         self.ask(access, "reading tasks", |_| None).await
     }
 
-    async fn image_version(&self, access: &Access) -> Answer<Option<String>> {
+    async fn image_version(&self, access: &Access) -> BmcResult<Option<String>> {
         self.ask(access, "reading the image", |_| None).await
     }
 
-    async fn nic_macs(&self, access: &Access) -> Answer<Vec<String>> {
+    async fn nic_macs(&self, access: &Access) -> BmcResult<Vec<String>> {
         self.ask(access, "reading NICs", |_| Vec::new()).await
     }
 
-    async fn settings(&self, access: &Access, _: Option<&str>) -> Answer<BmcSettings> {
+    async fn settings(&self, access: &Access, _: Option<&str>) -> BmcResult<BmcSettings> {
         let settings = |machine: &mut Machine| BmcSettings {
             lockdown: Some(if machine.locked { Lockdown::Enabled } else { Lockdown::Disabled }),
             differences: Some(Vec::new()),
@@ -248,103 +248,103 @@ impl BmcClient for Bmcs {
         self.ask(access, "reading settings", settings).await
     }
 
-    async fn boot_storage(&self, access: &Access) -> Answer<Option<String>> {
+    async fn boot_storage(&self, access: &Access) -> BmcResult<Option<String>> {
         self.ask(access, "reading the boot storage", |_| None).await
     }
 
-    async fn boot_storage_job(&self, access: &Access, _: Timestamp) -> Answer<Option<String>> {
+    async fn boot_storage_job(&self, access: &Access, _: Timestamp) -> BmcResult<Option<String>> {
         self.ask(access, "reading jobs", |_| None).await
     }
 
-    async fn reset(&self, access: &Access, reset: ResetType) -> Answer<()> {
+    async fn reset(&self, access: &Access, reset: ResetType) -> BmcResult<()> {
         self.ask(access, "resetting the machine", |machine| machine.reset(reset)).await
     }
 
-    async fn cycle_ac_power(&self, access: &Access) -> Answer<()> {
+    async fn cycle_ac_power(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "cycling AC power", |machine| machine.reset(ResetType::PowerCycle)).await
     }
 
-    async fn change_password(&self, access: &Access, _: &str) -> Answer<()> {
+    async fn change_password(&self, access: &Access, _: &str) -> BmcResult<()> {
         self.ask(access, "changing the password", |_| ()).await
     }
 
-    async fn reset_bmc(&self, access: &Access) -> Answer<()> {
+    async fn reset_bmc(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "resetting the BMC", |_| ()).await
     }
 
-    async fn reset_root_of_trust(&self, access: &Access) -> Answer<()> {
+    async fn reset_root_of_trust(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "restarting the root of trust", |_| ()).await
     }
 
-    async fn factory_reset_bmc(&self, access: &Access) -> Answer<()> {
+    async fn factory_reset_bmc(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "resetting the BMC", |machine| (machine.locked, machine.is_reset) = (false, true)).await
     }
 
-    async fn boot_once_uefi_http(&self, access: &Access) -> Answer<()> {
+    async fn boot_once_uefi_http(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "setting the next boot", |_| ()).await
     }
 
-    async fn set_secure_boot(&self, access: &Access, enabled: bool) -> Answer<()> {
+    async fn set_secure_boot(&self, access: &Access, enabled: bool) -> BmcResult<()> {
         self.ask(access, "setting secure boot", |machine| machine.next_secure_boot = enabled).await
     }
 
-    async fn reset_bios(&self, access: &Access) -> Answer<()> {
+    async fn reset_bios(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "resetting the BIOS", |_| ()).await
     }
 
-    async fn set_up(&self, access: &Access, _: Option<&str>) -> Answer<Option<String>> {
+    async fn set_up(&self, access: &Access, _: Option<&str>) -> BmcResult<Option<String>> {
         self.ask(access, "setting up the BIOS", |_| None).await
     }
 
-    async fn boot_first(&self, access: &Access, _: Option<&str>) -> Answer<Option<String>> {
+    async fn boot_first(&self, access: &Access, _: Option<&str>) -> BmcResult<Option<String>> {
         self.ask(access, "setting the boot order", |_| None).await
     }
 
-    async fn set_boot_order(&self, access: &Access, _: &[String]) -> Answer<()> {
+    async fn set_boot_order(&self, access: &Access, _: &[String]) -> BmcResult<()> {
         self.ask(access, "setting the boot order", |_| ()).await
     }
 
-    async fn set_lockdown(&self, access: &Access, on: bool) -> Answer<()> {
+    async fn set_lockdown(&self, access: &Access, on: bool) -> BmcResult<()> {
         self.ask(access, "setting lockdown", |machine| machine.locked = on).await
     }
 
-    async fn set_uefi_password(&self, access: &Access) -> Answer<Option<String>> {
+    async fn set_uefi_password(&self, access: &Access) -> BmcResult<Option<String>> {
         self.ask(access, "setting the UEFI password", |_| None).await
     }
 
-    async fn clear_uefi_password(&self, access: &Access) -> Answer<Option<String>> {
+    async fn clear_uefi_password(&self, access: &Access) -> BmcResult<Option<String>> {
         self.ask(access, "clearing the UEFI password", |_| None).await
     }
 
-    async fn change_uefi_password(&self, access: &Access, _: &str, _: usize) -> Answer<Option<String>> {
+    async fn change_uefi_password(&self, access: &Access, _: &str, _: usize) -> BmcResult<Option<String>> {
         self.ask(access, "changing the UEFI password", |_| None).await
     }
 
-    async fn check_uefi_password(&self, access: &Access, _: &str) -> Answer<()> {
+    async fn check_uefi_password(&self, access: &Access, _: &str) -> BmcResult<()> {
         self.ask(access, "checking the UEFI password", |_| ()).await
     }
 
-    async fn confirm_uefi_password(&self, access: &Access) -> Answer<()> {
+    async fn confirm_uefi_password(&self, access: &Access) -> BmcResult<()> {
         self.check_uefi_password(access, "").await
     }
 
-    async fn enable_ipmi(&self, access: &Access) -> Answer<()> {
+    async fn enable_ipmi(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "enabling IPMI", |_| ()).await
     }
 
-    async fn enable_rshim(&self, access: &Access) -> Answer<()> {
+    async fn enable_rshim(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "enabling rshim", |_| ()).await
     }
 
-    async fn erase_boot_storage(&self, access: &Access) -> Answer<String> {
+    async fn erase_boot_storage(&self, access: &Access) -> BmcResult<String> {
         Self::lacks(access, "boot storage")
     }
 
-    async fn create_boot_volume(&self, access: &Access) -> Answer<String> {
+    async fn create_boot_volume(&self, access: &Access) -> BmcResult<String> {
         Self::lacks(access, "boot storage")
     }
 
-    async fn simple_update(&self, access: &Access, _: &str) -> Answer<String> {
+    async fn simple_update(&self, access: &Access, _: &str) -> BmcResult<String> {
         let install = |machine: &mut Machine| {
             if machine.mood() != Mood::Forgetful {
                 machine.is_plain = true;

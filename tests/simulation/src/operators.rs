@@ -87,7 +87,7 @@ impl Site {
             18 | 19 => self.ask_for(at, "force_delete").await,
             20 => self.ask_for(at, "decommission").await,
             21..=23 => self.move_dpus(at).await,
-            24..=26 => self.bring_back(at).await,
+            24..=26 => self.add_again(at).await,
             // Loading a pack takes as long as hundreds of steps.
             27 if self.chance(30) => self.swap_rules().await,
             28..=37 => self.change_vpcs().await,

@@ -14,7 +14,7 @@ impl Site {
     }
 
     /// A host that was deleted, or lacks a DPU, is added again.
-    pub(crate) async fn bring_back(&mut self, at: usize) -> Result<()> {
+    pub(crate) async fn add_again(&mut self, at: usize) -> Result<()> {
         let (name, spec) = (self.hosts[at].name.clone(), self.specs[at].clone());
         let operators = self.controller.operators.clone();
         // A deletion has to be seen before the host is back.
@@ -61,13 +61,13 @@ impl Site {
             self.boot_dpu(from_one)?;
             self.boot_dpu(from_other)?;
         }
-        self.bring_back(one).await?;
-        self.bring_back(other).await
+        self.add_again(one).await?;
+        self.add_again(other).await
     }
 
     /// An operator does what a host needs one for.
     pub(crate) async fn attend(&mut self, at: usize) -> Result<()> {
-        let Some(record) = self.truth.host(&self.hosts[at].id).cloned() else { return self.bring_back(at).await };
+        let Some(record) = self.truth.host(&self.hosts[at].id).cloned() else { return self.add_again(at).await };
         let state = record.life.state.as_str();
         let is_leaving = state.starts_with("Decommissioning");
         // If the answer to adding them was lost, machines lack their logins until that is repeated.
@@ -83,7 +83,7 @@ impl Site {
             _ if is_leaving && self.dpus.iter().any(|dpu| dpu.host == at && dpu.joined_late) => {
                 self.ask_for(at, "force_delete").await
             }
-            _ if !is_complete => self.bring_back(at).await,
+            _ if !is_complete => self.add_again(at).await,
             _ if record.host.quarantine.is_some() => self.end_quarantine(at).await,
             _ => self.end_override(at).await,
         }

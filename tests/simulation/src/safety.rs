@@ -49,8 +49,8 @@ impl Site {
         self.nothing_is_used_twice()?;
         self.tenants_never_meet()?;
         self.what_is_held_has_an_owner()?;
-        self.no_dpu_is_a_stranger()?;
-        self.quarantine_is_in_force()
+        self.every_dpu_is_known()?;
+        self.quarantine_is_in_effect()
     }
 
     /// Who holds an address that a DPU uses: the DPU, or an instance that it was told to serve. So an address is
@@ -127,7 +127,7 @@ impl Site {
     }
 
     /// The site has given all that DPUs run, so it must not take any for another site's.
-    fn no_dpu_is_a_stranger(&self) -> Result<()> {
+    fn every_dpu_is_known(&self) -> Result<()> {
         for record in &self.truth.hosts {
             let held = record.dpu_numbers.iter().find_map(|(dpu, numbers)| Some((dpu, numbers.held.as_ref()?)));
             ensure!(held.is_none(), "a DPU of {} is held for what the site gave it: {held:?}", record.host.name);
@@ -136,7 +136,7 @@ impl Site {
     }
 
     /// Once the controller has a DPU's acknowledgement of a quarantine, the DPU blocks its host.
-    fn quarantine_is_in_force(&self) -> Result<()> {
+    fn quarantine_is_in_effect(&self) -> Result<()> {
         for dpu in &self.dpus {
             let Some(record) = self.truth.host_of_dpu(&dpu.id) else { continue };
             let (host, seen) = (&record.host, record.observations.get(&dpu.id));

@@ -249,18 +249,18 @@ fn failed_sessions_that_are_only_counted_are_an_alert() {
             assert_eq!(alerts(&reading, &expected), outcome, "{ipv4} {evpn}");
         }
     }
-    let doubtful = named(counted(1, 0), silent());
+    let uncertain = named(counted(1, 0), silent());
     assert_eq!(
-        messages(&doubtful, &expected),
+        messages(&uncertain, &expected),
         ["1 of 2 sessions that are Established failed in ipv4_unicast, which ones is not known: exit status: 1"]
     );
     let mut findings = Findings::default();
-    judge(&doubtful, &expected, &mut findings);
+    judge(&uncertain, &expected, &mut findings);
     assert!(
         findings.report().successes.iter().all(|success| success.id != Probe::BgpPeeringTor.id()),
         "a session that may have failed is not called good"
     );
-    assert!(established(&doubtful, &expected.uplinks).is_empty());
+    assert!(established(&uncertain, &expected.uplinks).is_empty());
 }
 
 #[test]

@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::render::{
     Environment, NetworkConfig, RenderError,
     config::{Port, Prefix, Virtualization},
-    nvue::{port_name, svi_name},
+    names::{port_name, svi_name},
 };
 
 /// The MTU of hosts for which the controller names none.

@@ -13,9 +13,10 @@ use serde::Serialize;
 
 use super::{
     Environment, NetworkConfig, RenderError, TemplateError, Templates, Underlay,
-    config::{Function, Port, Prefix, Virtualization},
+    config::{Port, Prefix, Virtualization},
     dhcp::{Ipv6Network, ipv6_networks},
     marks::TemplateLine,
+    names::{port_name, svi_name},
     statements,
 };
 use crate::lint::{self, Fault, Node};
@@ -177,19 +178,6 @@ fn prefix_rules<'a>(
     let mut numbers = numbers::Numbers::new(list, first, 65533);
     let of_family = prefixes.into_iter().filter(|prefix| prefix.is_v4() == v4);
     of_family.map(|prefix| Ok(PrefixRule { number: numbers.take()?, prefix: prefix.cidr(None), exact })).collect()
-}
-
-/// HBN's name for a port.
-pub(super) fn port_name(port: &Port, environment: &Environment) -> String {
-    match port.function {
-        Function::Physical => environment.physical_port(),
-        Function::Virtual(function) => environment.virtual_port(function),
-    }
-}
-
-/// Name of the SVI of a bridged port's network.
-pub(super) fn svi_name(vlan: u32) -> String {
-    format!("vlan{vlan}")
 }
 
 fn ipv4_gateway(port: &Port) -> Option<String> {

@@ -113,9 +113,9 @@ impl Inspection<'_> {
         if reports.len() > self.scene.reports
             && let Some(version) = version
         {
-            let wanted = &self.scene.answers[version];
-            faults.must(self.nvue_runs(wanted), || format!("{version} was reported, and NVUE does not run it"));
-            faults.must(self.dhcp_serves(wanted), || format!("{version} was reported, and DHCP does not serve it"));
+            let desired = &self.scene.answers[version];
+            faults.must(self.nvue_runs(desired), || format!("{version} was reported, and NVUE does not run it"));
+            faults.must(self.dhcp_serves(desired), || format!("{version} was reported, and DHCP does not serve it"));
             faults.must(!self.on_trial(), || format!("{version} was reported, and something is on trial"));
         }
     }
@@ -157,7 +157,7 @@ impl Inspection<'_> {
         values("status", &serde_json::from_str(&status).unwrap_or_default(), &expected.status, faults);
     }
 
-    /// The name of the configuration that runs, if the controller ever wanted it.
+    /// The name of the configuration that runs, if the controller ever desired it.
     fn name(&self, runs: impl Fn(&ManagedHostNetworkConfigResponse) -> bool) -> Option<String> {
         let known = self.scene.answers.values().find(|answer| runs(answer))?;
         Some(short(Some(&known.managed_host_config_version)))

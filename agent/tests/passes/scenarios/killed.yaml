@@ -17,7 +17,7 @@
     - refused by NVUE: { fault: { on: apply, says: "Invalid config [rev_id: 8]", given: 192.0.2.12 } }
       not taken by NVUE: { fault: { on: replace, complains: "Error: no", given: 192.0.2.12 } }
       refused by DHCP: { fault: { on: dhcp_check, complains: syntax error in line 3 } }
-    - the trial is over: { somebody: [nv config apply --confirm-no] }
+    - the trial has expired: { somebody: [nv config apply --confirm-no] }
       the trial goes on: { somebody: [] }
   steps:
     # V2 is on trial, and the DHCP server has it already.

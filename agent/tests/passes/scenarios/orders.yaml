@@ -12,8 +12,8 @@
       done, 408: { does: all, status: 408, hangs_secs: 0 }
     - at once: { confirm_secs: 0 }
       on trial: { confirm_secs: 1 }
-    - the same is wanted: { next: V2 }
-      the former is wanted: { next: V1 }
+    - the same is desired: { next: V2 }
+      the former is desired: { next: V1 }
   settings: { hbn: { confirm_secs: $confirm_secs, command_timeout_secs: 0.9 } }
   steps:
     - controller: V2

@@ -68,7 +68,7 @@
 
 - scenario: what runs already is acknowledged without an apply
   steps:
-    # An agent without any memory, on a DPU that runs what is wanted.
+    # An agent without any memory, on a DPU that runs what is desired.
     - files: { state: null }
       restart: true
       then: { reported: V1, ran: { nv config detach: 1, apply: 0 } }
@@ -85,7 +85,7 @@
       then: { reported: V2, ran: { apply --confirm 1s: 1 } }
     - then: { reported: V2, ran: { apply --confirm 1s: 0 } }
 
-- scenario: a revision of a stranger is detached first
+- scenario: a foreign revision is detached first
   steps:
     - files: { other.yaml: "- set: { system: { hostname: stranger } }" }
       somebody: ["nv config replace {dpu}/other.yaml"]

@@ -79,7 +79,7 @@ async fn boot_storage_and_jobs_are_found_wherever_they_are() {
 }
 
 #[tokio::test]
-async fn a_forced_change_of_the_password_goes_to_the_account_that_the_bmc_names() {
+async fn a_forced_password_change_goes_to_the_named_account() {
     for (name, user, factory) in
         [("dell", "root", "calvin"), ("lenovo", "USERID", "PASSW0RD"), ("grace", "root", "0penBmc")]
     {

@@ -58,7 +58,7 @@ async fn a_bios_is_set_up_by_a_boot_and_not_before() {
         assert!(!differences(&redfish, &access).await.is_empty(), "{name}: nothing was to be done");
         let job = redfish.set_up(&access, MAC).await.unwrap();
         assert_eq!(job.is_some(), jobs, "{name}");
-        assert!(!differences(&redfish, &access).await.is_empty(), "{name}: what was asked for is not in force yet");
+        assert!(!differences(&redfish, &access).await.is_empty(), "{name}: what was asked for is not in effect yet");
         if let Some(job) = &job {
             assert_eq!(redfish.job(&access, job).await.unwrap().state, TaskState::Scheduled, "{name}");
         }
@@ -73,7 +73,7 @@ async fn a_bios_is_set_up_by_a_boot_and_not_before() {
 
 /// Attributes that have to be active on each vendor's machines, with the accepted values.
 fn expected() -> BTreeMap<String, BTreeMap<String, Vec<Value>>> {
-    serde_yaml::from_str(include_str!("in_force.yaml")).unwrap()
+    serde_yaml::from_str(include_str!("in_effect.yaml")).unwrap()
 }
 
 /// Attributes that are missing or have none of the accepted values.

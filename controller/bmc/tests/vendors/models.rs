@@ -33,7 +33,7 @@ async fn a_lenovo_that_would_hang_is_turned_off_and_on() {
 }
 
 #[tokio::test]
-async fn a_supermicro_without_boot_options_has_its_fixed_order_set_and_read() {
+async fn a_supermicro_without_boot_options_uses_its_fixed_order() {
     let ((bmc, access), redfish) = (vendor("supermicro").await, client());
     bmc.set_property("/redfish/v1/Systems/1", "/Boot", json!({}));
     assert_eq!(redfish.settings(&access, MAC).await.unwrap().boot_order_set, Some(false));
@@ -56,7 +56,7 @@ async fn a_host_that_always_boots_from_its_disk_no_longer_does() {
 }
 
 #[tokio::test]
-async fn settings_are_read_with_few_requests_however_many_boot_options_there_are() {
+async fn many_boot_options_are_read_with_few_requests() {
     let mut counted = Vec::new();
     for (name, id) in
         [("dell", "System.Embedded.1"), ("hpe", "1"), ("supermicro", "1"), ("viking", "DGX"), ("grace", "System_0")]

@@ -6,7 +6,7 @@ use testbed::VendorBmc;
 use crate::{client, restart, vendor};
 
 #[tokio::test]
-async fn a_uefi_password_is_in_force_after_its_boot() {
+async fn a_uefi_password_is_in_effect_after_its_boot() {
     for name in VendorBmc::VENDORS {
         let ((bmc, access), redfish) = (vendor(name).await, client());
         let job = redfish.set_uefi_password(&access).await.unwrap();
@@ -46,7 +46,7 @@ async fn a_uefi_password_is_changed_from_whichever_is_set() {
                 assert_eq!(redfish.job(&access, &job).await.unwrap().state, TaskState::Completed, "{name}: {new}");
             } else {
                 let early = redfish.check_uefi_password(&access, new).await;
-                assert_eq!(early.is_ok(), before == new, "{name}: {new} is in force with the next boot");
+                assert_eq!(early.is_ok(), before == new, "{name}: {new} is in effect with the next boot");
                 restart(&redfish, &access).await;
                 redfish.check_uefi_password(&access, new).await.unwrap();
             }

@@ -85,7 +85,7 @@ impl NewPasswords<'_> {
         Ok(next)
     }
 
-    /// Gives a machine a new UEFI password, which is in force after a boot. Returns the job, if there is one.
+    /// Gives a machine a new UEFI password, which is in effect after a boot. Returns the job, if there is one.
     pub(super) async fn change_uefi(
         self,
         bmc: &dyn BmcClient,
@@ -104,7 +104,7 @@ impl NewPasswords<'_> {
         };
         let access = Bmc { uefi: known.clone(), ..target.bmc.clone() };
         let changed = bmc.change_uefi_password(&access, &next, tries).await;
-        // Once the BMC has accepted it, a later boot can put it in force, whatever the BMC answers then.
+        // Once the BMC has accepted it, a later boot can apply it, whatever the BMC answers then.
         if !begun && matches!(changed, Err(BmcError::Refused { status: 400..=499, .. } | BmcError::Unsupported { .. }))
         {
             self.keep_uefi(target, known).await?;

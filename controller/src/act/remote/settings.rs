@@ -33,7 +33,7 @@ pub(crate) enum SettingsWork {
     RestoreLogin,
     /// The site's UEFI password.
     SetUefiPassword,
-    /// Fails unless that password is in force.
+    /// Fails unless that password is in effect.
     ConfirmUefiPassword,
     /// No UEFI password.
     ClearUefiPassword,

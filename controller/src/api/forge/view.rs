@@ -5,7 +5,7 @@ use rules::{Prevented, TenantState};
 
 use crate::{
     Judge,
-    network::{desired_services, first_unconverged, host_sides},
+    network::{desired_services, first_unconverged, host_sides, runs_instance_network},
     store::{Dpu, HostRecord, Instance, InstanceChange, InstanceInterface, Vpc},
 };
 
@@ -115,7 +115,7 @@ fn interface_status(
         .iter()
         .find(|dpu| dpu.position == interface.dpu_position)
         .and_then(|dpu| record.observations.get(&dpu.id))
-        .filter(|seen| seen.observed_instance_version == Some(instance.desired_instance_version));
+        .filter(|seen| runs_instance_network(seen, instance));
     let observed = seen.and_then(|seen| {
         let mut all = seen.details.interfaces.iter();
         all.find(|observed| observed.internal_uuid.as_ref().is_some_and(|id| id.value == uuid))

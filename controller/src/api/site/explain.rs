@@ -4,12 +4,7 @@ use proto::site;
 use rules::{AlertSeen, ArmResult, ArmTrace, Decision, Explanation, FactSeen, Snapshot};
 use tonic::Status;
 
-use super::{
-    SiteService,
-    answer::from_store,
-    summary::{self, time},
-    work,
-};
+use super::{SiteService, answer::from_store, summary, work};
 use crate::{
     Timestamp, facts,
     store::{ActionStatus, Dpu, HELD_SOURCE, HostRecord},
@@ -28,7 +23,7 @@ impl SiteService {
             undeclared: self.judge().undeclared(&record),
             work: work::of_host(&record),
             config_errors: config_errors(&record),
-            ..told(rules.explain(&snapshot), &snapshot, rules.hash())
+            ..explanation(rules.explain(&snapshot), &snapshot, rules.hash())
         };
         // The stored reason can have the BMCs' messages, too.
         let stored = &record.life.outcome.reason;
@@ -46,22 +41,13 @@ impl SiteService {
     }
 }
 
-pub(super) fn alert(alert: AlertSeen) -> site::Alert {
-    site::Alert {
-        probe: alert.probe,
-        target: alert.target.unwrap_or_default(),
-        message: alert.message,
-        classifications: alert.classifications,
-        since: time(alert.since.map(Timestamp::from_micros)),
-        source: alert.source,
-        dpu: alert.dpu.unwrap_or_default(),
-        undeclared: Vec::new(),
-    }
+pub(super) fn alert(seen: AlertSeen) -> site::Alert {
+    summary::alert(&seen.alert, &seen.source, seen.dpu.as_deref().unwrap_or_default())
 }
 
 /// The rules' explanation of a snapshot, as operators get it.
 #[must_use]
-pub fn told(explained: Explanation, snapshot: &Snapshot, pack_hash: &str) -> site::Explanation {
+pub fn explanation(explained: Explanation, snapshot: &Snapshot, pack_hash: &str) -> site::Explanation {
     let mut answer = site::Explanation {
         machine_id: snapshot.id.clone(),
         state: explained.state.to_string(),

@@ -21,7 +21,7 @@ mod summary;
 mod vpcs;
 mod work;
 
-pub use explain::told;
+pub use explain::explanation;
 
 use std::sync::Arc;
 

@@ -6,7 +6,7 @@ use tonic::Status;
 use super::{SiteService, answer::from_store, bmcs::text};
 use crate::{
     Timestamp, act,
-    store::{ActionResult, Finding, HostRecord, Origin, StoreError, Tx, WorkOrder},
+    store::{ActionResult, Finding, FindingId, HostRecord, Origin, StoreError, Tx, WorkOrder},
 };
 
 /// Stores a reported fact, unless it is older than the action that the fact belongs to, or the result of an earlier
@@ -53,9 +53,8 @@ impl SiteService {
         let mut shown = Vec::new();
         let dpus = record.dpus.iter().map(|dpu| (&dpu.id, &dpu.name));
         for (id, name) in Vec::from_iter(std::iter::once((&record.host.id, &record.host.name)).chain(dpus)) {
-            // What was requested of BMCs is the controller's own note.
             let is_shown =
-                |result: &ActionResult| !text(&result.value).is_empty() && !result.name.starts_with("requested.");
+                |result: &ActionResult| !text(&result.value).is_empty() && !FindingId::is_request(&result.name);
             let results = tx.results(id).await?;
             shown.extend(results.into_iter().filter(is_shown).map(|result| site::ActionResult {
                 machine: name.clone(),

@@ -5,7 +5,7 @@ use proto::site;
 use crate::{
     Timestamp, facts,
     network::{NetworkVersions, unconverged},
-    store::{AppliedReport, Dpu, HostRecord, OutcomeKind},
+    store::{AppliedReport, Dpu, HealthAlert, HostRecord, OutcomeKind},
 };
 
 pub(super) fn time(at: Option<Timestamp>) -> String {
@@ -88,17 +88,19 @@ fn machine_alerts(record: &HostRecord, machine: &proto::MachineId, dpu: &str) ->
 
 fn alerts_of(reports: &[AppliedReport], dpu: &str) -> Vec<site::Alert> {
     let reports = reports.iter().map(|applied| &applied.report);
-    let alerts = reports.flat_map(|report| report.alerts.iter().map(move |alert| (report, alert)));
-    alerts
-        .map(|(report, alert)| site::Alert {
-            probe: alert.id.clone(),
-            target: alert.target.clone().unwrap_or_default(),
-            message: alert.message.clone(),
-            classifications: alert.classifications.clone(),
-            since: time(alert.in_alert_since),
-            source: report.source.clone(),
-            dpu: dpu.to_owned(),
-            undeclared: Vec::new(),
-        })
-        .collect()
+    reports.flat_map(|report| report.alerts.iter().map(|one| alert(one, &report.source, dpu))).collect()
+}
+
+/// An alert as operators get it; `dpu` is empty for one of the host.
+pub(super) fn alert(alert: &HealthAlert, source: &str, dpu: &str) -> site::Alert {
+    site::Alert {
+        probe: alert.id.clone(),
+        target: alert.target.clone().unwrap_or_default(),
+        message: alert.message.clone(),
+        classifications: alert.classifications.clone(),
+        since: time(alert.in_alert_since),
+        source: source.to_owned(),
+        dpu: dpu.to_owned(),
+        undeclared: Vec::new(),
+    }
 }

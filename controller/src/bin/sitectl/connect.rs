@@ -14,7 +14,7 @@ use tonic::{
     transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
 };
 
-use crate::{failure::Failure, transport::reason, work};
+use crate::{failure::Failure, transport::reason};
 
 /// Address and certificates for the connection to the controller.
 #[derive(Debug, Clone, clap::Args)]
@@ -109,7 +109,7 @@ impl ControllerArgs {
             .connect()
             .await
             .map_err(|error| Failure::Unreachable { controller: url.clone(), why: reason(&error) })?;
-        let signed = Signed { author: work::myself(), reason: self.why.clone() };
+        let signed = Signed { author: myself(), reason: self.why.clone() };
         Ok(Controller {
             site: SiteClient::with_interceptor(channel.clone(), signed.clone())
                 .max_decoding_message_size(MESSAGE_LIMIT),
@@ -224,4 +224,13 @@ async fn all_pages<T>(mut read: impl AsyncFnMut(String) -> tonic::Result<(Vec<T>
         token = next;
     }
     Ok(all)
+}
+
+/// The user and this machine, as `ada@ops-1`.
+pub(crate) fn myself() -> String {
+    let user = std::env::var("USER").unwrap_or_else(|_| "operator".to_owned());
+    match types::read_text(std::path::Path::new("/proc/sys/kernel/hostname"), 256) {
+        Ok(machine) => format!("{user}@{}", machine.trim()),
+        Err(_) => user,
+    }
 }

@@ -70,7 +70,7 @@ enum Mode {
 
 /// One alert of a stored report, or one report without any.
 #[derive(Serialize)]
-struct Line {
+struct AlertRow {
     mode: &'static str,
     source: String,
     probe: String,
@@ -115,13 +115,14 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
             if let Some(rack) = rack(&machine) {
                 let answer =
                     controller.site.list_rack_reports(ListRackReportsRequest { rack }).await.map_err(failure)?;
-                let lines: Vec<Line> = answer.into_inner().health_report_entries.into_iter().flat_map(lines).collect();
+                let lines: Vec<AlertRow> =
+                    answer.into_inner().health_report_entries.into_iter().flat_map(lines).collect();
                 return format.answer(&lines, |lines| list(lines));
             }
             let id = controller.machine(&machine).await?;
             let wire: common::MachineId = (&id).into();
             let answer = controller.forge.list_machine_health_reports(wire).await.map_err(failure)?.into_inner();
-            let mut lines: Vec<Line> = answer.health_report_entries.into_iter().flat_map(lines).collect();
+            let mut lines: Vec<AlertRow> = answer.health_report_entries.into_iter().flat_map(lines).collect();
             let alerts = controller.alerts(&id).await?;
             for line in &mut lines {
                 let same = |alert: &&Alert| {
@@ -158,7 +159,7 @@ impl Insert {
     }
 }
 
-fn lines(entry: forge::HealthReportEntry) -> Vec<Line> {
+fn lines(entry: forge::HealthReportEntry) -> Vec<AlertRow> {
     let mode = if entry.mode() == forge::HealthReportApplyMode::Replace { "replace" } else { "merge" };
     let report = entry.report.unwrap_or_default();
     let time = |stamp: Option<prost_types::Timestamp>| stamp.map(|stamp| stamp.to_string()).unwrap_or_default();
@@ -166,9 +167,9 @@ fn lines(entry: forge::HealthReportEntry) -> Vec<Line> {
     let source = report.source;
     if report.alerts.is_empty() {
         let (probe, target, message, classifications, undeclared) = Default::default();
-        return vec![Line { mode, source, probe, target, since: observed, message, classifications, undeclared }];
+        return vec![AlertRow { mode, source, probe, target, since: observed, message, classifications, undeclared }];
     }
-    let line = |alert: HealthProbeAlert| Line {
+    let line = |alert: HealthProbeAlert| AlertRow {
         mode,
         source: source.clone(),
         probe: alert.id,
@@ -181,8 +182,8 @@ fn lines(entry: forge::HealthReportEntry) -> Vec<Line> {
     report.alerts.into_iter().map(line).collect()
 }
 
-fn list(lines: &[Line]) -> String {
-    let row = |line: &Line| {
+fn list(lines: &[AlertRow]) -> String {
+    let row = |line: &AlertRow| {
         let marked = |name: &String| match line.undeclared.contains(name) {
             true => format!("{name} (not declared)"),
             false => name.clone(),

@@ -177,7 +177,7 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             let mut event = HostEvent { host, kind, arguments: arguments.into_iter().collect() };
             // Events that an operator reports are stored with their name.
             if event.kind == "dhcp_unused" {
-                event.arguments.entry("by".to_owned()).or_insert_with(work::myself);
+                event.arguments.entry("by".to_owned()).or_insert_with(crate::connect::myself);
             }
             site.report_host_event(event).await.map_err(failure)?;
             format.answer(&serde_json::json!({}), |_| String::new())

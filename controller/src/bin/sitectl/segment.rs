@@ -35,7 +35,7 @@ pub(crate) enum SegmentCommand {
 }
 
 #[derive(Serialize)]
-struct Line {
+struct SegmentRow {
     vpc: String,
     #[serde(flatten)]
     segment: Segment,
@@ -52,12 +52,12 @@ pub(crate) async fn run(
         SegmentCommand::Create { name, vpc, prefixes } => {
             let request = CreateSegmentRequest { vpc: vpc.clone(), name, prefixes };
             let segment = site.create_segment(request).await.map_err(failure)?.into_inner();
-            format.answer(&Line { vpc, segment }, |line| list(std::slice::from_ref(line)))
+            format.answer(&SegmentRow { vpc, segment }, |line| list(std::slice::from_ref(line)))
         }
         SegmentCommand::List => {
             let mut lines = Vec::new();
             for vpc in site.list_vpcs(ListVpcsRequest {}).await.map_err(failure)?.into_inner().vpcs {
-                lines.extend(vpc.segments.into_iter().map(|segment| Line { vpc: vpc.name.clone(), segment }));
+                lines.extend(vpc.segments.into_iter().map(|segment| SegmentRow { vpc: vpc.name.clone(), segment }));
             }
             format.answer(&lines, |lines| list(lines))
         }
@@ -71,8 +71,8 @@ pub(crate) async fn run(
     }
 }
 
-fn list(lines: &[Line]) -> String {
-    let row = |Line { vpc, segment }: &Line| {
+fn list(lines: &[SegmentRow]) -> String {
+    let row = |SegmentRow { vpc, segment }: &SegmentRow| {
         let Segment { id, name, prefixes, vni, deleted } = segment;
         let state = if *deleted { "deleted, held" } else { "ready" };
         [name.clone(), vpc.clone(), vni.to_string(), prefixes.join(" "), state.to_owned(), id.clone()]

@@ -2,7 +2,6 @@
 
 use std::{
     io::{self, Write},
-    path::Path,
     time::SystemTime,
 };
 
@@ -13,7 +12,7 @@ use proto::site::{
 use types::one_line;
 
 use crate::{
-    connect::Controller,
+    connect::{Controller, myself},
     failure::Failure,
     output::{Format, ago, clock, fields, table},
     pair,
@@ -79,15 +78,6 @@ pub(crate) struct Holder {
 impl Holder {
     fn name(self) -> String {
         self.name.unwrap_or_else(myself)
-    }
-}
-
-/// You on this machine.
-pub(crate) fn myself() -> String {
-    let user = std::env::var("USER").unwrap_or_else(|_| "operator".to_owned());
-    match types::read_text(Path::new("/proc/sys/kernel/hostname"), 256) {
-        Ok(machine) => format!("{user}@{}", machine.trim()),
-        Err(_) => user,
     }
 }
 

@@ -31,7 +31,7 @@ pub(in crate::serve) async fn run(
                 Ok(catalogue) if catalogue == *updates.catalogue() => {}
                 Ok(catalogue) => {
                     updates.use_catalogue(catalogue);
-                    info!("the firmware catalogue has changed and is in force");
+                    info!("the firmware catalogue has changed and is active");
                 }
                 Err(fault) => {
                     warn!(%fault, "the firmware catalogue has changed, but is invalid and not used");

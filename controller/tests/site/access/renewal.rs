@@ -126,7 +126,7 @@ async fn a_connection_lasts_no_longer_than_its_certificate() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_no_machines_certificate_of_the_site_is_not_renewed() {
     let site = Guarded::renewing().await;
-    let (own, stranger) = (dpu(1, 0), dpu(9, 0));
+    let (own, unknown_dpu) = (dpu(1, 0), dpu(9, 0));
     let denied = |text: &str| (Code::PermissionDenied, text.to_owned());
 
     let late = site.ca.machine_until(&own, 31);
@@ -141,9 +141,9 @@ async fn what_is_no_machines_certificate_of_the_site_is_not_renewed() {
     assert_eq!(refusal(site.renew_shown(&der(&operator.0)).await), told);
     assert_eq!(refusal(site.renew_shown(b"x").await).0, Code::InvalidArgument);
     assert_eq!(refusal(site.renew_shown(b"").await).0, Code::InvalidArgument);
-    let unknown = denied(&format!("the site knows no DPU {stranger}"));
-    assert_eq!(refusal(site.renew_shown(&der(&site.ca.machine(&stranger).0)).await), unknown);
-    assert_eq!(refusal(site.renew(&site.ca.machine(&stranger)).await), unknown);
+    let unknown = denied(&format!("the site knows no DPU {unknown_dpu}"));
+    assert_eq!(refusal(site.renew_shown(&der(&site.ca.machine(&unknown_dpu).0)).await), unknown);
+    assert_eq!(refusal(site.renew(&site.ca.machine(&unknown_dpu)).await), unknown);
 
     let told = denied("an operator has no machine's certificate to renew");
     assert_eq!(refusal(site.renew(&operator).await), told);

@@ -52,8 +52,8 @@ fn denied(answer: Result<(), Status>) -> String {
 async fn only_clients_that_the_ca_signed_get_in() {
     let site = Guarded::start().await;
     site.config(Some(&site.ca.machine(&dpu(1, 0))), &dpu(1, 0)).await.unwrap();
-    let stranger = Signer::new("other-ca").machine(&dpu(1, 0));
-    for pair in [None, Some(&stranger)] {
+    let foreign = Signer::new("other-ca").machine(&dpu(1, 0));
+    for pair in [None, Some(&foreign)] {
         // Anything but NOT_FOUND: a DPU that is not let in keeps its configuration.
         assert_ne!(site.config(pair, &dpu(1, 0)).await.unwrap_err().code(), Code::NotFound);
     }
@@ -67,10 +67,10 @@ async fn a_dpu_speaks_of_itself_alone_and_is_no_operator_or_tenant() {
     let pair = site.ca.machine(&own);
     site.config(Some(&pair), &own).await.unwrap();
     site.report(&pair, &own).await.unwrap();
-    for stranger in [&other, &unknown] {
-        let expected = format!("DPU {own} may not speak of {stranger}");
-        assert_eq!(denied(site.config(Some(&pair), stranger).await), expected);
-        assert_eq!(denied(site.report(&pair, stranger).await), expected);
+    for foreign in [&other, &unknown] {
+        let expected = format!("DPU {own} may not speak of {foreign}");
+        assert_eq!(denied(site.config(Some(&pair), foreign).await), expected);
+        assert_eq!(denied(site.report(&pair, foreign).await), expected);
     }
     assert_eq!(denied(site.instances(&pair).await), format!("DPU {own} may not call /forge.Forge/FindInstanceIds"));
     assert_eq!(denied(site.hosts(&pair).await), format!("DPU {own} may not call /site.Site/ListHosts"));

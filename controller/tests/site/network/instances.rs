@@ -261,10 +261,10 @@ async fn a_tenant_that_waits_for_a_call_home_is_ready_after_it(database: &Databa
     let answer = site.forge.update_instance_phone_home_last_contact(Request::new(call)).await.unwrap().into_inner();
     assert!(answer.timestamp.is_some());
     assert_eq!(state().await, TenantState::Ready);
-    let stranger = forge::InstancePhoneHomeLastContactRequest {
+    let foreign = forge::InstancePhoneHomeLastContactRequest {
         instance_id: Some(common::InstanceId { value: "00000000-0000-0000-0000-000000000001".into() }),
     };
-    let refusal = site.forge.update_instance_phone_home_last_contact(Request::new(stranger)).await.unwrap_err();
+    let refusal = site.forge.update_instance_phone_home_last_contact(Request::new(foreign)).await.unwrap_err();
     assert_eq!(refusal.code(), Code::NotFound);
 
     // What the former tenant's system did says nothing about the next one's.

@@ -17,7 +17,7 @@ on_each_database! {
     an_update_that_keeps_an_interface_keeps_its_address,
     a_change_of_one_family_keeps_the_other_address,
     a_change_of_metadata_alone_is_no_network_update,
-    a_released_instance_keeps_all_until_the_rules_let_go,
+    a_released_instance_keeps_all_until_the_rules_release,
     an_alert_against_deletion_refuses_a_release_and_is_named,
     what_a_forgotten_instance_had_only_an_operator_frees,
     a_hostname_counts_once_the_dpu_has_confirmed_it,
@@ -117,7 +117,7 @@ async fn a_change_of_metadata_alone_is_no_network_update(database: &Database) {
     assert_eq!(again.config_version, changed.config_version, "nothing changed, so no new version");
 }
 
-async fn a_released_instance_keeps_all_until_the_rules_let_go(database: &Database) {
+async fn a_released_instance_keeps_all_until_the_rules_release(database: &Database) {
     let (site, vpc) = ready_site(database).await;
     let instance = site.rent(1, &vpc).await;
     let id = instance.id.clone().unwrap();

@@ -155,7 +155,7 @@ async fn the_word_of_one_dpu_frees_no_address_of_an_unknown_one() {
 }
 
 #[tokio::test]
-async fn addresses_are_free_only_after_every_dpu_has_let_go() {
+async fn addresses_are_free_only_after_every_dpu_confirms() {
     let site = ManagedSite::start(1, "Ready").await;
     let running = site.reconcile(settings());
     let (vpc, instance) = site.instance_in_use().await;

@@ -184,7 +184,7 @@ async fn dpus_get_new_uefi_passwords_and_lose_them_when_they_leave() {
 }
 
 #[tokio::test]
-async fn a_first_uefi_password_is_recorded_only_when_it_is_in_force() {
+async fn a_first_uefi_password_is_recorded_only_when_it_is_in_effect() {
     let site = ManagedSite::of_vendor("lenovo", false, "HostInit/UefiSetup/SetUefiPassword").await;
     site.vendor().set_faults(|faults| faults.loses_attributes = true);
     let running = site.reconcile(settings());
@@ -215,7 +215,7 @@ async fn the_site_files_password_stays_outdated_after_two_changes() {
 }
 
 #[tokio::test]
-async fn a_password_from_the_label_is_changed_once_and_first_if_the_bmc_demands_it() {
+async fn a_label_password_is_changed_once_and_first_on_demand() {
     const ACCOUNT: &str = "/redfish/v1/AccountService/Accounts/7";
     // One state begins with an action, the other with a question.
     let (acts, asks) = ("HostInit/EnableIpmiOverLan", "HostInit/WaitingForPlatformConfiguration");

@@ -66,7 +66,7 @@ async fn a_failed_host_is_let_out_by_what_its_cause_asks_for_alone() {
     site.request("machine_validation", &[]).await.unwrap();
     site.until(1, "way out", |record| record.life.state.as_str() != "Failed").await;
     let record = site.record(1).await;
-    assert_eq!((record.life.failure, record.requests), (None, vec![]), "both are over with the move");
+    assert_eq!((record.life.failure, record.requests), (None, vec![]), "both end with the move");
     running.stop().await;
 }
 

@@ -114,7 +114,7 @@ async fn a_grace_host_reaches_ready() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn hosts_whose_boots_take_time_and_whose_paths_are_unusual_reach_ready() {
+async fn hosts_with_slow_boots_and_unusual_paths_reach_ready() {
     let reaches_ready = async |vendor| {
         let site = ManagedSite::of_vendor(vendor, false, "HostInit/EnableIpmiOverLan").await;
         let bmc = site.vendor();

@@ -118,7 +118,7 @@ area! {
             power_drains_left: Reported<i64>,
             /// One of the site's upload slots is free.
             upload_slot_free: Reported<bool>,
-            /// The upload.
+            /// How far the upload of the current file is.
             upload: Reported<UploadStatus>,
             /// The BMC's update task.
             task: Reported<TaskState>,

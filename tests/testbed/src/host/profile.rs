@@ -56,7 +56,7 @@ pub(super) struct Profile {
     /// What is different while the machine boots.
     #[serde(default)]
     pub(super) self_test: SelfTest,
-    /// The lockdown.
+    /// Which settings make up its lockdown, if it has one.
     pub(super) lock: Option<Lock>,
     pub(super) system: String,
     /// Path of the action that resets the system.

@@ -20,7 +20,7 @@ use crate::{BMC_PASSWORD, BMC_USER, DHCP_PROGRAM, SimHostConfig, SystemConfig, d
 /// Machines and timing of a site. All times are far shorter than on a real site.
 #[derive(Debug, Clone)]
 pub struct SitePlan {
-    /// The hosts.
+    /// Hosts with their DPUs, in the order of the site file.
     pub hosts: Vec<HostPlan>,
     /// The rules that the controller starts with.
     pub rules: PathBuf,

@@ -46,7 +46,7 @@ impl Explain {
         if !rules.has_state(&snapshot.state.path) {
             return Err(no_state(&rules, &self.pack.dir, snapshot.state.path.as_str()));
         }
-        let told = controller::told(rules.explain(&snapshot), &snapshot, rules.hash());
+        let told = controller::explanation(rules.explain(&snapshot), &snapshot, rules.hash());
         let now = SystemTime::UNIX_EPOCH + Duration::from_micros(snapshot.now);
         format.answer(&told, |told| explain::text(told, now))
     }

@@ -125,8 +125,8 @@ fn peers(running: &Tree, scenario: &BgpScenario) -> Vec<(String, String, Vec<&'s
             found.push((vrf.to_owned(), peer.to_owned(), families));
         }
         if vrf == "default" {
-            let stranger = |peer: &String| (vrf.to_owned(), peer.clone(), vec!["ipv4Unicast"]);
-            found.extend(scenario.unexpected.iter().map(stranger));
+            let unknown_peer = |peer: &String| (vrf.to_owned(), peer.clone(), vec!["ipv4Unicast"]);
+            found.extend(scenario.unexpected.iter().map(unknown_peer));
         }
     }
     found

@@ -34,8 +34,8 @@
     - not done: { does: nothing }
       done: { does: for_good }
       on trial: { does: on_trial }
-    - the same is wanted: { next: V2 }
-      the former is wanted: { next: V1 }
+    - the same is desired: { next: V2 }
+      the former is desired: { next: V1 }
   steps:
     # It is not applied at once in another way.
     - controller: V2
@@ -88,7 +88,7 @@
     - faults: []
       then: { reported: V1, runs: V1 }
 
-- scenario: a host is cut off even while a change is in doubt
+- scenario: a host is cut off even while a change is unverified
   steps:
     - controller: V2
       dpu: { nv: { applies_during_trial: true } }
