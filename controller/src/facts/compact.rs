@@ -1,38 +1,9 @@
 //! Snapshots as they are stored for replay: without default values.
 
-use std::sync::LazyLock;
-
-use serde_json::{Map, Value};
-
-/// A snapshot as JSON without default values. It deserialises to the same snapshot and has a tenth of the size, as
-/// every transition stores one.
+/// A snapshot as JSON without default values, as every transition stores one.
 pub(crate) fn compact(snapshot: &rules::Snapshot) -> String {
-    fn bare(value: impl serde::Serialize) -> Value {
-        serde_json::to_value(value).unwrap_or_default()
-    }
-    static DEFAULTS: LazyLock<[Value; 2]> =
-        LazyLock::new(|| [bare(rules::Snapshot::default()), bare(rules::Dpu::default())]);
-    let (mut whole, [empty, dpu]) = (bare(snapshot), &*DEFAULTS);
-    if let Some(dpus) = whole.get_mut("dpus").and_then(Value::as_array_mut) {
-        for each in dpus {
-            strip(each, dpu);
-        }
-    }
-    strip(&mut whole, empty);
-    whole.to_string()
-}
-
-fn strip(value: &mut Value, empty: &Value) {
-    let (Value::Object(fields), Value::Object(defaults)) = (value, empty) else { return };
-    let none = Value::Object(Map::new());
-    fields.retain(|name, field| {
-        let Some(default) = defaults.get(name) else { return true };
-        if field == default {
-            return false;
-        }
-        strip(field, default);
-        *field != none
-    });
+    // All its keys are texts, so this cannot fail.
+    serde_json::to_string(&snapshot.compact()).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -112,6 +112,20 @@ macro_rules! area {
             ];
         }
 
+        impl $name {
+            /// Its serde form without the fields that have their default value.
+            pub(super) fn compact(&self) -> impl serde::Serialize {
+                use $crate::ir::snapshot::compact::is_default;
+                #[derive(serde::Serialize)]
+                #[allow(dead_code, reason = "fields that are never serialised")]
+                struct CompactArea<'a> {
+                    $($( #[serde(skip_serializing_if = "is_default")] $(#[serde($($serde)*)])? $fact: &'a $type, )+)*
+                    $( #[serde(skip_serializing_if = "is_default")] $(#[serde($($raw_serde)*)])? $raw: &'a $raw_type, )*
+                }
+                CompactArea { $($( $fact: &self.$fact, )+)* $( $raw: &self.$raw, )* }
+            }
+        }
+
         #[allow(non_upper_case_globals, reason = "the constants are named as the facts are")]
         impl $name {
             $($( $(#[doc = $fact_doc])+ pub const $fact: $crate::ir::snapshot::dictionary::FactId =

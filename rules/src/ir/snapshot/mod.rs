@@ -6,6 +6,7 @@
 mod area;
 mod bmc;
 mod checks;
+mod compact;
 mod credentials;
 pub(crate) mod dictionary;
 mod dpu;
