@@ -3,7 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use rules::{
-    Action, ArmResult, Decision, Delete, DpuStep, FailureChange, Fallback, Go, OnFailure, RuleSet, Snapshot, Wait,
+    Action, ArmResult, ArmTrace, Decision, Delete, DpuStep, FailureChange, Fallback, Go, OnFailure, RuleSet, Snapshot,
+    Wait,
 };
 use tracing::{error, info, warn};
 
@@ -34,6 +35,8 @@ pub(super) struct Evaluation<'a> {
     pub(super) rules: &'a RuleSet,
     pub(super) record: &'a HostRecord,
     pub(super) snapshot: &'a Snapshot,
+    /// The arms that were tried, in order.
+    pub(super) arms: &'a [ArmTrace],
     /// The decision depends on something that BMCs have not reported yet, or report as not so.
     pub(super) depends_on_bmcs: bool,
 }
@@ -262,8 +265,7 @@ impl Evaluation<'_> {
 
     /// The arm that decided, with its place in the pack and what BMCs told it; for a failure, all facts that it read.
     fn taken_arm(&self, go: &Go) -> String {
-        let explained = self.rules.explain(self.snapshot);
-        let Some(taken) = explained.arms.into_iter().rev().find(|arm| arm.result == ArmResult::Taken) else {
+        let Some(taken) = self.arms.iter().rev().find(|arm| arm.result == ArmResult::Taken) else {
             return String::new();
         };
         let cause = match &go.failure {

@@ -7,7 +7,7 @@ use std::{
 };
 
 use proto::MachineId;
-use rules::{Decision, RuleSet, Seen, Snapshot};
+use rules::{Decision, Explanation, RuleSet, Seen, Snapshot};
 use tracing::warn;
 
 use super::{
@@ -96,11 +96,9 @@ impl Worker {
             let failing = questions.failing_for(&record, Timestamp::now());
             return Ok(questions.poll(Evaluated::Stays(rest), &rules, failing).or_after(until_late).or_after(pause));
         }
-        let mut depends_on_bmcs = false;
+        let mut explained = rules.explain(&snapshot);
         // With the BMC's answers, other arms can need facts that were not read yet.
         for _ in 0..MAX_ROUNDS {
-            let explained = rules.explain(&snapshot);
-            depends_on_bmcs = Questions::are_open(&explained);
             let next = Questions::of(&explained);
             if next == questions {
                 break;
@@ -108,7 +106,10 @@ impl Worker {
             questions = next;
             questions.ask(&self.context, permit, &mut record).await?;
             snapshot = snapshot_of(&record);
+            explained = rules.explain(&snapshot);
         }
+        let depends_on_bmcs = Questions::are_open(&explained);
+        let Explanation { decision, arms, .. } = explained;
         self.context.counters.count(ReconcileEvent::Decision);
         let evaluation = Evaluation {
             context: &self.context,
@@ -116,9 +117,9 @@ impl Worker {
             rules: &rules,
             record: &record,
             snapshot: &snapshot,
+            arms: &arms,
             depends_on_bmcs,
         };
-        let decision = rules.decision(&snapshot);
         let done = match &decision {
             Decision::Go(go) => evaluation.go(go).await,
             Decision::Wait(wait) => evaluation.wait(wait).await,

@@ -1,6 +1,11 @@
 //! Statements that write the rows of several callers at once, for the most frequent changes: a round trip to the database
 //! costs more than a row does. For this module.
 
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
+
 use sqlx::AssertSqlSafe;
 
 use super::{Result, StoreError, counted::Counted, error::failed, many};
@@ -42,12 +47,21 @@ impl BatchStatement {
         BatchRow { statement: self, name: name.to_string(), values: Vec::new() }
     }
 
+    /// The text for so many rows, which is kept: all writers wait while it is made.
+    fn text_for(&self, columns: usize, rows: usize) -> Arc<str> {
+        static TEXTS: Mutex<BTreeMap<(&str, usize), Arc<str>>> = Mutex::new(BTreeMap::new());
+        let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(texts.entry((self.text, rows)).or_insert_with(|| {
+            let places = many::rows(columns, rows);
+            let table = format!("(SELECT * FROM (VALUES {places}) AS filled WHERE column1 IS NOT NULL) AS given");
+            self.text.replace("$rows", &table).into()
+        }))
+    }
+
     async fn run(&self, connection: &mut Counted, rows: &[&BatchRow]) -> Result<()> {
         let Some(first) = rows.first() else { return Ok(()) };
         let size = SIZES.into_iter().find(|size| *size >= rows.len()).unwrap_or(rows.len());
-        let places = many::rows(1 + first.values.len(), size);
-        let table = format!("(SELECT * FROM (VALUES {places}) AS filled WHERE column1 IS NOT NULL) AS given");
-        let mut query = sqlx::query(AssertSqlSafe(self.text.replace("$rows", &table)));
+        let mut query = sqlx::query(AssertSqlSafe(self.text_for(1 + first.values.len(), size)));
         for place in 0..size {
             let (row, is_given) = rows.get(place).map_or((first, false), |row| (row, true));
             query = query.bind(is_given.then_some(row.name.as_str()));
