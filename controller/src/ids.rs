@@ -3,7 +3,8 @@
 use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
+use types::Timestamp;
+use uuid::{Builder, Uuid};
 
 /// A text that is not an id of this kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -60,5 +61,14 @@ id!(VpcId, "VPC", "Id of a VPC.");
 id!(VpcPrefixId, "VPC prefix", "Id of a prefix of a VPC.");
 id!(ExtensionServiceId, "extension service", "Id of an extension service, the same for all its versions.");
 id!(WorkOrderId, "work order", "Id of a work order: work that a service of the site has to do.");
+
+impl InstanceId {
+    /// A new id that begins with the time (RFC 9562, version 7). Such ids are neighbours in the database's indexes, so
+    /// that a commit of many instances writes few pages.
+    pub(crate) fn at(now: Timestamp) -> Self {
+        let [a, b, c, d, e, f, _, g, _, h, i, j, ..] = Uuid::new_v4().into_bytes();
+        Self(Builder::from_unix_timestamp_millis(now.micros() / 1000, &[a, b, c, d, e, f, g, h, i, j]).into_uuid())
+    }
+}
 
 on_the_wire!(InstanceId, VpcId, VpcPrefixId);

@@ -150,7 +150,7 @@ impl ForgeService {
             // The id of an existing instance, or of a deleted one that DPUs may still run.
             return Err(Status::already_exists(format!("instance_id: {id} holds address {} already", held.address)));
         }
-        let id = id.unwrap_or_else(InstanceId::random);
+        let id = id.unwrap_or_else(|| InstanceId::at(now));
         let group = config.network_security_group_id.as_deref();
         check_security_group(tx, group, &tenant).await.map_err(from_group)?;
         let services = wanted_services(tx, &config, &tenant, &record).await?;
