@@ -289,13 +289,14 @@ impl RulePacks {
         verdict
     }
 
-    async fn judge(&self, proposal: &Proposal) -> Result<(Verdict, Option<RuleSet>), StoreError> {
+    async fn judge(&self, proposal: &Proposal) -> Result<(Verdict, Option<Arc<RuleSet>>), StoreError> {
         let refuse = |verdict: Verdict, why: String| Ok((Verdict { refusal: Some(why), ..verdict }, None));
         let rules = match examine(&proposal.files, &self.settings.options).await {
-            Ok(rules) => rules,
+            Ok(rules) => Arc::new(rules),
             Err(RejectedPack { why, faults }) => return refuse(Verdict { faults, ..Verdict::default() }, why),
         };
-        let shadow = shadow::shadow(&self.store, &self.settings.switches, &self.rules.current(), &rules).await?;
+        let shadow =
+            shadow::shadow(&self.store, &self.settings.switches, self.rules.current(), Arc::clone(&rules)).await?;
         let verdict = Verdict {
             hash: rules.hash().to_owned(),
             hosts_evaluated: shadow.hosts,
@@ -328,7 +329,7 @@ async fn swap(
     store: &Store,
     active: &ActiveRules,
     dirty: &DirtyHosts,
-    rules: RuleSet,
+    rules: Arc<RuleSet>,
     files: Vec<PackFile>,
 ) -> Result<Stranded, StoreError> {
     let (mut tx, site) = store.write_alone().await?;
@@ -339,7 +340,7 @@ async fn swap(
     tx.describe(format!("activated rules {:.12}", rules.hash()));
     keep(&mut tx, &rules, files).await?;
     let former = active.current();
-    active.swap(Arc::new(rules));
+    active.swap(rules);
     tx.commit().await.inspect_err(|_| active.swap(former))?;
     active.took();
     dirty.mark_many(site.after("").map(|record| record.host.id.clone()));

@@ -1,4 +1,4 @@
-//! Loads and tests a pack on a separate thread, within a time limit. For this module.
+//! Loads, tests and tries a pack on a thread that gives way to calls, within a time limit. For this module.
 
 use std::{thread, time::Duration};
 
@@ -11,6 +11,10 @@ use crate::store::PackFile;
 /// Time limit for reading a pack, and for loading and testing it. The thread may continue, but ends because the size of
 /// packs is limited.
 const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// With this, the thread gets a tenth of a core that others need.
+#[cfg(target_os = "linux")]
+const NICE: i32 = 10;
 
 /// Why a submitted pack is refused, with its errors or failed tests.
 pub(super) struct RejectedPack {
@@ -26,6 +30,9 @@ pub(super) async fn offload<T: Send + 'static>(
 ) -> Result<T, String> {
     let (answer, answered) = oneshot::channel();
     let started = thread::Builder::new().name("rule-pack".to_owned()).spawn(move || {
+        // Elsewhere it would apply to the whole process. Without it, calls are only slower.
+        #[cfg(target_os = "linux")]
+        let _ = rustix::process::nice(NICE);
         // The caller may be gone.
         let _ = answer.send(work());
     });

@@ -1,7 +1,10 @@
 //! Evaluates two rule sets for every host and compares their decisions, without acting. For this module.
 
-use rules::{Action, Decision, DpuStep, RuleSet};
+use std::{sync::Arc, thread, time::Duration};
 
+use rules::{Action, Decision, DpuStep, RuleSet, Snapshot};
+
+use super::offload::offload;
 use crate::{
     Timestamp, facts,
     store::{HostRecord, Store, StoreError},
@@ -32,47 +35,50 @@ pub(super) struct Shadow {
 }
 
 /// Hosts that are evaluated without a pause.
-const BATCH: usize = 48;
+const SLICE: usize = 32;
 
 /// Evaluates both rule sets for every host, on the same snapshot, without acting.
 pub(super) async fn shadow(
     store: &Store,
     switches: &rules::Site,
-    now: &RuleSet,
-    then: &RuleSet,
+    now: Arc<RuleSet>,
+    then: Arc<RuleSet>,
 ) -> Result<Shadow, StoreError> {
-    let mut shadow = Shadow::default();
-    let site = store.cached().await?;
-    for hosts in site.host_ids().chunks(BATCH) {
-        let records = hosts.iter().filter_map(|host| site.current(host));
-        for record in records.filter(|record| !record.life.state.as_str().is_empty()) {
-            shadow.compare(&record, switches, now, then);
+    let (site, switches, at) = (store.cached().await?, switches.clone(), Timestamp::now());
+    let doing = "trying the rules on all hosts";
+    let compared = offload(doing, move || {
+        let mut shadow = Shadow::default();
+        for hosts in site.host_ids().chunks(SLICE) {
+            let records = hosts.iter().filter_map(|host| site.current(host));
+            for record in records.filter(|record| !record.life.state.as_str().is_empty()) {
+                shadow.compare(&record, &facts::snapshot(&record, &switches, at), &now, &then);
+            }
+            // A low priority is not enough: Linux wakes other threads on idle cores, and this one would never be idle.
+            thread::sleep(Duration::from_millis(1));
         }
-        // Yielding is not enough: on a busy machine, DPUs' calls need the time of this core, too.
-        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
-    }
-    shadow.changes.sort_by(|one, other| one.host.cmp(&other.host));
-    shadow.stranded.sort();
-    Ok(shadow)
+        shadow.changes.sort_by(|one, other| one.host.cmp(&other.host));
+        shadow.stranded.sort();
+        shadow
+    });
+    compared.await.map_err(|fault| StoreError::Unavailable { doing, fault })
 }
 
 impl Shadow {
-    fn compare(&mut self, record: &HostRecord, switches: &rules::Site, now: &RuleSet, then: &RuleSet) {
+    fn compare(&mut self, record: &HostRecord, snapshot: &Snapshot, now: &RuleSet, then: &RuleSet) {
         let life = &record.life;
         self.hosts += 1;
         if let Some(stranded) = stranded(record, then) {
             self.stranded.push(stranded);
             return;
         }
-        let snapshot = facts::snapshot(record, switches, Timestamp::now());
-        let decided = |rules: &RuleSet| rules.decision(&snapshot);
+        let decided = |rules: &RuleSet| rules.decision(snapshot);
         let (before, after) = (decided(now), decided(then));
         if differ(&before, &after) {
             let (before, mut after) = (words(&before), words(&after));
             if before == after {
                 after.push_str(", with other arguments, counters or notes");
             }
-            let arms = then.explain(&snapshot).arms;
+            let arms = then.explain(snapshot).arms;
             let why = arms.last().map(|arm| format!("{}: {}", arm.at, arm.arm)).unwrap_or_default();
             let (host, state) = (record.host.name.clone(), life.state.to_string());
             self.changes.push(Changed { host, state, before, after, why });
