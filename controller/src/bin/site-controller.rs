@@ -5,7 +5,10 @@ use std::{net::SocketAddr, path::PathBuf, process::ExitCode};
 use anyhow::{Context, Result, bail};
 use clap::Parser;
 use controller::{Config, Log, LogFormat, has_password, serve};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::{
+    runtime::Runtime,
+    signal::unix::{SignalKind, signal},
+};
 use tracing_subscriber::EnvFilter;
 
 #[global_allocator]
@@ -47,7 +50,9 @@ fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // SQLite's thread wakes the one writer through the global queue, which must not wait behind dozens of polls.
     let runtime = tokio::runtime::Builder::new_multi_thread().global_queue_interval(2).enable_all().build();
-    match runtime.context("cannot start threads").and_then(|runtime| runtime.block_on(run(arguments))) {
+    // As a task: on this thread, every marked host would have to wake it.
+    let run_on = |runtime: Runtime| runtime.block_on(runtime.spawn(run(arguments)))?;
+    match runtime.context("cannot start threads").and_then(run_on) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("site-controller: {error:#}");
