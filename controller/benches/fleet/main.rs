@@ -16,6 +16,7 @@ use agents::{Call, Fleet};
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use daemon::{Daemon, Usage};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use site::{FreeHost, Plan};
 use table::Figures;
 use testbed::real::Postgres;
@@ -54,8 +55,8 @@ struct Arguments {
     /// Facts that BMCs have reported of each host: one if it was taken over, dozens if it was set up here.
     #[arg(long, default_value_t = 1)]
     findings: usize,
-    /// Further connections, whose memory is measured. Each needs a file descriptor.
-    #[arg(long, default_value_t = 500)]
+    /// Further connections, whose memory is measured. A few would fit into memory that was freed before.
+    #[arg(long, default_value_t = 10_000)]
     idle_connections: usize,
     /// Connect with TLS and certificates.
     #[arg(long)]
@@ -77,6 +78,8 @@ enum Instances {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let arguments = Arguments::parse();
+    let files = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
     let mut columns = Vec::new();
     for &hosts in &arguments.hosts {
         columns.push(measure(&arguments, hosts).await?);
