@@ -30,7 +30,10 @@ use crate::{
 };
 use only_leader::OnlyLeader;
 use open_site::OpenSite;
-use tasks::{Stop, Tasks, database_health, firmware_reload, host_work, memory, metrics_page, rules_reload, tls_reload};
+use tasks::{
+    Stop, Tasks, checkpoint, database_health, firmware_reload, host_work, memory, metrics_page, rules_reload,
+    tls_reload,
+};
 
 /// Limit for messages to the operator interface.
 const LONGEST_MESSAGE: usize = 8 << 20;
@@ -70,6 +73,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     } else {
         (opening.await?, listen(config.listen).await?)
     };
+    grow_by_small_pages();
     for missing in
         missing_services::warnings(&site.packs.rules().current(), &config.site, |work| gatekeeper.is_served(work))
     {
@@ -144,6 +148,13 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     Ok(())
 }
 
+/// Huge pages make the site in memory fast to read. What comes after it is mostly buffers of connections, which are half
+/// empty, and take that memory only within huge pages.
+fn grow_by_small_pages() {
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
+}
+
 /// Starts the tasks that reload files and watch the database.
 fn start_upkeep(
     tasks: &mut Tasks,
@@ -162,6 +173,9 @@ fn start_upkeep(
         tasks.start("firmware", |heartbeat| firmware_reload::run(configured, updates, heartbeat));
     }
     tasks.start("database", |heartbeat| database_health::run(site.store.clone(), health.clone(), heartbeat));
+    if site.store.file().is_some() {
+        tasks.start("checkpoint", |heartbeat| checkpoint::run(site.store.clone(), heartbeat));
+    }
     let interval = config.timing.report_times();
     tasks.start("memory", |heartbeat| memory::run(site.store.clone(), interval, heartbeat));
 }

@@ -61,6 +61,8 @@ pub(super) async fn set_up_sqlite(connection: &mut AnyConnection) -> Result<(), 
         "PRAGMA temp_store = MEMORY",
         // 8 MiB, for the inner pages of a large site's indexes. Not more: many commits go through the whole cache.
         "PRAGMA cache_size = -8192",
+        // 40 MiB. A commit that has to copy the log holds up all writers, so the task `checkpoint` does most of it before.
+        "PRAGMA wal_autocheckpoint = 10000",
     ];
     for pragma in pragmas {
         sqlx::query(pragma).execute(&mut *connection).await?;

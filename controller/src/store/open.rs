@@ -30,7 +30,7 @@ use super::{
 #[derive(Debug, Clone)]
 pub struct Store {
     pub(super) writers: AnyPool,
-    readers: AnyPool,
+    pub(super) readers: AnyPool,
     /// A copy of the database for lists.
     replica: Option<Replica>,
     backend: Backend,
@@ -314,7 +314,7 @@ impl Store {
     }
 
     /// The database's file, if it is one.
-    pub(super) fn file(&self) -> Option<PathBuf> {
+    pub(crate) fn file(&self) -> Option<PathBuf> {
         file_of(&self.url)
     }
 

@@ -10,7 +10,7 @@ use std::{
 
 use tokio::sync::watch;
 
-use super::{Result, Store, StoreError, file::DatabaseFile};
+use super::{Result, Store, StoreError, error::failed, file::DatabaseFile};
 
 /// Results of writes to a database.
 #[derive(Debug)]
@@ -122,6 +122,15 @@ impl Store {
                 Ok(false)
             }
         }
+    }
+
+    /// Copies SQLite's log to the database's file, as far as that holds up no writer or reader.
+    ///
+    /// # Errors
+    /// If the database fails; the log then stays as it is.
+    pub(crate) async fn checkpoint(&self) -> Result<()> {
+        let done = sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&self.readers).await;
+        done.map(drop).map_err(failed("copying the log to the database"))
     }
 
     async fn try_to_write(&self) -> Result<()> {
