@@ -65,8 +65,8 @@ impl Rows {
         }
     }
 
-    /// Does what has to be certain before the decision is committed. Logins are put back if a commit fails, also if only
-    /// its answer was lost; then the host has moved on, and nobody would delete them again.
+    /// Does what has to be certain before the decision is committed. Deleted logins are put back if a commit fails, also
+    /// if only its answer was lost; then the host has moved on, and nobody would delete them again.
     pub(crate) async fn prepare(self, store: &Store, record: &HostRecord) -> Result<(), ActionError> {
         if self == Self::ForgetCredentials {
             let mut tx = store.write().await?;

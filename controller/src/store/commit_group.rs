@@ -250,7 +250,7 @@ impl Store {
         match self.writing.noted(done.await) {
             Ok(changed) => cache.publish(changed, Timestamp::now()),
             Err(error) => {
-                self.credentials.keep(former_logins)?;
+                self.credentials.put_back(former_logins, cache.is_invalid())?;
                 return Err(error);
             }
         }

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Bmc, HostRecord, Result, Store, StoreError, Tx,
     error::failed,
+    login_fence::LoginFence,
     login_file::LoginFile,
     row::{Row, to_json},
 };
@@ -93,9 +94,9 @@ struct KnownLogins {
 
 impl Credentials {
     /// With the logins in a file.
-    pub(super) fn open(file: Option<PathBuf>) -> io::Result<Self> {
+    pub(super) fn open(file: Option<PathBuf>, fence: Option<LoginFence>) -> io::Result<Self> {
         let Some(file) = file else { return Ok(Self::default()) };
-        let (file, logins) = LoginFile::read(file)?;
+        let (file, logins) = LoginFile::read(file, fence)?;
         Ok(Self(Mutex::new(KnownLogins { logins, file: Some(file) })))
     }
 
@@ -139,6 +140,19 @@ impl Credentials {
             return Err(StoreError::Failed { doing: "storing the logins of BMCs", fault });
         }
         Ok(before)
+    }
+
+    /// Undoes [`Credentials::keep`] after a commit has failed. If it may have been done all the same, only deleted logins
+    /// come back: either way, no row is without its login.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub(super) fn put_back(&self, mut former: Logins, may_be_committed: bool) -> Result<()> {
+        if may_be_committed {
+            let known = self.known();
+            former.retain(|machine, _| !known.logins.contains_key(machine));
+        }
+        self.keep(former).map(drop)
     }
 }
 
@@ -305,26 +319,26 @@ mod tests {
         let login = |password: &str| Login { username: "root".into(), password: password.into(), ..Login::default() };
         let one = |id: &str, login: Login| Logins::from([(id.to_owned(), login)]);
         let size = || std::fs::metadata(&path).unwrap().len();
-        let credentials = Credentials::open(Some(path.clone())).unwrap();
+        let credentials = Credentials::open(Some(path.clone()), None).unwrap();
         credentials.keep((0..1_000).map(|n| (format!("machine {n}"), login("old"))).collect()).unwrap();
         let before = size();
         credentials.keep(one("a", login("new"))).unwrap();
         credentials.keep(one("machine 7", login("new"))).unwrap();
         assert!(size() - before < 200, "{} more", size() - before);
         let logins = |credentials: &Credentials| credentials.known().logins.clone();
-        assert_eq!(logins(&Credentials::open(Some(path.clone())).unwrap()), logins(&credentials));
+        assert_eq!(logins(&Credentials::open(Some(path.clone()), None).unwrap()), logins(&credentials));
 
         // A crash in the middle of a line.
         let whole = std::fs::read(&path).unwrap();
         std::fs::write(&path, &whole[..whole.len() - 9]).unwrap();
-        let torn = Credentials::open(Some(path.clone())).unwrap();
+        let torn = Credentials::open(Some(path.clone()), None).unwrap();
         assert_eq!(torn.known().logins["machine 7"], login("old"));
         torn.keep(one("machine 7", login("newer"))).unwrap();
-        assert_eq!(logins(&Credentials::open(Some(path.clone())).unwrap()), logins(&torn));
+        assert_eq!(logins(&Credentials::open(Some(path.clone()), None).unwrap()), logins(&torn));
 
         torn.keep(one("machine 7", Login::default())).unwrap();
         assert!(!std::fs::read_to_string(&path).unwrap().contains("newer"));
         std::fs::write(&path, &whole[..99]).unwrap();
-        assert!(Credentials::open(Some(path)).is_err(), "logins are missing");
+        assert!(Credentials::open(Some(path), None).is_err(), "logins are missing");
     }
 }

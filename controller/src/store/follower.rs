@@ -67,7 +67,7 @@ impl Follower {
         if !store.read().await?.is_of_this_release().await? {
             return Ok(None);
         }
-        let store = store.with_logins(login_file)?;
+        let store = store.with_logins(login_file, None)?;
         let mut tx = store.read().await?;
         let newest = sqlx::query("SELECT number, id FROM change_log ORDER BY number DESC LIMIT 1");
         let last = entry(&Row(&newest.fetch_one(&mut *tx.inner).await.map_err(failed(DOING))?))?;

@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use super::{
     Lead, Result, Store, StoreError,
     follower::Follower,
+    login_fence::LoginFence,
     session::{Attempt, Session, SessionId},
 };
 use crate::config::without_passwords;
@@ -86,21 +87,26 @@ impl Store {
             },
             None => None,
         };
-        let mut store = Self::open_with(url, login_file).await?;
+        let mut store = Self::open_without_logins(url).await?;
         store.lead = lead.clone();
+        let mut fence = None;
         let held = match (session, store.file()) {
             (Some(held), _) => {
                 if let LockHandle::Session { id, .. } = &held {
+                    fence = login_file.as_deref().map(|file| mark_login_file(file, &store)).transpose()?;
                     store.begin_term(id).await?;
-                }
-                if let Some(follower) = follower {
-                    follower.hand_over(&store).await?;
                 }
                 held
             }
             (None, Some(path)) => LockHandle::File { _lock: lock_file(&path, Instant::now(), store.shown()).await? },
             (None, None) => LockHandle::InMemory,
         };
+        // Only now: until then, the former leader could change them.
+        let store = store.with_logins(login_file, fence)?;
+        store.take_logins_out().await?;
+        if let Some(follower) = follower {
+            follower.hand_over(&store).await?;
+        }
         if !matches!(held, LockHandle::Session { .. }) {
             lead.hold_always();
             store.forget_cache();
@@ -113,6 +119,13 @@ impl Store {
     pub fn lead(&self) -> &Lead {
         &self.lead
     }
+}
+
+fn mark_login_file(file: &Path, store: &Store) -> Result<LoginFence> {
+    LoginFence::mark(file).map_err(|error| StoreError::Open {
+        url: store.shown().to_owned(),
+        fault: format!("{}: its directory has to be writable: {error}", file.display()),
+    })
 }
 
 /// How to connect to the server of a database; `None` if it has none.

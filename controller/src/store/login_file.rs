@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::credentials::Logins;
+use super::{credentials::Logins, login_fence::LoginFence};
 
 /// The file, as this process has left it.
 #[derive(Debug)]
@@ -18,18 +18,22 @@ pub(super) struct LoginFile {
     can_grow: bool,
     /// Logins in it that later ones have replaced.
     replaced: usize,
+    /// `None` if a controller keeps the lead as long as it runs.
+    fence: Option<LoginFence>,
 }
 
 impl LoginFile {
     /// Reads the file, which does not exist before the first login.
-    pub(super) fn read(path: PathBuf) -> io::Result<(Self, Logins)> {
+    pub(super) fn read(path: PathBuf, mut fence: Option<LoginFence>) -> io::Result<(Self, Logins)> {
+        fence.as_mut().map_or(Ok(()), LoginFence::shut_out_former)?;
         let text = match fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Ok((Self { path, can_grow: false, replaced: 0 }, Logins::new()));
+                return Ok((Self { path, can_grow: false, replaced: 0, fence }, Logins::new()));
             }
             text => text?,
         };
-        let (mut logins, mut replaced, mut can_grow) = (Logins::new(), 0, true);
+        // A former leader may still have this file open.
+        let (mut logins, mut replaced, mut can_grow) = (Logins::new(), 0, fence.is_none());
         for (place, part) in serde_json::Deserializer::from_slice(&text).into_iter::<Logins>().enumerate() {
             match part {
                 Ok(part) => {
@@ -45,7 +49,7 @@ impl LoginFile {
                 }
             }
         }
-        Ok((Self { path, can_grow, replaced }, logins))
+        Ok((Self { path, can_grow, replaced, fence }, logins))
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -69,6 +73,7 @@ impl LoginFile {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return self.rewrite(all),
             file => file?,
         };
+        self.fence.as_ref().map_or(Ok(()), LoginFence::check)?;
         file.write_all(&text)?;
         file.sync_data()?;
         (self.can_grow, self.replaced) = (true, replaced);
@@ -76,12 +81,15 @@ impl LoginFile {
     }
 
     fn rewrite(&mut self, all: &Logins) -> io::Result<()> {
-        let mut options = atomic_write_file::OpenOptions::new();
-        options.mode(0o600);
-        let mut file = options.open(&self.path)?;
-        file.write_all(&serde_json::to_vec_pretty(all)?)?;
-        file.write_all(b"\n")?;
-        file.commit()?;
+        let mut text = serde_json::to_vec_pretty(all)?;
+        text.push(b'\n');
+        if let Some(fence) = &self.fence {
+            fence.replace(&self.path, &text)?;
+        } else {
+            let mut file = atomic_write_file::OpenOptions::new().mode(0o600).open(&self.path)?;
+            file.write_all(&text)?;
+            file.commit()?;
+        }
         (self.can_grow, self.replaced) = (true, 0);
         Ok(())
     }

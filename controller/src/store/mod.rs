@@ -35,6 +35,7 @@ mod known_hosts;
 mod lead;
 mod leader_lock;
 mod life;
+mod login_fence;
 mod login_file;
 mod machine_address;
 mod many;

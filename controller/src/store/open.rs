@@ -19,6 +19,7 @@ use super::{
     file::{DatabaseFile, keep_private},
     in_use::{Changes, InUse},
     lead::{BEGIN_ON_SERVER, Lead},
+    login_fence::LoginFence,
     migrations::migrate,
     site_cache::SiteCache,
     touched::Touched,
@@ -90,6 +91,12 @@ impl Store {
     /// # Errors
     /// As for [`Store::open`], and if the file cannot be read.
     pub async fn open_with(url: &str, login_file: Option<PathBuf>) -> Result<Self> {
+        let store = Self::open_without_logins(url).await?.with_logins(login_file, None)?;
+        store.take_logins_out().await?;
+        Ok(store)
+    }
+
+    pub(super) async fn open_without_logins(url: &str) -> Result<Self> {
         sqlx::any::install_default_drivers();
         let opened = match url.split_once(':') {
             Some(("sqlite", ":memory:")) => Self::in_memory(url).await,
@@ -100,10 +107,7 @@ impl Store {
             Some(("postgres" | "postgresql", _)) => Self::postgres(url).await,
             _ => Err("expected sqlite:PATH, sqlite::memory: or postgres://USER@HOST/DATABASE".to_owned()),
         };
-        let fault = |fault| StoreError::Open { url: without_password(url), fault };
-        let store = opened.map_err(fault)?.with_logins(login_file)?;
-        store.take_logins_out().await?;
-        Ok(store)
+        opened.map_err(|fault| StoreError::Open { url: without_password(url), fault })
     }
 
     /// A PostgreSQL database that another controller works on, as it is: only for reading.
@@ -113,11 +117,11 @@ impl Store {
         Ok(Self::of([pool.clone(), pool], Backend::Postgres, &without_password(url), false, None))
     }
 
-    pub(super) fn with_logins(self, file: Option<PathBuf>) -> Result<Self> {
+    pub(super) fn with_logins(self, file: Option<PathBuf>, fence: Option<LoginFence>) -> Result<Self> {
         let file = file.or_else(|| self.file().map(|file| file.with_added_extension("logins")));
         let shown = file.as_ref().map(|file| file.display().to_string()).unwrap_or_default();
         let fault = |error| StoreError::Open { url: self.url.clone(), fault: format!("{shown}: {error}") };
-        Ok(Self { credentials: Arc::new(Credentials::open(file).map_err(fault)?), ..self })
+        Ok(Self { credentials: Arc::new(Credentials::open(file, fence).map_err(fault)?), ..self })
     }
 
     /// The database exists only as long as its single connection, so that must never be closed.

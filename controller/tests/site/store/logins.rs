@@ -2,10 +2,13 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
-use controller::{Timestamp, store::Store};
+use controller::{
+    Timestamp,
+    store::{Patience, Store},
+};
 use sqlx::Connection as _;
 
-use crate::support::{dpu, host, new_hosts};
+use crate::support::{Database, dpu, eventually, host, lose_answer, new_hosts};
 
 const SECRET: &str = "wont-tell";
 
@@ -86,4 +89,66 @@ async fn a_login_file_that_cannot_be_read_is_named() {
     let error = Store::open(&format!("sqlite:{}", dir.path().join("site.db").display())).await.unwrap_err().to_string();
     assert!(error.contains(&format!("{}: line 1 is not as this program writes it", file.display())), "{error}");
     assert!(!error.contains(SECRET), "{error}");
+}
+
+#[tokio::test]
+async fn no_row_lacks_its_login_after_an_unanswered_commit() {
+    let database = Database::sqlite();
+    let store = Store::open(&database.url).await.unwrap();
+    lose_answer(&store, 1);
+    let mut tx = store.write().await.unwrap();
+    tx.add_host(&new_hosts(1)[0], Timestamp::now()).await.unwrap();
+    tx.commit().await.unwrap_err();
+    assert_eq!(password(&Store::open(&database.url).await.unwrap()).await, SECRET);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn needs_postgres_a_former_leader_changes_no_login() {
+    // A change is added to the file, a deletion replaces it.
+    for deletes in [false, true] {
+        let (Some(database), dir) = (Database::postgres().await, tempfile::tempdir().unwrap()) else { return };
+        let file = dir.path().join("logins");
+        let lead = async || Store::open_to_lead(&database.url, Some(file.clone()), Patience::Standby).await.unwrap();
+        let with_password = |password: &str| {
+            let mut new = new_hosts(1).remove(0);
+            new.bmc.password = password.into();
+            new
+        };
+        let (former, lock) = lead().await;
+        add(&former).await;
+        let mut paused = former.write().await.unwrap();
+        match deletes {
+            true => paused.forget_host(&host(2)).await.unwrap(),
+            false => drop(paused.add_host(&with_password("stale"), Timestamp::now()).await.unwrap()),
+        }
+        // As the server does with a silent client.
+        let mut beside = sqlx::AnyConnection::connect(&database.url).await.unwrap();
+        let end = "SELECT COUNT(pg_terminate_backend(pid)) FROM pg_stat_activity \
+                   WHERE datname = current_database() AND state = 'idle in transaction'";
+        sqlx::query(end).execute(&mut beside).await.unwrap();
+        drop(lock);
+
+        let (next, _lock) = lead().await;
+        let mut tx = next.write().await.unwrap();
+        tx.add_host(&with_password("generated"), Timestamp::now()).await.unwrap();
+        tx.commit().await.unwrap();
+        let before = fs::read_to_string(&file).unwrap();
+        paused.commit().await.unwrap_err();
+        assert_eq!(fs::read_to_string(&file).unwrap(), before, "deletes: {deletes}");
+        assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_controller_that_waited_has_the_last_logins() {
+    let database = Database::sqlite();
+    let lead = |url: String| async move { Store::open_to_lead(&url, None, Patience::UntilStopped).await.unwrap() };
+    let (first, lock) = lead(database.url.clone()).await;
+    let second = tokio::spawn(lead(database.url.clone()));
+    tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+    add(&first).await;
+    drop(lock);
+    eventually("the second to lead", async || second.is_finished()).await;
+    let (second, _lock) = second.await.unwrap();
+    assert_eq!(password(&second).await, SECRET);
 }
