@@ -38,8 +38,10 @@ pub struct Lead(Arc<Mutex<Known>>);
 #[derive(Debug, Default)]
 struct Known {
     right: Right,
-    /// Name of the lock's session, which the database has, too, until another controller leads.
+    /// Name of this process's first session with the lock. The database has it, too, until another controller leads.
     term: Option<Arc<str>>,
+    /// Whether the lock was lost, and another controller may have led since.
+    is_in_doubt: bool,
 }
 
 #[derive(Debug, Default, Clone, Copy)]
@@ -60,7 +62,9 @@ impl Lead {
     /// not.
     #[must_use]
     pub fn is_held(&self) -> bool {
-        match self.known().right {
+        let known = self.known();
+        match known.right {
+            _ if known.is_in_doubt => false,
             Right::None => false,
             Right::Until(end) => Instant::now() < end,
             Right::Always => true,
@@ -80,6 +84,11 @@ impl Lead {
         self.known().right = Right::None;
     }
 
+    /// The lock alone does not count until the term is resumed.
+    pub(super) fn doubt(&self) {
+        self.known().is_in_doubt = true;
+    }
+
     pub(super) fn term(&self) -> Option<Arc<str>> {
         self.known().term.clone()
     }
@@ -95,14 +104,43 @@ impl Store {
     pub(super) async fn begin_as_leader(&self, statement: &'static str) -> Result<Transaction<'static, Any>> {
         let doing = "starting a transaction";
         let mut begun = self.writers.begin_with(statement).await.map_err(failed(doing))?;
-        if let Some(term) = self.lead.term() {
-            let own = sqlx::query("SELECT 1 FROM site_notes WHERE name = $1 AND value = $2").bind(TERM).bind(&*term);
-            if own.fetch_optional(&mut *begun).await.map_err(failed(doing))?.is_none() {
-                let fault = "another controller works on the database now".to_owned();
-                return Err(StoreError::Unavailable { doing, fault });
-            }
+        if !self.has_term(&mut begun, doing).await? {
+            let fault = "another controller works on the database now".to_owned();
+            return Err(StoreError::Unavailable { doing, fault });
         }
         Ok(begun)
+    }
+
+    /// Whether no other controller has begun a term since this one did, if it did.
+    async fn has_term(&self, begun: &mut Transaction<'static, Any>, doing: &'static str) -> Result<bool> {
+        let Some(term) = self.lead.term() else { return Ok(true) };
+        let own = sqlx::query("SELECT 1 FROM site_notes WHERE name = $1 AND value = $2").bind(TERM).bind(&*term);
+        Ok(own.fetch_optional(&mut **begun).await.map_err(failed(doing))?.is_some())
+    }
+
+    /// Begins a write transaction, if the session still has the lock then.
+    async fn begin_as_holder(&self, session: &SessionId, doing: &'static str) -> Result<Transaction<'static, Any>> {
+        let mut begun = self.writers.begin_with(BEGIN_ON_SERVER).await.map_err(failed(doing))?;
+        // Its wait for the writers' lock may have been long enough for another controller to begin.
+        if SessionId::of_holder(&mut begun).await?.as_ref() != Some(session) {
+            return Err(StoreError::Unavailable { doing, fault: "another session has the lock".to_owned() });
+        }
+        Ok(begun)
+    }
+
+    /// Goes on with the term in a new session that has the lock. False if another controller has led meanwhile: the rules,
+    /// logins and settings of this process may be out of date then.
+    pub(super) async fn resume_term(&self, session: &SessionId) -> Result<bool> {
+        let doing = "going on with the database";
+        let _permit = self.write_permit().await?;
+        let mut begun = self.begin_as_holder(session, doing).await?;
+        let is_own = self.has_term(&mut begun, doing).await?;
+        begun.rollback().await.map_err(failed(doing))?;
+        // A restored database lacks the last commits.
+        self.forget_cache();
+        self.in_use.forget();
+        self.lead.known().is_in_doubt = !is_own;
+        Ok(is_own)
     }
 
     /// Begins the term of this controller, whose session has the lock: from now on, the database refuses the writes of
@@ -110,11 +148,7 @@ impl Store {
     pub(super) async fn begin_term(&self, session: &SessionId) -> Result<()> {
         let doing = "taking over the database";
         let _permit = self.write_permit().await?;
-        let mut begun = self.writers.begin_with(BEGIN_ON_SERVER).await.map_err(failed(doing))?;
-        // Its wait for the writers' lock may have been long enough for another controller to begin.
-        if SessionId::of_holder(&mut begun).await?.as_ref() != Some(session) {
-            return Err(StoreError::Unavailable { doing, fault: "another session has the lock".to_owned() });
-        }
+        let mut begun = self.begin_as_holder(session, doing).await?;
         sqlx::query(
             "INSERT INTO site_notes (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
         )

@@ -204,9 +204,10 @@ impl LeaderLock {
     }
 
     /// Acquires the lost lock again, once the database responds and has ended the former session. False if another
-    /// controller has it.
+    /// controller has it, or has had it meanwhile.
     pub async fn reacquired(&mut self, store: &Store) -> bool {
         let (LockHandle::Lost(former), Some(server)) = (&self.held, store.server()) else { return true };
+        self.lead.doubt();
         let mut seen = 0;
         loop {
             let checked = Instant::now();
@@ -217,12 +218,14 @@ impl LeaderLock {
                     former.end(&server).await.map(|()| None)
                 }
                 Ok(Attempt::Held(session)) => {
-                    // Another controller may have written, or a restored database lacks the last commits.
-                    store.forget_cache();
                     let id = session.id().clone();
                     let held = LockHandle::watching(session, checked, &self.lead);
-                    match store.begin_term(&id).await {
-                        Ok(()) => {
+                    match store.resume_term(&id).await {
+                        Ok(false) => {
+                            tracing::warn!("another controller has led meanwhile: this one has to start again");
+                            return false;
+                        }
+                        Ok(true) => {
                             self.held = held;
                             return true;
                         }

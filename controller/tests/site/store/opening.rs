@@ -1,6 +1,7 @@
 //! How a database is opened: in memory, after migrations, and not at all.
 
 use controller::store::{Patience, Store};
+use sqlx::Connection as _;
 
 use crate::support::{Database, TestSite, host};
 
@@ -74,4 +75,24 @@ async fn needs_postgres_a_former_leader_commits_nothing() {
     let refusal = former.write().await.unwrap_err();
     assert!(refusal.retryable() && refusal.to_string().contains("another controller works on"), "{refusal}");
     next.write().await.unwrap().commit().await.unwrap();
+}
+
+/// Its rules and logins would be those from before the other one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn needs_postgres_no_leader_resumes_after_another_one() {
+    let Some(database) = Database::postgres().await else { return };
+    let lead = async || Store::open_to_lead(&database.url, None, Patience::Standby).await.unwrap();
+    let (store, mut lock) = lead().await;
+    let mut beside = sqlx::AnyConnection::connect(&database.url).await.unwrap();
+    for another_leads in [false, false, true] {
+        let end = "SELECT COUNT(pg_terminate_backend(pid)) FROM pg_stat_activity \
+                   WHERE datname = current_database() AND application_name LIKE 'site-controller %'";
+        sqlx::query(end).execute(&mut beside).await.unwrap();
+        lock.lost().await;
+        if another_leads {
+            drop(lead().await);
+        }
+        let goes_on = [lock.reacquired(&store).await, store.lead().is_held(), store.write().await.is_ok()];
+        assert_eq!(goes_on, [!another_leads; 3]);
+    }
 }
