@@ -21,6 +21,12 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: The controller's background task {{ $labels.task }} has not run for {{ $value | humanizeDuration }}
+  - alert: SiteControllerMemoryDiffered
+    expr: increase(site_controller_memory_differences_total[1h]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: Hosts in the controller's memory differed from its database
+      description: The log names them. Others can still differ, so find out who else writes the database, and restart.
   - alert: DpusSilent
     expr: site_controller_dpus - site_controller_dpus_up > 0
     for: 15m

@@ -20,6 +20,7 @@ pub struct DatabaseLoad {
     statements: AtomicU64,
     rows: AtomicU64,
     commits: AtomicU64,
+    differences: AtomicU64,
     /// Only in simulations.
     pub(super) interference: OnceLock<Arc<dyn Interference>>,
 }
@@ -41,6 +42,16 @@ impl DatabaseLoad {
     #[must_use]
     pub fn rows(&self) -> u64 {
         self.rows.load(Ordering::Relaxed)
+    }
+
+    /// Hosts that were found to differ in memory from the database.
+    #[must_use]
+    pub fn differences(&self) -> u64 {
+        self.differences.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn count_difference(&self) {
+        self.differences.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Counts a statement. False if it is not to reach the database.

@@ -65,6 +65,7 @@ impl Store {
         let differing: Vec<_> = hosts.iter().map(|(host, _)| host.clone()).collect();
         for host in &differing {
             tracing::error!(%host, "the host in memory differed from the database, and was read again");
+            self.load.count_difference();
         }
         cache.publish(SiteUpdate { hosts, ..SiteUpdate::default() }, Timestamp::now());
         drop(permit);

@@ -60,6 +60,7 @@ async fn metrics_tell_hosts_calls_and_rules() {
         "site_controller_pool_held{pool=\"loopback\",family=\"ipv4\"} 2",
         "site_controller_pool_forgotten{pool=\"vni\",family=\"\"} 0",
         "site_controller_rules_stale 0",
+        "site_controller_memory_differences_total 0",
         "site_controller_grpc_calls_total{method=\"forge.Forge/GetManagedHostNetworkConfig\",code=\"Ok\"} 1",
         "site_controller_grpc_calls_total{method=\"forge.Forge/GetManagedHostNetworkConfig\",code=\"NotFound\"} 1",
         "site_controller_grpc_call_seconds_count{method=\"forge.Forge/GetManagedHostNetworkConfig\"} 2",

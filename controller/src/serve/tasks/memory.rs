@@ -16,7 +16,7 @@ pub(in crate::serve) async fn run(store: Store, interval: Duration, heartbeat: H
             Ok(_) => heartbeat.beat(),
             Err(error) => warn!(%error, "the times of DPUs' last reports are not written yet"),
         }
-        // What differs is logged where it is found.
+        // What differs is logged and counted where it is found.
         if let Err(error) = store.check_cache().await {
             warn!(%error, "hosts in memory could not be compared with the database");
         }

@@ -64,6 +64,7 @@ async fn a_host_that_another_process_changed_is_read_again(database: &Database) 
     tx.commit().await.unwrap();
     assert_eq!(site.config(&dpu(1, 0)).await.unwrap().managed_host_config_version, read.to_string());
     assert_eq!((site.store.check_cache().await.unwrap(), site.store.check_cache().await.unwrap()), (1, 0));
+    assert_eq!(site.store.load().differences(), 1);
     assert_eq!(site.config(&dpu(1, 0)).await.unwrap().managed_host_config_version, next.to_string());
 }
 
