@@ -105,9 +105,7 @@ pub(super) async fn give_address(
 
 /// The error for a prefix without a free address.
 pub(super) async fn used_up(tx: &mut Tx, prefix: IpNet) -> Result<AddressError, StoreError> {
-    let addresses = tx.addresses().await?;
-    let holdings = Holdings::of(addresses.iter().filter(|held| prefix.contains(&held.address)));
-    Ok(AddressError::UsedUp { prefix, holdings })
+    Ok(AddressError::UsedUp { prefix, holdings: tx.addresses_in_use(prefix).await? })
 }
 
 /// Allocates the lowest free addresses of `prefix`, one to each owner in their order. The last owners get none if there

@@ -43,7 +43,7 @@ pub async fn give_dpu_addresses(
         let given: Vec<_> = free.into_iter().zip(lacking.iter().map(MachineId::as_str)).collect();
         tx.claim_numbers(NumberPool::Asn, &given, now).await?;
         if given.len() < lacking.len() {
-            let holdings = tx.numbers_held(NumberPool::Asn).await?;
+            let holdings = tx.numbers_in_use(NumberPool::Asn).await?;
             warn_of(&lacking, given.len(), &used_up(NumberPool::Asn, &routed.asns, holdings));
         }
     }

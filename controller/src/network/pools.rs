@@ -34,7 +34,7 @@ pub(super) async fn next_number(
     let free = free_numbers(tx, pool, range, also_taken.len() + 1).await?;
     match free.into_iter().find(|number| !also_taken.contains(number)) {
         Some(number) => Ok(number),
-        None => Err(used_up(pool, range, tx.numbers_held(pool).await?)),
+        None => Err(used_up(pool, range, tx.numbers_in_use(pool).await?)),
     }
 }
 

@@ -3,11 +3,12 @@
 
 use proto::forge;
 
-use super::{vpc::renew_networks, vpc_holders::instances_in};
+use super::vpc::renew_networks;
 use crate::{
     Timestamp,
     store::{
-        Instance, SecurityGroup, SecurityRule, StoreError, TrafficAction, TrafficDirection, TrafficProtocol, Tx, Vpc,
+        Instance, SecurityGroup, SecurityRule, StoreError, TrafficAction, TrafficDirection, TrafficProtocol, Tx, Used,
+        Vpc,
     },
 };
 
@@ -133,7 +134,7 @@ pub async fn put_security_group(
     }
     group.version = known.version.next(now.micros());
     tx.store_security_group(&group, known.version).await?;
-    let mut instances = with_own_group(tx, &group.name).await?;
+    let mut instances = tx.instances_using(Used::Group(&group.name)).await?;
     for vpc in tx.vpcs_with_group(&group.name).await? {
         instances.extend(with_group_of(tx, &vpc).await?);
     }
@@ -169,22 +170,15 @@ pub async fn delete_security_group(tx: &mut Tx, name: &str) -> Result<(), Securi
     if let Some(vpc) = tx.vpcs_with_group(name).await?.first() {
         return Err(in_use(format!("VPC `{}`", vpc.name)));
     }
-    if let Some(instance) = with_own_group(tx, name).await?.first() {
+    if let Some(instance) = tx.instances_using(Used::Group(name)).await?.first() {
         return Err(in_use(format!("instance {}", instance.id)));
     }
     Ok(tx.remove_security_group(name).await?)
 }
 
-/// Instances that have a group instead of their VPCs' groups.
-async fn with_own_group(tx: &mut Tx, group: &str) -> Result<Vec<Instance>, StoreError> {
-    let mut instances = tx.instances_naming(group).await?;
-    instances.retain(|one| own_group(one) == Some(group));
-    Ok(instances)
-}
-
 /// Instances that the group of a VPC applies to.
 async fn with_group_of(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Instance>, StoreError> {
-    let mut instances = instances_in(tx, vpc).await?;
+    let mut instances = tx.instances_using(Used::Vpc(vpc.id)).await?;
     instances.retain(|one| own_group(one).is_none() && one.interfaces.iter().any(|has| has.vpc == vpc.id));
     Ok(instances)
 }

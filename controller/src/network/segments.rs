@@ -8,11 +8,11 @@ use super::{
     link::Attachment,
     pools::next_number,
     vpc::{check_free, renew_networks},
-    vpc_holders::{hold, holder, instances_in},
+    vpc_holders::{hold, holder},
 };
 use crate::{
     Timestamp, VpcPrefixId,
-    store::{NumberPool, StoreError, Tx, Vpc, VpcPrefix},
+    store::{NumberPool, StoreError, Tx, Used, Vpc, VpcPrefix},
 };
 
 /// Adds a segment with one prefix, or with an IPv4 and an IPv6 prefix.
@@ -76,7 +76,7 @@ async fn with_peers(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Vpc>, StoreError> {
 async fn renew(tx: &mut Tx, vpcs: &[Vpc], cause: &str, now: Timestamp) -> Result<(), StoreError> {
     let mut instances = Vec::new();
     for vpc in vpcs {
-        instances.extend(instances_in(tx, vpc).await?);
+        instances.extend(tx.instances_using(Used::Vpc(vpc.id)).await?);
     }
     renew_networks(tx, now, instances, cause).await
 }

@@ -9,11 +9,11 @@ use super::{
     addresses::overlap,
     pools::{PoolError, next_number},
     settings::EXPOSED,
-    vpc_holders::{check_unused, hold, instances_in},
+    vpc_holders::{check_unused, hold},
 };
 use crate::{
     Timestamp, VpcId, VpcPrefixId,
-    store::{Instance, NumberPool, StoreError, Tx, Virtualization, Vpc, VpcPrefix},
+    store::{Instance, NumberPool, StoreError, Tx, Used, Virtualization, Vpc, VpcPrefix},
 };
 
 /// Why a VPC cannot be created, peered or deleted.
@@ -162,8 +162,8 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
             hold(tx, other, one).await?;
         }
     }
-    let mut instances = instances_in(tx, one).await?;
-    instances.extend(instances_in(tx, other).await?);
+    let mut instances = tx.instances_using(Used::Vpc(one.id)).await?;
+    instances.extend(tx.instances_using(Used::Vpc(other.id)).await?);
     instances.retain(|instance| instance.interfaces.iter().any(|has| [one.id, other.id].contains(&has.vpc)));
     let cause = if peered { "VPCs were peered" } else { "a peering of VPCs ended" };
     Ok(renew_networks(tx, now, instances, cause).await?)
@@ -253,13 +253,10 @@ fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError
 
 /// What is in use within a prefix, for people: another VPC's prefix, or an address of a deleted VPC.
 async fn overlaps_with(tx: &mut Tx, prefix: IpNet) -> Result<Option<String>, StoreError> {
-    if tx.overlaps_vpc(prefix).await? {
-        let vpcs = tx.vpcs().await?;
-        let mut nets =
-            vpcs.iter().flat_map(|vpc| vpc.prefixes.iter().flat_map(VpcPrefix::nets).map(move |net| (vpc, net)));
-        if let Some((vpc, net)) = nets.find(|(_, net)| overlap(net, &prefix)) {
-            return Ok(Some(format!("prefix {net} of VPC `{}`", vpc.name)));
-        }
+    if let Some(vpc) = tx.overlapping_vpc(prefix).await?
+        && let Some(net) = vpc.prefixes.iter().flat_map(VpcPrefix::nets).find(|net| overlap(net, &prefix))
+    {
+        return Ok(Some(format!("prefix {net} of VPC `{}`", vpc.name)));
     }
     let Some(address) = tx.next_address_in_use(prefix, prefix.network()).await? else { return Ok(None) };
     let held = tx.address(address).await?;

@@ -2,7 +2,7 @@
 //! deleted by force, until an operator releases its addresses, and the DPUs of instances in a former peer, until they
 //! have confirmed the end of the peering.
 
-use std::{collections::HashSet, net::IpAddr};
+use std::net::IpAddr;
 
 use ipnet::IpNet;
 
@@ -46,20 +46,9 @@ impl AddressesIn {
 /// The instance that owns an address, unless the site forgot it.
 async fn instance_of(tx: &mut Tx, owner: &str) -> Result<Option<Instance>, StoreError> {
     match owner.parse() {
-        Ok(id) => tx.instance(id).await,
+        Ok(id) => tx.remembered_instance(id).await,
         Err(_) => Ok(None),
     }
-}
-
-/// Instances with a current, former or future interface in the VPC.
-pub(super) async fn instances_in(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Instance>, StoreError> {
-    let (mut addresses, mut owners, mut instances) = (AddressesIn::of(vpc), HashSet::new(), Vec::new());
-    while let Some(held) = addresses.next(tx).await? {
-        if owners.insert(held.owner.clone()) {
-            instances.extend(instance_of(tx, &held.owner).await?);
-        }
-    }
-    Ok(instances)
 }
 
 /// Records that everything in `vpc` holds `held`, until its DPUs run their desired versions.

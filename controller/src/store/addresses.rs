@@ -158,6 +158,18 @@ impl Tx {
         sorted(&rows)
     }
 
+    /// Addresses of forgotten owners, which are few.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub(crate) async fn forgotten_addresses(&mut self) -> Result<Vec<Address>> {
+        let rows = sqlx::query("SELECT * FROM addresses WHERE forgotten_at IS NOT NULL")
+            .fetch_all(&mut *self.inner)
+            .await
+            .map_err(failed("listing addresses"))?;
+        sorted(&rows)
+    }
+
     /// An address, if it is in use.
     ///
     /// # Errors

@@ -14,7 +14,7 @@ use std::{
 use ipnet::IpNet;
 use rangemap::RangeInclusiveSet;
 
-use super::{NumberPool, Result, Tx, error::failed, row::Row};
+use super::{Holdings, NumberPool, Result, Tx, error::failed, row::Row};
 
 /// Ranges in use; `None` until somebody needs to know.
 #[derive(Debug, Default)]
@@ -106,6 +106,13 @@ fn next_free(ranges: &Ranges, space: Space, first: u128) -> Option<u128> {
         Some(used) => used.end().checked_add(1),
         None => Some(first),
     }
+}
+
+/// How many within a range are in use.
+fn count(ranges: &Ranges, space: Space, within: &RangeInclusive<u128>) -> u64 {
+    let used = ranges.get(&space).into_iter().flat_map(|space| space.overlapping(within));
+    let all: u128 = used.map(|used| used.end().min(within.end()) - used.start().max(within.start()) + 1).sum();
+    u64::try_from(all).unwrap_or(u64::MAX)
 }
 
 /// What writers have changed.
@@ -231,13 +238,37 @@ impl Tx {
         Ok(next.await?.and_then(|bits| address_of(ipv6, bits)))
     }
 
-    /// Whether a prefix shares addresses with one of a VPC.
+    /// The lowest address of a prefix that is in one of a VPC.
+    pub(super) async fn first_in_vpc(&mut self, prefix: IpNet) -> Result<Option<IpAddr>> {
+        let Item { space, range } = prefix.into();
+        let first = self.with_ranges(|ranges| Some(*ranges.get(&space)?.overlapping(&range).next()?.start())).await?;
+        Ok(first.and_then(|first| address_of(prefix.addr().is_ipv6(), first.max(*range.start()))))
+    }
+
+    /// How many addresses of a prefix are assigned. For writers.
     ///
     /// # Errors
     /// If the database fails.
-    pub(crate) async fn overlaps_vpc(&mut self, prefix: IpNet) -> Result<bool> {
-        let Item { space, range } = prefix.into();
-        self.with_ranges(|ranges| ranges.get(&space).is_some_and(|space| space.overlaps(&range))).await
+    pub(crate) async fn addresses_in_use(&mut self, prefix: IpNet) -> Result<Holdings> {
+        let (ipv6, first, last) = (prefix.addr().is_ipv6(), bits(prefix.network()), bits(prefix.broadcast()));
+        let held = self.with_ranges(|ranges| {
+            // A prefix of one address has either an odd or an even one.
+            let kinds = [false, true].into_iter().filter(|odd| first < last || (first & 1 == 1) == *odd);
+            kinds.map(|odd| count(ranges, Space::Addresses { ipv6, odd }, &(first >> 1..=last >> 1))).sum()
+        });
+        let held = held.await?;
+        let forgotten = self.forgotten_addresses().await?.iter().filter(|one| prefix.contains(&one.address)).count();
+        Ok(Holdings { held, forgotten: forgotten as u64 })
+    }
+
+    /// The same for the numbers of a pool.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub(crate) async fn numbers_in_use(&mut self, pool: NumberPool) -> Result<Holdings> {
+        let held = self.with_ranges(|ranges| count(ranges, Space::Numbers(pool), &(0..=u32::MAX.into()))).await?;
+        let forgotten = self.count_pools(true).await?.get(&pool.into()).copied().unwrap_or_default();
+        Ok(Holdings { held, forgotten })
     }
 
     async fn with_ranges<T>(&mut self, read: impl FnOnce(&Ranges) -> T) -> Result<T> {

@@ -246,21 +246,6 @@ impl Tx {
         rows.iter().map(|row| read_instance(&Row(row))).collect()
     }
 
-    /// Instances whose config names this security group or extension service, and perhaps others, oldest first.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub(crate) async fn instances_naming(&mut self, name: &str) -> Result<Vec<Instance>> {
-        // Both databases have `REPLACE`, and it needs no escapes.
-        let rows =
-            sqlx::query("SELECT * FROM instances WHERE REPLACE(config, $1, '') <> config ORDER BY created_at, id")
-                .bind(to_json("config", &name)?)
-                .fetch_all(&mut *self.inner)
-                .await
-                .map_err(failed("listing instances"))?;
-        rows.iter().map(|row| read_instance(&Row(row))).collect()
-    }
-
     /// Stores a changed instance: config, metadata, versions, interfaces, network update, deletion and phone-home time.
     ///
     /// # Errors

@@ -12,7 +12,7 @@ use std::{
 use ahash::HashMap;
 use proto::MachineId;
 
-use super::{Dpu, Event, EventKind, HostRecord, SiteStats};
+use super::{Dpu, Event, EventKind, HostRecord, SiteStats, instance_users::InstanceUsers};
 use crate::{InstanceId, Timestamp};
 
 #[derive(Debug, Default)]
@@ -24,6 +24,7 @@ pub(super) struct KnownHosts {
     pub(super) polls: HashMap<MachineId, AtomicU64>,
     /// The host of each instance.
     pub(super) instances: HashMap<InstanceId, MachineId>,
+    pub(super) users: InstanceUsers,
     /// The host of each name and address that only one machine may have, by their hash, which takes less memory.
     unique: HashMap<u64, MachineId>,
     /// Without what has to be counted among `dpus`.
@@ -61,6 +62,8 @@ impl KnownHosts {
             }
         }
         self.replace_unique(host, former.as_deref(), record.as_deref());
+        let [before, after] = [&former, &record].map(|record| record.as_ref()?.instance.as_ref());
+        self.users.replace(host, before, after);
         let Some(record) = record else {
             self.polls.remove(host);
             return;
@@ -127,7 +130,7 @@ impl KnownHosts {
     }
 }
 
-fn hash_of(unique: impl Hash) -> u64 {
+pub(super) fn hash_of(unique: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     unique.hash(&mut hasher);
     hasher.finish()

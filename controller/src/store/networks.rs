@@ -17,7 +17,7 @@ impl Networks {
     pub(super) fn replace(
         &mut self,
         vpcs: Vec<(VpcId, Option<Vpc>)>,
-        groups: Option<Vec<SecurityGroup>>,
+        groups: Vec<(String, Option<SecurityGroup>)>,
         revision: u64,
     ) {
         for (id, vpc) in vpcs {
@@ -29,12 +29,11 @@ impl Networks {
                 self.vpcs.insert(id, (vpc, revision));
             }
         }
-        if let Some(groups) = groups {
-            let mut former = std::mem::take(&mut self.groups);
-            for group in groups {
-                let same = former.remove(&group.name).filter(|(former, _)| *former == group);
-                self.groups.insert(group.name.clone(), same.unwrap_or((group, revision)));
-            }
+        for (name, group) in groups {
+            match group {
+                Some(group) => self.groups.insert(name, (group, revision)),
+                None => self.groups.remove(&name),
+            };
         }
     }
 

@@ -103,7 +103,7 @@ impl Tx {
     /// Adds the rest to that, once: security groups, counts of pools, and the times of reports.
     pub(super) async fn complete(&mut self, cache: &SiteCache) -> Result<()> {
         let rest = SiteUpdate {
-            groups: Some(self.security_groups().await?),
+            groups: self.security_groups().await?.into_iter().map(|group| (group.name.clone(), Some(group))).collect(),
             held: self.count_pools(false).await?.into_iter().map(|(pool, held)| (pool, held.cast_signed())).collect(),
             forgotten: Some(self.count_pools(true).await?),
             ..SiteUpdate::default()
@@ -118,7 +118,7 @@ impl Tx {
         let hosts = self.changed_hosts(&cache).await?;
         let vpcs = std::mem::take(&mut self.touched.vpcs);
         let vpcs = self.stored_vpcs(vpcs).await?;
-        let groups = if self.touched.groups { Some(self.security_groups().await?) } else { None };
+        let groups = self.changed_groups().await?;
         let forgotten = if self.touched.forgotten { Some(self.count_pools(true).await?) } else { None };
         let changed = SiteUpdate { hosts, vpcs, groups, held: std::mem::take(&mut self.touched.held), forgotten };
         #[cfg(debug_assertions)]

@@ -105,7 +105,7 @@ impl Tx {
         .bind(i64::from(group.stateful_egress))
         .bind(to_json("rules", &group.rules)?)
         .bind(micros(group.created_at))
-        .execute(self.changing_groups())
+        .execute(self.changing_group(&group.name))
         .await
         .map_err(|error| {
             if is_taken(&error) {
@@ -130,7 +130,7 @@ impl Tx {
         .bind(to_json("rules", &group.rules)?)
         .bind(&group.name)
         .bind(read.to_string())
-        .execute(self.changing_groups())
+        .execute(self.changing_group(&group.name))
         .await
         .map_err(failed("storing a security group"))?;
         if done.rows_affected() == 0 { Err(StoreError::conflict("security group", &group.name)) } else { Ok(()) }
@@ -161,6 +161,16 @@ impl Tx {
         row.as_ref().map(|row| read_group(&Row(row))).transpose()
     }
 
+    /// The groups that this transaction has changed; `None` for those that it has removed.
+    pub(super) async fn changed_groups(&mut self) -> Result<Vec<(String, Option<SecurityGroup>)>> {
+        let mut groups = Vec::new();
+        for name in std::mem::take(&mut self.touched.groups) {
+            let group = self.security_group(&name).await?;
+            groups.push((name, group));
+        }
+        Ok(groups)
+    }
+
     /// Removes a security group. The caller ensures that nothing uses it.
     ///
     /// # Errors
@@ -168,7 +178,7 @@ impl Tx {
     pub async fn remove_security_group(&mut self, name: &str) -> Result<()> {
         let done = sqlx::query("DELETE FROM security_groups WHERE name = $1")
             .bind(name)
-            .execute(self.changing_groups())
+            .execute(self.changing_group(name))
             .await
             .map_err(failed("removing a security group"))?;
         if done.rows_affected() == 0 { Err(StoreError::missing("security group", name)) } else { Ok(()) }

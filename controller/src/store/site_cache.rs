@@ -17,7 +17,7 @@ use std::{
 use proto::MachineId;
 
 use super::{
-    HostRecord, MachineAddress, Networks, PoolId, Result, SecurityGroup, SiteStats, StoreError, Vpc,
+    HostRecord, MachineAddress, Networks, PoolId, Result, SecurityGroup, SiteStats, StoreError, Used, Vpc,
     known_hosts::KnownHosts,
 };
 use crate::{InstanceId, Timestamp, VpcId};
@@ -46,8 +46,8 @@ pub(super) struct SiteUpdate {
     pub(super) hosts: Vec<(MachineId, Option<Arc<HostRecord>>)>,
     /// `None` for VPCs that are deleted.
     pub(super) vpcs: Vec<(VpcId, Option<Vpc>)>,
-    /// All security groups, if one has changed.
-    pub(super) groups: Option<Vec<SecurityGroup>>,
+    /// `None` for security groups that are deleted.
+    pub(super) groups: Vec<(String, Option<SecurityGroup>)>,
     /// How many more addresses and numbers are in use.
     pub(super) held: Vec<(PoolId, i64)>,
     /// How many belong to forgotten owners, if that has changed.
@@ -81,7 +81,7 @@ impl SiteCache {
     /// Replaces what has changed. Called in the order of the commits.
     pub(super) fn publish(&self, changed: SiteUpdate, now: Timestamp) {
         let revision = self.revision.fetch_add(1, Ordering::Relaxed);
-        if !changed.vpcs.is_empty() || changed.groups.is_some() {
+        if !changed.vpcs.is_empty() || !changed.groups.is_empty() {
             self.networks.write().unwrap_or_else(PoisonError::into_inner).replace(
                 changed.vpcs,
                 changed.groups,
@@ -194,6 +194,12 @@ impl SiteCache {
     /// The host of an instance.
     pub(crate) fn host_of_instance(&self, id: InstanceId) -> Option<MachineId> {
         self.read().instances.get(&id).cloned()
+    }
+
+    /// The records of the hosts whose instances use something, and perhaps of others.
+    pub(super) fn hosts_using(&self, used: Used<'_>) -> Vec<Arc<HostRecord>> {
+        let known = self.read();
+        known.users.of(used).filter_map(|host| known.records.get(host).cloned()).collect()
     }
 
     /// The counts of the site, with the DPUs that have reported since then.

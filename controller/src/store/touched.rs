@@ -36,8 +36,8 @@ pub(super) struct Touched {
     /// Hosts, or DPUs in place of their host.
     pub(super) machines: BTreeMap<MachineId, Parts>,
     pub(super) vpcs: BTreeSet<VpcId>,
-    /// Whether security groups have changed.
-    pub(super) groups: bool,
+    /// Names of security groups.
+    pub(super) groups: BTreeSet<String>,
     /// How many more addresses and numbers are in use.
     pub(super) held: Vec<(PoolId, i64)>,
     /// Whether addresses or numbers of forgotten owners have changed.
@@ -48,7 +48,7 @@ impl Touched {
     pub(super) fn append(&mut self, mut other: Self) {
         other.machines.into_iter().for_each(|(machine, parts)| self.add(machine, parts));
         self.vpcs.append(&mut other.vpcs);
-        self.groups |= other.groups;
+        self.groups.append(&mut other.groups);
         self.held.append(&mut other.held);
         self.forgotten |= other.forgotten;
     }
@@ -120,9 +120,9 @@ impl Tx {
         &mut self.inner
     }
 
-    /// The same for security groups.
-    pub(super) fn changing_groups(&mut self) -> &mut SharedTransaction {
-        self.touched.groups = true;
+    /// The same for a security group.
+    pub(super) fn changing_group(&mut self, name: &str) -> &mut SharedTransaction {
+        self.touched.groups.insert(name.to_owned());
         &mut self.inner
     }
 }

@@ -1,6 +1,9 @@
-//! Adds and removes single prefixes and segments of VPCs.
+//! Adds, finds and removes single prefixes and segments of VPCs.
 
-use super::{NumberPool, Result, Tx, VpcPrefix, vpcs::taken_or_failed};
+use ipnet::IpNet;
+use sqlx::AssertSqlSafe;
+
+use super::{NumberPool, Result, Tx, Vpc, VpcPrefix, error::failed, many::places, row::Row, vpcs::taken_or_failed};
 use crate::{Timestamp, VpcId};
 
 impl Tx {
@@ -22,6 +25,19 @@ impl Tx {
             self.claim_number(NumberPool::Vlan, vlan.into(), &id, now).await?;
         }
         Ok(())
+    }
+
+    /// The VPC with the lowest prefix that shares addresses with this one.
+    pub(crate) async fn overlapping_vpc(&mut self, prefix: IpNet) -> Result<Option<Vpc>> {
+        let Some(shared) = self.first_in_vpc(prefix).await? else { return Ok(None) };
+        // Prefixes are stored as texts, so each one that the address could be in is looked up.
+        let nets: Vec<IpNet> = std::iter::successors(Some(shared.into()), IpNet::supernet).collect();
+        let keys = places(1, nets.len());
+        let text = format!("SELECT vpc_id FROM vpc_prefixes WHERE prefix IN ({keys}) OR ipv6_prefix IN ({keys})");
+        let query = nets.iter().fold(sqlx::query(AssertSqlSafe(text)), |query, net| query.bind(net.to_string()));
+        let row = query.fetch_optional(&mut *self.inner).await.map_err(failed("reading VPC prefixes"))?;
+        let id = row.map(|row| Row(&row).parsed("vpc_id")).transpose()?;
+        Ok(self.vpcs_by_id(id.as_slice()).await?.pop())
     }
 
     /// Marks a segment as deleted. It keeps its prefixes and numbers.

@@ -58,8 +58,7 @@ impl SiteService {
         let fault = |_| Status::invalid_argument(format!("address: `{}` is no IP address", request.address));
         let wanted: IpAddr = request.address.parse().map_err(fault)?;
         let mut tx = self.store.write().await.map_err(from_store)?;
-        let held = tx.addresses().await.map_err(from_store)?.into_iter().find(|held| held.address == wanted);
-        let Some(held) = held else {
+        let Some(held) = tx.address(wanted).await.map_err(from_store)? else {
             return Err(Status::not_found(format!("nobody holds address {wanted}")));
         };
         if !tx.release_forgotten(wanted).await.map_err(from_store)? {

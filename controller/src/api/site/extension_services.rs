@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     ExtensionServiceId, Timestamp,
-    store::{ExtensionService, Instance, StoreError},
+    store::{ExtensionService, StoreError, Used},
 };
 
 /// Limit for a manifest in bytes: each instance with the service has a copy in memory.
@@ -57,8 +57,7 @@ impl SiteService {
         let found = tx.extension_service(&request.service).await.map_err(from_store)?.pop();
         let missing = || from_store(StoreError::missing("extension service", &request.service));
         let ExtensionService { id, name, .. } = found.ok_or_else(missing)?;
-        let has_it = |one: &Instance| one.services.iter().flat_map(|all| &all.wanted).any(|service| service.id == id);
-        if let Some(user) = tx.instances_naming(&id.to_string()).await.map_err(from_store)?.into_iter().find(has_it) {
+        if let Some(user) = tx.instances_using(Used::Service(id)).await.map_err(from_store)?.first() {
             return Err(Status::failed_precondition(format!(
                 "extension service `{name}` is used by instance {}",
                 user.id
