@@ -172,7 +172,8 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
 /// Who changes networks of the site, in the history of instances.
 pub(crate) const OPERATOR: &str = "an operator";
 
-/// Gives the networks of instances new versions, which their DPUs have to confirm.
+/// Gives the networks of instances new versions, which their DPUs have to confirm. All in the transaction of the change: in
+/// slices, a DPU could get the new content under a version that it has confirmed already.
 pub(super) async fn renew_networks(
     tx: &mut Tx,
     now: Timestamp,
@@ -182,13 +183,7 @@ pub(super) async fn renew_networks(
     // One with interfaces in several VPCs is found in each.
     instances.sort_by_key(|instance| instance.id);
     instances.dedup_by_key(|instance| instance.id);
-    for mut instance in instances {
-        let read = instance.desired_instance_version;
-        instance.desired_instance_version = read.next(now.micros());
-        tx.store_instance(&instance, instance.config_version, read).await?;
-        tx.note_instance(&instance, cause, OPERATOR, now).await?;
-    }
-    Ok(())
+    tx.renew_instances(instances, cause, OPERATOR, now).await
 }
 
 /// Deletes a VPC that no DPU uses, which releases its numbers and prefixes.

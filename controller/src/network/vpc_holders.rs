@@ -2,12 +2,12 @@
 //! deleted by force, until an operator releases its addresses, and the DPUs of instances in a former peer, until they
 //! have confirmed the end of the peering.
 
-use std::net::IpAddr;
+use std::{collections::BTreeSet, net::IpAddr};
 
 use ipnet::IpNet;
 
 use super::{VpcError, addresses::after, first_unconverged};
-use crate::store::{Address, HostRecord, Instance, StoreError, Tx, UpdateStage, Vpc, VpcPrefix};
+use crate::store::{Address, HostRecord, Instance, StoreError, Tx, UpdateStage, Used, Vpc, VpcPrefix};
 
 /// Goes through the addresses in a VPC that somebody has, from the lowest on.
 struct AddressesIn {
@@ -53,11 +53,11 @@ async fn instance_of(tx: &mut Tx, owner: &str) -> Result<Option<Instance>, Store
 
 /// Records that everything in `vpc` holds `held`, until its DPUs run their desired versions.
 pub(super) async fn hold(tx: &mut Tx, vpc: &Vpc, held: &Vpc) -> Result<(), StoreError> {
-    let mut addresses = AddressesIn::of(vpc);
-    while let Some(address) = addresses.next(tx).await? {
-        tx.add_vpc_holder(held.id, &address.owner).await?;
-    }
-    Ok(())
+    let instances = tx.instances_using(Used::Vpc(vpc.id)).await?;
+    let mut owners: BTreeSet<String> = instances.iter().map(|instance| instance.id.to_string()).collect();
+    let is_in_vpc = |one: &Address| vpc.prefixes.iter().flat_map(VpcPrefix::nets).any(|net| net.contains(&one.address));
+    owners.extend(tx.forgotten_addresses().await?.into_iter().filter(is_in_vpc).map(|one| one.owner));
+    tx.add_vpc_holders(held.id, &owners).await
 }
 
 /// Refuses while a DPU may still use the VPC.

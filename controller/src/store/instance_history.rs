@@ -6,8 +6,8 @@ use proto::{ConfigVersion, MachineId, forge};
 use sqlx::AssertSqlSafe;
 
 use super::{
-    Instance, InstanceInterface, Result, Tx,
-    batch::BatchStatement,
+    Instance, InstanceInterface, Parts, Result, StoreError, Tx,
+    batch::{BatchRow, BatchStatement},
     error::failed,
     many::{CHUNK, places},
     row::{Row, micros, to_json},
@@ -60,6 +60,38 @@ static TRIM: BatchStatement = BatchStatement {
     refusal: None,
 };
 
+static RENEW: BatchStatement = BatchStatement {
+    text: "UPDATE instances SET network_version = column3 FROM $rows WHERE host_id = column1 AND network_version = column2",
+    doing: "giving instances new versions",
+    refusal: Some(|host| StoreError::conflict("instance on host", host)),
+};
+
+/// The author of the present call, or else this one.
+fn named(author: &str) -> String {
+    super::author().map_or_else(|| author.to_owned(), |caller| caller.name)
+}
+
+fn entry(
+    statement: &'static BatchStatement,
+    instance: &Instance,
+    cause: &str,
+    author: &str,
+    now: Timestamp,
+) -> Result<BatchRow> {
+    let config = forge::InstanceConfig { os: None, ..instance.config.clone() };
+    let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
+    Ok(statement
+        .row(&instance.host)
+        .text(instance.id)
+        .int(micros(now))
+        .text(cause)
+        .text(author)
+        .text(instance.config_version)
+        .text(instance.desired_instance_version)
+        .text(to_json("config", &config)?)
+        .text(addresses.map(|address| address.to_string()).collect::<Vec<_>>().join(" ")))
+}
+
 impl Tx {
     /// Adds an entry to the history of an instance as it is now. `author` counts if the call has none by name.
     ///
@@ -72,20 +104,31 @@ impl Tx {
         author: &str,
         now: Timestamp,
     ) -> Result<()> {
-        let config = forge::InstanceConfig { os: None, ..instance.config.clone() };
-        let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
-        let entry = ADD
-            .row(&instance.host)
-            .text(instance.id)
-            .int(micros(now))
-            .text(cause)
-            .text(super::author().map_or_else(|| author.to_owned(), |caller| caller.name))
-            .text(instance.config_version)
-            .text(instance.desired_instance_version)
-            .text(to_json("config", &config)?)
-            .text(addresses.map(|address| address.to_string()).collect::<Vec<_>>().join(" "));
-        self.inner.write(entry).await?;
+        self.inner.write(entry(&ADD, instance, cause, &named(author), now)?).await?;
         self.inner.write(TRIM.row(&instance.host).int(KEPT)).await
+    }
+
+    /// Gives the networks of different instances their next versions, each with an entry as from [`Tx::note_instance`].
+    ///
+    /// # Errors
+    /// [`StoreError::Conflict`] if one no longer has the version that was read.
+    pub(crate) async fn renew_instances(
+        &mut self,
+        instances: Vec<Instance>,
+        cause: &str,
+        author: &str,
+        now: Timestamp,
+    ) -> Result<()> {
+        let (author, mut rows) = (named(author), Vec::new());
+        for mut instance in instances {
+            let read = instance.desired_instance_version;
+            instance.desired_instance_version = read.next(now.micros());
+            self.changing_only(&instance.host, Parts::INSTANCE);
+            rows.push(RENEW.row(&instance.host).text(read).text(instance.desired_instance_version));
+            rows.push(entry(&ADD, &instance, cause, &author, now)?);
+            rows.push(TRIM.row(&instance.host).int(KEPT));
+        }
+        self.inner.write_all(&rows).await
     }
 
     /// The history of an instance, which may be gone, newest first.

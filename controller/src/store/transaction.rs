@@ -84,6 +84,14 @@ impl SharedTransaction {
         done
     }
 
+    /// Writes many rows of the present writer now, with few statements. No two of one statement may have the same key.
+    pub(super) async fn write_all(&mut self, rows: &[BatchRow]) -> Result<()> {
+        self.catch_up().await?;
+        let done = write_together(&mut self.connection, rows.iter().collect()).await;
+        self.has_failed |= done.is_err();
+        done
+    }
+
     /// Writes all that waits, so that the present writer can run statements.
     pub(super) async fn catch_up(&mut self) -> Result<()> {
         if let WriteState::Writing = self.state {

@@ -12,6 +12,7 @@ use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use super::{
     NumberPool, Result, StoreError, Tx,
+    batch::BatchStatement,
     error::{failed, is_taken},
     many::{CHUNK, places},
     row::{Row, micros},
@@ -105,6 +106,12 @@ impl VpcPrefix {
         [self.prefix].into_iter().chain(self.ipv6)
     }
 }
+
+static ADD_HOLDER: BatchStatement = BatchStatement {
+    text: "INSERT INTO vpc_holders (owner, vpc_id) SELECT * FROM $rows WHERE TRUE ON CONFLICT DO NOTHING",
+    doing: "recording who may use a VPC",
+    refusal: None,
+};
 
 impl Tx {
     /// Adds a VPC with its prefixes and their numbers.
@@ -297,19 +304,13 @@ impl Tx {
         if none { Err(StoreError::missing("VPC peering", format_args!("{one} and {other}"))) } else { Ok(()) }
     }
 
-    /// Records that the DPUs of an instance, which owns addresses, may use a VPC although none of its interfaces is in
-    /// it.
+    /// Records that the DPUs of instances, which own addresses, may use a VPC although none of their interfaces is in it.
     ///
     /// # Errors
     /// If the database fails.
-    pub async fn add_vpc_holder(&mut self, vpc: VpcId, owner: &str) -> Result<()> {
-        sqlx::query("INSERT INTO vpc_holders (vpc_id, owner) VALUES ($1, $2) ON CONFLICT DO NOTHING")
-            .bind(vpc.to_string())
-            .bind(owner)
-            .execute(&mut *self.inner)
-            .await
-            .map_err(failed("recording who may use a VPC"))?;
-        Ok(())
+    pub(crate) async fn add_vpc_holders(&mut self, vpc: VpcId, owners: &BTreeSet<String>) -> Result<()> {
+        let rows: Vec<_> = owners.iter().map(|owner| ADD_HOLDER.row(owner).text(vpc)).collect();
+        self.inner.write_all(&rows).await
     }
 
     /// Owners that were recorded as holders of a VPC.
