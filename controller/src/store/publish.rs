@@ -122,7 +122,12 @@ impl Tx {
         let forgotten = if self.touched.forgotten { Some(self.count_pools(true).await?) } else { None };
         let changed = SiteUpdate { hosts, vpcs, groups, held: std::mem::take(&mut self.touched.held), forgotten };
         #[cfg(debug_assertions)]
-        self.check_unchanged(&cache, &changed).await?;
+        {
+            // So that tests count what a release build does.
+            let load = self.inner.count_in(Arc::default());
+            self.check_unchanged(&cache, &changed).await?;
+            self.inner.count_in(load);
+        }
         Ok(changed)
     }
 

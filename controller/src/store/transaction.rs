@@ -63,6 +63,12 @@ impl SharedTransaction {
         self.has_failed
     }
 
+    /// Has statements counted there from now on. Returns where they were counted.
+    #[cfg(debug_assertions)]
+    pub(super) fn count_in(&mut self, load: Arc<DatabaseLoad>) -> Arc<DatabaseLoad> {
+        std::mem::replace(&mut self.connection.load, load)
+    }
+
     /// Lets the present writer's rows wait, until it runs a statement.
     pub(super) fn batch(&mut self) {
         self.own = Some(Vec::new());

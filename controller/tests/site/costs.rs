@@ -116,7 +116,7 @@ impl GrowingSite {
     }
 }
 
-fn large_site(hosts: usize) -> String {
+pub(crate) fn large_site(hosts: usize) -> String {
     let text = site_text(hosts).replace("10.180.62.0/24", "10.32.0.0/16").replace("10.180.60.0/24", "10.33.0.0/16");
     // Ports 80 and 443 of one address are one BMC.
     text.replace("first: 100, last: 199", "first: 100, last: 4000")

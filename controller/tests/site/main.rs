@@ -8,6 +8,7 @@ mod support;
 mod access;
 mod agents;
 mod costs;
+mod costs_of_changes;
 mod daemon;
 mod discovery_image;
 mod files;

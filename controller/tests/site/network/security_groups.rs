@@ -23,6 +23,7 @@ on_each_database!(
     a_changed_group_counts_only_once_the_dpus_have_confirmed_it,
     a_group_that_is_in_use_or_another_tenants_is_refused,
     only_dpus_whose_config_changed_get_it_again,
+    a_group_finds_users_that_are_not_committed_yet,
 );
 
 fn group(name: &str, port: u16) -> SecurityGroup {
@@ -177,6 +178,19 @@ async fn a_group_that_is_in_use_or_another_tenants_is_refused(database: &Databas
         put_security_group(&mut tx, SecurityGroup { tenant: "x".into(), ..group("web", 1) }, Timestamp::now());
     assert!(refusal.await.unwrap_err().to_string().contains("web"));
     delete_security_group(&mut tx, "theirs").await.unwrap();
+}
+
+async fn a_group_finds_users_that_are_not_committed_yet(database: &Database) {
+    let (site, _, id) = site_in_use(database).await;
+    put(&site, group("web", 443)).await;
+    for own in [Some("web"), None] {
+        let mut tx = site.store.write().await.unwrap();
+        let mut instance = tx.instance(id.value.parse().unwrap()).await.unwrap().unwrap();
+        instance.config.network_security_group_id = own.map(str::to_owned);
+        tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await.unwrap();
+        assert_eq!(delete_security_group(&mut tx, "web").await.is_err(), own.is_some());
+        tx.commit().await.unwrap();
+    }
 }
 
 #[tokio::test]

@@ -1,0 +1,182 @@
+//! What changes, refusals and lists cost does not grow with the site, and a change of many instances needs few statements.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use controller::{
+    DirtyHosts, ForgeService, Judge, ReconcileSettings, Reconciler, Redfish, RedfishSettings, RulePacks, RuleSettings,
+    SiteFile, SiteService, Timestamp, check_hosts,
+    store::{NewHost, Store},
+};
+use futures_util::FutureExt as _;
+use proto::{
+    forge::{self, forge_server::Forge as _},
+    site::{self, site_server::Site as _},
+};
+use tonic::{Code, Request};
+
+use crate::{
+    costs::large_site,
+    support::{Database, TENANT, TestSite, allocation, bare_site, dpu, healthy, host, interface, shipped_pack},
+};
+
+on_each_database! {
+    a_change_costs_the_same_once_the_site_has_grown,
+    a_large_vpc_is_changed_with_few_statements,
+}
+
+/// Statements, rows and decisions.
+type Cost = [u64; 3];
+
+/// A site whose hosts are decided only when a test says so, so that each count is exact.
+struct CountedSite {
+    site: TestSite,
+    operators: SiteService,
+    reconciler: Reconciler,
+}
+
+/// Nobody answers for their BMCs, so they have none.
+fn hosts(count: usize) -> Vec<NewHost> {
+    let file = SiteFile::parse("site.yaml", &large_site(count)).unwrap();
+    let new = check_hosts(&file.hosts, &"Ready".into()).unwrap().into_iter();
+    new.map(|host| NewHost { bmc: Default::default(), ..host }).collect()
+}
+
+impl CountedSite {
+    async fn start(database: &Database) -> Self {
+        let (store, dirty) = (Store::open(&database.url).await.unwrap(), DirtyHosts::default());
+        let (options, dir) = (Default::default(), Some(shipped_pack()));
+        let settings = RuleSettings { switches: bare_site(), options, dir, changed_share: 0.2, replace: false };
+        let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await.unwrap());
+        let bmc = Arc::new(Redfish::new(&RedfishSettings::default()).unwrap());
+        let settings = ReconcileSettings { site: bare_site(), ..ReconcileSettings::default() };
+        let reconciler = Reconciler::new(store.clone(), dirty.clone(), packs.rules().clone(), bmc, settings);
+        let judge = Judge::new(Arc::clone(packs.rules()), bare_site());
+        let network = Arc::new(SiteFile::parse("site.yaml", &large_site(0)).unwrap().network.unwrap());
+        let forge = ForgeService::new(store.clone(), Some(Arc::clone(&network)), judge, dirty.clone());
+        let operators = SiteService::new(store.clone(), Some(Arc::clone(&network)), packs, bare_site(), dirty.clone());
+        Self { site: TestSite { store, network, forge, dirty }, operators, reconciler }
+    }
+
+    /// Creates or changes a group.
+    async fn put_group(&self, name: &str, stateful_egress: bool) {
+        let (name, tenant_organization_id) = (name.to_owned(), TENANT.to_owned());
+        let group = site::SecurityGroup { name, tenant_organization_id, stateful_egress, ..Default::default() };
+        self.operators.put_security_group(Request::new(group)).await.unwrap();
+    }
+
+    /// The request for an instance on host `n` with a group of its own, in a VPC of its own that has no other address.
+    async fn prepare_instance(&self, n: usize) -> forge::InstanceAllocationRequest {
+        self.site.acknowledge_all(n).await;
+        let vpc = self.site.vpc(&format!("vpc-{n}"), &[&format!("10.64.{n}.0/30")]).await;
+        self.put_group(&format!("group-{n}"), false).await;
+        let mut request = allocation(n, vec![interface(&vpc.prefixes[0])]);
+        request.config.as_mut().unwrap().network_security_group_id = Some(format!("group-{n}"));
+        request
+    }
+
+    fn marked(&self) -> Vec<proto::MachineId> {
+        let marked = [self.site.dirty.take().now_or_never(), self.site.dirty.take_routine().now_or_never()];
+        marked.into_iter().flatten().flatten().collect()
+    }
+
+    fn used(&self) -> Cost {
+        let load = self.site.store.load();
+        [load.statements(), load.rows(), self.reconciler.counters().figures().decisions]
+    }
+
+    /// What a call costs, with one look at each host that it marks.
+    async fn cost<T>(&self, call: impl Future<Output = T>) -> Cost {
+        self.marked();
+        let before = self.used();
+        call.await;
+        for host in self.marked() {
+            self.reconciler.evaluate(&host).await.unwrap();
+        }
+        let after = self.used();
+        [0, 1, 2].map(|place| after[place] - before[place])
+    }
+
+    /// Grows the site to `size` hosts, of which each fifth from `first` on gets an instance. Then makes each kind of call
+    /// once, about the hosts after `first`.
+    async fn costs(&self, first: usize, size: usize) -> BTreeMap<&'static str, Cost> {
+        let (site, operators, all) = (&self.site, &self.operators, hosts(size + 1));
+        site.add(&all[..size]).await;
+        for n in (first..size).step_by(5) {
+            site.allocate(self.prepare_instance(n).await).await.unwrap();
+        }
+        let (rented, other) = (first + 1, first + 2);
+        let request = self.prepare_instance(rented).await;
+        site.acknowledge_all(other).await;
+        let mut costs = BTreeMap::new();
+        costs.insert("allocation", self.cost(async { site.allocate(request.clone()).await.unwrap() }).await);
+        let full = forge::InstanceAllocationRequest { machine_id: Some((&host(other)).into()), ..request };
+        let refused = async { assert_eq!(site.allocate(full).await.unwrap_err().code(), Code::ResourceExhausted) };
+        costs.insert("allocation in a full prefix", self.cost(refused).await);
+        let status = forge::DpuNetworkStatus { dpu_agent_version: Some("other".into()), ..healthy(&dpu(other, 0)) };
+        costs.insert("changed report", self.cost(async { site.report(status).await.unwrap() }).await);
+        costs.insert("changed group", self.cost(self.put_group(&format!("group-{rented}"), true)).await);
+        costs.insert("new host", self.cost(site.add(&all[size..])).await);
+        let overlap = async {
+            let (name, tenant_organization_id) = ("red".to_owned(), TENANT.to_owned());
+            let prefixes = vec![format!("10.64.{rented}.0/24")];
+            let request = site::CreateVpcRequest { name, tenant_organization_id, prefixes, ..Default::default() };
+            let refusal = operators.create_vpc(Request::new(request)).await.unwrap_err();
+            assert!(refusal.message().ends_with(&format!("of VPC `vpc-{rented}`")), "{refusal}");
+        };
+        costs.insert("overlapping VPC", self.cost(overlap).await);
+        let release = async {
+            let request = site::ReleaseAddressRequest { address: format!("10.64.{rented}.2") };
+            let refusal = operators.release_address(Request::new(request)).await.unwrap_err();
+            assert_eq!(refusal.code(), Code::FailedPrecondition);
+        };
+        costs.insert("release of an address", self.cost(release).await);
+        let lists = async {
+            operators.list_hosts(Request::new(Default::default())).await.unwrap();
+            operators.list_dpus(Request::new(Default::default())).await.unwrap();
+            operators.list_vpcs(Request::new(Default::default())).await.unwrap();
+            site.forge.find_instance_ids(Request::new(Default::default())).await.unwrap();
+        };
+        costs.insert("lists", self.cost(lists).await);
+        costs.insert("metrics", self.cost(async { site.store.stats(Timestamp::now()).await.unwrap() }).await);
+        costs
+    }
+}
+
+async fn a_change_costs_the_same_once_the_site_has_grown(database: &Database) {
+    let site = CountedSite::start(database).await;
+    let small = site.costs(1, 10).await;
+    let large = site.costs(21, 200).await;
+    assert_eq!(large, small, "statements, rows and decisions");
+    assert_eq!([large["lists"], large["metrics"]], [[0; 3]; 2]);
+    for change in ["allocation", "changed report", "changed group"] {
+        assert_eq!(large[change][2], 1, "decisions after: {change}");
+    }
+}
+
+async fn a_large_vpc_is_changed_with_few_statements(database: &Database) {
+    const INSTANCES: usize = 100;
+    let counted = CountedSite::start(database).await;
+    let site = &counted.site;
+    site.add(&hosts(INSTANCES)).await;
+    let blue = site.vpc("blue", &["10.64.0.0/16"]).await;
+    let red = site.vpc("red", &["10.65.0.0/16"]).await;
+    let request = |n| forge::InstanceAllocationRequest {
+        allow_unhealthy_machine: true,
+        ..allocation(n, vec![interface(&blue.prefixes[0])])
+    };
+    futures_util::future::join_all((1..=INSTANCES).map(|n| site.acknowledge_all(n))).await;
+    let all = forge::BatchInstanceAllocationRequest { instance_requests: (1..=INSTANCES).map(request).collect() };
+    site.forge.allocate_instances(Request::new(all)).await.unwrap();
+    for (peered, version) in [(true, 2), (false, 3)] {
+        let [before, ..] = counted.used();
+        site.peer("blue", "red", peered).await.unwrap();
+        let statements = counted.used()[0] - before;
+        assert!(statements < INSTANCES as u64 / 2, "{statements} statements");
+        let mut tx = site.store.read().await.unwrap();
+        for instance in tx.instances().await.unwrap() {
+            let newest = tx.instance_history(instance.id).await.unwrap().remove(0).desired_instance_version;
+            assert_eq!((newest, newest.number()), (instance.desired_instance_version, version));
+        }
+    }
+    assert_eq!(site.store.read().await.unwrap().vpc_holders(red.id).await.unwrap().len(), INSTANCES);
+}
