@@ -12,7 +12,7 @@ use super::{
     extension_services::{change_services, wanted_services},
     fields::{description, instance_id, invalid, machine_id, name, required_name},
     view,
-    wishes::{check_metadata_is_reached, check_wishes},
+    wishes::{check_interfaces_serve, check_wishes},
 };
 use crate::{
     InstanceId, Timestamp,
@@ -174,7 +174,7 @@ impl ForgeService {
             deletion_requested_at: None,
             phone_home_at: None,
         };
-        check_metadata_is_reached(&instance.config, &instance)?;
+        check_interfaces_serve(&instance.config, &instance, None)?;
         change_services(&mut instance, services, now);
         tx.add_instance(&instance).await.map_err(from_store)?;
         tx.note_instance(&instance, "created", &caller.to_string(), now).await.map_err(from_store)?;

@@ -57,6 +57,12 @@ impl ForgeService {
             tx.confirm().await.map_err(from_store)?;
             return Ok(host.quarantine);
         }
+        if wanted.is_some() && tx.host_record(id).await.map_err(from_store)?.dpu_positions().is_none() {
+            return Err(Status::failed_precondition(format!(
+                "host {} has no DPUs that could block its traffic: cut it off in the site's own network",
+                host.name
+            )));
+        }
         tx.set_host_network(id, host.desired_network_version, host.use_admin_network, wanted.as_ref(), now)
             .await
             .map_err(from_store)?;

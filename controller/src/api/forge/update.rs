@@ -11,7 +11,7 @@ use super::{
     fields::{instance_id, invalid, version},
     find::known_instance,
     view,
-    wishes::{check_metadata_is_reached, check_wishes},
+    wishes::{check_interfaces_serve, check_wishes},
 };
 use crate::{
     Timestamp,
@@ -54,6 +54,7 @@ impl ForgeService {
         let mut prefixes = requested_prefixes(network);
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
         let vpcs = tx.vpcs_of_prefixes(&prefixes).await.map_err(from_store)?;
+        let before = instance.clone();
         if instance.config.network.as_ref() != Some(network) {
             if instance.network_update.is_some() {
                 return refuse(format!("a network update of instance {id} is under way"));
@@ -68,7 +69,7 @@ impl ForgeService {
                     Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
             }
         }
-        check_metadata_is_reached(&config, &instance)?;
+        check_interfaces_serve(&config, &instance, Some(&before))?;
         if instance.config.dpu_extension_services != config.dpu_extension_services {
             let record = tx.host_record(&instance.host).await.map_err(from_store)?;
             change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);

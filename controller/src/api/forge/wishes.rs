@@ -36,19 +36,37 @@ pub(super) fn check_wishes(
     if faults.is_empty() { Ok(()) } else { Err(Status::invalid_argument(faults.join("; "))) }
 }
 
-/// Refuses wishes that need the metadata service if the host will have IPv6 only, and so cannot reach it.
-pub(super) fn check_metadata_is_reached(config: &forge::InstanceConfig, instance: &Instance) -> Result<(), Status> {
+/// Refuses wishes that the instance's interfaces cannot fulfil. Those that were not fulfilled `before` either stay: an earlier
+/// release accepted them.
+pub(super) fn check_interfaces_serve(
+    config: &forge::InstanceConfig,
+    instance: &Instance,
+    before: Option<&Instance>,
+) -> Result<(), Status> {
+    let former = before.map(|before| unserved(&before.config, before)).unwrap_or_default();
+    let lost = unserved(config, instance).into_iter().filter(|one| !former.contains(one));
+    let faults: Vec<String> = lost.map(|(wish, needs)| format!("config.{}: needs {needs}", wish.field)).collect();
+    if faults.is_empty() { Ok(()) } else { Err(Status::invalid_argument(faults.join("; "))) }
+}
+
+/// Wishes that the interfaces which an instance is to have cannot fulfil, each with what it needs.
+fn unserved(config: &forge::InstanceConfig, instance: &Instance) -> Vec<(Wish, &'static str)> {
     let update = instance.network_update.as_ref().filter(|update| update.stage == UpdateStage::Requested);
     let interfaces = update.map_or(&instance.interfaces, |update| &update.interfaces);
-    let mut physical = interfaces.iter().filter(|one| one.function == PortFunction::Physical).peekable();
-    if physical.peek().is_none() || physical.any(|one| one.address.is_ipv4()) {
-        return Ok(());
+    // Only there a DPU serves metadata.
+    if interfaces.iter().any(|one| one.function == PortFunction::Physical && one.address.is_ipv4()) {
+        return Vec::new();
     }
-    let needs_it =
-        |wish: &Wish| matches!(wish.by, Some(OthersFulfil::Ipxe | OthersFulfil::PhoneHome | OthersFulfil::UserData));
-    wishes(config).into_iter().find(needs_it).map_or(Ok(()), |wish| {
-        Err(Status::invalid_argument(format!("config.{}: needs a physical interface with IPv4", wish.field)))
-    })
+    let mut lost = wishes(config);
+    lost.retain(|wish| matches!(wish.by, Some(OthersFulfil::Ipxe | OthersFulfil::PhoneHome | OthersFulfil::UserData)));
+    if !interfaces.is_empty() {
+        return lost.into_iter().map(|wish| (wish, "a physical interface with IPv4")).collect();
+    }
+    let hostname = config.tenant.as_ref().map_or("", forge::TenantConfig::hostname);
+    let of_dpus = [("network_security_group_id", config.network_security_group_id()), ("tenant.hostname", hostname)];
+    let of_dpus = of_dpus.into_iter().filter(|(_, value)| !value.is_empty());
+    lost.extend(of_dpus.map(|(field, value)| Wish { field, value: value.into(), by: None }));
+    lost.into_iter().map(|wish| (wish, "a host with DPUs")).collect()
 }
 
 fn wishes(config: &forge::InstanceConfig) -> Vec<Wish> {

@@ -11,6 +11,7 @@ mod pools;
 mod refused_allocations;
 mod security_groups;
 mod segments;
+mod unserved_wishes;
 mod updates;
 mod vlans;
 mod vpc_holders;

@@ -26,7 +26,7 @@ on_each_database!(
     a_group_finds_users_that_are_not_committed_yet,
 );
 
-fn group(name: &str, port: u16) -> SecurityGroup {
+pub(super) fn group(name: &str, port: u16) -> SecurityGroup {
     SecurityGroup {
         name: name.into(),
         tenant: TENANT.into(),
@@ -48,7 +48,7 @@ fn group(name: &str, port: u16) -> SecurityGroup {
     }
 }
 
-async fn put(site: &TestSite, group: SecurityGroup) -> SecurityGroup {
+pub(super) async fn put(site: &TestSite, group: SecurityGroup) -> SecurityGroup {
     site.write(async |tx| put_security_group(tx, group, Timestamp::now()).await.unwrap()).await
 }
 

@@ -126,7 +126,7 @@ fn fields(message: &str) -> BTreeSet<String> {
 }
 
 /// Sets a field of a message; of a list, that of its first entry.
-fn set(message: &mut Value, path: &str, value: &Value) {
+pub(super) fn set(message: &mut Value, path: &str, value: &Value) {
     let mut place = message;
     let names: Vec<&str> = path.split('.').collect();
     for (depth, name) in names.iter().enumerate() {
