@@ -8,6 +8,7 @@ use super::{
     Finding, FindingId, Result, StoreError, Tx,
     error::failed,
     forgotten::Forgotten,
+    instance_history::DELETED,
     row::{Row, micros},
 };
 use crate::Timestamp;
@@ -18,12 +19,11 @@ const OF_A_MACHINE: [&str; 3] = [
     "DELETE FROM events WHERE machine_id = $1",
     "DELETE FROM findings WHERE machine_id = $1",
 ];
-const OF_A_HOST: [&str; 5] = [
+const OF_A_HOST: [&str; 4] = [
     "DELETE FROM requests WHERE host_id = $1",
     "DELETE FROM actions WHERE host_id = $1",
     "DELETE FROM history WHERE host_id = $1",
     "DELETE FROM instances WHERE host_id = $1",
-    "DELETE FROM instance_history WHERE host_id = $1",
 ];
 
 const DOING: &str = "forgetting a machine";
@@ -54,8 +54,9 @@ impl Tx {
         self.put_site_note(FORGOTTEN, id.as_str()).await
     }
 
-    /// Forgets a host with its DPUs, its instance, its reports and its history. All their addresses stay reserved, as
-    /// for [`Tx::forget_dpu`]. It stays deleted until [`Tx::restore_host`], even if it is in the site file.
+    /// Forgets a host with its DPUs, its instance, its reports and its history, except that of instances. All their
+    /// addresses stay reserved, as for [`Tx::forget_dpu`]. It stays deleted until [`Tx::restore_host`], even if it is in the
+    /// site file.
     ///
     /// # Errors
     /// [`StoreError::Missing`] if it is not known.
@@ -75,6 +76,7 @@ impl Tx {
         .await?;
         if let Some(instance) = instance {
             self.hold_of(&instance.id.to_string()).await?;
+            self.note_instance(&instance, DELETED, "an operator", Timestamp::now()).await?;
         }
         for dpu in self.dpus_of(id).await? {
             self.forget_dpu(&dpu.id).await?;

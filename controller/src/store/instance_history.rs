@@ -1,4 +1,5 @@
-//! What tenants asked of their instances, and what else changed those. It outlives the instance.
+//! What tenants asked of their instances, what else changed those, and what DPUs answered. It outlives the instance and its
+//! host.
 
 use std::net::IpAddr;
 
@@ -19,6 +20,8 @@ const KEPT: i64 = 100;
 
 /// The cause of an instance's last entry.
 pub(crate) const RELEASED: &str = "released";
+/// The same if its host was deleted by force.
+pub(super) const DELETED: &str = "deleted with its host";
 
 /// One entry of an instance's history.
 #[derive(Debug, Clone, PartialEq)]
@@ -59,6 +62,19 @@ static TRIM: BatchStatement = BatchStatement {
     doing: "trimming an instance's history",
     refusal: None,
 };
+
+/// As [`ADD`], once for each author and pair of versions: a DPU that wavers must not push the wishes out.
+static ANSWER: BatchStatement = BatchStatement {
+    text: "INSERT INTO instance_history \
+           (host_id, instance_id, at, cause, author, config_version, network_version, config, addresses, number) \
+           SELECT given.*, COALESCE((SELECT MAX(number) FROM instance_history WHERE host_id = column1), 0) + 1 \
+           FROM $rows WHERE NOT EXISTS (SELECT 1 FROM instance_history WHERE host_id = column1 \
+           AND author = column5 AND config_version = column6 AND network_version = column7)",
+    ..ADD
+};
+
+/// A statement of its own, so that it follows the answers in any batch.
+static TRIM_AFTER_ANSWER: BatchStatement = BatchStatement { ..TRIM };
 
 static RENEW: BatchStatement = BatchStatement {
     text: "UPDATE instances SET network_version = column3 FROM $rows WHERE host_id = column1 AND network_version = column2",
@@ -108,6 +124,21 @@ impl Tx {
         self.inner.write(TRIM.row(&instance.host).int(KEPT)).await
     }
 
+    /// Adds what DPUs have answered to the present versions of an instance, unless that author has answered to them.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub(crate) async fn note_answer(
+        &mut self,
+        instance: &Instance,
+        answer: &str,
+        author: &str,
+        now: Timestamp,
+    ) -> Result<()> {
+        self.inner.write(entry(&ANSWER, instance, answer, author, now)?).await?;
+        self.inner.write(TRIM_AFTER_ANSWER.row(&instance.host).int(KEPT)).await
+    }
+
     /// Gives the networks of different instances their next versions, each with an entry as from [`Tx::note_instance`].
     ///
     /// # Errors
@@ -144,7 +175,7 @@ impl Tx {
         rows.iter().map(Row).map(read).collect()
     }
 
-    /// The last entries of those of the instances that were released after `since`.
+    /// The last entries of those of the instances that were released or deleted after `since`.
     pub(crate) async fn released_instances(
         &mut self,
         ids: &[InstanceId],
@@ -152,10 +183,11 @@ impl Tx {
     ) -> Result<Vec<InstanceChange>> {
         let mut rows = Vec::new();
         for some in ids.chunks(CHUNK) {
-            let ids = places(3, some.len());
-            let text =
-                format!("SELECT * FROM instance_history WHERE cause = $1 AND at > $2 AND instance_id IN ({ids})");
-            let query = sqlx::query(AssertSqlSafe(text)).bind(RELEASED).bind(micros(since));
+            let ids = places(4, some.len());
+            let text = format!(
+                "SELECT * FROM instance_history WHERE cause IN ($1, $2) AND at > $3 AND instance_id IN ({ids})"
+            );
+            let query = sqlx::query(AssertSqlSafe(text)).bind(RELEASED).bind(DELETED).bind(micros(since));
             let query = some.iter().fold(query, |query, id| query.bind(id.to_string()));
             rows.extend(query.fetch_all(&mut *self.inner).await.map_err(failed("reading released instances"))?);
         }

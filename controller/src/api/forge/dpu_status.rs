@@ -9,6 +9,7 @@ use tonic::Status;
 use super::{
     ForgeService,
     answer::from_store,
+    dpu_answers::note_answer,
     extension_services::drop_ended_services,
     fields::{dpu_id, instance_id, invalid, version},
     held::{Runs, hold},
@@ -58,6 +59,7 @@ impl ForgeService {
         if let Some(held) = held {
             hold(&mut tx, dpu, &held).await.map_err(from_store)?;
         }
+        note_answer(&mut tx, record, &observation).await.map_err(from_store)?;
         tx.put_observation(&observation).await.map_err(from_store)?;
         tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report }).await.map_err(from_store)?;
         let services = record.instance.as_ref().and_then(|instance| instance.services.as_ref());

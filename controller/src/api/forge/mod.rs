@@ -2,6 +2,7 @@
 
 mod allocate;
 mod answer;
+mod dpu_answers;
 mod dpu_status;
 mod extension_services;
 mod fields;

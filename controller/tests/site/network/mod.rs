@@ -4,6 +4,7 @@ mod batches;
 mod documented;
 mod extension_services;
 mod free_addresses;
+mod history;
 mod instances;
 mod intercept;
 mod places;

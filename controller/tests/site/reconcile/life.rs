@@ -246,13 +246,15 @@ async fn an_instance_has_a_history_that_outlives_it() {
         lines,
         [
             "created by anybody: V1 V1",
+            "confirmed by its DPUs: V1 V1",
             "changed network by anybody: V2 V1",
             "the changed network takes effect by the rules: V2 V2",
+            "confirmed by its DPUs: V2 V2",
             "release requested by anybody: V2 V2",
             "released by the rules: V2 V2",
         ]
     );
-    assert_eq!([4, 2].map(|entry| history[entry].addresses.join(" ")), ["10.20.0.2", "10.20.0.2 10.20.1.2"]);
+    assert_eq!([6, 3].map(|entry| history[entry].addresses.join(" ")), ["10.20.0.2", "10.20.0.2 10.20.1.2"]);
     assert!(history[0].config.contains(&vpc.prefixes[0].id.to_string()), "{}", history[0].config);
     running.stop().await;
 }
