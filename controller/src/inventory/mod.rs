@@ -4,12 +4,13 @@ mod known;
 mod shared_addresses;
 
 use proto::MachineId;
+use rules::RuleSet;
 use tracing::info;
 
 use crate::{
     Timestamp,
     network::{SiteNetwork, give_dpu_addresses},
-    store::{Added, DpuNumbers, NewHost, Store, StoreError},
+    store::{Added, DpuNumbers, NewHost, SiteCache, Store, StoreError},
 };
 
 use known::{KnownMachines, ToDo};
@@ -45,7 +46,24 @@ pub async fn add_hosts(
     hosts: &[NewHost],
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
+    add_hosts_under(None, store, site, hosts, now).await
+}
+
+/// [`add_hosts`] while `rules` move the hosts.
+///
+/// # Errors
+/// Also as for [`check_dpus_in_time`].
+pub(crate) async fn add_hosts_under(
+    rules: Option<&RuleSet>,
+    store: &Store,
+    site: Option<&SiteNetwork>,
+    hosts: &[NewHost],
+    now: Timestamp,
+) -> Result<AddedHosts, StoreError> {
     let (mut tx, site_before) = store.write_alone().await?;
+    if let Some(rules) = rules {
+        hosts.iter().try_for_each(|new| check_dpus_in_time(rules, &site_before, new))?;
+    }
     let (same, hosts): (Vec<_>, Vec<_>) = hosts.iter().partition(|new| tx.is_described(new, &site_before));
     refuse_shared(&site_before, &hosts)?;
     let mut known = KnownMachines::new(site_before, &mut tx).await?;
@@ -83,6 +101,22 @@ pub async fn add_hosts(
     }
     tx.commit().await?;
     Ok(counts)
+}
+
+/// Refuses new DPUs of a host whose lifecycle is ending: the rules do not make up for steps that a DPU has missed.
+///
+/// # Errors
+/// [`StoreError::Leaving`].
+pub(crate) fn check_dpus_in_time(rules: &RuleSet, site: &SiteCache, new: &NewHost) -> Result<(), StoreError> {
+    let Some(known) = site.host(&new.id) else { return Ok(()) };
+    match new.dpus.iter().find(|dpu| known.dpu(&dpu.id).is_none()) {
+        Some(dpu) if rules.is_ending(&known.life.state) => Err(StoreError::Leaving {
+            dpu: dpu.name.clone(),
+            host: known.host.name.clone(),
+            state: known.life.state.to_string(),
+        }),
+        _ => Ok(()),
+    }
 }
 
 fn dpus_of(hosts: &[&NewHost]) -> Vec<MachineId> {

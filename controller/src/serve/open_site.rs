@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Catalogue, Config, DirtyHosts, RulePacks, RuleSettings, SiteFile, SpecFault, Timestamp, add_hosts, check_hosts,
-    inventory::give_missing_addresses,
+    inventory::{check_dpus_in_time, give_missing_addresses},
     network::{EXPOSED, SiteNetwork, adopt_settings},
     store::{LeaderLock, Networks, Patience, Replica, Store},
 };
@@ -146,7 +146,12 @@ async fn import_site_file(
         if !unknown_states.is_empty() {
             return Err(refuse(unknown_states));
         }
-        let hosts = without_deleted(store, hosts).await?;
+        let (mut hosts, known) = (without_deleted(store, hosts).await?, store.cached().await?);
+        // One such host must not keep the whole site from starting.
+        hosts.retain(|host| {
+            let checked = check_dpus_in_time(&rules, &known, host);
+            checked.inspect_err(|error| warn!(%error, "the site file's entry of this host is ignored")).is_ok()
+        });
         let counts = add_hosts(store, site, &hosts, now).await?;
         info!(added = counts.added, changed = counts.changed, unchanged = counts.unchanged, "site file was read");
     }

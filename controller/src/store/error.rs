@@ -47,6 +47,19 @@ pub enum StoreError {
         /// Who has it, with the field.
         owner: String,
     },
+    /// A DPU would join a host whose lifecycle is ending.
+    #[error(
+        "DPU {dpu} cannot be added: host {host} is in {state}, and the DPU would miss steps on the way out; add it after \
+         `sitectl host request {host} force_delete` and `sitectl host restore {host}`"
+    )]
+    Leaving {
+        /// Name of the DPU.
+        dpu: String,
+        /// Name of the host.
+        host: String,
+        /// State of the host.
+        state: String,
+    },
     /// A stored value cannot be read.
     #[error("stored {column} cannot be read: {fault}")]
     Unreadable {

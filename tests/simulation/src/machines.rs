@@ -43,8 +43,6 @@ pub(crate) struct Dpu {
     pub(crate) boots: u32,
     /// It has an image without an agent.
     pub(crate) is_plain: bool,
-    /// It was added while its host was being decommissioned. The rules do not make up for the steps that it has missed.
-    pub(crate) joined_late: bool,
     /// When its agent goes on.
     pub(crate) next_pass: Duration,
     pub(crate) pass_began: Duration,

@@ -70,7 +70,7 @@ impl Site {
         let Some(record) = self.truth.host(&self.hosts[at].id).cloned() else { return self.add_again(at).await };
         let state = record.life.state.as_str();
         let is_leaving = state.starts_with("Decommissioning");
-        // If the answer to adding them was lost, machines lack their logins until that is repeated.
+        // Machines lack their logins after a crash between deleting those and their rows.
         let has_logins =
             record.dpus.iter().map(|dpu| &dpu.bmc).chain([&record.host.bmc]).all(|bmc| !bmc.password.is_empty());
         let is_complete = has_logins && record.dpus.len() == self.specs[at].dpus.len();
@@ -80,9 +80,8 @@ impl Site {
             _ if is_leaving && record.life.outcome.reason.contains("an operator is needed") => {
                 self.ask_for(at, "force_delete").await
             }
-            _ if is_leaving && self.dpus.iter().any(|dpu| dpu.host == at && dpu.joined_late) => {
-                self.ask_for(at, "force_delete").await
-            }
+            // Its DPUs cannot be added any more.
+            _ if is_leaving && record.dpus.len() < self.specs[at].dpus.len() => self.ask_for(at, "force_delete").await,
             _ if !is_complete => self.add_again(at).await,
             _ if record.host.quarantine.is_some() => self.end_quarantine(at).await,
             _ => self.end_override(at).await,

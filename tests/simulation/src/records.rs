@@ -12,10 +12,6 @@ pub(crate) const DECOMMISSIONED: &str = "Decommissioning/Decommissioned";
 impl Site {
     /// Compares the hosts with what they were at the last look.
     pub(crate) async fn check_records(&mut self, before: &Truth) -> Result<()> {
-        for dpu in self.dpus.iter_mut().filter(|dpu| before.host_of_dpu(&dpu.id).is_none()) {
-            let record = self.truth.host_of_dpu(&dpu.id);
-            dpu.joined_late = record.is_some_and(|record| record.life.state.as_str().starts_with("Decommissioning"));
-        }
         for at in 0..self.hosts.len() {
             let host = &self.hosts[at];
             let boots = self.machines.with(&host.bmc, |machine| machine.boots);
@@ -98,7 +94,7 @@ impl Site {
             }
             (DECOMMISSIONED, _) => {
                 ensure!(host.disk.is_none(), "{name} is decommissioned with a tenant's data");
-                for bmc in dpus().filter(|dpu| !dpu.joined_late).map(|dpu| &dpu.bmc).chain([&host.bmc]) {
+                for bmc in dpus().map(|dpu| &dpu.bmc).chain([&host.bmc]) {
                     let machine = self.machines.with(bmc, |machine| machine.clone());
                     ensure!(machine.is_reset, "{name} is decommissioned, but {bmc} was not reset");
                     ensure!(*bmc == host.bmc || machine.is_plain, "{name} is decommissioned, but {bmc} has its image");

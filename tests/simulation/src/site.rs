@@ -122,7 +122,6 @@ impl Site {
                 ran: BTreeSet::new(),
                 boots: 0,
                 is_plain: false,
-                joined_late: false,
                 next_pass: Duration::ZERO,
                 pass_began: Duration::ZERO,
                 troubled_until: Duration::ZERO,

@@ -12,7 +12,8 @@ use super::{
     work,
 };
 use crate::{
-    Timestamp, act, add_hosts, check_hosts, facts,
+    Timestamp, act, check_hosts, facts,
+    inventory::add_hosts_under,
     store::{Action, ActionStatus, HostRecord},
 };
 
@@ -53,8 +54,9 @@ impl SiteService {
             }
         }
         drop(tx);
-        let counts =
-            add_hosts(&self.store, self.network.as_deref(), &hosts, Timestamp::now()).await.map_err(from_store)?;
+        let counts = add_hosts_under(Some(&rules), &self.store, self.network.as_deref(), &hosts, Timestamp::now())
+            .await
+            .map_err(from_store)?;
         self.dirty.mark_many(hosts.into_iter().map(|host| host.id));
         Ok(site::AddHostsResponse { added: counts.added, changed: counts.changed, unchanged: counts.unchanged })
     }

@@ -12,6 +12,7 @@ mod dead_bmc;
 mod dpu_firmware;
 mod firmware;
 mod handed_over;
+mod late_dpus;
 mod leaving;
 mod life;
 mod operators;
