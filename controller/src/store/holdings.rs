@@ -29,10 +29,11 @@ impl From<NumberPool> for PoolId {
 impl Tx {
     /// Counts the addresses and numbers in use, or only those of forgotten owners, which are few.
     pub(super) async fn count_pools(&mut self, only_forgotten: bool) -> Result<BTreeMap<PoolId, u64>> {
-        let only = if only_forgotten { "WHERE forgotten_at IS NOT NULL" } else { "" };
+        // Grouped by the column itself, SQLite would read all numbers in its order, and not only the forgotten ones.
+        let (only, pool) = if only_forgotten { ("WHERE forgotten_at IS NOT NULL", "pool || ''") } else { ("", "pool") };
         let count = format!(
             "SELECT pool, MIN(address) AS address, COUNT(*) AS held FROM addresses {only} GROUP BY pool, address LIKE '%:%' \
-             UNION ALL SELECT pool, NULL, COUNT(*) FROM pool_numbers {only} GROUP BY pool"
+             UNION ALL SELECT {pool}, NULL, COUNT(*) FROM pool_numbers {only} GROUP BY {pool}"
         );
         let rows = sqlx::query(sqlx::AssertSqlSafe(count)).fetch_all(&mut *self.inner).await;
         let read = |row: Row<'_>| {
