@@ -41,7 +41,7 @@ struct Known {
     /// Name of this process's first session with the lock. The database has it, too, until another controller leads.
     term: Option<Arc<str>>,
     /// Whether the lock was lost, and another controller may have led since.
-    is_in_doubt: bool,
+    is_unverified: bool,
 }
 
 #[derive(Debug, Default, Clone, Copy)]
@@ -64,7 +64,7 @@ impl Lead {
     pub fn is_held(&self) -> bool {
         let known = self.known();
         match known.right {
-            _ if known.is_in_doubt => false,
+            _ if known.is_unverified => false,
             Right::None => false,
             Right::Until(end) => Instant::now() < end,
             Right::Always => true,
@@ -86,7 +86,7 @@ impl Lead {
 
     /// The lock alone does not count until the term is resumed.
     pub(super) fn doubt(&self) {
-        self.known().is_in_doubt = true;
+        self.known().is_unverified = true;
     }
 
     pub(super) fn term(&self) -> Option<Arc<str>> {
@@ -139,7 +139,7 @@ impl Store {
         // A restored database lacks the last commits.
         self.forget_cache();
         self.in_use.forget();
-        self.lead.known().is_in_doubt = !is_own;
+        self.lead.known().is_unverified = !is_own;
         Ok(is_own)
     }
 
