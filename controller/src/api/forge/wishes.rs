@@ -62,6 +62,8 @@ fn unserved(config: &forge::InstanceConfig, instance: &Instance) -> Vec<(Wish, &
     if !interfaces.is_empty() {
         return lost.into_iter().map(|wish| (wish, "a physical interface with IPv4")).collect();
     }
+    // Such a host boots from a server of the site, which reads the script and the user data.
+    lost.retain(|wish| wish.by == Some(OthersFulfil::PhoneHome));
     let hostname = config.tenant.as_ref().map_or("", forge::TenantConfig::hostname);
     let of_dpus = [("network_security_group_id", config.network_security_group_id()), ("tenant.hostname", hostname)];
     let of_dpus = of_dpus.into_iter().filter(|(_, value)| !value.is_empty());

@@ -40,7 +40,7 @@ async fn wishes_that_no_dpu_would_serve_are_refused() {
     let only_virtual = allocation(1, vec![for_virtual(0, interface(&vpc.prefixes[0]))]);
     for (plain, lost, needs) in [
         (only_virtual, &wishes[..3], "a physical interface with IPv4"),
-        (allocation_without_dpus(3), &wishes[..], "a host with DPUs"),
+        (with(&allocation_without_dpus(3), wishes[1].0, &wishes[1].1), &wishes[2..], "a host with DPUs"),
     ] {
         for (field, value) in lost {
             let refusal = site.allocate(with(&plain, field, value)).await.unwrap_err();
@@ -53,7 +53,7 @@ async fn wishes_that_no_dpu_would_serve_are_refused() {
         }
 
         // What an earlier release accepted does not prevent other changes.
-        let accepted = with(&plain, wishes[0].0, &wishes[0].1);
+        let accepted = with(&plain, lost[0].0, &lost[0].1);
         site.write(async |tx| {
             let mut instance = tx.instance(id.value.parse().unwrap()).await.unwrap().unwrap();
             instance.config = accepted.config.clone().unwrap();
