@@ -63,7 +63,7 @@ async fn run(args: &Args) -> anyhow::Result<()> {
         told = story::tell(&mut site, &mut timeline) => told,
         () = interrupted() => anyhow::bail!("interrupted"),
     };
-    if let Err(error) = told {
+    if let Err(error) = told.and_then(|()| site.check_no_password()) {
         site.keep_files();
         let logs = site.directory().join("logs");
         return Err(error.context(format!("{} (logs are in {})", timeline.act(), logs.display())));

@@ -12,6 +12,7 @@ mod host;
 mod metadata;
 mod mutation;
 mod names;
+mod passwords;
 mod process;
 pub mod real;
 mod reports;
@@ -28,7 +29,8 @@ pub use dpu::{
 pub use host::{BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults, serve_bmcs};
 pub use metadata::MetadataClient;
 pub use mutation::{Mutation, mutated_json, mutated_text};
-pub use names::{BMC_PASSWORD, BMC_USER, dpu_id, dpu_name, host_id, host_name};
+pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_id, dpu_name, host_id, host_name};
+pub use passwords::{check_no_password, check_no_password_in};
 pub use process::Process;
 pub use reports::{acknowledgement, healthy};
 pub use rooms::{Room, check_floors, check_rooms};

@@ -6,6 +6,8 @@ use proto::MachineId;
 pub const BMC_USER: &str = "root";
 /// That user's password.
 pub const BMC_PASSWORD: &str = "simulated-bmc";
+/// The UEFI password of simulated sites.
+pub const UEFI_PASSWORD: &str = "simulated-uefi";
 
 /// Name of a host, counted from 1.
 #[must_use]

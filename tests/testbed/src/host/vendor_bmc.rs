@@ -61,6 +61,14 @@ impl VendorBmc {
         self.vendor.with(|state| merge(state.resources.entry(path.to_owned()).or_default(), properties));
     }
 
+    /// Removes a resource, or with a JSON pointer one of its properties.
+    pub fn remove(&self, path: &str, pointer: &str) {
+        self.vendor.with(|state| match pointer.rsplit_once('/') {
+            Some((parent, name)) => state.resources.get_mut(path)?.pointer_mut(parent)?.as_object_mut()?.remove(name),
+            None => state.resources.remove(path),
+        });
+    }
+
     /// Number of received requests.
     #[must_use]
     pub fn requests(&self) -> usize {

@@ -50,6 +50,8 @@ pub struct VendorFaults {
     pub holds_changes: Option<String>,
     /// The next change at a path with this ending is executed, but gets no response.
     pub lost_answer: Option<String>,
+    /// The next change at a path with this ending is executed, and gets this status.
+    pub wrong_status: Option<(String, u16)>,
     /// The next change at a path with this ending is executed, and the BMC becomes unreachable.
     pub goes_with: Option<String>,
     /// Every connection breaks during the response.

@@ -1,6 +1,9 @@
 //! The Redfish service of a vendor's BMC.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use anyhow::Result;
 use axum::{
@@ -73,6 +76,10 @@ async fn serve(State(vendor): State<Arc<Vendor>>, request: Request) -> Response 
     }
     if head.method != Method::GET && vendor.loses_answer(&path) {
         std::future::pending::<()>().await;
+    }
+    let is_hit = |(end, _): &mut (String, u16)| head.method != Method::GET && path.ends_with(end.as_str());
+    if let Some((_, status)) = vendor.with(|state| state.faults.wrong_status.take_if(is_hit)) {
+        return refusal(StatusCode::from_u16(status).unwrap_or_default(), "InternalError", "The service failed.");
     }
     if is_moved { moved::response(answer).await } else { answer }
 }
@@ -281,7 +288,9 @@ fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> 
             .fetch(body)
             .map_err(|(status, id, _)| (status, id, "There is no such firmware for this machine."));
     }
-    if path.ends_with("/Actions/Manager.Reset") {
+    if let Some(manager) = path.strip_suffix("/Actions/Manager.Reset") {
+        let now = prost_types::Timestamp { nanos: 0, ..SystemTime::now().into() }.to_string();
+        vendor.with(|state| state.resources.get_mut(manager).map(|it| it["LastResetTime"] = now.into()));
         vendor.take_firmware(true);
     } else if path.ends_with("/Actions/Chassis.Reset") {
         vendor.take_firmware(false);

@@ -15,7 +15,10 @@ use proto::{
 use serde_json::json;
 
 use super::{Binaries, binaries::workspace};
-use crate::{BMC_PASSWORD, BMC_USER, DHCP_PROGRAM, SimHostConfig, SystemConfig, dpu_id, dpu_name, host_id, host_name};
+use crate::{
+    BMC_PASSWORD, BMC_USER, DHCP_PROGRAM, SimHostConfig, SystemConfig, UEFI_PASSWORD, dpu_id, dpu_name, host_id,
+    host_name,
+};
 
 /// Machines and timing of a site. All times are far shorter than on a real site.
 #[derive(Debug, Clone)]
@@ -228,7 +231,7 @@ impl SiteDir {
             "timing": { "sweep_secs": plan.sweep_secs },
             // This takes minutes on a real site.
             "rule_timeouts": { "power_down_wait": 1, "uefi_boot_wait": 1, "dpu_wait_time": 1, "dpu_reboot_wait": 1 },
-            "bmc": { "uefi_password_file": self.write("uefi-password", "simulated-uefi")? },
+            "bmc": { "uefi_password_file": self.write("uefi-password", UEFI_PASSWORD)? },
         });
         if plan.dpus().any(|dpu| dpu.metadata.is_some()) {
             config["instances"] =

@@ -7,7 +7,7 @@ use tempfile::TempDir;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Identity};
 
 use super::{Binaries, DpuPlan, HostPlan, SitePlan, certificates, layout::SiteDir};
-use crate::{DpuDir, Process, host::controller_address, until};
+use crate::{DpuDir, Process, check_no_password_in, host::controller_address, until};
 
 /// Time limit in seconds for the start of a program.
 const START_SECS: f64 = 20.0;
@@ -174,6 +174,15 @@ impl Site {
         &self.dir.0
     }
 
+    /// Checks that no password is in a log of the site, or in its SQLite database.
+    ///
+    /// # Errors
+    /// With the file that has one.
+    pub fn check_no_password(&self) -> Result<()> {
+        check_no_password_in(&self.dir.logs(), "")?;
+        check_no_password_in(self.directory(), "site.db")
+    }
+
     /// Keeps the site's files.
     pub fn keep_files(&mut self) {
         if let Some(temporary) = self.temporary.take() {
@@ -213,12 +222,13 @@ pub async fn on_site(plan: SitePlan, test: impl AsyncFnOnce(&mut Site) -> Result
     .await
 }
 
-/// Runs a test that starts the site by itself. If it fails, the logs are shown and the site's files are kept.
+/// Runs a test that starts the site by itself. If it fails, or leaves a password in a log or the database, the logs
+/// are shown and the site's files are kept.
 ///
 /// # Errors
 /// The test's error, with the path of the site's files.
 pub async fn on_prepared(mut site: Site, test: impl AsyncFnOnce(&mut Site) -> Result<()>) -> Result<()> {
-    let outcome = test(&mut site).await;
+    let outcome = test(&mut site).await.and_then(|()| site.check_no_password());
     if outcome.is_err() {
         site.keep_files();
         eprintln!("{}", site.tails());
