@@ -119,6 +119,12 @@ pub trait BmcClient: Send + Sync {
     /// Restarts the BMC itself.
     async fn reset_bmc(&self, access: &Access) -> Result<(), BmcError>;
 
+    /// When the BMC itself last restarted, if it reports that.
+    async fn last_bmc_reset(&self, access: &Access) -> Result<Option<Timestamp>, BmcError>;
+
+    /// Whether the BMC refuses the login or wants its password changed, as it does after a factory reset.
+    async fn has_lost_login(&self, access: &Access) -> Result<bool, BmcError>;
+
     /// Restarts the root of trust (CEC) of a DPU, which activates its new firmware.
     async fn reset_root_of_trust(&self, access: &Access) -> Result<(), BmcError>;
 
@@ -152,7 +158,8 @@ pub trait BmcClient: Send + Sync {
     async fn set_uefi_password(&self, access: &Access) -> Result<Option<String>, BmcError>;
 
     /// Removes the UEFI password, if one is set; a DPU gets its default one. Returns the job, if there is one.
-    async fn clear_uefi_password(&self, access: &Access) -> Result<Option<String>, BmcError>;
+    /// `tries` is as for [`Self::change_uefi_password`].
+    async fn clear_uefi_password(&self, access: &Access, tries: usize) -> Result<Option<String>, BmcError>;
 
     /// Changes the UEFI password to `new` with the next boot. Returns the job, if there is one. BMCs that check the former
     /// password only in their job are sent another one of those known with each of the `tries`.
@@ -163,6 +170,9 @@ pub trait BmcClient: Send + Sync {
 
     /// The same for the password of [`Self::set_uefi_password`].
     async fn confirm_uefi_password(&self, access: &Access) -> Result<(), BmcError>;
+
+    /// The same for the result of [`Self::clear_uefi_password`].
+    async fn confirm_no_uefi_password(&self, access: &Access) -> Result<(), BmcError>;
 
     /// Enables IPMI over LAN.
     async fn enable_ipmi(&self, access: &Access) -> Result<(), BmcError>;

@@ -41,8 +41,7 @@ async fn resources(machine: &Machine<'_>, place: Place) -> Result<Vec<Resource>,
         Place::ConfigBmc => return Ok(vec![call.get(&machine.manager().await?.below("Oem/ConfigBMC")).await?]),
         Place::OfManager("NetworkProtocol") if is_old_ilo(&machine.manager().await?) => Vec::new(),
         Place::OfManager(name) => vec![machine.manager().await?.below(name)],
-        // The Grace-Grace model keeps its interface.
-        Place::HostInterfaces if machine.system().await?.body["Model"] == "ARS-121L-DNR" => Vec::new(),
+        Place::HostInterfaces if keeps_host_interface(machine).await? => Vec::new(),
         Place::HostInterfaces => call.members_if_any(&machine.manager().await?.below("HostInterfaces")).await?,
         Place::Ethernet(id) => vec![call.member(&machine.manager().await?.below("EthernetInterfaces"), id).await?],
     };
@@ -51,6 +50,26 @@ async fn resources(machine: &Machine<'_>, place: Place) -> Result<Vec<Resource>,
         resources.extend(call.find(&path).await?);
     }
     Ok(resources)
+}
+
+/// Supermicro's Grace-Grace model does.
+async fn keeps_host_interface(machine: &Machine<'_>) -> Result<bool, BmcError> {
+    Ok(machine.system().await?.body["Model"] == "ARS-121L-DNR")
+}
+
+/// Fails if the machine does not show a part without which it is not locked.
+async fn check_complete(machine: &Machine<'_>, found: &[Found]) -> Result<(), BmcError> {
+    for part in vendors::lockdown(machine.class).iter().filter(|part| part.is_needed) {
+        let is_there = found.iter().any(|found| found.part.is_like(part));
+        if !(is_there || part.place == Place::HostInterfaces && keeps_host_interface(machine).await?) {
+            return Err(machine.call.unexpected(format!(
+                "it does not show `{}`, without which it is not locked: update its firmware, or set \
+                 `bmc.never_lock` in the site file",
+                part.name.trim_start_matches('/')
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Before iLO 6 v1.40, KCS cannot be switched even where it is shown.
@@ -105,7 +124,7 @@ fn spelled(value: Option<&Value>, word: &str) -> Value {
     }
 }
 
-/// Reads the lockdown. Parts that the machine lacks are ignored; a part that cannot be read is an error.
+/// Reads the lockdown. A part that cannot be read is an error, and so is a missing one if all others are locked.
 pub(crate) async fn read(machine: &Machine<'_>) -> Result<Lockdown, BmcError> {
     let parts: Vec<&Part> =
         vendors::lockdown(machine.known_class("whether it is locked")?).iter().filter(|part| part.is_read).collect();
@@ -113,6 +132,9 @@ pub(crate) async fn read(machine: &Machine<'_>) -> Result<Lockdown, BmcError> {
         return Ok(Lockdown::Unsupported);
     }
     let found = find(machine, parts).await?;
+    if !found.is_empty() && found.iter().all(|found| found.is(true)) {
+        check_complete(machine, &found).await?;
+    }
     Ok(match found.as_slice() {
         // Older ones have none of the parts, and cannot be locked.
         [] if machine.class == Class::Viking => Lockdown::Disabled,
@@ -128,6 +150,9 @@ pub(crate) async fn read(machine: &Machine<'_>) -> Result<Lockdown, BmcError> {
 /// Locks or unlocks, part by part. The part that blocks the others is locked last and unlocked first.
 pub(crate) async fn set(machine: &Machine<'_>, on: bool) -> Result<(), BmcError> {
     let mut found = find(machine, vendors::lockdown(machine.known_class("what locks it")?).iter().collect()).await?;
+    if on {
+        check_complete(machine, &found).await?;
+    }
     if !on {
         found.reverse();
     } else if refuses_while_locked(machine.class)

@@ -8,6 +8,7 @@ use crate::{
     boot::job_id,
     idrac,
     machine::{Action, Machine},
+    manager,
     transport::{Answer, Resource},
     vendors, words,
 };
@@ -26,11 +27,23 @@ pub(crate) async fn change(machine: &Machine<'_>, new: &str, former: &[&str]) ->
     }
 }
 
-/// Checks that `password` is in effect.
+/// The same as [`check`], once the machine has booted.
+pub(crate) async fn check_after_boot(machine: &Machine<'_>, password: &str) -> Result<(), BmcError> {
+    // The check is a change, which could replace the one that this boot is about to apply.
+    if manager::read_system(machine).await?.booting {
+        return Err(machine.call.not_ready("the machine is booting".into()));
+    }
+    if machine.class != Class::Generic {
+        bios::filled(machine).await?;
+    }
+    check(machine, password).await
+}
+
+/// Checks that `password` is in effect; empty means no password.
 pub(crate) async fn check(machine: &Machine<'_>, password: &str) -> Result<(), BmcError> {
     let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("a UEFI password"))?;
     match machine.class {
-        Class::BlueField => patch_bluefield(machine, &bios, password, password).await,
+        Class::BlueField => of_bluefield(machine, &bios, password, &[password]).await,
         // Its action refuses every machine that has a password.
         Class::Dell => Err(machine.call.unsupported("a check of the UEFI password other than its job")),
         _ => by_action(machine, &bios, password, &[password]).await,
@@ -68,7 +81,8 @@ async fn of_dell(machine: &Machine<'_>, bios: &Resource, new: &str, former: &[&s
             Err(error) => return Err(error),
         }
     }
-    let old = former.iter().find(|former| !former.is_empty()).unwrap_or(&"");
+    // A machine whose password is to be cleared may have none.
+    let old = former.iter().find(|former| new.is_empty() || !former.is_empty()).unwrap_or(&"");
     by_profile(machine, new, old).await
 }
 

@@ -163,6 +163,23 @@ impl BmcClient for Redfish {
         manager::restart(&self.open(access, "restarting the BMC").await?).await
     }
 
+    async fn last_bmc_reset(&self, access: &Access) -> Result<Option<Timestamp>, BmcError> {
+        let machine = self.open(access, "reading when the BMC restarted").await?;
+        Ok(manager::system(machine.class, &machine.manager().await?.body).0.last_reset)
+    }
+
+    async fn has_lost_login(&self, access: &Access) -> Result<bool, BmcError> {
+        // Not by `open`, which would replace a default password.
+        let call = self.call(access, "checking whether it was reset to defaults")?;
+        match call.get(&call.service("Managers").await?).await {
+            Err(error) if error.is_about_login() => {
+                call.forget_logins();
+                Ok(true)
+            }
+            read => read.map(|_| false),
+        }
+    }
+
     async fn reset_root_of_trust(&self, access: &Access) -> Result<(), BmcError> {
         bluefield::reset_root_of_trust(&self.open(access, "restarting the root of trust").await?).await
     }
@@ -220,13 +237,17 @@ impl BmcClient for Redfish {
         self.give_uefi_password(&machine, access).await
     }
 
-    async fn clear_uefi_password(&self, access: &Access) -> Result<Option<String>, BmcError> {
+    async fn clear_uefi_password(&self, access: &Access, tries: usize) -> Result<Option<String>, BmcError> {
         let machine = self.open(access, "clearing the UEFI password").await?;
-        let known = self.uefi_passwords(access);
+        let mut known = self.uefi_passwords(access);
         if known.is_empty() {
             return Err(NO_UEFI_PASSWORD);
         }
-        password::change(&machine, "", &[&known[..], &[""]].concat()).await
+        // It may have none, or an earlier try has cleared it.
+        known.push("");
+        let first = tries % known.len();
+        known.rotate_left(first);
+        password::change(&machine, "", &known).await
     }
 
     async fn change_uefi_password(&self, access: &Access, new: &str, tries: usize) -> Result<Option<String>, BmcError> {
@@ -248,15 +269,12 @@ impl BmcClient for Redfish {
 
     async fn confirm_uefi_password(&self, access: &Access) -> Result<(), BmcError> {
         let password = self.uefi_passwords(access).first().copied().ok_or(NO_UEFI_PASSWORD)?;
-        let machine = self.open(access, "checking the UEFI password").await?;
-        // The check is a change, which could replace the one that this boot is about to apply.
-        if manager::read_system(&machine).await?.booting {
-            return Err(machine.call.not_ready("the machine is booting".into()));
-        }
-        if machine.class != Class::Generic {
-            bios::filled(&machine).await?;
-        }
-        password::check(&machine, password).await
+        password::check_after_boot(&self.open(access, "checking the UEFI password").await?, password).await
+    }
+
+    async fn confirm_no_uefi_password(&self, access: &Access) -> Result<(), BmcError> {
+        self.uefi_passwords(access).first().ok_or(NO_UEFI_PASSWORD)?;
+        password::check_after_boot(&self.open(access, "checking that the UEFI password is cleared").await?, "").await
     }
 
     async fn enable_ipmi(&self, access: &Access) -> Result<(), BmcError> {

@@ -13,6 +13,18 @@ pub(crate) async fn controller(machine: &Machine<'_>) -> Result<Option<String>, 
     if machine.class != Class::Dell {
         return Ok(None);
     }
+    if let Some(id) = listed(machine).await? {
+        return Ok(Some(id));
+    }
+    // While the iDRAC takes its inventory, the list is empty or incomplete.
+    match idrac::check_ready(machine).await {
+        // A locked one may refuse the question, and a host without boot storage is never unlocked for it.
+        Ok(()) | Err(BmcError::Refused { status: 400..=428, .. }) => listed(machine).await,
+        Err(error) => Err(error),
+    }
+}
+
+async fn listed(machine: &Machine<'_>) -> Result<Option<String>, BmcError> {
     let members = machine.call.members(&machine.part_of_system("Storage").await?).await?;
     Ok(members.iter().map(|path| job_id(path)).find(|id| id.contains("BOSS")))
 }

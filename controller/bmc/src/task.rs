@@ -42,10 +42,13 @@ pub enum TaskState {
 /// Reads a task by its path: the task itself, or its monitor, which may only return an HTTP status.
 pub(crate) async fn read(call: &Call<'_>, path: &str) -> Result<Task, BmcError> {
     let plain = |state, message: &str| Task { state, percent: 0, message: message.to_owned() };
+    // `TaskMonitors/4`, or `Tasks/4/Monitor`.
+    let is_monitor = path.contains("Monitor");
     let body = match call.poll(path).await {
         Err(BmcError::Refused { status: 404, .. }) => {
             return Ok(missing());
         }
+        Ok(ModificationResponse::Empty) if !is_monitor => return Err(call.unexpected(format!("{path} is empty"))),
         Ok(ModificationResponse::Empty) => return Ok(Task { percent: 100, ..plain(TaskState::Completed, "") }),
         Ok(ModificationResponse::Task(running)) => match running.task.map(|task| task.to_string()) {
             Some(task) if task != path => call.get(&task).await?.body,
@@ -56,7 +59,7 @@ pub(crate) async fn read(call: &Call<'_>, path: &str) -> Result<Task, BmcError> 
     };
     let mut task = of(&body);
     // A monitor that ends without returning a task means success.
-    if path.contains("/TaskMonitors/") && task.state == TaskState::Other {
+    if is_monitor && body["TaskState"].is_null() && body["JobState"].is_null() {
         task.state = TaskState::Completed;
     }
     task.message = call.without_password(&task.message);

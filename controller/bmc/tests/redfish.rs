@@ -217,7 +217,6 @@ async fn a_task_is_followed_by_itself_or_by_its_monitor() {
     for (case, status, body, state, message) in [
         ("it runs", StatusCode::OK, json!({"TaskState": "Running"}), TaskState::Running, ""),
         ("its monitor waits", StatusCode::ACCEPTED, json!({}), TaskState::Running, ""),
-        ("its monitor ended", StatusCode::NO_CONTENT, json!({}), TaskState::Completed, ""),
         ("it is forgotten", StatusCode::NOT_FOUND, json!({}), TaskState::Missing, "the BMC does not know the task"),
         (
             "it failed",

@@ -272,6 +272,14 @@ impl BmcClient for Bmcs {
         self.ask(access, "resetting the BMC", |_| ()).await
     }
 
+    async fn last_bmc_reset(&self, access: &Access) -> BmcResult<Option<Timestamp>> {
+        self.ask(access, "reading the BMC", |_| None).await
+    }
+
+    async fn has_lost_login(&self, access: &Access) -> BmcResult<bool> {
+        self.ask(access, "trying the login", |machine| machine.is_reset).await
+    }
+
     async fn reset_root_of_trust(&self, access: &Access) -> BmcResult<()> {
         self.ask(access, "restarting the root of trust", |_| ()).await
     }
@@ -312,7 +320,7 @@ impl BmcClient for Bmcs {
         self.ask(access, "setting the UEFI password", |_| None).await
     }
 
-    async fn clear_uefi_password(&self, access: &Access) -> BmcResult<Option<String>> {
+    async fn clear_uefi_password(&self, access: &Access, _: usize) -> BmcResult<Option<String>> {
         self.ask(access, "clearing the UEFI password", |_| None).await
     }
 
@@ -325,6 +333,10 @@ impl BmcClient for Bmcs {
     }
 
     async fn confirm_uefi_password(&self, access: &Access) -> BmcResult<()> {
+        self.check_uefi_password(access, "").await
+    }
+
+    async fn confirm_no_uefi_password(&self, access: &Access) -> BmcResult<()> {
         self.check_uefi_password(access, "").await
     }
 

@@ -43,5 +43,5 @@ pub(super) const BLUEFIELD: &[Attribute] = &[
 
 pub(super) const LOCKDOWN_VIKING: &[Part] = &[
     Part::new(Place::Bios, "KcsInterfaceDisable", "Deny All", "Allow All"),
-    Part::new(Place::Bios, "RedfishEnable", "Disabled", "Enabled"),
+    Part::new(Place::Bios, "RedfishEnable", "Disabled", "Enabled").if_there(),
 ];

@@ -26,6 +26,6 @@ pub(super) const BIOS: &[Attribute] = &[
 // The lockdown mode goes last, because it blocks all other changes.
 pub(super) const LOCKDOWN: &[Part] = &[
     Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true"),
-    Part::new(Place::OfManager("Oem/Supermicro/KCSInterface"), "/Privilege", "Callback", "Administrator"),
+    Part::new(Place::OfManager("Oem/Supermicro/KCSInterface"), "/Privilege", "Callback", "Administrator").if_there(),
     Part::new(Place::OfManager("Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", "true", "false"),
 ];

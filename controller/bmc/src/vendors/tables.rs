@@ -67,15 +67,27 @@ pub(crate) struct Part {
     pub(crate) unlocked: &'static str,
     /// Whether it counts when the lockdown is read.
     pub(crate) is_read: bool,
+    /// Whether a machine without it cannot be locked.
+    pub(crate) is_needed: bool,
 }
 
 impl Part {
     pub(crate) const fn new(place: Place, name: &'static str, locked: &'static str, unlocked: &'static str) -> Self {
-        Self { place, name, locked, unlocked, is_read: true }
+        Self { place, name, locked, unlocked, is_read: true, is_needed: true }
     }
 
     /// Set with the others, but not read: the BMC may show its former value for a while.
     pub(crate) const fn only_set(self) -> Self {
-        Self { is_read: false, ..self }
+        Self { is_read: false, ..self.if_there() }
+    }
+
+    /// Only some models have it.
+    pub(crate) const fn if_there(self) -> Self {
+        Self { is_needed: false, ..self }
+    }
+
+    /// Whether both are the same setting, which models may keep under different objects.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        self.place == other.place && self.name.rsplit('/').next() == other.name.rsplit('/').next()
     }
 }

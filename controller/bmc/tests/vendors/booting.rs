@@ -38,7 +38,7 @@ async fn a_hidden_bios_is_neither_locked_nor_unlocked_nor_set_up() {
 async fn a_password_that_comes_too_early_is_not_taken_for_a_wrong_one() {
     for name in ["hpe", "bluefield"] {
         let (_bmc, access) = booting(name).await;
-        let error = client().clear_uefi_password(&access).await.unwrap_err().to_string();
+        let error = client().clear_uefi_password(&access, 0).await.unwrap_err().to_string();
         assert!(error.contains("is not ready for clearing the UEFI password"), "{error}");
     }
 }
@@ -63,5 +63,16 @@ async fn a_restart_is_found_in_each_vendors_words() {
         let (_bmc, access) = booting(name).await;
         let logged = client().logged_restart(&access).await.unwrap().unwrap();
         assert!(logged.starts_with("entry 1 of ") && logged.contains(words), "{name}: {logged}");
+    }
+}
+
+#[tokio::test]
+async fn an_idrac_that_is_not_ready_has_not_listed_its_storage() {
+    for members in [serde_json::json!([]), serde_json::Value::Null] {
+        let (bmc, access) = booting("dell").await;
+        bmc.set_property("/redfish/v1/Systems/System.Embedded.1/Storage", "/Members", members);
+        assert!(client().boot_storage(&access).await.unwrap_err().retryable());
+        bmc.set_faults(|faults| faults.boot_secs = 0.0);
+        assert_eq!(client().boot_storage(&access).await, Ok(None));
     }
 }

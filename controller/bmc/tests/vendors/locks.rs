@@ -3,7 +3,7 @@
 use bmc::{BmcClient, Lockdown};
 use serde_json::json;
 
-use crate::{MAC, client, vendor};
+use crate::{MAC, client, restart, vendor};
 
 const MANAGER: &str = "/redfish/v1/Managers/1";
 
@@ -66,5 +66,32 @@ async fn a_dgx_is_locked_by_kcs() {
         let (bmc, access) = vendor("viking").await;
         bmc.set_property("/redfish/v1/Systems/DGX/Bios", &format!("/Attributes/{name}"), value);
         assert_eq!(client().settings(&access, MAC).await.unwrap().lockdown, Some(read), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn a_machine_that_lacks_a_needed_part_is_not_locked() {
+    let idrac = "Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1";
+    for (name, path, pointer, missing) in [
+        ("dell", idrac, "/Attributes/Lockdown.1.SystemLockdown", Some("SystemLockdown")),
+        ("hpe", "Systems/1/Bios", "/Attributes/UsbBoot", Some("UsbBoot")),
+        ("hpe", "Managers/1/NetworkProtocol", "/Oem", None),
+        ("lenovo", "Managers/1/EthernetInterfaces/ToHost", "", Some("InterfaceEnabled")),
+        ("lenovo", "Systems/1", "/Oem/Lenovo/FrontPanelUSB", Some("FPMode")),
+        ("ami", "Managers/Self/HostInterfaces", "", Some("InterfaceEnabled")),
+        ("supermicro", "Managers/1/Oem/Supermicro/SysLockdown", "", Some("SysLockdownEnabled")),
+        ("supermicro", "Managers/1/Oem/Supermicro/KCSInterface", "", None),
+        ("viking", "Systems/DGX/Bios", "/Attributes/KcsInterfaceDisable", Some("KcsInterfaceDisable")),
+    ] {
+        let ((bmc, access), redfish) = (vendor(name).await, client());
+        redfish.set_lockdown(&access, true).await.unwrap();
+        restart(&redfish, &access).await;
+        bmc.remove(&format!("/redfish/v1/{path}"), pointer);
+        let read = redfish.settings(&access, MAC).await.unwrap().lockdown;
+        assert_eq!(read, missing.is_none().then_some(Lockdown::Enabled), "{name}: {path}");
+        let refusal = redfish.set_lockdown(&access, true).await.err().map(|error| error.to_string());
+        let names = |part| refusal.as_ref().is_some_and(|refusal| refusal.contains(part));
+        assert!(missing.map_or(refusal.is_none(), names), "{name}: {refusal:?}");
+        redfish.set_lockdown(&access, false).await.unwrap();
     }
 }

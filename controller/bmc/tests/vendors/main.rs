@@ -5,6 +5,7 @@ mod booting;
 mod links;
 mod locks;
 mod models;
+mod monitors;
 mod uefi_passwords;
 
 use std::{collections::BTreeMap, time::Duration};

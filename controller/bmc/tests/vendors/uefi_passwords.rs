@@ -17,7 +17,7 @@ async fn a_uefi_password_is_in_effect_after_its_boot() {
         redfish.set_uefi_password(&access).await.unwrap();
         restart(&redfish, &access).await;
         assert_eq!(bmc.uefi_password(), "site-secret", "{name}");
-        redfish.clear_uefi_password(&access).await.unwrap();
+        redfish.clear_uefi_password(&access, 0).await.unwrap();
         restart(&redfish, &access).await;
         assert_eq!(bmc.uefi_password(), "", "{name}");
     }
@@ -53,7 +53,7 @@ async fn a_uefi_password_is_changed_from_whichever_is_set() {
             assert_eq!(bmc.uefi_password(), new, "{name}");
         }
         access.uefi = UefiPasswords { current: Some("second-Own-2".into()), next: None };
-        redfish.clear_uefi_password(&access).await.unwrap();
+        redfish.clear_uefi_password(&access, 0).await.unwrap();
         restart(&redfish, &access).await;
         assert_eq!(bmc.uefi_password(), if name == "bluefield" { "bluefield" } else { "" }, "{name}");
     }
