@@ -49,7 +49,10 @@ pub enum ActionError {
     /// The BMC refused it or failed.
     #[error(transparent)]
     Bmc(#[from] BmcError),
-    /// The BMC does not support it, but a person can do it.
+    /// The BMC failed before the action was requested.
+    #[error(transparent)]
+    NotSent(BmcError),
+    /// The BMC does not support it or refuses the login, but a person can do it.
     #[error("{cause}: do it by hand, then say so with `sitectl host event {event}`")]
     ByHand {
         /// The BMC's error.
@@ -151,13 +154,30 @@ pub enum ActionError {
         error: String,
         /// When it is tried again.
         next: Timestamp,
+        /// The next try may succeed without any change.
+        may_pass: bool,
     },
 }
 
 impl ActionError {
     /// Whether the action may have happened anyway: it was requested, but its result is unknown.
     pub(crate) fn is_unclear(&self) -> bool {
-        matches!(self, Self::Late { .. } | Self::Bmc(BmcError::Late { .. } | BmcError::Unreachable { .. }))
+        match self {
+            Self::Late { .. } | Self::Bmc(BmcError::Late { .. } | BmcError::Unreachable { .. }) => true,
+            // Of a server's errors, only these two say that it has not begun the work.
+            Self::Bmc(BmcError::Refused { status, .. }) => *status >= 500 && !matches!(status, 501 | 503),
+            _ => false,
+        }
+    }
+
+    /// Whether the next try may succeed without any change: the BMC was busy or away.
+    pub(crate) fn may_pass(&self) -> bool {
+        match self {
+            Self::Late { .. } => true,
+            Self::Bmc(error) | Self::NotSent(error) => error.retryable(),
+            Self::Resting { may_pass, .. } => *may_pass,
+            _ => false,
+        }
     }
 
     /// Whether the work was offered to services just now.

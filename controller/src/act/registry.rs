@@ -120,6 +120,11 @@ const fn storage(name: &'static str, work: StorageWork) -> ActionSpec {
     ActionSpec::new(name, Kind::Bmc(Remote::Storage(work)))
 }
 
+const fn install(name: &'static str) -> ActionSpec {
+    let spec = storage(name, StorageWork::InstallImage).takes(IMAGE);
+    spec.seen_by(Evidence::InstallTask).again_after(10).stales(&[Dpu::install_task, Dpu::install_percent])
+}
+
 const fn uefi(name: &'static str, work: UefiWork) -> ActionSpec {
     ActionSpec::new(name, Kind::Bmc(Remote::Uefi(work))).within(180).again_after(10)
 }
@@ -149,7 +154,6 @@ const UEFI_PASSWORD: &[FactId] = &[Bmc::uefi_password_job, Bmc::uefi_password_jo
 const BOSS: &[FactId] = &[Bmc::boss_job, Bmc::boss_job_state];
 const MEASUREMENT: &[FactId] =
     &[Attestation::measurement, Attestation::ek_cert_verified, Attestation::signature_bad, Attestation::redo];
-const INSTALLATION: &[FactId] = &[Dpu::install_task, Dpu::install_percent];
 
 /// Facts from a tenancy say nothing about the host once its tenant has released it.
 const TENANCY: &[FactId] = &[
@@ -209,13 +213,15 @@ const ACTIONS: &[ActionSpec] = &[
     power("redfish.ac_power_cycle", PowerWork::Reset(ResetType::PowerCycle)).within(120).stales(BOOT),
     power("redfish.power_drain_step", PowerWork::Drain),
     power("redfish.power_off_bmc_reset_power_on", PowerWork::CycleWithBmc),
-    power("redfish.bmc_reset", PowerWork::ResetBmc).stales(&[Bmc::reachable]),
-    power("redfish.bmc_factory_reset", PowerWork::FactoryResetNextBmc).again_after(10),
+    power("redfish.bmc_reset", PowerWork::ResetBmc).seen_by(Evidence::BmcReset).stales(&[Bmc::reachable]),
+    power("redfish.bmc_factory_reset", PowerWork::FactoryResetNextBmc).seen_by(Evidence::LostLogin).again_after(10),
     power("redfish.host_bmc_factory_reset", PowerWork::FactoryResetBmc)
+        .seen_by(Evidence::LostLogin)
         .again_after(10)
         .stales(&[Bmc::reachable, Bmc::lockdown]),
     power("redfish.reset_for_component", PowerWork::ResetForComponent)
         .takes(COMPONENT)
+        .seen_by(Evidence::ComponentReset)
         .stales(&[Firmware::at_target, Firmware::component]),
     settings("redfish.reset_uefi_settings", SettingsWork::ResetBios).stales(&[Bmc::bios_setup, Bmc::boot_order_set]),
     settings("redfish.enable_secure_boot", SettingsWork::SecureBoot(true)).stales(&[Dpu::secure_boot]),
@@ -238,7 +244,13 @@ const ACTIONS: &[ActionSpec] = &[
     settings("redfish.enable_rshim", SettingsWork::EnableRshim),
     settings("redfish.enable_ipmi_over_lan", SettingsWork::EnableIpmi),
     settings("redfish.set_uefi_password", SettingsWork::SetUefiPassword).stales(UEFI_PASSWORD),
+    settings("redfish.offer_uefi_password", SettingsWork::OfferUefiPassword).stales(&[
+        Bmc::uefi_password_job,
+        Bmc::uefi_password_job_state,
+        Host::bios_password_set,
+    ]),
     settings("redfish.confirm_uefi_password", SettingsWork::ConfirmUefiPassword),
+    settings("redfish.confirm_no_uefi_password", SettingsWork::ConfirmNoUefiPassword),
     settings("redfish.clear_uefi_password", SettingsWork::ClearUefiPassword).stales(UEFI_PASSWORD),
     settings("redfish.disable_lockdown", SettingsWork::Lockdown(false)).stales(&[Bmc::lockdown]),
     settings("redfish.enable_lockdown", SettingsWork::Lockdown(true)).stales(&[Bmc::lockdown]),
@@ -250,11 +262,8 @@ const ACTIONS: &[ActionSpec] = &[
         .seen_by(Evidence::StorageJob)
         .again_after(10)
         .stales(BOSS),
-    storage("redfish.install_dpu_os", StorageWork::InstallImage).takes(IMAGE).again_after(10).stales(INSTALLATION),
-    storage("redfish.install_preingestion_dpu_os", StorageWork::InstallImage)
-        .takes(IMAGE)
-        .again_after(10)
-        .stales(INSTALLATION),
+    install("redfish.install_dpu_os"),
+    install("redfish.install_preingestion_dpu_os"),
     settings("redfish.restore_bmc_credentials", SettingsWork::RestoreLogin).again_after(10),
     service("redfish.upload_platform_certificate").stales(&[Dpu::cert_upload_task, Dpu::platform_cert_present]),
     ActionSpec::new("redfish.start_firmware_upload", Kind::Bmc(Remote::Firmware))
@@ -372,34 +381,4 @@ pub(crate) fn known_actions() -> Vec<KnownAction> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-
-    #[test]
-    fn every_name_is_there_once() {
-        let names: Vec<_> = ACTIONS.iter().map(|action| action.name).collect();
-        assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
-    }
-
-    #[test]
-    fn actions_make_only_facts_of_others_stale() {
-        let dictionary = rules::fact_dictionary();
-        for action in ACTIONS {
-            for fact in action.tells() {
-                let known = dictionary.iter().find(|known| format!("{}.{}", known.area, known.name) == fact.name());
-                assert!(known.is_some_and(|known| known.reported), "{}: nobody tells `{fact}`", action.name);
-            }
-        }
-    }
-
-    #[test]
-    fn a_restart_and_an_erase_leave_evidence() {
-        let leaves = |name: &str| spec(name).unwrap().evidence;
-        assert_eq!(leaves("redfish.force_restart"), Evidence::LastReset);
-        assert_eq!(leaves("redfish.boss_secure_erase"), Evidence::StorageJob);
-        // Of a power cycle the BMC may know the first half alone.
-        assert_eq!(leaves("redfish.ac_power_cycle"), Evidence::None);
-    }
-}
+mod tests;

@@ -55,10 +55,15 @@ pub(super) fn bmc(found: &Findings<'_>) -> rules::Bmc {
 
 pub(super) fn firmware(record: &HostRecord, found: &Findings<'_>) -> rules::Firmware {
     let event = |kinds: &[EventKind]| micros(record.event_at(&record.host.id, kinds));
+    let mut reported: rules::Firmware = found.area();
+    // No action begins a rack's update: what was reported before the request is of an earlier one.
+    if found.at(rules::Firmware::rack_upgrade) < record.request(RequestKind::HostReprovision).map(|asked| asked.at) {
+        reported.rack_upgrade = Default::default();
+    }
     rules::Firmware {
         explored_at: event(&[EventKind::Explored]).max(micros(found.at(FindingId::FIRMWARE_READ))),
         failed_at: event(&[EventKind::UpgradeFailed]),
-        ..found.area()
+        ..reported
     }
 }
 

@@ -73,6 +73,8 @@ pub(crate) fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) 
         },
         host: rules::Host {
             supernics_managed: site.supernics.known() == Some(&true),
+            cleaning_runs: act::image_order(record, &record.host.id)
+                .is_some_and(|(order, task)| task == rules::ScoutTask::Clean && order.holder(now).is_some()),
             ..machines::host(record, &found)
         },
         bmc: machines::bmc(&found),

@@ -51,7 +51,8 @@ impl Evaluation<'_> {
         let place = BmcContext { bmc, firmware, passwords: self.context.passwords(), record: self.record };
         let mut progress = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
-            PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next }),
+            // The next try shows whether the failure lasts.
+            PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next, may_pass: true }),
             PriorRun::Due(progress) => progress,
             PriorRun::Unclear { number, since, mut progress } => {
                 let evidence = remote.has_happened(spec.evidence, place, action, since, &mut progress);
@@ -74,7 +75,7 @@ impl Evaluation<'_> {
         let status = if failure.is_unclear() { ActionStatus::Unclear } else { ActionStatus::Failed };
         let error = failure.to_string();
         let next = journal.failed(number, status, &error, &progress).await?;
-        Err(ActionError::Resting { error, next })
+        Err(ActionError::Resting { error, next, may_pass: failure.may_pass() })
     }
 
     /// Offers the work to the services of the site. It stays open until one reports it.
@@ -82,7 +83,7 @@ impl Evaluation<'_> {
         let limit = spec.limit.min(self.context.settings.work_limit);
         let began = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
-            PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next }),
+            PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next, may_pass: false }),
             PriorRun::Unclear { number, .. } => {
                 journal.offer_if_new(number, limit).await?;
                 false

@@ -28,6 +28,9 @@ const AFTER_ACTION: Duration = Duration::from_secs(1);
 /// Shortest time until a host with a failed action is evaluated again.
 const SHORTEST_REST: Duration = Duration::from_millis(10);
 
+/// How long a BMC may be busy or away before an arm's `or_go` applies. A restart of a BMC takes up to five minutes.
+const BMC_PATIENCE: Duration = Duration::from_secs(10 * 60);
+
 /// One decision, and what it was based on.
 pub(super) struct Evaluation<'a> {
     pub(super) context: &'a Context,
@@ -184,6 +187,9 @@ impl Evaluation<'_> {
                 match &action.on_failure {
                     OnFailure::Ignore => self.ignored(action, &failure),
                     OnFailure::Stay => return RunResult::Failed(failure),
+                    OnFailure::Go(_) if failure.may_pass() && self.tried_for(action) < BMC_PATIENCE => {
+                        return RunResult::Failed(failure);
+                    }
                     OnFailure::Go(to) => {
                         fallbacks.push(Fallback { dpu: dpu.cloned(), to: to.clone() });
                         failures.push(format!("{} failed: {}", action.name, failure.cause()));
@@ -200,6 +206,13 @@ impl Evaluation<'_> {
             (true, Some(awaited)) => RunResult::DpusAwait { awaited, waiting },
             (true, None) => RunResult::Done,
         }
+    }
+
+    /// Time since the first try of an action in the host's state.
+    fn tried_for(&self, action: &Action) -> Duration {
+        let lines = self.record.actions.iter().filter(|line| line.state_version == self.record.life.version);
+        let first = lines.filter(|line| *line.name == *action.name).map(|line| line.intended_at).min();
+        first.map_or(Duration::ZERO, |first| Timestamp::now().since(first))
     }
 
     async fn not_committed(&self, failure: ActionError) -> Result<Evaluated, StoreError> {

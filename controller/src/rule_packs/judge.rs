@@ -65,6 +65,11 @@ impl Judge {
         rules.is_ending(&host.life.state) && with(Vec::new()) == with(vec![request.clone()])
     }
 
+    /// What the rules want of the host's discovery image now.
+    pub(crate) fn image_task(&self, host: &HostRecord) -> Option<rules::ScoutTask> {
+        self.rules.current().scout_task(&self.snapshot(host), None)
+    }
+
     /// Why a host that looks free cannot be allocated.
     pub(crate) fn withheld(&self, host: &HostRecord, snapshot: &Snapshot) -> Option<String> {
         if !is_withheld(&self.rules.current(), host, snapshot) {

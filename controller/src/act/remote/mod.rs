@@ -61,6 +61,14 @@ pub(crate) enum Evidence {
     StorageJob,
     /// The BMC has a firmware update task that began after the action.
     FirmwareTask,
+    /// The same for the task that installs an image.
+    InstallTask,
+    /// The BMC itself was last reset after the action began.
+    BmcReset,
+    /// The BMC or the machine was, as the argument `component` says.
+    ComponentReset,
+    /// The BMC no longer accepts the login with which the action was requested.
+    LostLogin,
 }
 
 /// Progress of an action over its machines.
@@ -191,6 +199,28 @@ impl Remote {
                     job.map(|job| vec![NewFinding::new(target.id, rules::Bmc::boss_job, job)])
                 }
                 Evidence::FirmwareTask => firmware::begun(firmware, bmc, record, &target, since).await?,
+                Evidence::InstallTask => {
+                    let task = bmc.firmware_task_since(target.bmc, Some(since)).await?;
+                    task.map(|task| storage::installing(&target, task, None))
+                }
+                Evidence::BmcReset => {
+                    let restarted = bmc.last_bmc_reset(target.bmc).await? >= Some(since);
+                    restarted.then(|| vec![NewFinding::new(target.id, FindingId::BMC_RESET, true)])
+                }
+                Evidence::ComponentReset => {
+                    let restarted = match power::is_for_bmc(action) {
+                        true => bmc.last_bmc_reset(target.bmc).await? >= Some(since),
+                        false => bmc.system(target.bmc).await?.was_reset_since(since),
+                    };
+                    restarted.then(|| vec![NewFinding::new(target.id, FindingId::COMPONENT_RESET, true)])
+                }
+                Evidence::LostLogin if self == Self::Power(PowerWork::FactoryResetNextBmc) => {
+                    power::next_was_reset(bmc, record).await?
+                }
+                Evidence::LostLogin => {
+                    let is_reset = bmc.has_lost_login(target.bmc).await?;
+                    is_reset.then(|| vec![NewFinding::new(target.id, FindingId::BMC_RESET, true)])
+                }
             };
             match seen {
                 Some(findings) => progress.add(target.id, findings),

@@ -77,7 +77,7 @@ impl PowerWork {
             }
             Self::FactoryResetNextBmc => factory_reset_next(bmc, record, action).await?,
             Self::ResetForComponent => {
-                if text(action, "component").is_ok_and(|component| component == "bmc") {
+                if is_for_bmc(action) {
                     bmc.reset_bmc(target.bmc).await?;
                 } else {
                     bmc.reset(target.bmc, ResetType::ForceRestart).await?;
@@ -86,6 +86,11 @@ impl PowerWork {
             }
         })
     }
+}
+
+/// Whether the argument `component` names the BMC.
+pub(super) fn is_for_bmc(action: &Action) -> bool {
+    text(action, "component").is_ok_and(|component| component == "bmc")
 }
 
 /// Resets a machine. Returns the findings that later decisions need.
@@ -209,37 +214,58 @@ pub(in crate::act) fn factory_reset_of(record: &HostRecord, machine: &MachineId)
 }
 
 /// The host's BMC first, then one DPU's per evaluation; a finding lists those that are done.
+fn next_to_reset(record: &HostRecord) -> Option<Target<'_>> {
+    let done = record.finding(&record.host.id, FindingId::FACTORY_RESET).and_then(|finding| finding.value.as_array());
+    let is_done = |target: &Target<'_>| done.is_some_and(|done| done.iter().any(|id| *id == target.id.as_str()));
+    let all = [Target::host(record)].into_iter().chain(record.dpus.iter().map(Target::dpu));
+    all.filter(|target| !target.bmc.url.is_empty()).find(|target| !is_done(target))
+}
+
+fn one_more_reset(record: &HostRecord, target: &Target<'_>) -> Vec<NewFinding> {
+    vec![NewFinding::new(&record.host.id, FindingId::FACTORY_RESET, factory_reset_of(record, target.id))]
+}
+
 async fn factory_reset_next(
     bmc: &dyn BmcClient,
     record: &HostRecord,
     action: &Action,
 ) -> Result<Vec<NewFinding>, ActionError> {
-    let host = &record.host;
-    let done = record.finding(&host.id, FindingId::FACTORY_RESET).and_then(|finding| finding.value.as_array());
-    let is_done = |target: &Target<'_>| done.is_some_and(|done| done.iter().any(|id| *id == target.id.as_str()));
-    let all = [Target::host(record)].into_iter().chain(record.dpus.iter().map(Target::dpu));
-    let next = all.filter(|target| !target.bmc.url.is_empty()).find(|target| !is_done(target));
-    let Some(next) = next else { return Ok(Vec::new()) };
+    let Some(next) = next_to_reset(record) else { return Ok(Vec::new()) };
     factory_reset(bmc, record, action, &next).await?;
-    Ok(vec![NewFinding::new(&host.id, FindingId::FACTORY_RESET, factory_reset_of(record, next.id))])
+    Ok(one_more_reset(record, &next))
 }
 
-/// If the BMC does not support it, the error tells an operator how to report it as done by hand.
+/// Findings of the next factory reset, if its BMC shows that it has happened.
+pub(super) async fn next_was_reset(
+    bmc: &dyn BmcClient,
+    record: &HostRecord,
+) -> Result<Option<Vec<NewFinding>>, ActionError> {
+    let Some(next) = next_to_reset(record) else { return Ok(None) };
+    Ok(bmc.has_lost_login(next.bmc).await?.then(|| one_more_reset(record, &next)))
+}
+
+/// If the BMC does not support it or refuses the login, the error tells an operator how to report it as done by hand.
 async fn factory_reset(
     bmc: &dyn BmcClient,
     record: &HostRecord,
     action: &Action,
     target: &Target<'_>,
 ) -> Result<(), ActionError> {
-    bmc.factory_reset_bmc(target.bmc).await.map_err(|cause| match cause {
-        BmcError::Unsupported { .. } => {
+    let failed = |cause| match cause {
+        BmcError::Unsupported { .. } | BmcError::Unauthorized { .. } => {
             let dpu = record.dpus.iter().find(|dpu| dpu.id == *target.id);
             let dpu = dpu.map(|dpu| format!(" --argument dpu={}", dpu.name)).unwrap_or_default();
             let event = format!("{} work_done --argument action={}{dpu}", record.host.name, action.name);
             ActionError::ByHand { cause, event }
         }
         cause => cause.into(),
-    })
+    };
+    // A refused login shows the reset only if it was accepted just before.
+    match bmc.firmware_version(target.bmc).await {
+        Ok(_) => bmc.factory_reset_bmc(target.bmc).await.map_err(failed),
+        Err(cause) if cause.retryable() => Err(ActionError::NotSent(cause)),
+        Err(cause) => Err(failed(cause)),
+    }
 }
 
 /// Findings that show a power command to rules. DPUs lose power with their host.

@@ -6,10 +6,10 @@ use rules::Action;
 use super::power;
 use crate::{
     act::{
-        ActionError,
+        ActionError, JournalEntry,
         target::{NewFinding, Target, texts},
     },
-    store::HostRecord,
+    store::{ActionStatus, HostRecord},
 };
 
 /// A change of settings.
@@ -33,10 +33,14 @@ pub(crate) enum SettingsWork {
     RestoreLogin,
     /// The site's UEFI password.
     SetUefiPassword,
+    /// The same, unless the machine takes none or the site has none: then it is recorded as without one.
+    OfferUefiPassword,
     /// Fails unless that password is in effect.
     ConfirmUefiPassword,
     /// No UEFI password.
     ClearUefiPassword,
+    /// Fails unless that is in effect.
+    ConfirmNoUefiPassword,
     /// IPMI over LAN.
     EnableIpmi,
     /// The BMC's access to the DPU over rshim.
@@ -52,6 +56,7 @@ impl SettingsWork {
         target: &Target<'_>,
     ) -> Result<Vec<NewFinding>, ActionError> {
         let job = |fact, job: Option<String>| vec![NewFinding::new(target.id, fact, job.unwrap_or_default())];
+        let without_password = || vec![NewFinding::new(target.id, rules::Host::bios_password_set, false)];
         // DPUs boot from their own ports.
         let boot_mac = Some(record.host.mac.as_str()).filter(|mac| target.of_host && !mac.is_empty());
         match self {
@@ -83,15 +88,42 @@ impl SettingsWork {
             Self::SetUefiPassword => {
                 return Ok(job(rules::Bmc::uefi_password_job, bmc.set_uefi_password(target.bmc).await?));
             }
-            Self::ClearUefiPassword if !target.of_host => match bmc.clear_uefi_password(target.bmc).await {
-                // It was never given one.
-                Err(BmcError::Unsupported { .. } | BmcError::NotConfigured { .. }) => {}
+            Self::OfferUefiPassword => match bmc.set_uefi_password(target.bmc).await {
+                Err(error) if gets_no_password(&error) => return Ok(without_password()),
+                set => return Ok(job(rules::Bmc::uefi_password_job, set?)),
+            },
+            Self::ClearUefiPassword if !target.of_host => match bmc.clear_uefi_password(target.bmc, 0).await {
+                Err(error) if gets_no_password(&error) => {}
                 cleared => drop(cleared?),
             },
             Self::ClearUefiPassword => {
-                return Ok(job(rules::Bmc::uefi_password_job, bmc.clear_uefi_password(target.bmc).await?));
+                let had_one =
+                    record.finding(target.id, rules::Host::bios_password_set).is_some_and(|it| it.value == true);
+                return match bmc.clear_uefi_password(target.bmc, accepted_tries(record, action)).await {
+                    Err(BmcError::Unsupported { .. }) if !had_one => Ok(without_password()),
+                    cleared => Ok(job(rules::Bmc::uefi_password_job, cleared?)),
+                };
             }
+            Self::ConfirmNoUefiPassword => match bmc.confirm_no_uefi_password(target.bmc).await {
+                Err(error) if !target.of_host && gets_no_password(&error) => {}
+                confirmed => confirmed?,
+            },
         }
         Ok(Vec::new())
     }
+}
+
+/// Whether the machine takes no UEFI password, or the site has none to give. No other failure says that it has none.
+fn gets_no_password(error: &BmcError) -> bool {
+    matches!(
+        error,
+        BmcError::Unsupported { .. } | BmcError::NotConfigured { .. } | BmcError::Refused { status: 405 | 501, .. }
+    )
+}
+
+/// How often the host's BMC has accepted this action, whatever became of its job.
+fn accepted_tries(record: &HostRecord, action: &Action) -> usize {
+    let own = record.actions.iter().filter(|line| *line.name == *action.name);
+    let own = own.map(|line| (line.status, JournalEntry::of(line))).filter(|(_, entry)| entry.dpus.is_empty());
+    own.filter(|(status, entry)| *status == ActionStatus::Done || entry.ended.is_some()).count()
 }

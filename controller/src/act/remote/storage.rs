@@ -2,6 +2,7 @@
 
 use bmc::BmcClient;
 use rules::Action;
+use serde_json::Value;
 
 use crate::{
     act::{
@@ -37,13 +38,19 @@ impl StorageWork {
                 // It shows the result of the task if the BMC has forgotten that.
                 let before = bmc.image_version(target.bmc).await.unwrap_or_default();
                 let task = bmc.simple_update(target.bmc, text(action, "image")?).await?;
-                let state = rules::InstallTask::New.as_str();
-                vec![
-                    NewFinding::new(target.id, FindingId::INSTALL_TASK, task),
-                    NewFinding::new(target.id, FindingId::IMAGE_BEFORE, before),
-                    NewFinding::new(target.id, rules::Dpu::install_task, state),
-                ]
+                installing(target, task, before)
             }
         })
     }
+}
+
+/// Findings of an installation that has begun. `before` is the version of the former image, if that is known.
+pub(super) fn installing(target: &Target<'_>, task: String, before: Option<String>) -> Vec<NewFinding> {
+    vec![
+        NewFinding::new(target.id, FindingId::INSTALL_TASK, task),
+        NewFinding::new(target.id, FindingId::IMAGE_BEFORE, before),
+        // Otherwise a boot counts only if the BMC happens to be asked in the middle of it.
+        NewFinding::new(target.id, FindingId::OS_RUNNING, Value::Null),
+        NewFinding::new(target.id, rules::Dpu::install_task, rules::InstallTask::New.as_str()),
+    ]
 }

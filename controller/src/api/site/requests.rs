@@ -11,6 +11,7 @@ use crate::{
     access::Caller,
     act,
     facts::{self, DhcpReport, DhcpReports, Signature},
+    rule_packs::Judge,
     store::{ActionStatus, Dpu, Event, EventKind, Finding, FindingId, HostRecord, Request, RequestKind, Tx},
 };
 
@@ -160,7 +161,9 @@ impl SiteService {
                     _ => end_work(&mut tx, &record, &machine, &arguments, now).await?,
                 }
             }
-            Some(kind) => record_event(&mut tx, caller, &machine, &Event { kind, at: now, arguments }).await?,
+            Some(kind) => {
+                record_event(&mut tx, &self.judge(), caller, &machine, &Event { kind, at: now, arguments }).await?;
+            }
             None => {
                 let order = arguments.remove("order");
                 let finding = reported_fact(&event.kind, &arguments, machine == host.id, now)?;
@@ -178,9 +181,15 @@ impl SiteService {
     }
 }
 
-/// Records an event. One that is the result of the discovery image's open order ends that order; a host itself can
-/// report no other results.
-async fn record_event(tx: &mut Tx, caller: &Caller, machine: &MachineId, event: &Event) -> Result<(), Status> {
+/// Records an event. One that is the result of the discovery image's open order ends that order. A result that
+/// nobody waits for is refused: it would count for work that was never done.
+async fn record_event(
+    tx: &mut Tx,
+    judge: &Judge,
+    caller: &Caller,
+    machine: &MachineId,
+    event: &Event,
+) -> Result<(), Status> {
     let record = tx.record_of_machine(machine).await.map_err(from_store)?;
     let is_read = match event.kind {
         EventKind::Discovered => true,
@@ -192,12 +201,17 @@ async fn record_event(tx: &mut Tx, caller: &Caller, machine: &MachineId, event: 
         return Err(Status::invalid_argument(format!("event `{}` {fault}", event.kind)));
     }
     let is_result = matches!(event.kind, EventKind::Cleaned | EventKind::Validated);
+    // An operator need not wait until the order is offered.
+    let is_wanted = || {
+        !matches!(caller, Caller::Machine(_))
+            && judge.image_task(&record).and_then(act::event_of_task) == Some(event.kind)
+    };
     match act::image_order(&record, machine).filter(|(_, task)| act::event_of_task(*task) == Some(event.kind)) {
         Some((order, _)) if event.says_failed() => {
             act::work_has_failed(tx, order, &format!("the event `{}` says so", event.kind), event.at).await
         }
         Some((order, _)) => act::work_is_done(tx, order, event.at).await,
-        None if is_result && matches!(caller, Caller::Machine(_)) => {
+        None if is_result && !is_wanted() => {
             let (name, kind) = (&record.host.name, event.kind);
             return Err(Status::failed_precondition(format!("{name} has no open work order whose result is `{kind}`")));
         }

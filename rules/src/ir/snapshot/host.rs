@@ -40,6 +40,8 @@ area! {
         [DiscoveryImage]
             /// The last cleanup report says that cleaning failed.
             cleanup_failed: bool,
+            /// The image has taken the order to clean, and its lease has not ended.
+            cleaning_runs: bool,
         [Service("NIC monitoring")]
             /// The host's ASTRA NICs are enabled.
             astra_nics_enabled: Reported<bool>,
