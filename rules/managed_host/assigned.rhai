@@ -66,6 +66,7 @@ state("Assigned/WaitingForRebootToReady")
         .when(|h| setup_is_lost(h) && h.counter("boot_repairs") >= limit("max_boot_repairs"))
     .go("Assigned/HostPlatformConfiguration/UnlockHost/DisableLockdown").when(|h| setup_is_lost(h))
         .count("boot_repairs")
+    .go("Assigned/HostPlatformConfiguration/UnlockHost/DisableLockdown").when(|h| uefi_password_is_unknown(h))
     .go("Assigned/Ready").when(|h| h.instance.custom_ipxe_requested)
         .does("instance.clear_custom_ipxe")
         .does("redfish.force_restart")
@@ -130,11 +131,34 @@ steps("remove_segments")
         .when(|h| h.site.segment_service && h.instance.generated_segments > 0 && !h.done("segments.remove"))
         .does("segments.remove");
 
-// A lock that was just set can need the restart that follows. DPUs whose BMCs the site does not know cannot be read.
+// For a host that goes back to its tenant after an update. Parts of a lock are in force only after a restart.
+steps("lock_for_tenant")
+    .fail("The host does not keep its lock, manual intervention is required")
+        .when(|h| lock_is_overdue(h) && h.counter("locks") >= limit("max_boot_repairs"))
+    .wait("Locking and restarting the host before it goes back to its tenant")
+        .when(|h| h.counter("locks") == 0 || lock_is_overdue(h))
+        .does("redfish.enable_lockdown")
+        .does("redfish.force_restart").count("locks")
+    .wait("Waiting for the BMC to confirm the lockdown");
+
+fn lock_is_overdue(h) {
+    h.action_age("redfish.force_restart").or(0) >= timeout("check_boot_order_timeout")
+}
+
+// DPUs whose BMCs the site does not know cannot be read.
 fn setup_is_lost(h) {
     boot_configuration_lost(h)
-        || !h.host.never_locked && h.note("lockdown") != "enable" && !is_locked(h)
+        || lock_is_missing(h)
         || h.dpus.any(|d| d.reachable.known && d.bios_setup == "no")
+}
+
+fn lock_is_missing(h) {
+    !h.host.never_locked && !is_locked(h)
+}
+
+// Of a host that was taken over. For other vendors it is not known whether they take one.
+fn uefi_password_is_unknown(h) {
+    !h.host.bios_password_set.known && h.bmc.vendor != "other"
 }
 
 fn reprovisioning_approved(h) {

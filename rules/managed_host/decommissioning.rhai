@@ -46,23 +46,40 @@ state("Decommissioning/DeconfiguringHost/ClearUefiPassword")
     .go("Decommissioning/DeconfiguringDpus").when(|h| !h.host.bios_password_set.or(true))
     .wait("Clearing the UEFI password").when(|h| !h.done("redfish.clear_uefi_password"))
         .does("redfish.clear_uefi_password")
-    .go("Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobScheduled").when(|h| h.bmc.uefi_password_job != "")
-    .go("Decommissioning/DeconfiguringDpus").does("db.forget_bios_password");
+    .go("Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobScheduled");
 
 state("Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobScheduled")
     .sla(minutes(40))
     .go("Decommissioning/DeconfiguringHost/RebootAfterUefiPassword").when(|h| password_job_scheduled(h))
+    .go("Decommissioning/DeconfiguringHost/RebootAfterUefiPassword").when(|h| password_job_failed(h))
     .wait("Waiting for the UEFI password job to be scheduled");
 
 state("Decommissioning/DeconfiguringHost/RebootAfterUefiPassword")
     .sla(minutes(40))
     .go("Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion").does("redfish.force_restart");
 
+// The password is gone when its job has completed, when the host accepts an empty one after the boot, or when an
+// operator says so.
 state("Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion")
     .sla(minutes(40))
-    .go("Decommissioning/DeconfiguringDpus").when(|h| password_job_over(h))
+    .go("Decommissioning/DeconfiguringDpus").when(|h| !h.host.bios_password_set.or(true))
+    .fail("The host keeps its UEFI password: clear it by hand, and report `host.bios_password_set` as false")
+        .when(|h| password_stays(h) && h.counter("uefi_password_retries") >= limit("max_uefi_password_retries"))
+    .go("Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion").when(|h| password_stays(h))
+        .does("redfish.clear_uefi_password")
+        .count("uefi_password_retries")
+    .go("Decommissioning/DeconfiguringDpus").when(|h| h.bmc.uefi_password_job != "" && password_job_over(h))
         .does("db.forget_bios_password")
-    .wait("Waiting for the UEFI password job to complete");
+    .wait("Restarting the host again, so that it loses its UEFI password")
+        .when(|h| h.counter("uefi_password_retries") > 0 && !h.done("redfish.force_restart"))
+        .when(|h| password_job_scheduled(h))
+        .does("redfish.force_restart")
+    .wait("Waiting for the UEFI password job to complete").when(|h| h.bmc.uefi_password_job != "")
+    .wait("Waiting for the host to boot without its UEFI password")
+        .when(|h| !h.host.rebooted_since_restart && h.state.elapsed < timeout("uefi_boot_wait"))
+    .go("Decommissioning/DeconfiguringDpus")
+        .does("redfish.confirm_no_uefi_password")
+        .does("db.forget_bios_password");
 
 // Its DPUs: removes them from DPF and installs a plain image.
 dpu_state("Decommissioning/DeconfiguringDpus")
@@ -87,13 +104,21 @@ dpu_state("Decommissioning/DeconfiguringDpus/InstallingBfb")
 
 dpu_state("Decommissioning/DeconfiguringDpus/WaitForInstallComplete")
     .sla(minutes(40))
+    .go("Decommissioning/DeconfiguringDpus/WaitForInstallComplete").when(|h, d| install_is_due_again(d))
+        .does("redfish.install_preingestion_dpu_os", #{ image: preingestion_image() })
     .go("Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall").when(|h, d| d.install_task == "completed")
     .wait("Waiting for the plain image to be installed on the DPU").when(|h, d| installing(d))
-    .fail("The plain image could not be installed on a DPU, an operator is needed");
+    .fail("The plain image could not be installed on a DPU, and is tried again later");
 
 dpu_state("Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall")
     .sla(minutes(40))
+    .go("Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall")
+        .when(|h, d| dpu_password_stays(d) && d.counter("uefi_password_retries") < limit("max_uefi_password_retries"))
+        .does("redfish.clear_uefi_password")
+        .does("redfish.restart_dpu")
+        .count("uefi_password_retries")
     .go("Decommissioning/DeconfiguringDpus/Complete").when(|h, d| d.booted_since_state_change)
+        .does("redfish.confirm_no_uefi_password")
     .wait("Waiting for the DPU to boot its plain image");
 
 dpu_state("Decommissioning/DeconfiguringDpus/Complete")
@@ -150,3 +175,20 @@ state("Decommissioning/Decommissioned")
     .terminal()
     .no_sla()
     .wait("The host is out of management, only force deletion removes its records");
+
+// A try to clear it again that fails has made the former job unknown.
+fn password_stays(h) {
+    h.tries("redfish.clear_uefi_password") > 0
+        || password_job_failed(h)
+        || h.failed("redfish.confirm_no_uefi_password") && h.state.elapsed >= timeout("bios_job_stuck")
+}
+
+fn dpu_password_stays(d) {
+    d.failed("redfish.confirm_no_uefi_password") && d.elapsed >= timeout("decommission_retry_time")
+}
+
+// Likewise, a try in this state that fails has made the former task unknown.
+fn install_is_due_again(d) {
+    d.tries("redfish.install_preingestion_dpu_os") > 0
+        || d.elapsed >= timeout("decommission_retry_time") && d.install_task != "completed" && !installing(d)
+}

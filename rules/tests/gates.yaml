@@ -169,6 +169,7 @@ base:
   bmc.bios_setup: "yes"
   bmc.boot_order_set: "yes"
   bmc.lockdown: enabled
+  host.bios_password_set: true
   instance.present: true
   instance.network_version: V2-T20
 dpu:

@@ -78,13 +78,13 @@ cases:
       bmc.uefi_password_job: JID_5
       state.actions: { redfish.clear_uefi_password: { status: done } }
     expect: { go: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobScheduled, does: [] }
-  - name: clearing it needs no job
+  - name: without a job it needs a restart, too
     facts:
       bmc.uefi_password_job: ""
       state.path: Decommissioning/DeconfiguringHost/ClearUefiPassword
       host.bios_password_set: true
       state.actions: { redfish.clear_uefi_password: { status: done } }
-    expect: { go: Decommissioning/DeconfiguringDpus, does: [db.forget_bios_password] }
+    expect: { go: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobScheduled, does: [] }
   - name: the job is not scheduled
     facts:
       bmc.uefi_password_job_state: none
@@ -104,14 +104,101 @@ cases:
     facts:
       bmc.uefi_password_job_state: running
       state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
       bmc.uefi_password_job: JID_5
     expect: { wait: complete }
   - name: the password is cleared
     facts:
       state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
       bmc.uefi_password_job: JID_5
       bmc.uefi_password_job_state: completed
     expect: { go: Decommissioning/DeconfiguringDpus, does: [db.forget_bios_password] }
+  - name: the job failed before the restart
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobScheduled
+      bmc.uefi_password_job: JID_3
+      bmc.uefi_password_job_state: failed
+    expect: { go: Decommissioning/DeconfiguringHost/RebootAfterUefiPassword }
+  - name: a job that failed is repeated
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      bmc.uefi_password_job: JID_3
+      bmc.uefi_password_job_state: failed
+    expect:
+      go: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      does: [redfish.clear_uefi_password]
+      counters: { uefi_password_retries: 1 }
+  - name: so is one that was lost
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      bmc.uefi_password_job: JID_3
+      bmc.uefi_password_job_state: query_error
+      state.elapsed: 300
+    expect:
+      go: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      does: [redfish.clear_uefi_password]
+      counters: { uefi_password_retries: 1 }
+  - name: also if the BMC refuses at first
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      state.actions: { redfish.clear_uefi_password: { status: failed, tries: 1 } }
+    expect:
+      go: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      does: [redfish.clear_uefi_password]
+      counters: { uefi_password_retries: 1 }
+  - name: the new job needs a restart
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      bmc.uefi_password_job: JID_3
+      bmc.uefi_password_job_state: scheduled
+      state.counters: { uefi_password_retries: 1 }
+    expect: { wait: Restarting, does: [redfish.force_restart] }
+  - name: the last job failed
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      bmc.uefi_password_job: JID_3
+      bmc.uefi_password_job_state: failed
+      state.counters: { uefi_password_retries: 3 }
+    expect: { error: clear it by hand }
+  - name: an operator has cleared it
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      bmc.uefi_password_job: JID_3
+      bmc.uefi_password_job_state: failed
+      state.counters: { uefi_password_retries: 3 }
+    expect: { go: Decommissioning/DeconfiguringDpus, does: [] }
+  - name: without a job, the boot is waited for
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      bmc.uefi_password_job: ""
+    expect: { wait: to boot, does: [] }
+  - name: then an empty password is tried
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      bmc.uefi_password_job: ""
+      state.elapsed: 300
+    expect:
+      go: Decommissioning/DeconfiguringDpus
+      does: [{ name: redfish.confirm_no_uefi_password, on_failure: stay }, db.forget_bios_password]
+  - name: a password that stays is cleared again
+    facts:
+      state.path: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      host.bios_password_set: true
+      bmc.uefi_password_job: ""
+      state.elapsed: 2700
+      state.actions: { redfish.confirm_no_uefi_password: { status: failed } }
+    expect:
+      go: Decommissioning/DeconfiguringHost/WaitForUefiPasswordJobCompletion
+      does: [redfish.clear_uefi_password]
+      counters: { uefi_password_retries: 1 }
 
   - name: a host without DPUs has none to deconfigure
     dpus: 0
@@ -153,7 +240,14 @@ cases:
     facts: { state.path: Decommissioning/DeconfiguringDpus/WaitForInstallComplete }
     dpu0: { install_task: running }
     dpu1: { install_task: exception }
-    expect: { error: operator }
+    expect: { error: could not be installed }
+  - name: it is installed again after a while
+    facts: { state.path: Decommissioning/DeconfiguringDpus/WaitForInstallComplete, state.elapsed: 600 }
+    dpu0: { install_task: running }
+    dpu1: { install_task: exception }
+    expect:
+      go: Decommissioning/DeconfiguringDpus/WaitForInstallComplete
+      dpus: { dpu0: { does: [] }, dpu1: { does: [redfish.install_preingestion_dpu_os] } }
   - name: the plain image is there
     facts: { state.path: Decommissioning/DeconfiguringDpus/WaitForInstallComplete }
     dpu0: { install_task: completed }
@@ -166,7 +260,15 @@ cases:
     facts: { state.path: Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall }
     dpu0: { booted_since_state_change: true }
     dpu1: { booted_since_state_change: true }
-    expect: { go: Decommissioning/DeconfiguringDpus/Complete }
+    expect:
+      go: Decommissioning/DeconfiguringDpus/Complete
+      dpus: { dpu0: { does: [{ name: redfish.confirm_no_uefi_password, on_failure: stay }] } }
+  - name: a DPU that has kept its UEFI password loses it again
+    facts: { state.path: Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall, state.elapsed: 600 }
+    dpu0: { booted_since_state_change: true, actions: { redfish.confirm_no_uefi_password: { status: failed } } }
+    expect:
+      go: Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall
+      dpus: { dpu0: { does: [redfish.clear_uefi_password, redfish.restart_dpu] } }
   - name: all DPUs are plain
     facts: { state.path: Decommissioning/DeconfiguringDpus/Complete }
     expect: { go: Decommissioning/SuppressingOobDhcp, dpus: {} }

@@ -203,6 +203,19 @@ cases:
     facts: { state.path: DPUReprovision/WaitingForNetworkConfig, bmc.boot_order_set: "no" }
     health: { dpu0_agent: {}, dpu1_agent: {} }
     expect: { go: DPUReprovision/HostBootRepair }
+  - name: the lock of a tenant's host is not in force
+    facts:
+      state.path: DPUReprovision/WaitingForNetworkConfig
+      state.notes: { entered_from: assigned }
+      bmc.lockdown: partial
+    health: { dpu0_agent: {}, dpu1_agent: {} }
+    expect: { go: DPUReprovision/HostBootRepair }
+  - name: it is locked before it goes back
+    facts:
+      state.path: DPUReprovision/HostBootRepair
+      state.notes: { entered_from: assigned }
+      bmc.lockdown: partial
+    expect: { wait: Locking, does: [redfish.enable_lockdown, redfish.force_restart] }
   - name: the boot configuration is repaired
     facts: { state.path: DPUReprovision/HostBootRepair, bmc.boot_order_set: "no" }
     expect: { wait: Unlocking, does: [redfish.disable_lockdown] }

@@ -46,7 +46,7 @@
         - HostInit/UefiSetup/SetUefiPassword
         - HostInit/UefiSetup/WaitForPasswordJobScheduled
         - HostInit/UefiSetup/PowercycleHost
-      does: [redfish.set_uefi_password, redfish.force_restart]
+      does: [redfish.offer_uefi_password, redfish.force_restart]
     - now: [host.rebooted_at]
       then: HostInit/WaitingForLockdown/TimeWaitForDPUDown
       by:

@@ -104,6 +104,7 @@
 - name: a tenant agrees to an update of its host
   start: Assigned/Ready
   facts:
+    host.bios_password_set: true
     instance.present: true
     requests.host_reprovision: true
     firmware.endpoint_explored: true
@@ -142,6 +143,7 @@
   dpus: 2
   start: Assigned/Ready
   facts:
+    host.bios_password_set: true
     instance.present: true
     site.dpu_secure_boot: true
     bmc.vendor: lenovo

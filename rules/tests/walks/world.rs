@@ -272,9 +272,10 @@ impl<'r> World<'r> {
             // A willing BMC carries settings out at once, without a job, unless the walk speaks of one.
             "redfish.machine_setup" => no_job(&mut host.bmc.bios_job),
             "redfish.set_boot_order" => no_job(&mut host.bmc.boot_order_job),
-            "redfish.set_uefi_password" | "redfish.clear_uefi_password" | "credentials.rotate_host_uefi" => {
-                no_job(&mut host.bmc.uefi_password_job)
-            }
+            "redfish.set_uefi_password"
+            | "redfish.offer_uefi_password"
+            | "redfish.clear_uefi_password"
+            | "credentials.rotate_host_uefi" => no_job(&mut host.bmc.uefi_password_job),
             "credentials.confirm_host_uefi" => host.credentials.host_uefi = Rotation::Converged.into(),
             "redfish.bmc_factory_reset" => drop(host.decommission.bmcs_to_reset.drain(..1)),
             "instance.release_and_force_restart" => {
