@@ -228,3 +228,20 @@ async fn a_poll_is_a_sign_of_life_that_outlasts_a_restart() {
     site.store.write_report_times().await.unwrap();
     assert_eq!(site.reopen().await.explain(1).await.reason, "Nothing is requested");
 }
+
+#[tokio::test]
+async fn a_host_is_not_restarted_while_its_image_cleans() {
+    for (has_taken_it, restarts) in [(true, 0), (false, 1)] {
+        let site = ManagedSite::start(1, "Ready").await;
+        site.put_in_state_at(&host(1), CLEANING, Timestamp::now().before(Duration::from_secs(2 * 3_600))).await;
+        // The order is offered, and the restart that is due has to wait.
+        site.put_alert("Maintenance", "StopRebootForAutomaticRecoveryFromStateMachine").await.unwrap();
+        site.evaluate(settings()).await;
+        if has_taken_it {
+            assert_eq!(asks(&site.forge).await.0, LegacyAction::Reset);
+        }
+        site.write(async |tx| tx.remove_health_report(&host(1), "operator").await.unwrap()).await;
+        site.evaluate(settings()).await;
+        assert_eq!(site.bmc(1).resets().len(), restarts);
+    }
+}

@@ -108,7 +108,11 @@ impl Program {
                     self.event(host, "discovered", &[]).await
                 }
                 "HostInit/Discovered" | "Assigned/BootingWithDiscoveryImage" => self.event(host, "rebooted", &[]).await,
-                "WaitingForCleanup/HostCleanup" => self.event(host, "cleaned", &[]).await,
+                "WaitingForCleanup/HostCleanup" => {
+                    // It is refused if the host has not moved on since the last one.
+                    let cleaned = site::HostEvent { host: host.into(), kind: "cleaned".into(), ..Default::default() };
+                    let _ = self.operators.report_host_event(cleaned).await;
+                }
                 "Decommissioning/WaitingForBmcDhcpAcknowledgement" => {
                     self.event(host, "dhcp_suppressed", &[("mac", "02:00:00:00:01:01")]).await;
                 }

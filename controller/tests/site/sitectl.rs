@@ -7,7 +7,7 @@ use std::{
 
 use serde_json::Value;
 
-use crate::support::{Daemon, alert, change_pack, config_of, copy_pack, healthy, start};
+use crate::support::{Daemon, alert, change_pack, config_of, copy_pack, eventually, healthy, start};
 
 /// A controller with two hosts whose BMCs nobody answers for, and an operator at it.
 struct Desk {
@@ -296,5 +296,27 @@ async fn types_racks_segments_and_services_have_their_commands() {
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(output.status.code() == Some(code) && text.contains(words), "{line}: {text}");
     }
+    site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_person_does_the_work_of_a_service() {
+    let site = Desk::start().await;
+    site.json("host event host-1 credentials.nic_lockdown --argument value=due").await;
+    let next_order = async || {
+        eventually("an order", async || site.json("work list").await["orders"][0].is_object()).await;
+        site.json("work list").await["orders"][0]["id"].as_str().unwrap()[..8].to_owned()
+    };
+    let first = next_order().await;
+    let shown = String::from_utf8(site.run(&format!("work show {first}")).await.stdout).unwrap();
+    assert!(shown.contains("credentials.rotate_nic_lockdown") && shown.contains("nobody has taken it"), "{shown}");
+    let failed = site.json(&format!("work fail {first} jammed")).await;
+    assert_eq!((&failed["status"], &failed["reason"]), (&"failed".into(), &"jammed".into()));
+
+    let done = format!("work done {} --fact credentials.nic_lockdown=converged", next_order().await);
+    assert_eq!(site.json(&done).await["status"], "done");
+    eventually("the end of the rotation", async || site.json("host list").await["hosts"][0]["state"] == "Ready").await;
+    let (code, text) = error(&site.run(&done).await);
+    assert!(code == Some(1) && text.contains("doubled report"), "{code:?}: {text}");
     site.daemon.stop().await;
 }

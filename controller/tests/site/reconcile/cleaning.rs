@@ -43,6 +43,21 @@ async fn a_host_that_was_reset_is_cleaned_first() {
 }
 
 #[tokio::test]
+async fn a_result_that_nobody_waits_for_cleans_nothing() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let instance = site.create_instance(1, &site.create_vpc().await).await;
+    site.drop_instance(&instance).await;
+    for state in ["Failed", "PostAssignedMeasuring/WaitingForMeasurements", "Ready"] {
+        site.put_in_state(&host(1), state).await;
+        for kind in ["cleaned", "validated"] {
+            let refused = site.event(kind, &[]).await.unwrap_err();
+            assert_eq!(refused.message(), format!("host-1 has no open work order whose result is `{kind}`"), "{state}");
+        }
+    }
+    is_cleaned_before_the_next_tenant(&site).await;
+}
+
+#[tokio::test]
 async fn a_deleted_host_that_comes_back_is_cleaned_first() {
     let site = ManagedSite::start(1, "Ready").await;
     let vpc = site.create_vpc().await;

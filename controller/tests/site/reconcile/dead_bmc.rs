@@ -76,18 +76,45 @@ async fn forty_hosts_with_bmcs_that_never_answer_hold_up_nobody() {
 }
 
 #[tokio::test]
-async fn a_host_goes_where_the_arm_says_when_its_action_fails() {
+async fn a_busy_bmc_only_delays_maintenance() {
     let site = ManagedSite::start(1, "Ready").await;
     let running = site.reconcile(settings());
-    site.bmc(1).set_faults(|faults| faults.down = true);
+    site.bmc(1).set_faults(|faults| faults.refuse_resets = 2);
     site.request("maintenance", &[("operation", "power_off")]).await.unwrap();
-    site.until_state(1, "Failed").await;
-    // The request is still there, and no reason to try it over and over.
-    assert_eq!(site.record(1).await.requests.len(), 1);
-    assert_eq!(site.path(1).await, ["Maintenance", "Failed"]);
-    let why = site.why_it_went("Failed").await;
-    assert!(why.contains("redfish.power_off failed: ") && why.contains("503"), "{why}");
+    site.until(1, "the end of maintenance", |record| record.requests.is_empty()).await;
+    assert_eq!(site.path(1).await, ["Maintenance", "Ready"]);
+    assert_eq!(site.bmc(1).resets(), ["ForceOff"]);
     running.stop().await;
+}
+
+#[tokio::test]
+async fn a_host_goes_where_the_arm_says_when_its_action_fails() {
+    for (is_down, told) in [(true, "503"), (false, "does not support reset type ForceOff")] {
+        let site = ManagedSite::of_vendor("hpe", false, "Ready").await;
+        site.request("maintenance", &[("operation", "power_off")]).await.unwrap();
+        site.put_in_state(&host(1), "Maintenance").await;
+        if is_down {
+            site.vendor().set_faults(|faults| faults.down = true);
+            // It has been since the first try, ten minutes ago.
+            let (version, none) = (site.record(1).await.life.version, serde_json::json!({}));
+            let first = Timestamp::now().before(Duration::from_secs(600));
+            site.write(async |tx| {
+                tx.intend_action(&host(1), version, "redfish.power_off", "", &none, first).await.unwrap()
+            })
+            .await;
+        } else {
+            let types = "/Actions/#ComputerSystem.Reset/ResetType@Redfish.AllowableValues";
+            site.vendor().set_property("/redfish/v1/Systems/1", types, vec!["On"]);
+        }
+        let running = site.reconcile(settings());
+        site.until_state(1, "Failed").await;
+        // The request is still there, and no reason to try it over and over.
+        assert_eq!(site.record(1).await.requests.len(), 1);
+        assert_eq!(site.path(1).await, ["Maintenance", "Failed"]);
+        let why = site.why_it_went("Failed").await;
+        assert!(why.contains("redfish.power_off failed: ") && why.contains(told), "{why}");
+        running.stop().await;
+    }
 }
 
 #[tokio::test]

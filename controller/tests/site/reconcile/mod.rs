@@ -24,6 +24,8 @@ mod restarts;
 mod results;
 mod services;
 mod tenants;
+mod uefi_passwords;
+mod unanswered;
 mod vendors;
 mod without_dpus;
 mod work;

@@ -178,7 +178,7 @@ async fn dpus_get_new_uefi_passwords_and_lose_them_when_they_leave() {
 
     site.put_in_state(&host(1), "Decommissioning/DeconfiguringDpus").await;
     let running = site.reconcile(settings());
-    site.until_state(1, "Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall").await;
+    site.until_state(1, "Decommissioning/SuppressingOobDhcp").await;
     assert_eq!(site.vendor().uefi_password(), "bluefield");
     running.stop().await;
 }

@@ -1,8 +1,9 @@
 //! A rack of twenty hosts of all vendors, from discovery to tenants and back, through reprovisioning and out of
 //! management, with BMCs that fail now and then.
 
-use std::{sync::Arc, time::Duration};
+use std::{fs, sync::Arc, time::Duration};
 
+use controller::{Timestamp, store::EventKind};
 use proto::site::{self, site_server::Site as _, work_report::Report};
 use testbed::VendorFaults;
 use tokio::{task::JoinSet, time::sleep};
@@ -12,10 +13,12 @@ use super::{
     firmware::{Shelf, version},
     vendors::locks,
 };
-use crate::support::{DiscoveryImage, MachineBmcs, ManagedSite, UEFI_PASSWORD, dpu};
+use crate::support::{DiscoveryImage, MachineBmcs, ManagedSite, UEFI_PASSWORD, dpu, eventually, host};
 
 const VENDORS: [&str; 6] = ["dell", "hpe", "lenovo", "supermicro", "grace", "generic"];
 const HOSTS: usize = 20;
+/// Hosts whose BIOS takes half of its settings at first: without DPUs, so that they are not the last ones.
+const HALF_SET_UP: [usize; 3] = [13, 14, 18];
 /// Seconds for one part of the whole rack's life.
 const LONGEST: usize = 160;
 
@@ -95,8 +98,22 @@ impl Rack {
                 .unwrap();
             bmc.set_faults(fault);
             sleep(Duration::from_millis(random.u64(100..600))).await;
-            bmc.set_faults(|faults| *faults = VendorFaults::default());
+            bmc.set_faults(|it| (it.slow_secs, it.down, it.errors, it.drops, it.stale_etags) = (0.0, false, 0, 0, 0));
         }
+    }
+
+    /// The first set-up of a host's BIOS takes effect by halves.
+    async fn bios_fails(self: Arc<Self>, n: usize) {
+        self.machines[n - 1].host.set_faults(|faults| faults.halves_attributes = true);
+        while self.passed(n, "HostInit/WaitingForBiosJob/HandleBiosJobFailure").await == 0 {
+            sleep(Duration::from_millis(300)).await;
+        }
+        self.machines[n - 1].host.set_faults(|faults| faults.halves_attributes = false);
+    }
+
+    /// How often a host has entered a state.
+    async fn passed(&self, n: usize, state: &str) -> usize {
+        self.site.path(n).await.iter().filter(|passed| *passed == state).count()
     }
 
     /// Hosts get new firmware, their DPUs are installed again, and they return to their state as they left it.
@@ -175,12 +192,18 @@ fn catalogue(shelf: &Shelf) -> String {
 async fn every_host_of_a_rack_ends_where_it_should() {
     let seed = std::env::var("RACK_SEED").map_or_else(|_| fastrand::u64(..), |seed| seed.parse().unwrap());
     println!("RACK_SEED={seed}");
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let lines = tracing_subscriber::fmt().with_env_filter("info,controller=trace,bmc=trace");
+    lines.with_writer(Arc::new(log.reopen().unwrap())).init();
     let plan: Vec<(&str, usize)> = (1..=HOSTS).map(|n| (vendor(n), dpus(n))).collect();
     let (site, machines) = ManagedSite::rack(&plan).await;
     let rack = Arc::new(Rack { site, machines });
     let shelf = Shelf::new();
-    let running = rack.site.reconcile(shelf.settings(&catalogue(&shelf)));
     let mut world = JoinSet::new();
+    for n in HALF_SET_UP {
+        world.spawn(Arc::clone(&rack).bios_fails(n));
+    }
+    let running = rack.site.reconcile(shelf.settings(&catalogue(&shelf)));
     for n in 1..=HOSTS {
         world.spawn(Arc::clone(&rack).host_runs(n));
         world.spawn(Arc::clone(&rack).dpus_run(n));
@@ -190,6 +213,9 @@ async fn every_host_of_a_rack_ends_where_it_should() {
 
     let all: Vec<usize> = (1..=HOSTS).collect();
     rack.until_all(&all, "Ready").await;
+    for n in HALF_SET_UP {
+        assert_eq!(rack.passed(n, "HostInit/WaitingForBiosJob/HandleBiosJobFailure").await, 1, "host-{n}");
+    }
     let has_lock = |n: usize| !matches!(vendor(n), "generic" | "grace");
     for n in all.iter().filter(|n| has_lock(**n)) {
         assert_eq!(locks(vendor(*n), &rack.machines[n - 1].host), *n != HOSTS, "host-{n}, {}", vendor(*n));
@@ -212,10 +238,28 @@ async fn every_host_of_a_rack_ends_where_it_should() {
     let once: Vec<u32> = before.iter().map(|boots| boots + 1).collect();
     assert_eq!(rack.boots(&rented), once, "each is restarted once for its tenant");
     rack.reprovision(&[1, 2, 3, 4, 5, 6], "Assigned/Ready").await;
+    // What a former cleaning has left must end no wait of this one.
+    for n in &rented {
+        rack.site.clean(*n).await;
+        rack.site.event_of(*n, "bmc.boss_job_state", &[("value", "completed")]).await.unwrap();
+        rack.site.event_of(*n, "discovered", &[]).await.unwrap();
+    }
     for instance in &instances {
         rack.site.release(instance).await.unwrap();
     }
     rack.until_all(&all, "Ready").await;
+    for n in &rented {
+        let mut tx = rack.site.store.read().await.unwrap();
+        let (history, events) = (tx.history(&host(*n), 250).await.unwrap(), tx.events(&host(*n)).await.unwrap());
+        for (state, report) in [
+            ("WaitingForCleanup/HostCleanup", EventKind::Cleaned),
+            ("BomValidating/UpdatingInventory", EventKind::Discovered),
+        ] {
+            let entered: Timestamp = history.iter().find(|step| step.to.as_str() == state).unwrap().at;
+            let reported = events.iter().find(|event| event.kind == report).unwrap().at;
+            assert!(entered < reported, "host-{n} has left {state} on an older report");
+        }
+    }
     assert_eq!(rack.site.instance_addresses().await, [""; 0], "all addresses are free again");
 
     // Erased once, and one volume made.
@@ -229,9 +273,16 @@ async fn every_host_of_a_rack_ends_where_it_should() {
 
     // One of each vendor leaves.
     let leaving: Vec<usize> = (1..=VENDORS.len()).collect();
+    let forgetful = &rack.machines[0].dpus[0];
+    let installs = || forgetful.changes().iter().filter(|change| change.ends_with("SimpleUpdate")).count();
+    let before = installs();
+    forgetful.set_faults(|faults| faults.forgets_tasks = true);
     for n in &leaving {
         rack.site.request_of(*n, "decommission", &[]).await.unwrap();
     }
+    rack.until_all(&[1], "Decommissioning/DeconfiguringDpus/WaitForInstallComplete").await;
+    eventually("the forgotten installation to be repeated", async || installs() > before + 1).await;
+    forgetful.set_faults(|faults| faults.forgets_tasks = false);
     rack.until_all(&leaving, "Decommissioning/Decommissioned").await;
     for n in &leaving {
         let bmc = &rack.machines[n - 1].host;
@@ -240,7 +291,16 @@ async fn every_host_of_a_rack_ends_where_it_should() {
         let factory = if vendor(*n) == "dell" { "calvin" } else { "on-the-label" };
         assert_eq!(bmc.password(), factory, "host-{n}, {}", vendor(*n));
         assert_eq!(rack.site.record(*n).await.host.bmc.password, "", "host-{n}");
+        for (bmc, known) in rack.machines[n - 1].dpus.iter().zip(rack.site.record(*n).await.dpus) {
+            let found = [bmc.uefi_password(), bmc.password(), known.bmc.password];
+            assert_eq!(found, ["bluefield", "on-the-label", ""], "{}", known.name);
+        }
     }
     rack.until_all(&all[VENDORS.len()..], "Ready").await;
     running.stop().await;
+
+    let log = fs::read_to_string(log.path()).unwrap();
+    assert!(log.contains("host moved"), "the log is that of the controller");
+    testbed::check_no_password("the log", log.as_bytes()).unwrap();
+    rack.site.database.check_no_password();
 }

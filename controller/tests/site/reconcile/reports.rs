@@ -17,15 +17,15 @@ async fn a_report_counts_once_and_not_for_a_later_state() {
     let site = ManagedSite::start(1, "Ready").await;
     let running = site.reconcile(settings());
     // The end of an earlier cleanup.
-    site.event("cleaned", &[]).await.unwrap();
+    site.clean(1).await;
     site.put_in_state(&host(1), "WaitingForCleanup/HostCleanup").await;
     sleep(Duration::from_millis(500)).await;
     assert_eq!(site.state(1).await, "WaitingForCleanup/HostCleanup");
 
     site.event("cleaned", &[]).await.unwrap();
-    site.event("cleaned", &[]).await.unwrap();
+    site.event("cleaned", &[]).await.unwrap_err();
     site.until_state(1, "BomValidating/UpdatingInventory").await;
-    site.event("cleaned", &[]).await.unwrap();
+    site.event("cleaned", &[]).await.unwrap_err();
     sleep(Duration::from_millis(500)).await;
     let path = site.path(1).await;
     assert_eq!(path.iter().filter(|state| state.starts_with("BomValidating")).count(), 1, "{path:?}");
@@ -73,7 +73,7 @@ async fn a_failed_host_is_let_out_by_what_its_cause_asks_for_alone() {
 #[tokio::test]
 async fn after_a_clock_was_ahead_only_later_reports_count() {
     let site = ManagedSite::start(1, "Ready").await;
-    site.event("cleaned", &[]).await.unwrap();
+    site.clean(1).await;
     let year = Duration::from_secs(365 * 86_400);
     let ahead = Timestamp::from_micros(Timestamp::now().micros() + u64::try_from(year.as_micros()).unwrap());
     site.put_in_state_at(&host(1), "WaitingForCleanup/HostCleanup", ahead).await;

@@ -33,6 +33,8 @@ async fn the_last_update_of_a_rack_does_not_end_the_next() {
     let site = ManagedSite::start(1, "Ready").await;
     let running = site.reconcile(settings());
     for _ in 0..2 {
+        // A late or doubled report.
+        site.event("firmware.rack_upgrade", &[("value", "ok")]).await.unwrap();
         site.request("host_reprovision", &[("rack", "true")]).await.unwrap();
         until_reason(&site, "Waiting for `firmware.rack_upgrade`").await;
         site.event("firmware.rack_upgrade", &[("value", "ok")]).await.unwrap();

@@ -42,6 +42,12 @@ impl Database {
         Self { url: self.url.clone(), _dir: None }
     }
 
+    /// Checks that no password is in the files of an SQLite database.
+    pub(crate) fn check_no_password(&self) {
+        let file = std::path::Path::new(self.url.strip_prefix("sqlite:").unwrap());
+        testbed::check_no_password_in(file.parent().unwrap(), "site.db").unwrap();
+    }
+
     pub(crate) fn sqlite() -> Self {
         let dir = tempfile::tempdir().unwrap();
         Self { url: format!("sqlite:{}", dir.path().join("site.db").display()), _dir: Some(dir) }

@@ -13,7 +13,7 @@ use proto::{
     common, forge, health,
     site::{self, site_server::Site as _},
 };
-use testbed::{BMC_PASSWORD, BMC_USER, BmcFaults, SimBmc, VendorBmc, until};
+use testbed::{BMC_PASSWORD, BMC_USER, BmcFaults, SimBmc, UEFI_PASSWORD, VendorBmc, until};
 use tokio::{sync::oneshot, task::JoinHandle};
 use tonic::{Request, Status};
 
@@ -30,7 +30,7 @@ pub(crate) struct ManagedSite {
     dpu_bmcs: Vec<SimBmc>,
     vendors: Vec<VendorBmc>,
     packs: Arc<RulePacks>,
-    database: Database,
+    pub(crate) database: Database,
     drain: u64,
 }
 
@@ -70,9 +70,6 @@ impl Running {
         self.reconciler
     }
 }
-
-/// The UEFI password of the site.
-pub(crate) const UEFI_PASSWORD: &str = "uefi-secret";
 
 /// Often enough that no test waits for it.
 pub(crate) fn settings() -> ReconcileSettings {
@@ -187,7 +184,8 @@ impl ManagedSite {
             "fw_task_missing_grace",
             "host_fw_pre_reset_boot",
         ];
-        let times = none.map(|name| (name, 0)).into_iter().chain([("power_down_wait", drain)]);
+        let short = [("power_down_wait", drain), ("decommission_retry_time", 2), ("polling_bios_setup_stuck", 10)];
+        let times = none.map(|name| (name, 0)).into_iter().chain(short);
         let timeouts = times.map(|(name, seconds)| (name.to_owned(), i64::try_from(seconds).unwrap())).collect();
         let settings = RuleSettings {
             switches: bare_site(),

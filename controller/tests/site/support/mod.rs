@@ -33,13 +33,13 @@ use tonic::{Request, Status};
 pub(crate) use daemon::{Daemon, config, config_of, refused, start};
 pub(crate) use database::{Database, lose_answer};
 pub(crate) use guarded::{Guarded, ISSUER, Pair, Signer, now, write_tls};
-pub(crate) use managed::{ManagedSite, Running, UEFI_PASSWORD, settings};
+pub(crate) use managed::{ManagedSite, Running, settings};
 pub(crate) use messages::{
     acknowledgement, alert, allocation, allocation_without_dpus, for_virtual, healthy, instance_config, interface,
     interface_at,
 };
 pub(crate) use nico_agent::{Metadata, NicoAgent};
-pub(crate) use testbed::{dpu_id as dpu, host_id as host};
+pub(crate) use testbed::{UEFI_PASSWORD, dpu_id as dpu, host_id as host};
 pub(crate) use vendors::{DiscoveryImage, MachineBmcs};
 
 /// DPUs of each host.
