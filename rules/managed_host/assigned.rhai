@@ -131,7 +131,7 @@ steps("remove_segments")
         .when(|h| h.site.segment_service && h.instance.generated_segments > 0 && !h.done("segments.remove"))
         .does("segments.remove");
 
-// For a host that goes back to its tenant after an update. Parts of a lock are in force only after a restart.
+// For a host that goes back to its tenant after an update. Parts of a lock are in effect only after a restart.
 steps("lock_for_tenant")
     .fail("The host does not keep its lock, manual intervention is required")
         .when(|h| lock_is_overdue(h) && h.counter("locks") >= limit("max_boot_repairs"))
