@@ -8,16 +8,19 @@ use super::super::ServeError;
 use crate::{metrics::Heartbeat, store::Store};
 
 const PAUSE: Duration = Duration::from_millis(100);
-/// Commits that are copied together at least, as most of them change the same pages.
-const COMMITS: u64 = 16;
+/// With so many commits within a pause, the log grows fast.
+const BUSY: u64 = 4;
+/// Otherwise so many are copied together, as most of them change the same pages.
+const COMMITS: u64 = 256;
 
 /// A failure loses nothing, and the task `database` reports its cause.
 pub(in crate::serve) async fn run(store: Store, heartbeat: Heartbeat) -> Result<(), ServeError> {
     let mut copied = 0;
     loop {
+        let before = store.load().commits();
         tokio::time::sleep(PAUSE).await;
         let commits = store.load().commits();
-        if commits >= copied + COMMITS {
+        if commits >= before + BUSY || commits >= copied + COMMITS {
             copied = commits;
             if let Err(error) = store.checkpoint().await {
                 debug!(%error, "the database's log is not copied yet");
