@@ -28,6 +28,11 @@ impl Judge {
         Self { rules, switches }
     }
 
+    /// Identifies the rules that answer now.
+    pub(crate) fn rules_hash(&self) -> String {
+        self.rules.current().hash().to_owned()
+    }
+
     /// Why the host cannot be allocated now. It is free if the rules leave it in its state, and would change that for
     /// an instance. `allow_unhealthy` ignores health.
     pub(crate) fn allocation_refusal(&self, host: &HostRecord, allow_unhealthy: bool) -> Option<String> {

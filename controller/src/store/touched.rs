@@ -79,6 +79,11 @@ impl Tx {
         (record.host.id == *host && !changed.intersects(parts)).then_some(record)
     }
 
+    /// Whether a writer finds a host exactly as this record from memory has it.
+    pub(crate) fn is_current(&self, record: &Arc<HostRecord>) -> bool {
+        self.unchanged(&record.host.id, Parts::all()).is_some_and(|known| Arc::ptr_eq(&known, record))
+    }
+
     /// The VPCs of prefixes by name, if all are in memory and up to date.
     pub(super) fn unchanged_vpcs(&self, prefixes: &[VpcPrefixId]) -> Option<Vec<Vpc>> {
         let TxConnection::Shared(seat) = &self.inner else { return None };

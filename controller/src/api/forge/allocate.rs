@@ -1,6 +1,8 @@
 //! `AllocateInstance` and `AllocateInstances`: checks that the rules allow them, and allocates the addresses, in one
 //! transaction.
 
+use std::sync::Arc;
+
 use prost::Message as _;
 use proto::{ConfigVersion, MachineId, MachineKind, forge};
 use rules::Prevented;
@@ -61,8 +63,12 @@ impl ForgeService {
         let (wanted, site) = (self.allocation(request)?, self.site()?);
         let mut repeated = false;
         loop {
+            let (wanted, rules, accepted) = (wanted.clone(), self.judge.rules_hash(), self.accepted_host(&wanted));
             let mut tx = self.store.write_batched().await.map_err(from_store)?;
-            let allocated = self.allocate_in(&mut tx, caller, site, wanted.clone(), Timestamp::now()).await?;
+            let accepted = accepted
+                .filter(|(stored, _)| tx.is_current(stored) && self.judge.rules_hash() == rules)
+                .map(|(_, record)| record);
+            let allocated = self.allocate_in(&mut tx, caller, site, wanted, accepted, Timestamp::now()).await?;
             tx.describe(format!("allocated instance {}", allocated.instance.id));
             match tx.commit().await {
                 // Somebody has changed the database directly. What is in memory has been read again since.
@@ -91,7 +97,7 @@ impl ForgeService {
         let mut allocated = Vec::with_capacity(wanted.len());
         let mut tx = self.store.write().await.map_err(from_store)?;
         for (place, one) in wanted.into_iter().enumerate() {
-            let one = self.allocate_in(&mut tx, caller, site, one, now).await;
+            let one = self.allocate_in(&mut tx, caller, site, one, None, now).await;
             allocated.push(one.map_err(|refusal| at(place, refusal))?);
         }
         tx.describe(format!("allocated {} instances", allocated.len()));
@@ -117,20 +123,32 @@ impl ForgeService {
         Ok(Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy })
     }
 
+    /// The host if the rules accept it now, as it is stored and with its last reports. They are asked before the
+    /// transaction, in which all writers would wait for them.
+    fn accepted_host(&self, wanted: &Allocation) -> Option<(Arc<HostRecord>, HostRecord)> {
+        let site = self.store.known_site()?;
+        let (stored, record) = (site.host(&wanted.host)?, site.current(&wanted.host)?);
+        self.judge.allocation_refusal(&record, wanted.allow_unhealthy).is_none().then_some((stored, record))
+    }
+
+    /// `accepted` is from [`Self::accepted_host`], if neither the host nor the rules have changed since.
     async fn allocate_in(
         &self,
         tx: &mut Tx,
         caller: &Caller,
         site: &SiteNetwork,
         wanted: Allocation,
+        accepted: Option<HostRecord>,
         now: Timestamp,
     ) -> Result<Allocated, Status> {
         let Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy } = wanted;
-        let record = match tx.host_record(&host).await {
-            Err(StoreError::Missing { .. }) => {
-                return Err(Status::not_found(format!("the site does not know host {host}")));
-            }
-            record => record.map_err(from_store)?,
+        let is_accepted = accepted.is_some();
+        let record = match accepted {
+            Some(record) => record,
+            None => tx.host_record(&host).await.map_err(|error| match error {
+                StoreError::Missing { .. } => Status::not_found(format!("the site does not know host {host}")),
+                error => from_store(error),
+            })?,
         };
         let of_host = &record.host.instance_type;
         if let Some(wanted) = instance_type.filter(|wanted| Some(wanted) != of_host.as_ref()) {
@@ -140,7 +158,7 @@ impl ForgeService {
         if let Some(instance) = &record.instance {
             return Err(Status::failed_precondition(format!("host {host} has instance {}", instance.id)));
         }
-        if let Some(refusal) = self.judge.allocation_refusal(&record, allow_unhealthy) {
+        if !is_accepted && let Some(refusal) = self.judge.allocation_refusal(&record, allow_unhealthy) {
             let refusal = self.refusal_for(caller, &record, Prevented::Allocation, refusal);
             return Err(Status::failed_precondition(format!("host {host} cannot be allocated: {refusal}")));
         }
