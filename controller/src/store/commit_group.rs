@@ -47,6 +47,13 @@ pub(super) struct CommitGroup {
     is_awaited: bool,
 }
 
+impl CommitGroup {
+    /// Whether another writer can join it.
+    fn has_room(&self) -> bool {
+        (1..MOST).contains(&self.callers.len())
+    }
+}
+
 /// What writers have changed.
 #[derive(Debug)]
 pub(super) struct Finished {
@@ -106,6 +113,10 @@ impl Drop for Seat {
         if let Ok(runtime) = Handle::try_current() {
             let store = self.store.clone();
             runtime.spawn(async move {
+                // Lets calls join that have arrived but not run yet: a commit for one takes nearly as long as for twenty.
+                for _ in 0..2 {
+                    tokio::task::yield_now().await;
+                }
                 let permit = Arc::clone(&store.queue).lock_owned().await;
                 drop(store.commit_group(permit).await);
             });
@@ -139,20 +150,20 @@ impl Store {
         permit.map_err(|_| failed(BEGINNING)(sqlx::Error::PoolTimedOut))
     }
 
-    /// A place in the transaction of the writers before, or in a new one, always if it has to be `alone`. In a task of its
-    /// own: a caller that goes away must not leave a transaction that nobody ends.
+    /// A place in the transaction of the writers before, or in a new one, always if it has to be `alone`. If that takes
+    /// statements, they run in a task of their own: a caller that goes away must not leave a transaction that nobody ends.
     pub(super) async fn seat(&self, alone: bool) -> Result<Seat> {
+        let permit = self.next_permit().await?;
+        let is_ready = permit.as_ref().is_some_and(|group| !alone && group.has_room() && group.connection.is_clean());
         let store = self.clone();
-        let seat = tokio::spawn(async move { store.take_seat(alone).await }).await;
+        let seat = Box::pin(async move { store.take_seat(permit, alone).await });
+        let seat = if is_ready { Ok(seat.await) } else { tokio::spawn(seat).await };
         seat.unwrap_or_else(|error| Err(StoreError::Failed { doing: BEGINNING, fault: error.to_string() }))
     }
 
-    async fn take_seat(&self, alone: bool) -> Result<Seat> {
-        let mut permit = self.next_permit().await?;
+    async fn take_seat(&self, mut permit: WritePermit, alone: bool) -> Result<Seat> {
         let has_room = match &mut *permit {
-            Some(group) if !alone && (1..MOST).contains(&group.callers.len()) => {
-                group.connection.next_writer().await.is_ok()
-            }
+            Some(group) if !alone && group.has_room() => group.connection.next_writer().await.is_ok(),
             _ => false,
         };
         if !has_room {
@@ -248,7 +259,12 @@ impl Store {
             Ok::<_, StoreError>(changed)
         };
         match self.writing.noted(done.await) {
-            Ok(changed) => cache.publish(changed, Timestamp::now()),
+            Ok(changed) => {
+                // The former records are freed where no writer waits for that.
+                let former: Vec<_> = changed.hosts.iter().filter_map(|(host, _)| cache.host(host)).collect();
+                cache.publish(changed, Timestamp::now());
+                tokio::spawn(async move { drop(former) });
+            }
             Err(error) => {
                 self.credentials.put_back(former_logins, cache.is_invalid())?;
                 return Err(error);

@@ -29,9 +29,14 @@ async fn answers(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
 
 /// Whether a connection that is returned to the pool can be used again. If its COMMIT or ROLLBACK failed, it still
 /// counts as within a transaction and cannot begin another, so it is closed.
-pub(super) async fn is_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
+async fn is_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
     // This also rolls back a dropped transaction.
     Ok(answers(connection).await? && !connection.is_in_transaction())
+}
+
+/// The same for a file, which cannot stop responding: the next writer waits for this.
+pub(super) async fn is_file_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
+    if connection.is_in_transaction() { is_reusable(connection).await } else { Ok(true) }
 }
 
 pub(super) fn sqlite_pool(connections: u32) -> AnyPoolOptions {

@@ -28,7 +28,8 @@ macro_rules! lock_writers {
 pub(super) const BEGIN_ON_SERVER: &str = concat!(
     "BEGIN; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; ",
     "SET LOCAL jit = off; ",
-    lock_writers!()
+    lock_writers!(),
+    "; SAVEPOINT writer"
 );
 
 /// The lead over a database. Clones share it; without a lock, nobody leads.

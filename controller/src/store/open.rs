@@ -12,7 +12,7 @@ use sqlx::{AnyConnection, AnyPool, Connection as _, any::AnyConnectOptions};
 use super::{
     Result, StoreError, Tx,
     commit_group::{Seat, TxConnection, WriterQueue},
-    connections::{TIMEOUT, is_reusable, postgres_pool, set_up_sqlite, sqlite_pool},
+    connections::{TIMEOUT, is_file_reusable, postgres_pool, set_up_sqlite, sqlite_pool},
     counted::DatabaseLoad,
     credentials::{Credentials, Logins},
     error::failed,
@@ -137,8 +137,9 @@ impl Store {
         let mut probe = AnyConnection::connect(url).await.map_err(text)?;
         set_up_sqlite(&mut probe).await.map_err(text)?;
         probe.close().await.map_err(text)?;
-        let pool =
-            |connections| sqlite_pool(connections).after_release(|connection, _| Box::pin(is_reusable(connection)));
+        let pool = |connections| {
+            sqlite_pool(connections).after_release(|connection, _| Box::pin(is_file_reusable(connection)))
+        };
         let writers = pool(1).connect(url).await.map_err(text)?;
         let new = migrate(&writers).await?;
         let readers = pool(4).connect(url).await.map_err(text)?;
@@ -214,11 +215,11 @@ impl Store {
         Ok((self.writer(seat), site))
     }
 
-    /// How a transaction begins that may write.
+    /// How a transaction begins that may write: with the savepoint of its first writer, to save a round trip.
     pub(super) fn beginning(&self) -> &'static str {
         match self.backend {
             // A transaction that reads first and writes later could not wait for the lock.
-            Backend::Sqlite => "BEGIN IMMEDIATE",
+            Backend::Sqlite => "BEGIN IMMEDIATE; SAVEPOINT writer",
             Backend::Postgres => BEGIN_ON_SERVER,
         }
     }

@@ -38,7 +38,7 @@ pub(super) struct SharedTransaction {
 /// A caller can go away at any `await`, so this always says what the next one has to clean up.
 #[derive(Debug)]
 enum WriteState {
-    /// What comes next can be taken back: nothing was written since the last savepoint, or there is only one writer.
+    /// What comes next can be taken back: nothing was written since the last savepoint.
     Saved,
     /// All that was written is of finished writers.
     Finished,
@@ -116,15 +116,20 @@ impl SharedTransaction {
     /// Keeps the changes of the present writer, which has this number.
     pub(super) fn finish(&mut self, writer: usize) {
         self.waiting.extend(self.own.take().filter(|rows| !rows.is_empty()).map(|rows| (writer, rows)));
-        if let WriteState::Writing | WriteState::Saved = self.state {
+        if let WriteState::Writing = self.state {
             self.state = WriteState::Finished;
         }
     }
 
-    /// Takes back the changes of a writer that has not finished. That must not be the first, which has no savepoint.
+    /// Whether there is nothing to take back, so that [`Self::next_writer`] does not wait.
+    pub(super) fn is_clean(&self) -> bool {
+        matches!(self.state, WriteState::Saved | WriteState::Finished)
+    }
+
+    /// Takes back the changes of a writer that has not finished.
     pub(super) async fn next_writer(&mut self) -> Result<()> {
         (self.own, self.has_failed) = (None, false);
-        if let WriteState::Finished = self.state { Ok(()) } else { self.save().await }
+        if self.is_clean() { Ok(()) } else { self.save().await }
     }
 
     /// Writes all that finished writers have left, and returns those that failed with it. Whoever commits is the only
