@@ -99,6 +99,7 @@ impl Site {
     fn end_pass(&mut self, at: usize) -> Result<()> {
         self.count("passes of agents");
         let dpu = &mut self.dpus[at];
+        dpu.has_cut_off |= dpu.told == Told::Isolate && dpu.hbn.has_no_ports();
         if dpu.pass_began <= dpu.troubled_until {
             dpu.troubled_until = dpu.troubled_until.max(self.clock.elapsed());
         }
@@ -171,6 +172,7 @@ impl Site {
                     dpu.given.push(config);
                 }
                 dpu.told = dpu.given.last().cloned().map_or(Told::Nothing, Told::Run);
+                dpu.has_cut_off = false;
             }
             Err(status) if status.code() == Code::NotFound => {
                 ensure!(!is_known || self.depth > 0, "{} is told to cut its host off, but is known", dpu.name);
@@ -178,12 +180,20 @@ impl Site {
                 self.count("orders to isolate");
             }
             Err(status) => {
-                let is_excused = is_known || status.code() == Code::Unavailable;
-                ensure!(is_excused, "{} is unknown to the site, which does not let it cut its host off", dpu.name);
+                let is_excused = is_known || status.code() == Code::Unavailable && self.answers_without_fault(at).await;
+                let name = &self.dpus[at].name;
+                ensure!(is_excused, "{name} is unknown to the site, which does not let it cut its host off");
                 self.refused("the configuration", status)?;
             }
         }
         Ok(Some(answer))
+    }
+
+    /// Whether the controller is available to a DPU when nothing fails.
+    async fn answers_without_fault(&self, at: usize) -> bool {
+        let request = ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&self.dpus[at].id).into()) };
+        let answer = self.watch(self.controller.forge.get_managed_host_network_config(Request::new(request))).await;
+        answer.err().is_none_or(|status| status.code() != Code::Unavailable)
     }
 
     /// A version is acknowledged only if it really runs.

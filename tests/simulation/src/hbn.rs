@@ -86,6 +86,11 @@ impl Hbn {
         self.planes().all(|plane| plane.ports.is_empty()) && self.leases.is_empty()
     }
 
+    /// Whether it forwards nothing for its host, not even after the end of a trial.
+    pub(crate) fn has_no_ports(&self) -> bool {
+        self.planes().chain(self.trial.iter().map(|(back, _)| &*back.plane)).all(|plane| plane.ports.is_empty())
+    }
+
     /// A trial ends when its time is up.
     pub(crate) fn follow_time(&mut self, now: Duration) {
         if self.trial.as_ref().is_some_and(|(_, end)| *end <= now) {

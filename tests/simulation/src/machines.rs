@@ -34,6 +34,8 @@ pub(crate) struct Dpu {
     /// Redfish address of its BMC.
     pub(crate) bmc: String,
     pub(crate) told: Told,
+    /// It has cut its host off as it was told, and was given no configuration since.
+    pub(crate) has_cut_off: bool,
     pub(crate) agent: Process,
     pub(crate) hbn: Hbn,
     /// The configuration that it acknowledged last, and all that it was given since.
@@ -87,6 +89,8 @@ pub(crate) struct Host {
     pub(crate) boots_before_state: u32,
     /// A report of a cleaning is still on its way.
     pub(crate) late_cleanup: bool,
+    /// An operator has asked for the end of its quarantine in this step.
+    pub(crate) may_leave_quarantine: bool,
     pub(crate) power_losses: u32,
     /// The last instance that the site stored for it, and how often it had booted then.
     pub(crate) rented: Option<(String, u32)>,

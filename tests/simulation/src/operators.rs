@@ -106,6 +106,7 @@ impl Site {
     }
 
     pub(crate) async fn end_quarantine(&mut self, at: usize) -> Result<()> {
+        self.hosts[at].may_leave_quarantine = true;
         let request = ClearManagedHostQuarantineStateRequest { machine_id: Some((&self.hosts[at].id).into()) };
         let (what, forge) = (format!("{} is not quarantined", self.hosts[at].name), self.controller.forge.clone());
         let order = async move { forge.clear_managed_host_quarantine_state(Request::new(request)).await };

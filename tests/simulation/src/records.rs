@@ -19,6 +19,12 @@ impl Site {
             match (former, record) {
                 (Some(former), Some(record)) if !std::sync::Arc::ptr_eq(former, &record) => {
                     self.check_journal(at, former, &record, boots)?;
+                    let is_let_out = former.host.quarantine.is_some() && record.host.quarantine.is_none();
+                    ensure!(
+                        !is_let_out || host.may_leave_quarantine,
+                        "nobody has ended the quarantine of {}",
+                        host.name
+                    );
                     if former.life.version.number() != record.life.version.number() {
                         self.check_history(former, &record).await?;
                         self.check_arrival(at, &record, boots)?;

@@ -50,6 +50,7 @@ impl Site {
         self.tenants_never_meet()?;
         self.what_is_held_has_an_owner()?;
         self.every_dpu_is_known()?;
+        self.what_is_cut_off_stays_so()?;
         self.quarantine_is_in_effect()
     }
 
@@ -131,6 +132,14 @@ impl Site {
         for record in &self.truth.hosts {
             let held = record.dpu_numbers.iter().find_map(|(dpu, numbers)| Some((dpu, numbers.held.as_ref()?)));
             ensure!(held.is_none(), "a DPU of {} is held for what the site gave it: {held:?}", record.host.name);
+        }
+        Ok(())
+    }
+
+    /// Only the site lets a host in again, not a restart of its DPU.
+    fn what_is_cut_off_stays_so(&self) -> Result<()> {
+        for dpu in self.dpus.iter().filter(|dpu| dpu.has_cut_off) {
+            ensure!(dpu.hbn.has_no_ports(), "{} had cut its host off, and lets it out again unasked", dpu.name);
         }
         Ok(())
     }

@@ -102,6 +102,7 @@ impl Site {
             boots_at_look: 0,
             boots_before_state: 0,
             late_cleanup: false,
+            may_leave_quarantine: false,
             power_losses: 0,
             rented: None,
             next_look: Duration::ZERO,
@@ -118,6 +119,7 @@ impl Site {
                 name,
                 host: n - 1,
                 told: Told::Nothing,
+                has_cut_off: false,
                 given: Vec::new(),
                 ran: BTreeSet::new(),
                 boots: 0,
@@ -278,6 +280,10 @@ impl Site {
         self.controller.database.calm(now < self.full_until);
         self.follow_power()?;
         self.read_truth().await?;
+        self.hosts.iter_mut().for_each(|host| host.may_leave_quarantine = false);
+        if self.checked_at.is_none() {
+            self.look_at_unapplied().await?;
+        }
         if self.checked_at.is_none() && self.chance(2) {
             self.check_memory().await?;
         }

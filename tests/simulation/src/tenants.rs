@@ -1,6 +1,6 @@
 //! What tenants ask for. They do not know what others do, and believe what they are shown.
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use controller::store::HostRecord;
 use proto::{
     common::InstanceId,
@@ -133,6 +133,24 @@ impl Site {
         Ok(())
     }
 
+    /// An instance may be shown wrongly for a moment only, so those that a DPU does not run yet are looked at all the time.
+    pub(crate) async fn look_at_unapplied(&mut self) -> Result<()> {
+        let open = self.truth.hosts.iter().filter(|record| self.never_ran(record).is_some());
+        let ids: Vec<InstanceId> = open.filter_map(|record| Some(record.instance.as_ref()?.id.into())).collect();
+        for id in ids {
+            self.look_at(id).await?;
+        }
+        Ok(())
+    }
+
+    /// A DPU of a host with an instance, and the desired versions that it has yet to run.
+    pub(crate) fn never_ran<'r>(&self, record: &'r HostRecord) -> Option<(&'r str, Versions)> {
+        let ran = |dpu: &str, wanted: &Versions| {
+            self.dpus.iter().any(|known| known.id.as_str() == dpu && known.ran.contains(wanted))
+        };
+        wanted(record).find(|(dpu, wanted)| !ran(dpu, wanted))
+    }
+
     /// If an instance is shown as applied, every DPU has run its desired versions; if as ready, the host has booted, too.
     async fn look_at(&mut self, id: InstanceId) -> Result<()> {
         let request = InstancesByIdsRequest { instance_ids: vec![id.clone()] };
@@ -150,9 +168,8 @@ impl Site {
             .iter()
             .find(|record| record.instance.as_ref().is_some_and(|instance| instance.id.to_string() == id.value));
         let record = record.with_context(|| format!("instance {} is shown, but is not stored", id.value))?;
-        for (dpu, wanted) in wanted(record) {
-            let ran = self.dpus.iter().any(|known| known.id.as_str() == dpu && known.ran.contains(&wanted));
-            ensure!(ran, "instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);
+        if let Some((dpu, wanted)) = self.never_ran(record) {
+            bail!("instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);
         }
         if !is_ready {
             return Ok(());
