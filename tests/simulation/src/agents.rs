@@ -66,9 +66,11 @@ impl Site {
                     return Ok(());
                 }
                 None => {
-                    dpu.agent.go_on(self.clock.elapsed() < dpu.full_until)?;
-                    if !dpu.agent.is_in_pass() {
-                        return self.end_pass(at);
+                    let is_full = self.lacks_room_for_news(at) || self.clock.elapsed() < self.dpus[at].full_until;
+                    self.dpus[at].agent.go_on(is_full)?;
+                    if !self.dpus[at].agent.is_in_pass() {
+                        self.end_pass(at)?;
+                        return self.test_disk(at);
                     }
                 }
             }
@@ -170,13 +172,14 @@ impl Site {
                     let config = Arc::new(response.get_ref().clone());
                     self.given.check(&dpu.id, &config)?;
                     dpu.given.push(config);
+                    dpu.has_news = true;
                 }
                 dpu.told = dpu.given.last().cloned().map_or(Told::Nothing, Told::Run);
                 dpu.has_cut_off = false;
             }
             Err(status) if status.code() == Code::NotFound => {
                 ensure!(!is_known || self.depth > 0, "{} is told to cut its host off, but is known", dpu.name);
-                dpu.told = Told::Isolate;
+                (dpu.told, dpu.has_news) = (Told::Isolate, !dpu.has_cut_off);
                 self.count("orders to isolate");
             }
             Err(status) => {
@@ -221,6 +224,7 @@ impl Site {
 
     async fn report(&mut self, at: usize, report: DpuNetworkStatus) -> Result<Option<RpcResult<()>>> {
         self.check_report(at, &report)?;
+        self.keep_echo(at, &report);
         if self.fails(8) {
             let fate = ["lost", "late", "doubled"][self.rng.usize(..3)];
             self.say(&format!("the report of {} is {fate}", self.dpus[at].name), "");
@@ -251,6 +255,10 @@ impl Site {
         // Mostly one of the last, as these are the easiest to mistake for news.
         let first = if self.chance(70) { self.mail.len().saturating_sub(6) } else { 0 };
         let report = self.mail.remove(self.rng.usize(first..self.mail.len()));
+        self.deliver_late(report).await
+    }
+
+    pub(crate) async fn deliver_late(&mut self, report: DpuNetworkStatus) -> Result<()> {
         let of = report.dpu_machine_id.as_ref().map(|id| id.id.clone()).unwrap_or_default();
         let name = self.dpus.iter().find(|dpu| dpu.id.as_str() == of).map_or(of, |dpu| dpu.name.clone());
         self.say(&format!("an old report of {name} arrives"), report.network_config_version());

@@ -257,6 +257,7 @@ impl BmcClient for Bmcs {
     }
 
     async fn reset(&self, access: &Access, reset: ResetType) -> BmcResult<()> {
+        self.database.before_reset();
         self.ask(access, "resetting the machine", |machine| machine.reset(reset)).await
     }
 

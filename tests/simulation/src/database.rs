@@ -39,6 +39,8 @@ struct State {
     /// Statements and commits until the fault.
     due: Option<(u32, Fault)>,
     killed: bool,
+    /// The controller is killed when it is about to reset a machine.
+    dies_at_reset: bool,
     /// Its disk is full.
     full: bool,
     commits: u64,
@@ -73,10 +75,20 @@ impl Database {
         self.state().due = Some((at, fault));
     }
 
+    /// The controller is killed between writing down that it resets a machine and doing it, if it does in this step.
+    pub(crate) fn plan_death_at_reset(&self) {
+        self.state().dies_at_reset = true;
+    }
+
+    pub(crate) fn before_reset(&self) {
+        let mut state = self.state();
+        state.killed |= state.dies_at_reset;
+    }
+
     /// The planned fault does not happen any more. With a full disk, every commit fails.
     pub(crate) fn calm(&self, full: bool) {
         let mut state = self.state();
-        (state.due, state.full) = (None, full);
+        (state.due, state.dies_at_reset, state.full) = (None, false, full);
     }
 
     /// The controller is killed now.

@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! search                                      runs plans, and shortens those that break a rule
-//! steps, faults, settle                       who acts next, what fails, and the end without faults
+//! steps, faults, moments, settle              who acts next, what fails, and the end without faults
 //! agents, images, tenants                     what each of them does
 //! operators, racks, packs                     what operators do to networks, machines and rules
 //! safety, records, logs                       what must hold at any time
@@ -26,6 +26,7 @@ mod hbn;
 mod images;
 mod logs;
 mod machines;
+mod moments;
 mod operators;
 mod packs;
 mod plane;

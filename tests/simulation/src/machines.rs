@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use proto::{MachineId, forge::ManagedHostNetworkConfigResponse};
+use proto::{
+    MachineId,
+    forge::{DpuNetworkStatus, ManagedHostNetworkConfigResponse},
+};
 
 use crate::{hbn::Hbn, process::Process};
 
@@ -42,6 +45,12 @@ pub(crate) struct Dpu {
     pub(crate) given: Vec<Config>,
     /// All that it ever ran and acknowledged.
     pub(crate) ran: BTreeSet<Versions>,
+    /// Its last reports of several versions, newest first.
+    pub(crate) echoes: Vec<DpuNetworkStatus>,
+    /// It has just been told something new.
+    pub(crate) has_news: bool,
+    /// Its disk was full at that moment of this pass.
+    pub(crate) lacked_room: bool,
     pub(crate) boots: u32,
     /// It has an image without an agent.
     pub(crate) is_plain: bool,

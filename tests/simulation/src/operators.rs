@@ -124,15 +124,18 @@ impl Site {
     async fn change_vpcs(&mut self) -> Result<()> {
         let place = self.rng.usize(..VPCS.len());
         let name = VPCS[place].0;
-        let operators = self.controller.operators.clone();
         if self.truth.vpcs.iter().any(|vpc| vpc.name == name) {
-            let request = DeleteVpcRequest { vpc: name.to_owned() };
-            let order = async move { operators.delete_vpc(Request::new(request)).await };
-            self.told(&format!("VPC {name} is deleted"), order).await
-        } else {
-            let order = async move { operators.create_vpc(Request::new(vpc(place))).await };
-            self.told(&format!("VPC {name} is created"), order).await
+            return self.delete_vpc(name).await;
         }
+        let operators = self.controller.operators.clone();
+        let order = async move { operators.create_vpc(Request::new(vpc(place))).await };
+        self.told(&format!("VPC {name} is created"), order).await
+    }
+
+    pub(crate) async fn delete_vpc(&mut self, name: &str) -> Result<()> {
+        let (request, operators) = (DeleteVpcRequest { vpc: name.to_owned() }, self.controller.operators.clone());
+        let order = async move { operators.delete_vpc(Request::new(request)).await };
+        self.told(&format!("VPC {name} is deleted"), order).await
     }
 
     /// VPCs of one tenant.

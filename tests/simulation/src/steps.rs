@@ -21,6 +21,15 @@ impl Site {
         if self.fails(4) {
             self.plan_fault(25);
         }
+        if self.fails(10) {
+            self.controller.database.plan_death_at_reset();
+        }
+        if !self.controller.database.is_killed() && self.fails(15) {
+            self.echo().await?;
+        }
+        if !self.controller.database.is_killed() && self.chance(5) {
+            self.tidy_up_hastily().await?;
+        }
         self.act().await?;
         self.end_step().await
     }
