@@ -119,6 +119,10 @@ dpu_state("Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall")
         .count("uefi_password_retries")
     .go("Decommissioning/DeconfiguringDpus/Complete").when(|h, d| d.booted_since_state_change)
         .does("redfish.confirm_no_uefi_password")
+    // Its boot can have been seen before it came here, and then does not count.
+    .go("Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall")
+        .when(|h, d| d.elapsed >= timeout("failure_retry_time"))
+        .does("redfish.restart_dpu")
     .wait("Waiting for the DPU to boot its plain image");
 
 dpu_state("Decommissioning/DeconfiguringDpus/Complete")

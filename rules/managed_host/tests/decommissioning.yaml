@@ -269,6 +269,11 @@ cases:
     expect:
       go: Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall
       dpus: { dpu0: { does: [redfish.clear_uefi_password, redfish.restart_dpu] } }
+  - name: a DPU whose boot was not seen is restarted
+    facts: { state.path: Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall, state.elapsed: 5400 }
+    expect:
+      go: Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall
+      dpus: { dpu0: { does: [redfish.restart_dpu] } }
   - name: all DPUs are plain
     facts: { state.path: Decommissioning/DeconfiguringDpus/Complete }
     expect: { go: Decommissioning/SuppressingOobDhcp, dpus: {} }
