@@ -86,7 +86,7 @@ impl Lead {
     }
 
     /// The lock alone does not count until the term is resumed.
-    pub(super) fn doubt(&self) {
+    pub(super) fn invalidate(&self) {
         self.known().is_unverified = true;
     }
 

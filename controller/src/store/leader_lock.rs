@@ -207,7 +207,7 @@ impl LeaderLock {
     /// controller has it, or has had it meanwhile.
     pub async fn reacquired(&mut self, store: &Store) -> bool {
         let (LockHandle::Lost(former), Some(server)) = (&self.held, store.server()) else { return true };
-        self.lead.doubt();
+        self.lead.invalidate();
         let mut seen = 0;
         loop {
             let checked = Instant::now();
