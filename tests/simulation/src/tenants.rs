@@ -152,12 +152,14 @@ impl Site {
     }
 
     /// If an instance is shown as applied, every DPU has run its desired versions; if as ready, the host has booted, too.
+    /// It may have ended since the last look at the database: then it is shown as terminated, with nothing pending.
     async fn look_at(&mut self, id: InstanceId) -> Result<()> {
         let request = InstancesByIdsRequest { instance_ids: vec![id.clone()] };
         let forge = self.controller.forge.clone();
         let mut answer = self.watch(forge.find_instances_by_ids(Request::new(request))).await?.into_inner();
         let Some(status) = answer.instances.pop().and_then(|instance| instance.status) else { return Ok(()) };
-        let is_ready = status.tenant.as_ref().is_some_and(|tenant| tenant.state() == TenantState::Ready);
+        let state = status.tenant.as_ref().map(|tenant| tenant.state());
+        let is_ready = state == Some(TenantState::Ready);
         if !is_ready && status.configs_synced() != SyncState::Synced {
             return Ok(());
         }
@@ -167,6 +169,10 @@ impl Site {
             .hosts
             .iter()
             .find(|record| record.instance.as_ref().is_some_and(|instance| instance.id.to_string() == id.value));
+        if state == Some(TenantState::Terminated) {
+            ensure!(record.is_none(), "instance {} is shown as terminated, but still has its host", id.value);
+            return Ok(());
+        }
         let record = record.with_context(|| format!("instance {} is shown, but is not stored", id.value))?;
         if let Some((dpu, wanted)) = self.never_ran(record) {
             bail!("instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);
