@@ -111,6 +111,18 @@
     - restart: true
       then: { ran: { restart kea-dhcp4: 0 }, reported: V1 }
 
+- scenario: what NVUE has forgotten in a boot is applied again
+  steps:
+    - files: { state/applied/boot: another one, empty.yaml: "- set: {}" }
+      somebody: ["nv config replace {dpu}/empty.yaml", nv config apply -y]
+      restart: true
+      then: { reported: V1, runs: V1 }
+    # Until NVUE has been asked, nothing is known to run.
+    - files: { state/applied/boot: a third one }
+      faults: [{ on: diff, says: "Error: Could not connect to nvued." }]
+      restart: true
+      then: { reported: nothing }
+
 - scenario: a restart while isolated stays isolated
   steps:
     - controller: NotFound
