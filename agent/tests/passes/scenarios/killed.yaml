@@ -32,6 +32,16 @@
     - faults: []
       then: { reported: V2, runs: V2, files: { state/applied/dhcp-before.json: null } }
 
+- scenario: a second trial that fails brings back the DHCP files from before the first
+  steps:
+    - controller: V2
+      faults: [{ on: vtysh, given: 192.0.2.12, hangs_secs: 60 }]
+      killed: true
+      then: { dhcp: V2, trial: true }
+    - somebody: [nv config apply --confirm-no]
+      faults: [{ on: dhcp_start, complains: no such interface, given: 198.51.100.50 }]
+      then: { error: the previous configuration is back, reported: V1, runs: V1 }
+
 - scenario: after a kill, DHCP waits again for an NVUE of which nothing is known
   steps:
     - controller: V2

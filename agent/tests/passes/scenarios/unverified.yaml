@@ -78,6 +78,15 @@
       restart: true
       then: { reported: nothing }
 
+- scenario: a trial that is taken back does not prove what ran before it
+  steps:
+    - files: { other.yaml: "- set: { system: { hostname: other } }" }
+      somebody: ["nv config patch {dpu}/other.yaml", nv config apply -y]
+      controller: V2
+      faults: [{ on: dhcp_start, complains: no such interface, given: 198.51.100.50 }]
+      restart: true
+      then: { error: the previous configuration is back, reported: V1, runs: V1 }
+
 - scenario: a DHCP server that cannot listen again is not said to run
   steps:
     - files: { state/applied/boot: another one }
