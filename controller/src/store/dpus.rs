@@ -2,7 +2,11 @@
 
 use proto::MachineId;
 
-use super::{Bmc, Result, StoreError, Tx, error::failed, hosts::taken_or_failed, row::Row};
+use super::{
+    Bmc, Result, StoreError, Tx,
+    error::{failed, taken_or_failed},
+    row::Row,
+};
 
 /// One DPU of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,7 +76,7 @@ impl Tx {
                     .bind(new.id.as_str())
                     .execute(self.changing(host))
                     .await
-                    .map_err(|error| taken_or_failed(&error, "DPU name or place", &new.name, "changing a DPU"))?;
+                    .map_err(taken_or_failed("DPU name or place", &new.name, "changing a DPU"))?;
                 Ok(true)
             }
             None => {
@@ -89,7 +93,7 @@ impl Tx {
                 .bind(uuid::Uuid::new_v4().to_string())
                 .execute(self.changing(host))
                 .await
-                .map_err(|error| taken_or_failed(&error, "DPU name or place", &new.name, "adding a DPU"))?;
+                .map_err(taken_or_failed("DPU name or place", &new.name, "adding a DPU"))?;
                 self.remember(&new.id).await?;
                 Ok(true)
             }

@@ -149,3 +149,12 @@ pub(super) fn failed(doing: &'static str) -> impl Fn(sqlx::Error) -> StoreError 
 pub(super) fn is_taken(error: &sqlx::Error) -> bool {
     error.as_database_error().is_some_and(sqlx::error::DatabaseError::is_unique_violation)
 }
+
+/// [`failed`] for a write that can meet another row with the same unique value: `what`, which is `id` here.
+pub(super) fn taken_or_failed(
+    what: &'static str,
+    id: impl fmt::Display,
+    doing: &'static str,
+) -> impl FnOnce(sqlx::Error) -> StoreError {
+    move |error| if is_taken(&error) { StoreError::taken(what, id) } else { failed(doing)(error) }
+}

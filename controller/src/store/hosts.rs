@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     FindingId, NewDpu, Parts, Result, SiteCache, StoreError, Tx,
     batch::BatchStatement,
-    error::{failed, is_taken},
+    error::{failed, taken_or_failed},
     row::{Row, micros, to_json},
 };
 use crate::Timestamp;
@@ -153,7 +153,7 @@ impl Tx {
                 .bind(&new.rack)
                 .execute(self.changing(&new.id))
                 .await
-                .map_err(|error| taken_or_failed(&error, "host name", &new.name, "adding a host"))?;
+                .map_err(taken_or_failed("host name", &new.name, "adding a host"))?;
                 Added::New
             }
             Some(host) if host.is_as(new) => Added::Unchanged,
@@ -174,7 +174,7 @@ impl Tx {
                 .bind(new.id.as_str())
                 .execute(self.changing(&new.id))
                 .await
-                .map_err(|error| taken_or_failed(&error, "host name", &new.name, "changing a host"))?;
+                .map_err(taken_or_failed("host name", &new.name, "changing a host"))?;
                 Added::Changed
             }
         };
@@ -352,8 +352,4 @@ pub(super) fn read_host(row: &Row<'_>) -> Result<Host> {
         id: row.parsed("id")?,
         quarantine: row.json_if_any("quarantine")?,
     })
-}
-
-pub(super) fn taken_or_failed(error: &sqlx::Error, what: &'static str, id: &str, doing: &'static str) -> StoreError {
-    if is_taken(error) { StoreError::taken(what, id) } else { StoreError::Failed { doing, fault: error.to_string() } }
 }

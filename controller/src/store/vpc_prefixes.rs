@@ -3,7 +3,12 @@
 use ipnet::IpNet;
 use sqlx::AssertSqlSafe;
 
-use super::{NumberPool, Result, Tx, Vpc, VpcPrefix, error::failed, many::places, row::Row, vpcs::taken_or_failed};
+use super::{
+    NumberPool, Result, Tx, Vpc, VpcPrefix,
+    error::{failed, taken_or_failed},
+    many::places,
+    row::Row,
+};
 use crate::{Timestamp, VpcId};
 
 impl Tx {
@@ -18,7 +23,7 @@ impl Tx {
             .bind(&prefix.name)
             .execute(self.changing_vpc(vpc))
             .await
-            .map_err(|error| taken_or_failed("VPC prefix", prefix.prefix, error))?;
+            .map_err(taken_or_failed("VPC prefix", prefix.prefix, "adding a VPC"))?;
         prefix.nets().for_each(|net| self.in_use.claimed(net));
         self.claim_number(NumberPool::Vni, prefix.vni, &id, now).await?;
         if let Some(vlan) = prefix.vlan {

@@ -13,7 +13,7 @@ use sqlx::{AssertSqlSafe, any::AnyRow};
 use super::{
     NumberPool, Result, StoreError, Tx,
     batch::BatchStatement,
-    error::{failed, is_taken},
+    error::{failed, is_taken, taken_or_failed},
     many::{CHUNK, places},
     row::{Row, micros},
 };
@@ -127,7 +127,7 @@ impl Tx {
             .bind(micros(vpc.created_at))
             .execute(self.changing_vpc(vpc.id))
             .await
-            .map_err(|error| taken_or_failed("VPC name", &vpc.name, error))?;
+            .map_err(taken_or_failed("VPC name", &vpc.name, "adding a VPC"))?;
         self.claim_number(NumberPool::Vni, vpc.vni, &vpc.id.to_string(), vpc.created_at).await?;
         for prefix in &vpc.prefixes {
             self.add_vpc_prefix(vpc.id, prefix, vpc.created_at).await?;
@@ -349,10 +349,6 @@ impl Tx {
         vpc.prefixes.iter().flat_map(VpcPrefix::nets).for_each(|net| self.in_use.released(net));
         Ok(())
     }
-}
-
-pub(super) fn taken_or_failed(what: &'static str, id: impl fmt::Display, error: sqlx::Error) -> StoreError {
-    if is_taken(&error) { StoreError::taken(what, id) } else { failed("adding a VPC")(error) }
 }
 
 fn read_vpc(row: &Row<'_>) -> Result<Vpc> {
