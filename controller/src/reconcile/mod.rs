@@ -15,6 +15,7 @@ mod observe;
 mod permits;
 mod preconditions;
 mod queue;
+mod rush;
 mod settled;
 mod timers;
 mod worker;
@@ -50,6 +51,7 @@ use crate::{
 use context::Context;
 use permits::{Permit, Permits};
 use queue::Queue;
+use rush::RushBacklog;
 use timers::Timers;
 use worker::Worker;
 
@@ -175,13 +177,14 @@ impl Reconciler {
         // Kept from one event to the next, so that evaluations that return from a BMC do not starve it.
         let mut permit = pin!(permits.next());
         loop {
-            let timer = event_loop.timers.next();
+            let timer = event_loop.timers.next().into_iter().chain(event_loop.rushed.next_turn()).min();
             tokio::select! {
                 () = &mut stop => break,
                 marked = self.dirty.take() => marked.into_iter().for_each(|host| event_loop.queue.push(host)),
                 marked = self.dirty.take_routine() => {
                     marked.into_iter().for_each(|host| event_loop.queue.push_routine(host));
                 }
+                marked = self.dirty.take_rushed() => event_loop.rushed.add(marked),
                 Some(ended) = event_loop.tasks.join_next_with_id() => event_loop.ended(ended),
                 () = until(timer) => event_loop.due(),
                 _ = sweep.tick() => {
@@ -193,7 +196,11 @@ impl Reconciler {
                     event_loop.start(taken);
                 }
             }
-            event_loop.worker.context.counters.queue(event_loop.queue.waiting(), event_loop.queue.running());
+            let EventLoop { worker, queue, rushed, .. } = &mut event_loop;
+            if rushed.waiting() > 0 {
+                rushed.feed(queue, self.dirty.is_rush(), Instant::now());
+            }
+            worker.context.counters.queue(queue.waiting() + rushed.waiting(), queue.running());
         }
         // Evaluations that return from a BMC need the permit that this future may hold.
         permit.set(permits.next());
@@ -207,6 +214,7 @@ impl Reconciler {
 struct EventLoop {
     worker: Arc<Worker>,
     queue: Queue,
+    rushed: RushBacklog,
     timers: Timers,
     tasks: JoinSet<Result<Evaluated, StoreError>>,
     hosts: HashMap<Id, MachineId>,
@@ -229,6 +237,7 @@ impl EventLoop {
         Self {
             worker,
             queue: Queue::default(),
+            rushed: RushBacklog::default(),
             timers: Timers::default(),
             tasks: JoinSet::new(),
             hosts: HashMap::new(),

@@ -76,6 +76,11 @@ impl Queue {
         self.running.len()
     }
 
+    /// How many hosts that have changed wait for a permit.
+    pub(super) fn changed(&self) -> usize {
+        self.changed.len()
+    }
+
     /// How many hosts wait for a permit.
     pub(super) fn waiting(&self) -> usize {
         self.queued.len()

@@ -35,7 +35,7 @@ pub(super) struct Shadow {
 }
 
 /// Hosts that are evaluated without a pause.
-const SLICE: usize = 32;
+const SLICE: usize = 48;
 
 /// Evaluates both rule sets for every host, on the same snapshot, without acting.
 pub(super) async fn shadow(
@@ -104,7 +104,7 @@ fn differ(before: &Decision, after: &Decision) -> bool {
         }
         decision
     };
-    bare(before) != bare(after)
+    before != after && bare(before) != bare(after)
 }
 
 /// A decision in words: where the host and its DPUs go, and after which actions.

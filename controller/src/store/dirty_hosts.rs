@@ -3,6 +3,7 @@
 use std::{
     collections::HashSet,
     sync::{Arc, Mutex, PoisonError, RwLock},
+    time::{Duration, Instant},
 };
 
 use proto::MachineId;
@@ -10,6 +11,10 @@ use tokio::sync::Notify;
 
 /// So many hosts are decided in a moment.
 const FEW: usize = 100;
+
+/// More allocations than this within [`RUSH_WINDOW`] are a rush: their decisions could not keep up.
+const RUSH: u32 = 50;
+const RUSH_WINDOW: Duration = Duration::from_millis(100);
 
 /// Hosts that have changed. A host that is marked several times is in it once, so it cannot grow beyond the number of
 /// hosts.
@@ -22,6 +27,9 @@ pub struct DirtyHosts {
 struct Shared {
     changed: Marks,
     routine: Marks,
+    /// Allocated in a rush.
+    rushed: Marks,
+    allocations: Mutex<AllocationRate>,
     /// Waiting hosts whose decision does not depend on when their DPUs last reported.
     settled: RwLock<HashSet<MachineId>>,
 }
@@ -39,6 +47,28 @@ struct Marked {
     known: HashSet<MachineId>,
 }
 
+/// Whether allocations arrive in a rush.
+#[derive(Debug, Default)]
+struct AllocationRate {
+    /// Start of the present window, and the allocations since.
+    window: Option<(Instant, u32)>,
+    rush_until: Option<Instant>,
+}
+
+impl AllocationRate {
+    fn count(&mut self, now: Instant) {
+        let (start, count) = self.window.filter(|(start, _)| now < *start + RUSH_WINDOW).unwrap_or((now, 0));
+        self.window = Some((start, count + 1));
+        if count >= RUSH {
+            self.rush_until = Some(start + 2 * RUSH_WINDOW);
+        }
+    }
+
+    fn is_rush(&self, now: Instant) -> bool {
+        self.rush_until.is_some_and(|until| now < until)
+    }
+}
+
 impl DirtyHosts {
     /// Marks a host that has changed, to be reconciled.
     pub fn mark(&self, host: MachineId) {
@@ -50,6 +80,19 @@ impl DirtyHosts {
         for (place, host) in hosts.into_iter().enumerate() {
             if place < FEW { &self.shared.changed } else { &self.shared.routine }.add(host);
         }
+    }
+
+    /// Marks a host that was just allocated. In a rush of allocations, it waits for their callers and for other changes.
+    pub(crate) fn mark_allocated(&self, host: MachineId) {
+        let mut rate = self.shared.allocations.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = types::steady_now();
+        rate.count(now);
+        if rate.is_rush(now) { &self.shared.rushed } else { &self.shared.changed }.add(host);
+    }
+
+    /// Whether allocations arrive faster than their hosts can be decided.
+    pub(crate) fn is_rush(&self) -> bool {
+        self.shared.allocations.lock().unwrap_or_else(PoisonError::into_inner).is_rush(types::steady_now())
     }
 
     /// Marks a host whose DPU has reported the same as before, unless it is settled.
@@ -84,6 +127,11 @@ impl DirtyHosts {
     /// The same for hosts that can wait for others.
     pub async fn take_routine(&self) -> Vec<MachineId> {
         self.shared.routine.take().await
+    }
+
+    /// The same for hosts that were allocated in a rush.
+    pub(crate) async fn take_rushed(&self) -> Vec<MachineId> {
+        self.shared.rushed.take().await
     }
 }
 
@@ -122,5 +170,18 @@ mod tests {
         assert_eq!(dirty.take().await, [host(2), host(9), host(1)]);
         dirty.mark(host(9));
         assert_eq!(dirty.take().await, [host(9)]);
+    }
+
+    #[test]
+    fn a_rush_is_more_than_500_allocations_a_second() {
+        for (apart_micros, is_rush) in [(10_000, false), (2_100, false), (1_900, true), (100, true)] {
+            let (mut rate, mut now) = (AllocationRate::default(), Instant::now());
+            for number in 0..2_000 {
+                now += Duration::from_micros(apart_micros);
+                rate.count(now);
+                assert_eq!(rate.is_rush(now) || (is_rush && number < RUSH), is_rush, "{apart_micros} µs, {number}");
+            }
+            assert!(!rate.is_rush(now + Duration::from_millis(200)), "{apart_micros} µs");
+        }
     }
 }

@@ -7,10 +7,13 @@ use controller::{
     RulePacks, RuleSettings, SiteFile, Timestamp, add_hosts, check_hosts,
     store::{Event, EventKind, Finding, NewHost, Store},
 };
-
+use proto::forge::{BatchInstanceAllocationRequest, forge_server::Forge as _};
 use tokio::{sync::oneshot, task::JoinHandle};
 
-use crate::support::{Database, TestSite, acknowledgement, bare_site, dpu, eventually, host, shipped_pack, site_text};
+use crate::support::{
+    Database, TestSite, acknowledgement, allocation, bare_site, dpu, eventually, host, interface, shipped_pack,
+    site_text,
+};
 
 on_each_database! {
     a_call_costs_the_same_once_the_site_has_grown,
@@ -134,6 +137,27 @@ async fn a_call_costs_the_same_once_the_site_has_grown(database: &Database) {
     assert_eq!(large, [[0; 3]; 2]);
     let _ = site.stop.send(());
     site.reconciler.await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_hosts_of_a_rush_of_allocations_are_decided() {
+    const HOSTS: usize = 150;
+    let database = Database::sqlite();
+    let mut growing = GrowingSite::start(&database, rules::LoadOptions::default()).await;
+    growing.grow(HOSTS).await;
+    let (site, free) = (&growing.site, (1..=HOSTS).filter(|n| n % RENTED != 0));
+    futures_util::future::join_all(free.clone().map(|n| site.acknowledge_all(n))).await;
+    growing.quiet().await;
+    let vpc = site.vpc("blue", &["10.65.0.0/16"]).await;
+    let instance_requests = free.clone().map(|n| allocation(n, vec![interface(&vpc.prefixes[0])])).collect();
+    let all = tonic::Request::new(BatchInstanceAllocationRequest { instance_requests });
+    site.forge.allocate_instances(all).await.unwrap();
+    for n in free {
+        let state = async || site.store.read().await.unwrap().life(&host(n)).await.unwrap().state;
+        eventually("its first decisions", async || state().await.as_str() == "Assigned/WaitingForNetworkConfig").await;
+    }
+    let _ = growing.stop.send(());
+    growing.reconciler.await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
