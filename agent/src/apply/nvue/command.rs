@@ -28,6 +28,10 @@ impl<'a> NvCommand<'a> {
         let file = StagedFile::write(self.hbn.nvue_file_here(), text)?;
         let done = self.replace_staged(attempt).await;
         if let Err(fault) = &done {
+            if fault.is_half() {
+                // Now, as a restarted agent could not see it from a revision that is detached.
+                attempt.journal.broke_off();
+            }
             file.reject();
             let still_working = fault.outcome_unknown() && !matches!(fault, NvueFault::Aborted { .. });
             if !still_working && !matches!(fault, NvueFault::DaemonGone { .. } | NvueFault::Command { .. }) {

@@ -80,6 +80,17 @@
       faults: []
       then: { reported: V1, runs: V1 }
 
+- scenario: an apply that broke off is remembered before NVUE forgets its revision
+  steps:
+    - controller: V2
+      faults:
+        - { on: apply, does: half, says: "Failed to apply [rev_id: 3]" }
+        - { on: detach, does: all, hangs_secs: 60 }
+      killed: true
+    - controller: V1
+      faults: []
+      then: { reported: V1, runs: V1 }
+
 - scenario: the command after a change runs once for each change
   settings: { hbn: { command_timeout_secs: 1, after_apply: [sh, -c, "echo 0 after the change >> {dpu}/journal"] } }
   steps:
