@@ -82,7 +82,7 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
     let found = Findings::of(record, &dpu.id);
     let event = |kinds: &[EventKind]| record.event_at(&dpu.id, kinds);
     let own = record.life.dpus.get(dpu.id.as_str());
-    let since = own.map_or_else(|| Timestamp::from_micros(record.life.version.micros()), |own| own.since);
+    let since = record.life.entered_by(&dpu.id);
     let seen = record.observations.get(&dpu.id);
     let restarted = found.at(FindingId::RESTART);
     // A report from after the restart also shows that the operating system is up.

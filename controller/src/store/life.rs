@@ -36,6 +36,13 @@ pub struct Life {
     pub outcome: Outcome,
 }
 
+impl Life {
+    /// When a machine entered its state: a DPU its own, if it has one, and otherwise its host's.
+    pub(crate) fn entered_by(&self, machine: &MachineId) -> Timestamp {
+        self.dpus.get(machine.as_str()).map_or_else(|| Timestamp::from_micros(self.version.micros()), |own| own.since)
+    }
+}
+
 /// A DPU's place in the lifecycle, in states that each DPU passes separately.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DpuLife {

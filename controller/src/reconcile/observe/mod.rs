@@ -120,7 +120,7 @@ impl Questions {
         let mut failures = Vec::new();
         for question in &self.0 {
             for (machine, access) in bmcs(record, *question) {
-                let known = findings_of(record, machine);
+                let (known, entered) = (findings_of(record, machine), record.life.entered_by(machine));
                 let mut failed = Vec::new();
                 let mut interview = BmcReader {
                     bmc: context.bmc.as_ref(),
@@ -137,7 +137,8 @@ impl Questions {
                 let found = answer.into_iter().map(|(id, value)| Finding::new(id, value, now));
                 let failed = failed.into_iter().map(|(fact, why)| FailedWork { machine: machine.clone(), fact, why });
                 failures.extend(failed.filter(|failed| failed.is_news(record)));
-                news.extend(found.filter(|found| is_news(found, known)).map(|found| (machine.clone(), found)));
+                let found = found.filter(|found| is_news(found, known) || is_first_boot_seen(found, known, entered));
+                news.extend(found.map(|found| (machine.clone(), found)));
             }
         }
         let mut has_new_password = false;
@@ -214,6 +215,13 @@ fn is_news(finding: &Finding, known: &[Finding]) -> bool {
     same.is_none_or(|same| commanded.is_some_and(|commanded| commanded >= same.at))
 }
 
+/// Whether a DPU's operating system is found running for the first time since the DPU `entered` its state. Rules go by
+/// the time of that finding, and it can be older than the state: all DPUs of a host are asked when one of them waits.
+fn is_first_boot_seen(finding: &Finding, known: &[Finding], entered: Timestamp) -> bool {
+    let is_running = |finding: &Finding| finding.is(FindingId::OS_RUNNING) && finding.value == true;
+    is_running(finding) && !known.iter().any(|known| is_running(known) && known.at > entered)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -258,6 +266,21 @@ mod tests {
         assert!(!is_news(&seen, &[at("bmc.power", "on", 5), at("bmc.last_power_request", "on", 4)]));
         assert!(is_news(&seen, &[at("bmc.power", "on", 5), at("bmc.last_power_request", "on", 6)]));
         assert!(is_news(&seen, &[at("bmc.power", "off", 5)]));
+    }
+
+    #[test]
+    fn a_running_system_is_stored_once_in_each_state() {
+        let at = Timestamp::from_micros;
+        for (id, value, stored_at, is_stored_again) in [
+            (FindingId::OS_RUNNING, true, 4, true),
+            (FindingId::OS_RUNNING, true, 5, true),
+            (FindingId::OS_RUNNING, true, 6, false),
+            (FindingId::OS_RUNNING, false, 4, false),
+            (rules::Dpu::reachable.into(), true, 4, false),
+        ] {
+            let (seen, known) = (Finding::new(id, value, at(9)), [Finding::new(id, value, at(stored_at))]);
+            assert_eq!(is_first_boot_seen(&seen, &known, at(5)), is_stored_again, "{known:?}");
+        }
     }
 
     #[test]

@@ -1,6 +1,11 @@
 //! A host that has left management keeps no way into its BMCs.
 
-use crate::support::{ManagedSite, host, lose_answer, new_hosts, settings};
+use controller::{
+    Timestamp,
+    store::{Finding, FindingId},
+};
+
+use crate::support::{ManagedSite, dpu, host, lose_answer, new_hosts, settings};
 
 #[tokio::test]
 async fn a_site_file_gives_no_login_back_to_a_host_that_left() {
@@ -150,4 +155,26 @@ async fn logins_are_deleted_even_if_a_commit_is_not_answered() {
         running.stop().await;
         assert_eq!(site.record(1).await.host.bmc.password, "", "commit {commit}");
     }
+}
+
+#[tokio::test]
+async fn a_boot_seen_too_early_counts_once_it_is_read_again() {
+    let site = ManagedSite::with_bluefield("Decommissioning/DeconfiguringDpus/WaitForInstallComplete").await;
+    // As when its BMC was asked because another DPU of the host was waiting for its boot already.
+    let running = Finding::new(FindingId::OS_RUNNING, true, Timestamp::now());
+    let installed = Finding::new(rules::Dpu::install_task, "completed", Timestamp::now());
+    for finding in [running, installed] {
+        site.write(async |tx| tx.put_finding(&dpu(1, 0), &finding).await.unwrap()).await;
+    }
+    site.vendor().set_faults(|faults| faults.down = true);
+    for _ in 0..3 {
+        site.evaluate(settings()).await;
+    }
+    let life = site.record(1).await.life;
+    assert_eq!(life.state.as_str(), "Decommissioning/DeconfiguringDpus/WaitingForBootAfterBfbInstall");
+    assert!(life.outcome.reason.starts_with("Waiting for the DPU to boot its plain image"), "{}", life.outcome.reason);
+
+    site.vendor().set_faults(|faults| faults.down = false);
+    site.evaluate(settings()).await;
+    assert_eq!(site.state(1).await, "Decommissioning/DeconfiguringDpus/Complete");
 }
