@@ -8,11 +8,22 @@ use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorSet, fiel
 const TABLE: &str = include_str!("wire.tsv");
 /// Packages that others speak, too. `site` is this product's own.
 const DEPLOYED: [&str; 4] = ["forge", "common", "health", "machine_discovery"];
+/// What this product adds to them, in the table's notation.
+const ADDED: [&str; 7] = [
+    "field forge.InstanceNetworkStatus 10000 other_interfaces forge.InstanceInterfaceStatus repeated",
+    "field forge.InstanceInterfaceStatus 10000 state forge.InterfaceState optional",
+    "value forge.InterfaceState 0 INTERFACE_STATE_UNSPECIFIED",
+    "value forge.InterfaceState 1 INTERFACE_STATE_PENDING",
+    "value forge.InterfaceState 2 INTERFACE_STATE_APPLIED",
+    "value forge.InterfaceState 3 INTERFACE_STATE_CHANGING",
+    "value forge.InterfaceState 4 INTERFACE_STATE_REMOVING",
+];
 
 #[test]
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
-    let spoken: BTreeSet<String> = rows().filter(|row| row[0] != "absent").map(|row| row.join(" ")).collect();
+    let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
+    let spoken: BTreeSet<String> = deployed.chain(ADDED.map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();
     let unknown: Vec<_> = ours.difference(&spoken).collect();
     assert!(
@@ -38,6 +49,14 @@ fn fields_left_out_keep_their_numbers_and_names_free() {
             );
         }
     }
+}
+
+#[test]
+fn added_fields_are_far_from_the_deployed_numbers() {
+    let number = |row: Vec<&str>| matches!(row[0], "field" | "absent").then(|| row[2].parse::<u32>().unwrap());
+    assert_eq!(rows().filter_map(number).find(|number| *number >= 1000), None);
+    let added = ADDED.map(|line| line.split(' ').collect());
+    assert_eq!(added.into_iter().filter_map(number).find(|number| *number < 10_000), None);
 }
 
 fn rows() -> impl Iterator<Item = Vec<&'static str>> {

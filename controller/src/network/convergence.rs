@@ -71,6 +71,15 @@ pub(crate) fn runs_instance_network(seen: &Observation, instance: &Instance) -> 
     seen.observed_instance_version == Some(instance.desired_instance_version)
 }
 
+/// Whether a DPU runs its part of an instance, which may be none: the network, and the config's version unless its agent
+/// omits that.
+pub(crate) fn runs_its_part(record: &HostRecord, dpu: &Dpu, instance: &Instance) -> bool {
+    let desired = NetworkVersions::desired(record, dpu).instance;
+    let config = record.observations.get(&dpu.id).and_then(|seen| seen.observed_instance_config_version);
+    NetworkVersions::observed(record, dpu).instance == desired
+        && (desired.is_none() || config.is_none_or(|config| config == instance.config_version))
+}
+
 /// The first DPU of a host that has not converged. The host's network is checked on all DPUs before the instance's.
 pub(crate) fn first_unconverged(record: &HostRecord) -> Option<(&Dpu, Unconverged)> {
     let all = || record.dpus.iter().filter_map(|dpu| Some((dpu, unconverged(record, dpu)?)));

@@ -142,7 +142,7 @@ fn status_of(instance: &Instance) -> forge::InstanceStatus {
     let interfaces = instance.interfaces.iter().map(interface).collect();
     let configs_synced = forge::SyncState::Pending.into();
     forge::InstanceStatus {
-        network: Some(forge::InstanceNetworkStatus { interfaces, configs_synced }),
+        network: Some(forge::InstanceNetworkStatus { interfaces, configs_synced, ..Default::default() }),
         configs_synced,
         ..Default::default()
     }

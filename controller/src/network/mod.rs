@@ -27,7 +27,7 @@ pub(crate) use addresses::{is_host_address, overlap};
 pub use admission::{DesiredInterface, InterfaceFault, desired_interfaces, requested_prefixes};
 pub use adopt::{AdoptError, adopt_settings};
 pub use allocate::allocate_interfaces;
-pub(crate) use convergence::{NetworkVersions, first_unconverged, runs_instance_network, unconverged};
+pub(crate) use convergence::{NetworkVersions, first_unconverged, runs_instance_network, runs_its_part, unconverged};
 pub(crate) use desired::networks_of;
 pub use desired::{DesiredInput, desired_config};
 pub use dpu_addresses::give_dpu_addresses;

@@ -1,8 +1,8 @@
 //! Adds to an instance's history when its DPUs have confirmed a version, and when one of them could not apply it.
 
 use crate::{
-    network::NetworkVersions,
-    store::{Dpu, HostRecord, Instance, Observation, StoreError, Tx, UpdateStage},
+    network::runs_its_part,
+    store::{HostRecord, Instance, Observation, StoreError, Tx, UpdateStage},
 };
 
 /// Characters of a DPU's error that are kept.
@@ -21,10 +21,14 @@ pub(super) async fn note_answer(tx: &mut Tx, known: &HostRecord, seen: &Observat
     record.observations.insert(seen.dpu.clone(), Box::new(seen.clone()));
     let instance = record.instance.as_ref().filter(|instance| is_sent(&record, instance));
     let (Some(instance), Some(dpu)) = (instance, record.dpu(&seen.dpu)) else { return Ok(()) };
-    if instance.missing_dpus(&record.dpus).is_empty() && record.dpus.iter().all(|dpu| runs(&record, dpu, instance)) {
+    if instance.missing_dpus(&record.dpus).is_empty()
+        && record.dpus.iter().all(|dpu| runs_its_part(&record, dpu, instance))
+    {
         return tx.note_answer(instance, "confirmed", "its DPUs", seen.observed_at).await;
     }
-    let Some(error) = seen.network_error.as_ref().filter(|_| !runs(&record, dpu, instance)) else { return Ok(()) };
+    let Some(error) = seen.network_error.as_ref().filter(|_| !runs_its_part(&record, dpu, instance)) else {
+        return Ok(());
+    };
     let answer = format!("not applied: {}", error.chars().take(LONGEST_ERROR).collect::<String>());
     tx.note_answer(instance, &answer, &format!("DPU {}", dpu.name), seen.observed_at).await
 }
@@ -33,13 +37,4 @@ pub(super) async fn note_answer(tx: &mut Tx, known: &HostRecord, seen: &Observat
 fn is_sent(record: &HostRecord, instance: &Instance) -> bool {
     let waits = instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Requested);
     !record.host.use_admin_network && !waits
-}
-
-/// Whether a DPU runs its part of the instance, which may be none.
-fn runs(record: &HostRecord, dpu: &Dpu, instance: &Instance) -> bool {
-    let desired = NetworkVersions::desired(record, dpu).instance;
-    // Agents may omit it.
-    let config = record.observations.get(&dpu.id).and_then(|seen| seen.observed_instance_config_version);
-    NetworkVersions::observed(record, dpu).instance == desired
-        && (desired.is_none() || config.is_none_or(|config| config == instance.config_version))
 }

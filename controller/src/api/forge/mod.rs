@@ -9,6 +9,7 @@ mod fields;
 mod find;
 pub(super) mod health_reports;
 mod held;
+mod interface_view;
 mod network_config;
 mod nico_agent;
 mod phone_home;

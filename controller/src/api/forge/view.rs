@@ -3,10 +3,11 @@
 use proto::forge;
 use rules::{Prevented, TenantState};
 
+use super::interface_view::interfaces;
 use crate::{
     Judge,
-    network::{desired_services, first_unconverged, host_sides, runs_instance_network},
-    store::{Dpu, HostRecord, Instance, InstanceChange, InstanceInterface, Vpc},
+    network::{desired_services, first_unconverged, runs_its_part},
+    store::{HostRecord, Instance, InstanceChange, Vpc},
 };
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied.
@@ -15,17 +16,14 @@ pub(super) fn instance(instance: Instance, record: &HostRecord, vpcs: &[Vpc], ju
     let sync = |is_synced| if is_synced { forge::SyncState::Synced } else { forge::SyncState::Pending } as i32;
     let network_sync = sync(pending.is_none());
     let pending = pending.or_else(|| unconfirmed_service(&instance, record));
-    let interfaces = instance.interfaces.iter().map(|interface| interface_status(&instance, interface, record, vpcs));
+    let (interfaces, other_interfaces) = interfaces(&instance, record, vpcs);
     let (state, details) = tenant_state(record, judge, pending.as_deref());
     forge::Instance {
         id: Some(instance.id.into()),
         machine_id: Some((&instance.host).into()),
         status: Some(forge::InstanceStatus {
             tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
-            network: Some(forge::InstanceNetworkStatus {
-                interfaces: interfaces.collect(),
-                configs_synced: network_sync,
-            }),
+            network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
             configs_synced: sync(pending.is_none()),
         }),
         network_config_version: instance.desired_instance_version.to_string(),
@@ -79,14 +77,10 @@ fn unsynced(instance: &Instance, record: &HostRecord, judge: &Judge) -> Option<S
     if instance.network_update.is_some() {
         return Some("the network is being changed".to_owned());
     }
-    let (desired, required) = (instance.config_version, instance.required_dpus());
-    let mut required = record.dpus.iter().filter(|dpu| required.contains(&dpu.position));
-    // Agents may omit it.
-    let observed = |dpu: &Dpu| record.observations.get(&dpu.id).and_then(|seen| seen.observed_instance_config_version);
     let unconfirmed = record.host.use_admin_network
         || !instance.missing_dpus(&record.dpus).is_empty()
         || first_unconverged(record).is_some()
-        || required.any(|dpu| observed(dpu).is_some_and(|observed| observed != desired));
+        || !record.dpus.iter().all(|dpu| runs_its_part(record, dpu, instance));
     if unconfirmed {
         return Some("the network has not confirmed the configuration yet".to_owned());
     }
@@ -100,34 +94,4 @@ fn unconfirmed_service(instance: &Instance, record: &HostRecord) -> Option<Strin
         let (_, wait) = desired.unconfirmed(record)?;
         Some(format!("extension service `{}` {wait}", desired.service.name))
     })
-}
-
-/// Addresses are shown once the interface's DPU has confirmed the current version.
-fn interface_status(
-    instance: &Instance,
-    interface: &InstanceInterface,
-    record: &HostRecord,
-    vpcs: &[Vpc],
-) -> forge::InstanceInterfaceStatus {
-    let uuid = interface.internal_uuid.to_string();
-    let seen = record
-        .dpus
-        .iter()
-        .find(|dpu| dpu.position == interface.dpu_position)
-        .and_then(|dpu| record.observations.get(&dpu.id))
-        .filter(|seen| runs_instance_network(seen, instance));
-    let observed = seen.and_then(|seen| {
-        let mut all = seen.details.interfaces.iter();
-        all.find(|observed| observed.internal_uuid.as_ref().is_some_and(|id| id.value == uuid))
-    });
-    let shown: Vec<_> = vpcs.iter().filter(|_| seen.is_some()).flat_map(|vpc| host_sides(vpc, interface)).collect();
-    forge::InstanceInterfaceStatus {
-        virtual_function_id: interface.function.virtual_function(),
-        mac_address: observed.and_then(|observed| observed.mac_address.clone()),
-        addresses: shown.iter().map(|side| side.address.to_string()).collect(),
-        gateways: shown.iter().map(|side| side.gateway.to_string()).collect(),
-        prefixes: shown.iter().map(|side| side.prefix.to_string()).collect(),
-        device: interface.device.clone(),
-        device_instance: interface.device_instance,
-    }
 }

@@ -7,6 +7,7 @@ mod free_addresses;
 mod history;
 mod instances;
 mod intercept;
+mod interface_states;
 mod places;
 mod pools;
 mod refused_allocations;

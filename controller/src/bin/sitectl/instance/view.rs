@@ -1,7 +1,7 @@
 //! Formats instances.
 
 use proto::{
-    forge::{Instance, InstanceInterfaceStatus, SyncState, TenantState},
+    forge::{Instance, InstanceInterfaceStatus, InterfaceState, SyncState, TenantState},
     site::{HostSummary, InstanceChange},
 };
 use serde::Serialize;
@@ -34,7 +34,7 @@ pub(crate) struct View {
 #[derive(Serialize)]
 struct InterfaceView {
     function: String,
-    /// `applied` once its own DPU has confirmed it, `pending` before.
+    /// `applied` once its own DPU has confirmed it; otherwise `pending`, `changing` or `removing`.
     state: &'static str,
     device: String,
     mac: String,
@@ -95,7 +95,12 @@ impl View {
             state_details: status.tenant.unwrap_or_default().state_details,
             config_version: instance.config_version,
             network_config_version: instance.network_config_version,
-            interfaces: network.interfaces.into_iter().map(InterfaceView::new).collect(),
+            interfaces: network
+                .interfaces
+                .into_iter()
+                .chain(network.other_interfaces)
+                .map(InterfaceView::new)
+                .collect(),
         }
     }
 
@@ -134,7 +139,14 @@ impl InterfaceView {
     fn new(interface: InstanceInterfaceStatus) -> Self {
         Self {
             function: interface.virtual_function_id.map_or("pf".to_owned(), |id| format!("vf{id}")),
-            state: if interface.addresses.is_empty() { "pending" } else { "applied" },
+            state: match interface.state() {
+                // A controller of an earlier release says it only by showing the addresses.
+                InterfaceState::Unspecified if interface.addresses.is_empty() => "pending",
+                InterfaceState::Unspecified | InterfaceState::Applied => "applied",
+                InterfaceState::Pending => "pending",
+                InterfaceState::Changing => "changing",
+                InterfaceState::Removing => "removing",
+            },
             device: interface.device.unwrap_or_default(),
             mac: interface.mac_address.unwrap_or_default(),
             addresses: interface.addresses,
