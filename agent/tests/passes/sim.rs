@@ -35,6 +35,7 @@ pub(crate) struct Dpu {
 impl Dpu {
     /// A DPU as from the factory, whose agent has this controller.
     pub(crate) fn new(controller: &str) -> Self {
+        testbed::record_log();
         let temporary = tempfile::tempdir().unwrap();
         let dir = DpuDir::at(temporary.path()).unwrap();
         let place = temporary.path().display();

@@ -12,7 +12,9 @@ use tokio::sync::oneshot;
 use tonic::{Code, Request};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 
-use crate::support::{Database, change_pack, config, copy_pack, dpu, eventually, healthy, refused, site_text, start};
+use crate::support::{
+    Database, SITE_FILE_PASSWORD, change_pack, config, copy_pack, dpu, eventually, healthy, refused, site_text, start,
+};
 
 fn ask(n: usize) -> Request<forge::ManagedHostNetworkConfigRequest> {
     Request::new(forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&dpu(n, 0)).into()) })
@@ -20,7 +22,7 @@ fn ask(n: usize) -> Request<forge::ManagedHostNetworkConfigRequest> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_daemon_serves_stops_and_serves_the_same_again() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let daemon = start(dir.path(), config(dir.path(), "")).await;
     let mut client = daemon.forge().await;
     let before = client.get_managed_host_network_config(ask(1)).await.unwrap().into_inner();
@@ -39,7 +41,7 @@ async fn a_daemon_serves_stops_and_serves_the_same_again() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_tell_hosts_calls_and_rules() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let mut config = config(dir.path(), "");
     let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     config.metrics_listen = Some(free);
@@ -97,7 +99,7 @@ async fn metrics_tell_hosts_calls_and_rules() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rules_that_changed_meanwhile_are_offered_like_any_others() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let pack = dir.path().join("rules");
     copy_pack(&pack);
     let packs_after_start = async |changed_share: f64| {
@@ -124,8 +126,8 @@ async fn rules_that_changed_meanwhile_are_offered_like_any_others() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_changed_catalogue_of_firmware_is_active_at_once() {
-    let (dir, bmc) = (tempfile::tempdir().unwrap(), testbed::VendorBmc::start("dell").await.unwrap());
-    bmc.set_login("root", "wont-tell");
+    let (dir, bmc) = (testbed::test_dir(), testbed::VendorBmc::start("dell").await.unwrap());
+    bmc.set_login("root", SITE_FILE_PASSWORD);
     let write = |text: &str| fs::write(dir.path().join("firmware.yaml"), text).unwrap();
     let wanting = |version: &str| {
         write(&format!(
@@ -160,7 +162,7 @@ async fn a_changed_catalogue_of_firmware_is_active_at_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_database_has_one_controller_at_a_time() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let first = start(dir.path(), config(dir.path(), "")).await;
     let (_stop, stopped) = oneshot::channel::<()>();
     let second = tokio::spawn(serve(config(dir.path(), ""), async {
@@ -179,7 +181,7 @@ async fn a_database_has_one_controller_at_a_time() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_controller_without_its_lock_stops() {
     let Some(database) = Database::postgres().await else { return };
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let config = Config { database: database.url.clone(), ..config(dir.path(), "") };
     let first = start(dir.path(), config).await;
     let mut connection = sqlx::AnyConnection::connect(&database.url).await.unwrap();
@@ -204,7 +206,7 @@ async fn needs_postgres_a_controller_without_its_lock_stops() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_oversized_message_is_refused_and_the_next_call_is_served() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let daemon = start(dir.path(), config(dir.path(), "")).await;
     let mut client = daemon.forge().await;
     let status = forge::DpuNetworkStatus {
@@ -220,7 +222,7 @@ async fn an_oversized_message_is_refused_and_the_next_call_is_served() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_wrong_start_is_refused_with_its_reason() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let mut strange = config(dir.path(), "");
     fs::write(dir.path().join("site.yaml"), site_text(1).replace("Ready", "Redy")).unwrap();
     assert_eq!(
@@ -246,7 +248,7 @@ async fn a_wrong_start_is_refused_with_its_reason() {
 
 #[tokio::test]
 async fn a_superseded_agent_can_keep_tenants_off_its_host() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let mut config = config(dir.path(), "[superseded_agents]\n'1.0' = '2020-01-31'\n'2.0' = '2999-01-31'");
     config.site.stale_agent_prevents_allocations = true;
     let daemon = start(dir.path(), config).await;

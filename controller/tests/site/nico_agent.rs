@@ -15,8 +15,8 @@ use tonic::{
 };
 
 use crate::support::{
-    DiscoveryImage, Guarded, ISSUER, MachineBmcs, ManagedSite, Metadata, NicoAgent, Signer, TestSite, allocation,
-    config, dpu, healthy, host, interface, settings, site_text, start, write_tls,
+    Database, DiscoveryImage, Guarded, ISSUER, MachineBmcs, ManagedSite, Metadata, NicoAgent, Signer, TestSite,
+    allocation, config, dpu, healthy, host, interface, settings, site_text, start, write_tls,
 };
 
 /// A BlueField's serial number and the machine id that NICo gives it.
@@ -101,7 +101,7 @@ async fn a_host_lives_with_nicos_agent_on_a_dpu() {
 
 /// A guarded site whose first DPU has the id that NICo gives it.
 async fn site_with_bluefield(more: &str) -> Guarded {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let ca = Signer::new("site-ca");
     let tls = write_tls(dir.path(), &ca);
     let config = config(dir.path(), &format!("{tls}{ISSUER}{more}"));
@@ -152,7 +152,8 @@ async fn serial_numbers_prove_nothing_from_elsewhere() {
 
 #[tokio::test]
 async fn agents_install_another_version_only_if_the_site_names_one() {
-    let site = TestSite::start("sqlite::memory:").await;
+    let database = Database::sqlite();
+    let site = TestSite::start(&database.url).await;
     for (version, current, installs) in [
         (None, "v2026.04.1", None),
         (Some("2026.04.1"), "v2026.04.1", None),
@@ -171,7 +172,8 @@ async fn agents_install_another_version_only_if_the_site_names_one() {
 
 #[tokio::test]
 async fn interfaces_are_found_by_id_and_address() {
-    let site = TestSite::start("sqlite::memory:").await;
+    let database = Database::sqlite();
+    let site = TestSite::start(&database.url).await;
     let id = site.config(&dpu(1, 1)).await.unwrap().host_interface_id.unwrap();
     let id = || Some(proto::common::MachineInterfaceId { value: id.clone() });
     let find = async |id, ip: Option<&str>| {

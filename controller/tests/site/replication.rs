@@ -46,7 +46,7 @@ async fn create(mut client: SiteClient<Channel>, caller: u8, number: u8) -> Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_promoted_replica_has_every_acknowledged_write() {
     let Some(_installed) = Database::postgres().await else { return };
-    let (dir, mut primary) = (tempfile::tempdir().unwrap(), Postgres::start());
+    let (dir, mut primary) = (testbed::test_dir(), Postgres::start());
     let mut replica = primary.start_replica();
     let (database, follows) = address_of(&primary).await;
     let daemon = start(dir.path(), Config { database, ..config(dir.path(), "") }).await;
@@ -93,7 +93,7 @@ async fn needs_postgres_a_promoted_replica_has_every_acknowledged_write() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_lists_come_from_the_replica_while_it_is_there() {
     let Some(_installed) = Database::postgres().await else { return };
-    let (dir, primary) = (tempfile::tempdir().unwrap(), Postgres::start());
+    let (dir, primary) = (testbed::test_dir(), Postgres::start());
     let mut replica = primary.start_replica();
     std::fs::write(dir.path().join("replica.url"), format!("{}/postgres\n", replica.url())).unwrap();
     let config = config(dir.path(), "read_replica_file = 'replica.url'");

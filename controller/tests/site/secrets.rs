@@ -16,9 +16,9 @@ use tonic::transport::{Channel, Endpoint};
 
 use crate::support::{acknowledgement, dpu, eventually, host, shipped_pack, site_text};
 
-const LOGIN: &str = "canary-login-Zq7";
-const UEFI: &str = "canary-uefi-Zq7";
-const DATABASE: &str = "canary-database-Zq7";
+const LOGIN: &str = "canary-Zq7-login";
+const UEFI: &str = "canary-Zq7-uefi";
+const DATABASE: &str = "canary-Zq7-database";
 
 /// What a Dell host boots over.
 const NIC: &str =
@@ -64,11 +64,11 @@ fn write_site(dir: &Path, bmcs: &[VendorBmc]) {
         format!("bmc: {{username: {BMC_USER}, password_command: [sh, -c, 'echo {LOGIN}; echo {LOGIN} >&2']}}\n");
     let text = [login, network, host(1, "[]"), host(2, &with_dpu)].concat();
     fs::write(dir.join("site.yaml"), text).unwrap();
-    fs::write(dir.join("uefi"), UEFI).unwrap();
+    fs::write(dir.join("uefi-password"), UEFI).unwrap();
     let config = format!(
         "listen = '127.0.0.1:0'\nmetrics_listen = '127.0.0.1:0'\ndatabase = 'sqlite:site.db'\nrules = '{}'\n\
          site_file = 'site.yaml'\naddress_file = 'address'\n[timing]\nsweep_secs = 0.2\n[log]\nfilter = 'trace'\n[bmc]\n\
-         uefi_password_file = 'uefi'\n[rule_timeouts]\npower_down_wait = 0\nuefi_boot_wait = 0\ndpu_wait_time = 0\n\
+         uefi_password_file = 'uefi-password'\n[rule_timeouts]\npower_down_wait = 0\nuefi_boot_wait = 0\ndpu_wait_time = 0\n\
          [site]\nattestation = false\nbom_validation = false\ndpf = false\ninfiniband = false\nnvlink = false\nspdm = false\n\
          supernics = false\nhardware_health = 'disabled'\n",
         shipped_pack().display()
@@ -158,7 +158,7 @@ fn as_header(password: &str) -> String {
 async fn no_password_is_printed_stored_or_answered() {
     // The program has its own; this is for the client here.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let dir = dir.path();
     let bmcs = [VendorBmc::start("dell").await.unwrap(), VendorBmc::start("dell").await.unwrap()];
     bmcs.iter().for_each(|bmc| bmc.set_login(BMC_USER, LOGIN));
@@ -215,7 +215,7 @@ async fn no_password_is_printed_stored_or_answered() {
     let words = fs::read_to_string(dir.join("log-of-database")).unwrap();
     assert!(!ended.success() && words.contains("`postgres://***@127.0.0.1:1/site`"), "{words}");
 
-    let belongs = ["uefi", "site.yaml", "site.db.logins"];
+    let belongs = ["uefi-password", "site.yaml", "site.db.logins"];
     for entry in fs::read_dir(dir).unwrap().map(Result::unwrap) {
         let name = entry.file_name().into_string().unwrap();
         if !belongs.contains(&name.as_str()) {

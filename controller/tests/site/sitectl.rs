@@ -7,18 +7,20 @@ use std::{
 
 use serde_json::Value;
 
-use crate::support::{Daemon, alert, change_pack, config_of, copy_pack, eventually, healthy, start};
+use crate::support::{
+    Daemon, SITE_FILE_PASSWORD, alert, change_pack, config_of, copy_pack, eventually, healthy, start,
+};
 
 /// A controller with two hosts whose BMCs nobody answers for, and an operator at it.
 struct Desk {
     url: String,
     daemon: Daemon,
-    dir: tempfile::TempDir,
+    dir: testbed::TestDir,
 }
 
 impl Desk {
     async fn start() -> Self {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = testbed::test_dir();
         let daemon = start(dir.path(), config_of(dir.path(), 2, "")).await;
         Self { url: daemon.url(), daemon, dir }
     }
@@ -113,7 +115,7 @@ async fn programs_get_the_same_answers_as_json() {
     let detail = site.json("host show host-1").await;
     assert_eq!(detail["alerts"][0]["probe"], "SkuValidation");
     assert_eq!(detail["alerts"][1]["dpu"], "host-1-dpu0");
-    assert!(!detail.to_string().contains("wont-tell"));
+    assert!(!detail.to_string().contains(SITE_FILE_PASSWORD));
     site.json("health remove host-1 --source operator").await;
     assert_eq!(site.json("health list host-1").await, Value::Array(vec![]));
 
@@ -283,6 +285,7 @@ async fn types_racks_segments_and_services_have_their_commands() {
         (&format!("{create} --type gpu"), 0, "pending"),
         ("instance history web", 0, "10.21.0.3"),
         ("instance update web --vpc blue --ipv6-prefix fd00::/64", 0, "host-3"),
+        ("instance show web", 0, "changing"),
         ("address list", 0, "fd00::1"),
         ("segment delete back --vpc blue", 1, "the segment is in use"),
         ("segment delete spare --vpc blue", 1, "DPU dpu-3 has not confirmed that it is deleted"),

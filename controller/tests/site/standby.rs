@@ -76,7 +76,7 @@ async fn both(dir: &Path, database: &Database) -> (Controller, Controller) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_standby_replaces_a_killed_controller() {
     let Some(database) = Database::postgres().await else { return };
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let (mut active, standby) = both(dir.path(), &database).await;
     let mut health = HealthClient::new(standby.channel().await);
     let mut status = async |service: &str| {
@@ -107,7 +107,7 @@ async fn needs_postgres_a_standby_replaces_a_killed_controller() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
     let Some(database) = Database::postgres().await else { return };
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let (mut paused, standby) = both(dir.path(), &database).await;
     let mut client = ForgeClient::new(paused.channel().await);
     wants(&mut client, 1).await.unwrap();
@@ -124,7 +124,7 @@ async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
 
 #[tokio::test]
 async fn a_standby_refuses_a_wrong_replica_before_it_waits() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     fs::write(dir.path().join("replica.url"), "postgres://site:sec/ret@127.0.0.1/site").unwrap();
     let config = config(dir.path(), "standby = true\nread_replica_file = 'replica.url'");
     let refusal = refused(controller::Config { database: "postgres://127.0.0.1:9/site".into(), ..config }).await;

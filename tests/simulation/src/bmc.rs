@@ -141,7 +141,7 @@ impl Bmcs {
         if self.database.is_killed() {
             return Err(silent());
         }
-        if access.password != crate::logs::SECRET {
+        if access.password != testbed::marked_password(crate::logs::SECRET) {
             return Err(BmcError::Refused { bmc, doing, status: 400, message: "no login".to_owned() });
         }
         self.machines.with(&access.url, |machine| match machine.mood() {

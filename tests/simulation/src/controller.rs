@@ -106,5 +106,5 @@ hosts:
             );
         }
     }
-    SiteFile::parse("site.yaml", &text.replace("SECRET", SECRET)).context("the site's file")
+    SiteFile::parse("site.yaml", &text.replace("SECRET", &testbed::marked_password(SECRET))).context("the site's file")
 }

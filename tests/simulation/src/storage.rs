@@ -38,8 +38,10 @@ impl Storage {
         }
     }
 
+    /// Fails if SQLite's files have a password. A PostgreSQL server searches its own when it ends.
     pub(crate) async fn remove(&self) -> Result<()> {
-        self.on_server("DROP", "WITH (FORCE)").await
+        self.on_server("DROP", "WITH (FORCE)").await?;
+        testbed::check_no_password_in(self.dir(), "site.db")
     }
 
     async fn on_server(&self, verb: &str, options: &str) -> Result<()> {

@@ -4,7 +4,8 @@
 //! BMC in the test's own process, [`VendorBmc`] that of a certain vendor, [`serve_bmcs`] runs a rack of hosts and their
 //! BMCs. [`Site`] starts the real controller and agents with them. [`real`] has real routers, DHCP servers, a database
 //! and a BMC. [`Process`] runs a program, [`until`] waits, and [`host_id`] and similar functions name the machines.
-//! [`check_rooms`] checks the order of imports in a crate.
+//! [`check_rooms`] checks the order of imports in a crate. [`check_no_password_in`] searches files for passwords, and a
+//! [`TestDir`] its own.
 
 mod changes;
 mod dpu;
@@ -18,6 +19,7 @@ pub mod real;
 mod reports;
 mod rooms;
 mod site;
+mod traces;
 mod wait;
 
 pub use changes::changed;
@@ -30,11 +32,12 @@ pub use host::{BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, V
 pub use metadata::MetadataClient;
 pub use mutation::{Mutation, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_id, dpu_name, host_id, host_name};
-pub use passwords::{check_no_password, check_no_password_in};
+pub use passwords::{PASSWORD_MARK, SITE_TEST_RECORDS, check_no_password, check_no_password_in, marked_password};
 pub use process::Process;
 pub use reports::{acknowledgement, healthy};
 pub use rooms::{Room, check_floors, check_rooms};
 pub use site::{
     Binaries, DpuPlan, HostPlan, SECS, Site, SitePlan, is_acknowledged, is_current, on_prepared, on_site, workspace,
 };
+pub use traces::{TestDir, record_log, recorded_log, test_dir};
 pub use wait::{block_until, until};

@@ -5,9 +5,9 @@ use proto::MachineId;
 /// User of simulated BMCs.
 pub const BMC_USER: &str = "root";
 /// That user's password.
-pub const BMC_PASSWORD: &str = "simulated-bmc";
+pub const BMC_PASSWORD: &str = "canary-Zq7-bmc";
 /// The UEFI password of simulated sites.
-pub const UEFI_PASSWORD: &str = "simulated-uefi";
+pub const UEFI_PASSWORD: &str = "canary-Zq7-uefi";
 
 /// Name of a host, counted from 1.
 #[must_use]

@@ -207,9 +207,9 @@
 
 - scenario: a password that NVUE quotes is not told on
   steps:
-    - controller: { like: V2, change: { /bgp_leaf_session_password: hunter22 } }
-      faults: [{ on: apply, says: "Invalid config [rev_id: 8]\n  password hunter22 is too weak\n" }]
-      then: { error: password *** is too weak, secret: hunter22 }
+    - controller: { like: V2, change: { /bgp_leaf_session_password: canary-Zq7-bgp } }
+      faults: [{ on: apply, says: "Invalid config [rev_id: 8]\n  password canary-Zq7-bgp is too weak\n" }]
+      then: { error: password *** is too weak, secret: canary-Zq7-bgp }
 
 - scenario: nor is the password of a former configuration that cannot be restored
   settings: { hbn: { confirm_secs: 0 } }
@@ -217,7 +217,7 @@
     - controller:
         like: V2
         change:
-          /bgp_leaf_session_password: hunter22
+          /bgp_leaf_session_password: canary-Zq7-bgp
           /network_virtualization_type: 5
           /datacenter_asn: 65000
           /routing_profile: {}
@@ -228,8 +228,8 @@
     - controller: V3
       faults:
         - { on: dhcp_start, complains: no such interface, given: 198.51.100.51 }
-        - { on: apply, says: "Invalid config [rev_id: 8]\n  password hunter22 is too weak\n", given: hunter22 }
-      then: { error: password *** is too weak, secret: hunter22 }
+        - { on: apply, says: "Invalid config [rev_id: 8]\n  password canary-Zq7-bgp is too weak\n", given: canary-Zq7-bgp }
+      then: { error: password *** is too weak, secret: canary-Zq7-bgp }
 
 - scenario: a change that was refused is not tried at each pass, unless somebody hurries
   settings: { period: { loop_secs: 30, longest_backoff_secs: 60 } }

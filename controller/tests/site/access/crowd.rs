@@ -147,7 +147,7 @@ async fn observers_are_told_which_field_is_too_large() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tls_files_are_read_again_and_broken_ones_change_nothing() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let ca = Signer::new("site-ca");
     let tls = write_tls(dir.path(), &ca);
     let daemon = start(dir.path(), config(dir.path(), tls)).await;
@@ -167,7 +167,7 @@ async fn tls_files_are_read_again_and_broken_ones_change_nothing() {
     site.ca = former;
     assert!(!served(&site).await, "whom the former authority signed is let in no more");
     site.daemon.stop().await;
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let tls = write_tls(dir.path(), &Signer::new("site-ca"));
     for (file, fault) in [("server.key", "[tls]: cannot use "), ("ca.pem", "[tls]: cannot use ")] {
         let kept = std::fs::read(dir.path().join(file)).unwrap();

@@ -37,7 +37,7 @@ async fn refused(settings: &str, line: &str) -> (i32, String) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_site_is_set_up_with_the_settings_that_pki_prints() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let pki = dir.path().join("pki");
     let issue = |what: &str| format!("pki issue {what} --dir {}", pki.display());
     printed("", &format!("pki init oslo-1 --dir {}", pki.display())).await;
@@ -91,7 +91,7 @@ async fn as_machine(url: &str, pki: &Path, holder: &proto::MachineId, asked: &pr
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn mistakes_with_certificates_are_named() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let [pki, other] = ["pki", "other"].map(|name| dir.path().join(name).display().to_string());
     for at in [&pki, &other] {
         printed("", &format!("pki init oslo-1 --dir {at}")).await;

@@ -89,7 +89,7 @@ async fn a_dpu_with_an_expired_certificate_gets_one_for_its_key() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_sent_holds_no_key_of_the_authority_and_ends_with_it() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let year = 1970 + i32::try_from(now().as_secs() / 31_556_952).unwrap();
     // It lasts for 1 to 366 days, and certificates are asked for that last 366.
     let ca = Signer::until("site-ca", year + 1);
@@ -169,11 +169,11 @@ async fn a_controller_without_an_issuer_says_so() {
 
 #[tokio::test]
 async fn an_issuer_that_would_be_of_no_use_is_refused_at_the_start() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let tls = write_tls(dir.path(), &Signer::new("site-ca"));
-    let other = tempfile::tempdir().unwrap();
+    let other = testbed::test_dir();
     write_tls(other.path(), &Signer::new("other-ca"));
-    let over = tempfile::tempdir().unwrap();
+    let over = testbed::test_dir();
     write_tls(over.path(), &Signer::until("old-ca", 2020));
     let (other, over) = (other.path().display(), over.path().display());
     for (text, faults) in [
@@ -223,7 +223,7 @@ async fn renewals_are_rated_for_each_machine() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_weak_key_is_not_renewed() {
     let site = Guarded::renewing().await;
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let place = |name: &str| dir.path().join(name).display().to_string();
     std::fs::write(place("ca.pem"), &site.ca.pem).unwrap();
     std::fs::write(place("ca.key"), site.ca.issuer.key().serialize_pem()).unwrap();

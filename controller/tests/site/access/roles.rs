@@ -146,7 +146,7 @@ async fn every_role_has_calls_of_its_own() {
 
 #[tokio::test]
 async fn roles_that_make_no_sense_are_refused_at_the_start() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let open = config(dir.path(), "[access]\noperators = ['OU=staff']\n");
     assert_eq!(refused(open).await, "[access] needs tls.client_ca: without certificates nobody is known");
     let tls = write_tls(dir.path(), &Signer::new("site-ca"));
@@ -156,7 +156,7 @@ async fn roles_that_make_no_sense_are_refused_at_the_start() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_refused_certificate_is_let_in_no_more() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let ca = Signer::new("site-ca");
     let tls = write_tls(dir.path(), &ca);
     let list = dir.path().join("refused");
@@ -171,7 +171,7 @@ async fn a_refused_certificate_is_let_in_no_more() {
     assert_eq!(denied(site.config(Some(&lost), &dpu(1, 0)).await), "the client's certificate is refused here");
     site.config(Some(&other), &dpu(1, 1)).await.unwrap();
     site.daemon.stop().await;
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let tls = write_tls(dir.path(), &Signer::new("site-ca"));
     let missing = config(dir.path(), &format!("{tls}[access]\nrefused = 'nowhere'\n"));
     assert!(refused(missing).await.contains("/nowhere: No such file"), "the file is named");
@@ -191,7 +191,7 @@ async fn a_host_never_hears_that_something_is_not_there() {
 
 #[tokio::test]
 async fn an_address_for_everybody_needs_certificates_or_a_word() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     for listen in ["0.0.0.0:0", "[::]:0"] {
         let mut open = config(dir.path(), "");
         open.listen = listen.parse().unwrap();

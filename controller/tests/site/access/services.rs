@@ -16,7 +16,7 @@ async fn orders(service: &mut SiteClient<Channel>) -> Vec<WorkOrder> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_does_the_work_that_is_named_for_it_alone() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let ca = Signer::new("site-ca");
     let tls = write_tls(dir.path(), &ca);
     let services = "[access.services]\n'OU=nics' = ['nics.*']\n'OU=dpf' = ['dpf.*']\n";
@@ -52,7 +52,7 @@ async fn a_service_does_the_work_that_is_named_for_it_alone() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_does_only_the_work_of_its_own_discovery_image() {
-    let (dir, ca) = (tempfile::tempdir().unwrap(), Signer::new("site-ca"));
+    let (dir, ca) = (testbed::test_dir(), Signer::new("site-ca"));
     let pack = dir.path().join("rules");
     fs::create_dir(&pack).unwrap();
     let rules = r#"initial("Ready"); action("scout.start_upgrade"); action("attestation.measure");

@@ -2,7 +2,7 @@
 
 use controller::{SiteFile, add_hosts, check_hosts, store::Store};
 
-use crate::support::{dpu, host};
+use crate::support::{Database, dpu, host};
 
 /// A host with a DPU; MAC addresses of the host, of its BMC, of the DPU and of the DPU's BMC, and the addresses of both
 /// BMCs.
@@ -60,7 +60,8 @@ fn an_address_of_two_machines_is_refused_with_both_lines() {
 
 #[tokio::test]
 async fn an_address_of_a_machine_that_the_site_knows_is_refused_too() {
-    let store = Store::open("sqlite::memory:").await.unwrap();
+    let database = Database::sqlite();
+    let store = Store::open(&database.url).await.unwrap();
     let parse = |n: usize, macs, bmcs| {
         let text = format!("hosts:\n{}", with_addresses(n, macs, bmcs));
         check_hosts(&SiteFile::parse("s", &text).unwrap().hosts, &"Ready".into()).unwrap()

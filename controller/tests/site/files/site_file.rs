@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::support::{TestSite, dpu, host, new_hosts, site_network, site_text};
+use crate::support::{Database, TestSite, dpu, host, new_hosts, site_network, site_text};
 use controller::{
     SiteFile, add_hosts,
     network::{RoutedVpcs, SiteNetwork, adopt_settings},
@@ -206,7 +206,7 @@ fn passwords_are_never_shown() {
 
 #[test]
 fn passwords_can_stand_elsewhere() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     std::fs::write(dir.path().join("dell"), "from a file\n").unwrap();
     let file = dir.path().join("site.yaml").display().to_string();
     let text = format!(
@@ -250,7 +250,8 @@ fn an_id_can_be_written_as_in_the_operator_protocol() {
 
 #[tokio::test]
 async fn hosts_come_in_all_or_none_and_a_second_time_change_nothing() {
-    let store = Store::open("sqlite::memory:").await.unwrap();
+    let database = Database::sqlite();
+    let store = Store::open(&database.url).await.unwrap();
     let (hosts, network) = (new_hosts(2), site_network());
     let now = controller::Timestamp::now();
     let counts = add_hosts(&store, Some(&network), &hosts, now).await.unwrap();
@@ -275,7 +276,8 @@ async fn hosts_come_in_all_or_none_and_a_second_time_change_nothing() {
 
 #[tokio::test]
 async fn changed_networks_are_confirmed_and_fit_what_is_given_out() {
-    let store = Store::open("sqlite::memory:").await.unwrap();
+    let database = Database::sqlite();
+    let store = Store::open(&database.url).await.unwrap();
     let (hosts, network) = (new_hosts(2), site_network());
     let now = controller::Timestamp::now();
     add_hosts(&store, Some(&network), &hosts, now).await.unwrap();
@@ -305,7 +307,8 @@ async fn changed_networks_are_confirmed_and_fit_what_is_given_out() {
 
 #[tokio::test]
 async fn settings_that_collide_with_what_is_given_out_are_not_adopted() {
-    let site = TestSite::start("sqlite::memory:").await;
+    let database = Database::sqlite();
+    let site = TestSite::start(&database.url).await;
     let blue = site.vpc("blue", &["192.0.2.0/24", "2001:db8:2::/64"]).await;
     let green = site.vpc_of(Virtualization::Fnn, "green", &["198.51.100.0/24"]).await;
     site.acknowledge_all(1).await;
@@ -370,7 +373,7 @@ async fn settings_that_collide_with_what_is_given_out_are_not_adopted() {
 
 #[test]
 fn files_that_are_none_and_deep_ones_are_refused_by_name() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let path = |name: &str| dir.path().join(name);
     assert!(std::process::Command::new("mkfifo").arg(path("fifo")).status().unwrap().success());
     let stairs: String = (0..3_200).map(|level| format!("{}a:\n", " ".repeat(level))).collect();

@@ -202,7 +202,8 @@ async fn the_sites_own_rules_reach_every_dpu() {
     let fault = "network.policy_overrides[0].destination_ports: `25` makes sense for udp and tcp only";
     assert!(wrong.contains(fault), "{wrong}");
 
-    let site = TestSite::start("sqlite::memory:").await;
+    let database = Database::sqlite();
+    let site = TestSite::start(&database.url).await;
     let network = Arc::new(read(rules).unwrap().network.unwrap());
     let pack = Arc::new(ActiveRules::new(rules::load_pack(&shipped_pack()).unwrap()));
     let judge = Judge::new(pack, bare_site());

@@ -67,7 +67,8 @@ async fn wishes_that_no_dpu_would_serve_are_refused() {
 
 #[tokio::test]
 async fn a_host_without_dpus_cannot_be_quarantined() {
-    let site = TestSite::start("sqlite::memory:").await;
+    let database = Database::sqlite();
+    let site = TestSite::start(&database.url).await;
     add_host_without_dpus(&site).await;
     let request = forge::SetManagedHostQuarantineStateRequest {
         machine_id: Some((&host(3)).into()),

@@ -99,7 +99,7 @@ async fn a_routed_interface_is_a_link_of_its_own(database: &Database) {
     let config = site.config(&dpu(1, 0)).await.unwrap();
     assert_eq!((config.asn, config.network_virtualization_type), (4_200_000_000, Some(5)));
     assert_eq!(config.tenant_host_asn, Some(65100));
-    assert_eq!(config.bgp_leaf_session_password.as_deref(), Some("leaf-secret"));
+    assert_eq!(config.bgp_leaf_session_password.as_deref(), Some("canary-Zq7-leaf"));
     assert_eq!(config.common_internal_route_target.map(|target| (target.asn, target.vni)), Some((65001, 200)));
     let [port] = &config.tenant_interfaces[..] else { panic!("{:?}", config.tenant_interfaces) };
     assert_eq!(

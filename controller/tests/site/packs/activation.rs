@@ -48,7 +48,7 @@ async fn active_hash(store: &Store) -> String {
 }
 
 async fn rules_that_cannot_be_used_any_more_are_not_replaced_unasked(database: &Database) {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let config = Config { database: database.url.clone(), ..config(dir.path(), "") };
     start(dir.path(), config.clone()).await.stop().await;
     let store = Store::open(&database.url).await.unwrap();
@@ -103,7 +103,7 @@ async fn rules_are_activated_to_the_end_if_the_client_hangs_up(database: &Databa
     let dirty = DirtyHosts::default();
     let packs = RulePacks::open(site.store.clone(), dirty.clone(), settings(shipped_pack())).await.unwrap();
     let before = packs.rules().current().hash().to_owned();
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     another_pack(&dir.path().join("other"));
     let files: Vec<PackFile> = controller::read_pack_dir(&dir.path().join("other")).unwrap();
     let apply = packs.apply(Proposal { files, dry_run: false, force: true });
@@ -121,7 +121,7 @@ async fn rules_are_activated_to_the_end_if_the_client_hangs_up(database: &Databa
 
 async fn a_pack_of_which_only_tests_changed_is_kept_with_the_new_ones(database: &Database) {
     let site = TestSite::start(&database.url).await;
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let pack = dir.path().join("pack");
     another_pack(&pack);
     fs::write(pack.join("notes.yaml"), "just: notes").unwrap();
@@ -139,7 +139,7 @@ async fn a_pack_of_which_only_tests_changed_is_kept_with_the_new_ones(database: 
 }
 
 async fn going_back_after_a_lost_answer_outlasts_a_restart(database: &Database) {
-    let (dir, store) = (tempfile::tempdir().unwrap(), Store::open(&database.url).await.unwrap());
+    let (dir, store) = (testbed::test_dir(), Store::open(&database.url).await.unwrap());
     let packs = RulePacks::open(store.clone(), DirtyHosts::default(), settings(shipped_pack())).await.unwrap();
     let shipped = active_hash(&store).await;
     let of = |dir: &Path| Proposal { files: controller::read_pack_dir(dir).unwrap(), dry_run: false, force: true };

@@ -78,7 +78,7 @@ impl OperatedSite {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pack_that_asks_for_too_much_is_refused_on_the_side() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let site = OperatedSite::start(dir.path(), &pack(SMALL, "")).await;
     let good = "cases: [{ name: a, facts: { state.path: Ready }, expect: { wait: Nothing } }]";
     let many = "dpus: 100000000\nbase: { state.path: Ready }\ncases: [{ name: a, expect: { wait: Nothing } }]";

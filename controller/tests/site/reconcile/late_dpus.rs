@@ -29,7 +29,7 @@ async fn no_dpu_is_added_to_a_host_that_leaves() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_site_file_adds_no_dpu_to_a_host_that_leaves() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let url = format!("sqlite:{}", dir.path().join("site.db").display());
     let site = TestSite::with_hosts(&url, 1).await;
     site.forget_dpu(&dpu(1, 1)).await;

@@ -42,9 +42,12 @@ async fn a_bmc_has_the_new_password_and_so_has_the_site() {
     site.write(async |tx| tx.restore_host(host(1).as_str()).await.unwrap()).await;
     site.add(&described).await;
     assert_eq!(known_password(&site).await, new);
-    described[0].bmc.password = "by hand".into();
+    described[0].bmc.password = "canary-Zq7 by hand".into();
     site.add(&described).await;
-    assert_eq!((described[0].bmc.username.as_str(), known_password(&site).await.as_str()), (BMC_USER, "by hand"));
+    assert_eq!(
+        (described[0].bmc.username.as_str(), known_password(&site).await.as_str()),
+        (BMC_USER, "canary-Zq7 by hand")
+    );
     running.stop().await;
 }
 

@@ -1,7 +1,7 @@
 //! A rack of twenty hosts of all vendors, from discovery to tenants and back, through reprovisioning and out of
 //! management, with BMCs that fail now and then.
 
-use std::{fs, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use controller::{Timestamp, store::EventKind};
 use proto::site::{self, site_server::Site as _, work_report::Report};
@@ -192,9 +192,6 @@ fn catalogue(shelf: &Shelf) -> String {
 async fn every_host_of_a_rack_ends_where_it_should() {
     let seed = std::env::var("RACK_SEED").map_or_else(|_| fastrand::u64(..), |seed| seed.parse().unwrap());
     println!("RACK_SEED={seed}");
-    let log = tempfile::NamedTempFile::new().unwrap();
-    let lines = tracing_subscriber::fmt().with_env_filter("info,controller=trace,bmc=trace");
-    lines.with_writer(Arc::new(log.reopen().unwrap())).init();
     let plan: Vec<(&str, usize)> = (1..=HOSTS).map(|n| (vendor(n), dpus(n))).collect();
     let (site, machines) = ManagedSite::rack(&plan).await;
     let rack = Arc::new(Rack { site, machines });
@@ -299,8 +296,7 @@ async fn every_host_of_a_rack_ends_where_it_should() {
     rack.until_all(&all[VENDORS.len()..], "Ready").await;
     running.stop().await;
 
-    let log = fs::read_to_string(log.path()).unwrap();
+    let log = testbed::recorded_log();
     assert!(log.contains("host moved"), "the log is that of the controller");
-    testbed::check_no_password("the log", log.as_bytes()).unwrap();
-    rack.site.database.check_no_password();
+    testbed::check_no_password(log.as_bytes()).unwrap();
 }

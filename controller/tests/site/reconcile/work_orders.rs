@@ -247,7 +247,7 @@ fn pack_with(dir: &Path, arm: &str) -> std::path::PathBuf {
 }
 
 async fn what_arms_say_of_failures_counts_for_services_too(database: &Database) {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let pack = pack_with(dir.path(), &format!("{ARM}.or_go(\"Failed\")"));
     let site = ManagedSite::of_pack(database.shared(), pack, 1, SUPPRESSING, 0).await;
     let running = site.reconcile(settings());
@@ -266,7 +266,7 @@ async fn what_arms_say_of_failures_counts_for_services_too(database: &Database) 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_whose_failure_is_ignored_holds_nobody() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let pack = pack_with(dir.path(), &format!("{ARM}.ignoring_failure()"));
     let site = ManagedSite::of_pack(Database::sqlite(), pack, 1, SUPPRESSING, 0).await;
     let running = site.reconcile(settings());
@@ -279,7 +279,7 @@ async fn a_service_whose_failure_is_ignored_holds_nobody() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn work_has_failed_until_it_is_done() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     // True only while a second try is open.
     let twice = format!(".go(\"Failed\").when(|h| h.failed(\"{SUPPRESS}\") && h.tries(\"{SUPPRESS}\") > 1)");
     let pack = pack_with(dir.path(), &format!("{twice}\n    {ARM}"));
@@ -293,7 +293,7 @@ async fn work_has_failed_until_it_is_done() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_arm_counts_once_what_it_hands_over() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let when = format!(".when(|h| !h.done(\"{SUPPRESS}\"))");
     let arm = format!(".wait(\"Asking\"){when}.does(\"{SUPPRESS}\").count(\"recovery_reboots\")");
     let pack = pack_with(dir.path(), &format!("{arm}\n    {ARM}"));

@@ -35,7 +35,7 @@ async fn note(store: &Store, value: &str) -> Result<(), controller::store::Store
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_root_a_commit_that_fails_stops_no_later_one() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let Some(disk) = SmallDisk::mount(&dir.path().join("disk"), SMALL) else { return };
     let store = Store::open(&database_on(&disk)).await.unwrap();
     note(&store, "kept").await.unwrap();
@@ -74,7 +74,7 @@ async fn health_becomes(daemon: &Daemon, wanted: i32) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_root_health_and_metrics_tell_of_a_full_disk() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let Some(disk) = SmallDisk::mount(&dir.path().join("disk"), SMALL) else { return };
     let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let config = Config { database: database_on(&disk), metrics_listen: Some(free), ..config(dir.path(), "") };
@@ -124,7 +124,7 @@ async fn a_database_file_that_goes_away_ends_the_controller() {
         ("without its log", |file| fs::remove_file(file.with_extension("db-wal")).unwrap()),
     ];
     for (what, harm) in harms {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = testbed::test_dir();
         let file = dir.path().join("data/site.db");
         fs::create_dir(file.parent().unwrap()).unwrap();
         let config = Config { database: format!("sqlite:{}", file.display()), ..config(dir.path(), "") };
@@ -209,7 +209,7 @@ async fn needs_postgres_a_server_that_was_silent_ends_no_controller() {
         let Some(database) = Database::postgres().await else { return };
         let (address, name) = database.url.rsplit_once('@').unwrap().1.split_once('/').unwrap();
         let proxy = Proxy::start(address.to_owned()).await;
-        let dir = tempfile::tempdir().unwrap();
+        let dir = testbed::test_dir();
         let url = format!("postgres://postgres@127.0.0.1:{}/{name}", proxy.port);
         let config = Config { database: url, ..config(dir.path(), "") };
         let daemon = start(dir.path(), config).await;
@@ -236,7 +236,7 @@ async fn needs_postgres_a_controller_whose_lock_was_taken_ends() {
     let Some(database) = Database::postgres().await else { return };
     let (address, name) = database.url.rsplit_once('@').unwrap().1.split_once('/').unwrap();
     let proxy = Proxy::start(address.to_owned()).await;
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let url = format!("postgres://postgres@127.0.0.1:{}/{name}", proxy.port);
     let daemon = start(dir.path(), Config { database: url, ..config(dir.path(), "") }).await;
     let mut direct = AnyConnection::connect(&database.url).await.unwrap();

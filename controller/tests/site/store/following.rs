@@ -42,12 +42,12 @@ async fn both(database: &Database, dir: &Path) -> (Leader, JoinHandle<Leader>, A
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_standby_reads_only_what_has_changed() {
-    let (Some(database), dir) = (Database::postgres().await, tempfile::tempdir().unwrap()) else { return };
+    let (Some(database), dir) = (Database::postgres().await, testbed::test_dir()) else { return };
     let ((leader, lock), standby, mut beside) = both(&database, dir.path()).await;
     sqlx::query("UPDATE hosts SET state = 'Failed' WHERE name = 'host-9'").execute(&mut beside).await.unwrap();
     assert_eq!(leader.check_cache().await.unwrap(), 1, "what the leader mends, the standby does, too");
     let (mut hosts, network, now) = (new_hosts(HOSTS + 1), site_network(), Timestamp::now());
-    hosts[0].bmc.password = "changed".into();
+    hosts[0].bmc.password = testbed::marked_password("changed");
     add_hosts(&leader, Some(&network), &hosts, now).await.unwrap();
     // So that it sees some changes while it waits, and others when it takes over.
     tokio::time::sleep(Duration::from_secs(2)).await;
@@ -63,14 +63,14 @@ async fn needs_postgres_a_standby_reads_only_what_has_changed() {
     assert!(store.load().rows() < 2 * HOSTS as u64, "{} rows", store.load().rows());
     assert_eq!(store.check_cache().await.unwrap(), 0);
     let mut tx = store.write().await.unwrap();
-    assert_eq!(tx.host_record(&host(1)).await.unwrap().host.bmc.password, "changed");
+    assert_eq!(tx.host_record(&host(1)).await.unwrap().host.bmc.password, testbed::marked_password("changed"));
     // A debug build compares all VPCs here.
     tx.commit().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_standby_drops_its_copy_of_a_replaced_database() {
-    let (Some(database), dir) = (Database::postgres().await, tempfile::tempdir().unwrap()) else { return };
+    let (Some(database), dir) = (Database::postgres().await, testbed::test_dir()) else { return };
     let (leader, standby, mut beside) = both(&database, dir.path()).await;
     let restored = "UPDATE change_log SET id = 'of another history'; UPDATE hosts SET state = 'Failed'";
     sqlx::raw_sql(restored).execute(&mut beside).await.unwrap();

@@ -8,9 +8,7 @@ use controller::{
 };
 use sqlx::Connection as _;
 
-use crate::support::{Database, dpu, eventually, host, lose_answer, new_hosts};
-
-const SECRET: &str = "wont-tell";
+use crate::support::{Database, SITE_FILE_PASSWORD as SECRET, dpu, eventually, host, lose_answer, new_hosts};
 
 /// Names of the files that have the password in them.
 fn files_with_password(dir: &Path) -> Vec<String> {
@@ -33,7 +31,7 @@ async fn password(store: &Store) -> String {
 
 #[tokio::test]
 async fn no_password_of_a_bmc_is_in_the_database() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let url = format!("sqlite:{}", dir.path().join("site.db").display());
     let store = Store::open(&url).await.unwrap();
     add(&store).await;
@@ -58,7 +56,7 @@ async fn no_password_of_a_bmc_is_in_the_database() {
 
 #[tokio::test]
 async fn passwords_of_an_earlier_release_leave_the_database() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let url = format!("sqlite:{}", dir.path().join("site.db").display());
     let store = Store::open(&url).await.unwrap();
     add(&store).await;
@@ -83,7 +81,7 @@ async fn passwords_of_an_earlier_release_leave_the_database() {
 
 #[tokio::test]
 async fn a_login_file_that_cannot_be_read_is_named() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let file = dir.path().join("site.db.logins");
     fs::write(&file, format!("{{\"x\": {{\"username\": 1, \"password\": \"{SECRET}\"}}}}")).unwrap();
     let error = Store::open(&format!("sqlite:{}", dir.path().join("site.db").display())).await.unwrap_err().to_string();
@@ -106,12 +104,12 @@ async fn no_row_lacks_its_login_after_an_unanswered_commit() {
 async fn needs_postgres_a_former_leader_changes_no_login() {
     // A change is added to the file, a deletion replaces it.
     for deletes in [false, true] {
-        let (Some(database), dir) = (Database::postgres().await, tempfile::tempdir().unwrap()) else { return };
+        let (Some(database), dir) = (Database::postgres().await, testbed::test_dir()) else { return };
         let file = dir.path().join("logins");
         let lead = async || Store::open_to_lead(&database.url, Some(file.clone()), Patience::Standby).await.unwrap();
         let with_password = |password: &str| {
             let mut new = new_hosts(1).remove(0);
-            new.bmc.password = password.into();
+            new.bmc.password = testbed::marked_password(password);
             new
         };
         let (former, lock) = lead().await;

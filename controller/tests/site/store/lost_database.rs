@@ -46,7 +46,7 @@ async fn a_lost_database_is_not_made_again_beside_known_hosts() {
         }),
     ];
     for (what, harm) in harms {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = testbed::test_dir();
         start(dir.path(), config(dir.path(), "")).await.stop().await;
         restart(&config(dir.path(), "")).await.unwrap();
         let settings = config(dir.path(), "");
@@ -62,7 +62,7 @@ async fn a_lost_database_is_not_made_again_beside_known_hosts() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_site_begins_once() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let first = Config { new_site: true, ..config(dir.path(), "") };
     // A first start that fails later on can be tried again.
     let faulty = Config { rules: Some(dir.path().join("nowhere")), ..first.clone() };
@@ -73,7 +73,7 @@ async fn a_site_begins_once() {
     assert!(why.starts_with(&format!("--new-site: database sqlite:{}", file.display())), "{why}");
     restart(&config(dir.path(), "")).await.unwrap();
     // Without hosts in the site file nobody is cut off.
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let bare = Config { new_site: false, ..config(dir.path(), "") };
     fs::write(dir.path().join("site.yaml"), site_text(0).replace("hosts:\n", "")).unwrap();
     restart(&bare).await.unwrap();
@@ -185,7 +185,7 @@ async fn what_comes_back_goes_on_where_its_versions_ended(database: &Database) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operator_has_a_held_dpu_run_what_the_site_says() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let daemon = start(dir.path(), config(dir.path(), "")).await;
     let (mut site, mut agents) = (daemon.operators().await, daemon.forge().await);
     let accept = || site::AcceptDpuRequest { dpu: "host-1-dpu0".into() };
@@ -211,7 +211,7 @@ async fn an_operator_has_a_held_dpu_run_what_the_site_says() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_host_stays_deleted_though_the_site_file_has_it() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     start(dir.path(), config(dir.path(), "")).await.stop().await;
     let url = format!("sqlite:{}", dir.path().join("site.db").display());
     let store = controller::store::Store::open(&url).await.unwrap();

@@ -50,7 +50,7 @@ async fn a_database_that_cannot_be_opened_says_which_and_why() {
         let error = Store::open(url).await.unwrap_err().to_string();
         assert!(error.contains(text), "{error}");
     }
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let path = dir.path().join("site.db");
     std::fs::write(&path, "this is no database, just some text that is long enough to look like one").unwrap();
     let error = Store::open(&format!("sqlite:{}", path.display())).await.unwrap_err().to_string();

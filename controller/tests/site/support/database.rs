@@ -32,8 +32,8 @@ macro_rules! on_each_database {
 /// A database of a test's own.
 pub(crate) struct Database {
     pub(crate) url: String,
-    /// Goes away with the test.
-    _dir: Option<tempfile::TempDir>,
+    /// Is searched for passwords and goes away with the test.
+    _dir: Option<testbed::TestDir>,
 }
 
 impl Database {
@@ -42,14 +42,8 @@ impl Database {
         Self { url: self.url.clone(), _dir: None }
     }
 
-    /// Checks that no password is in the files of an SQLite database.
-    pub(crate) fn check_no_password(&self) {
-        let file = std::path::Path::new(self.url.strip_prefix("sqlite:").unwrap());
-        testbed::check_no_password_in(file.parent().unwrap(), "site.db").unwrap();
-    }
-
     pub(crate) fn sqlite() -> Self {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = testbed::test_dir();
         Self { url: format!("sqlite:{}", dir.path().join("site.db").display()), _dir: Some(dir) }
     }
 
@@ -59,6 +53,7 @@ impl Database {
             eprintln!("SKIPPED: {SITE_TEST_POSTGRES} names no PostgreSQL server");
             return None;
         };
+        testbed::record_log();
         let name = format!("site_{}", uuid::Uuid::new_v4().simple());
         sqlx::any::install_default_drivers();
         let mut connection = sqlx::AnyConnection::connect(&format!("{server}/postgres")).await.unwrap();

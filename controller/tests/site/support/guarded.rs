@@ -73,7 +73,7 @@ impl Signer {
 pub(crate) struct Guarded {
     pub(crate) ca: Signer,
     pub(crate) daemon: Daemon,
-    pub(crate) _dir: tempfile::TempDir,
+    pub(crate) _dir: testbed::TestDir,
 }
 
 pub(crate) fn now() -> Duration {
@@ -108,7 +108,7 @@ impl Guarded {
     }
 
     async fn start_with(more: &str) -> Self {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = testbed::test_dir();
         let ca = Signer::new("site-ca");
         let tls = write_tls(dir.path(), &ca);
         let daemon = start(dir.path(), config(dir.path(), &format!("{tls}{more}"))).await;

@@ -89,6 +89,9 @@ pub(crate) fn bare_site() -> rules::Site {
     }
 }
 
+/// That of the BMCs in [`site_text`].
+pub(crate) const SITE_FILE_PASSWORD: &str = "canary-Zq7-file";
+
 pub(crate) const TENANT: &str = "tenant-a";
 
 /// What tests hold of the site.
@@ -116,7 +119,7 @@ network:
     vrf_loopback_prefix: 10.180.63.0/24
     common_internal_route_target: 65001:200
     tenant_host_asn: 65100
-    leaf_session_password: leaf-secret
+    leaf_session_password: canary-Zq7-leaf
     routing_profile: {leak_default_route_from_underlay: true, allowed_anycast_prefixes: [203.0.113.0/24]}
     routing_profiles: {closed: {route_target_imports: ['65001:7']}}
 hosts:
@@ -125,7 +128,7 @@ hosts:
     for n in 1..=hosts {
         text += &format!(
             "- name: host-{n}\n  machine_id: {}\n  initial_state: Ready\n  oob_macs: []\n  bmc: {{url: 'http://127.0.0.1:{n}', username: root, \
-             password: wont-tell}}\n  dpus:\n  - machine_id: {}\n  - machine_id: {}\n",
+             password: {SITE_FILE_PASSWORD}}}\n  dpus:\n  - machine_id: {}\n  - machine_id: {}\n",
             host(n),
             dpu(n, 0),
             dpu(n, 1)

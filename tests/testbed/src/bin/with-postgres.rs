@@ -1,6 +1,7 @@
 //! Runs a command with a temporary PostgreSQL server, whose URL is in `SITE_TEST_POSTGRES`.
 //!
-//! `with-postgres cargo nextest run -p controller` also runs the tests that use this variable on PostgreSQL.
+//! `with-postgres cargo nextest run -p controller` also runs the tests that use this variable on PostgreSQL. It fails
+//! if they leave a password there.
 
 use std::process::{Command, ExitCode};
 

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{
     bmc::locked, described::link, profile::Profile, vendor_faults::VendorFaults, vendor_firmware::NewFirmware,
 };
-use crate::{BMC_PASSWORD, BMC_USER};
+use crate::{BMC_PASSWORD, BMC_USER, passwords::note_password};
 
 #[derive(Debug)]
 pub(super) struct VendorState {
@@ -108,6 +108,7 @@ impl Vendor {
 
     /// Keeps a new UEFI password for the next boot; false if the old one is wrong.
     pub(super) fn stage_password(&self, old: &str, new: Option<&str>) -> bool {
+        note_password(new.unwrap_or_default());
         self.with(|state| {
             let right = old == state.uefi_password;
             if right {

@@ -157,6 +157,7 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
     }
     vendor.with(|state| state.changes.push(format!("{method} {path}")));
     if let Some(password) = body["Password"].as_str().filter(|_| account && method == Method::PATCH) {
+        crate::passwords::note_password(password);
         vendor.with(|state| (state.password, state.faults.wants_password) = (password.to_owned(), false));
         return StatusCode::NO_CONTENT.into_response();
     }

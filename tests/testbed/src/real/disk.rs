@@ -13,7 +13,9 @@ use std::{
     time::Duration,
 };
 
-/// A small file system in memory, mounted at a directory until this is dropped.
+use crate::passwords::{check_no_password_in, must_find_nothing};
+
+/// A small file system in memory, mounted at a directory until this is dropped, and then searched for passwords.
 #[derive(Debug)]
 pub struct SmallDisk(PathBuf);
 
@@ -80,6 +82,8 @@ impl Drop for DiskFiller {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
+        let searched = check_no_password_in(&self.0, "");
         let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
+        must_find_nothing(|| searched);
     }
 }

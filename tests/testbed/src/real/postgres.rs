@@ -12,9 +12,14 @@ use std::{
 use tempfile::TempDir;
 
 use super::{must_run, parts, started};
-use crate::{Process, block_until};
+use crate::{Process, block_until, check_no_password_in, passwords::must_find_nothing};
 
-/// A PostgreSQL server for one test, on a loopback port, in a temporary directory.
+/// For `psql`: prints each row of a database after the name of its table.
+const ALL_ROWS: &str = "SELECT format('SELECT %L, t FROM %I.%I t', current_database() || '.' || relname, nspname, relname) \
+    FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND nspname = 'public' \\gexec";
+
+/// A PostgreSQL server for one test, on a loopback port, in a temporary directory. When it is dropped, all that it has
+/// stored and logged is searched for passwords.
 #[derive(Debug)]
 pub struct Postgres {
     server: Option<Process>,
@@ -145,10 +150,32 @@ impl Postgres {
     /// # Panics
     /// If the server refuses it.
     pub fn sql(&self, database: &str, statement: &str) -> String {
+        run(self.psql(database).args(["-c", statement]))
+    }
+
+    fn psql(&self, database: &str) -> Command {
         let port = self.port.to_string();
         let mut command = Command::new(program("psql"));
         command.args(["-X", "-q", "-A", "-t", "-h", "127.0.0.1", "-p", &port, "-U", "postgres", "-d", database]);
-        run(command.args(["-v", "ON_ERROR_STOP=1", "-c", statement]))
+        command.args(["-v", "ON_ERROR_STOP=1"]);
+        command
+    }
+
+    /// Stops the server, and searches its files, which also have deleted rows and dropped databases. Long values are
+    /// compressed there, so all rows are written out beside them first.
+    fn stop_and_search(&mut self) -> anyhow::Result<()> {
+        if self.server.is_none() {
+            self.resume();
+        }
+        let databases = self.sql("postgres", "SELECT datname FROM pg_database WHERE NOT datistemplate");
+        let lines: Vec<_> = databases.lines().map(|name| format!("\\connect {name}\n{ALL_ROWS}\n")).collect();
+        let script = self.path().join("rows.sql");
+        std::fs::write(&script, lines.concat())?;
+        run(self.psql("postgres").arg("-f").arg(script).arg("-o").arg(self.path().join("rows")));
+        // A shutdown in good order would recycle the write-ahead log.
+        self.sql("postgres", "SELECT pg_switch_wal() WHERE NOT pg_is_in_recovery()");
+        self.crash();
+        check_no_password_in(self.path(), "")
     }
 
     /// The server's data directory.
@@ -160,6 +187,7 @@ impl Postgres {
 
 impl Drop for Postgres {
     fn drop(&mut self) {
+        must_find_nothing(|| self.stop_and_search());
         self.pause();
     }
 }

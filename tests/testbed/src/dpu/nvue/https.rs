@@ -25,8 +25,9 @@ use tokio_rustls::{
 use super::rest::{Reply, reply};
 use crate::dpu::{DpuDir, HANGS};
 
-/// User `agent`, password `s3cret`.
-const LOGIN: &str = "Basic YWdlbnQ6czNjcmV0";
+const PASSWORD: &str = "canary-Zq7-nvue";
+/// User `agent` with that password.
+const LOGIN: &str = "Basic YWdlbnQ6Y2FuYXJ5LVpxNy1udnVl";
 
 /// Serves NVUE's REST interface of a DPU on a free loopback port until the current runtime ends. Returns the URL. Its
 /// certificate is in the DPU's `nvue.pem`, the password of its user `agent` in `password`.
@@ -36,7 +37,7 @@ const LOGIN: &str = "Basic YWdlbnQ6czNjcmV0";
 pub async fn serve_nvue(dir: &DpuDir) -> Result<String> {
     let signed = rcgen::generate_simple_self_signed(vec!["hbn".to_owned()])?;
     dir.write("nvue.pem", &signed.cert.pem())?;
-    dir.write("password", "s3cret\n")?;
+    dir.write("password", &format!("{PASSWORD}\n"))?;
     let certificate = CertificateDer::from_pem_slice(signed.cert.pem().as_bytes())?.into_owned();
     let key = PrivateKeyDer::from_pem_slice(signed.signing_key.serialize_pem().as_bytes())?;
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
