@@ -69,6 +69,7 @@ hosts:
     # bmc.never_lock: true, if the host must never be locked down
     # instance_type: gpu-8        # the kind of machine, as tenants ask for it
     # rack: r7                    # health reports on it count for the host
+    # labels: {model: xe9680}     # for selectors and rules
     # initial_state: Ready        # for a host that another system has prepared
     dpus:                         # the primary DPU first
       - name: host-1-dpu-1

@@ -91,6 +91,7 @@ async fn fill(store: &Store) {
         let new = NewHost {
             instance_type: None,
             rack: None,
+            labels: Default::default(),
             id: host_id(host),
             name: format!("host-{host}"),
             mac: String::new(),

@@ -14,7 +14,7 @@
 //! rule_packs                 the active rules, and queries to them
 //! facts                      the snapshot that rules read, from rows
 //! act                        actions: rows, BMCs, the journal
-//! site_file, inventory       reads the site file, and imports its hosts and networks
+//! site_file, inventory       reads the site file, imports its hosts and networks, selects hosts
 //! firmware                   the catalogue of versions, and their files
 //! network                    addresses, VPCs, and the DPUs' desired configuration
 //! store                      the database

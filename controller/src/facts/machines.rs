@@ -22,6 +22,10 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
     let reports = record.health.get(&record.host.id).into_iter().flatten().map(|applied| &applied.report);
     let monitors = reports.filter(|report| report.source.starts_with(MONITORS));
     rules::Host {
+        name: record.host.name.clone(),
+        labels: record.host.all_labels().into_iter().map(|(key, value)| format!("{key}={value}")).collect(),
+        rack: record.host.rack.clone().unwrap_or_default(),
+        instance_type: record.host.instance_type.clone().unwrap_or_default(),
         paired: true,
         associated_dpus: i64::try_from(record.dpus.len() + missing).unwrap_or(i64::MAX),
         use_admin_network: record.host.use_admin_network,

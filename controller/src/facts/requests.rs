@@ -48,6 +48,7 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
     let waits_for_home = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
     rules::Instance {
         present: true,
+        tenant: instance.tenant.clone(),
         deletion_requested: instance.deletion_requested_at.is_some(),
         // A request from before the instance was a former tenant's.
         custom_ipxe_requested: record

@@ -1,6 +1,7 @@
-//! Adds machines to the site, with the addresses that their DPUs need.
+//! Adds machines to the site, with the addresses that their DPUs need, and selects among them.
 
 mod known;
+mod selector;
 mod shared_addresses;
 
 use proto::MachineId;
@@ -14,6 +15,7 @@ use crate::{
 };
 
 use known::{KnownMachines, ToDo};
+pub(crate) use selector::Selector;
 use shared_addresses::refuse_shared;
 
 /// Numbers of hosts that were added, changed and left unchanged.

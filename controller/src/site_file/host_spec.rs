@@ -5,7 +5,7 @@ use std::{collections::HashMap, fmt};
 use proto::{MachineId, MachineKind, common, site};
 use rules::StatePath;
 
-use crate::store::{Bmc, DPU_MAC, HOST_MAC, MachineAddress, NewDpu, NewHost, OOB_MACS, addresses_of};
+use crate::store::{Bmc, DPU_MAC, HOST_MAC, Labels, MachineAddress, NewDpu, NewHost, OOB_MACS, addresses_of};
 
 /// What is wrong with one field of a host's description.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,10 +66,12 @@ pub fn check_hosts(specs: &[site::HostSpec], initial: &StatePath) -> Result<Vec<
         }
         let instance_type = check.label(&at, "instance_type", &spec.instance_type);
         let rack = check.label(&at, "rack", &spec.rack);
+        let labels = Labels::new(spec.labels.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+        let labels = labels.map_err(|error| check.fault(format!("{at}.labels"), error.to_string())).unwrap_or_default();
         let state =
             if spec.initial_state.is_empty() { initial.clone() } else { StatePath::from(spec.initial_state.as_str()) };
         if let Some(id) = id {
-            hosts.push(NewHost { id, name, mac, oob_macs, bmc, instance_type, rack, dpus, state });
+            hosts.push(NewHost { id, name, mac, oob_macs, bmc, instance_type, rack, labels, dpus, state });
         }
     }
     if check.faults.is_empty() { Ok(hosts) } else { Err(check.faults) }

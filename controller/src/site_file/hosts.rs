@@ -82,7 +82,21 @@ fn password(section: &Section<'_>, sources: &PasswordSources<'_>) -> Option<Stri
 }
 
 fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
-    section.only(&["name", "machine_id", "bmc", "dpus", "initial_state", "mac", "oob_macs", "instance_type", "rack"]);
+    section.only(&[
+        "name",
+        "machine_id",
+        "bmc",
+        "dpus",
+        "initial_state",
+        "mac",
+        "oob_macs",
+        "instance_type",
+        "rack",
+        "labels",
+    ]);
+    let labels = section
+        .section("labels")
+        .map(|all| all.keys().map(|key| (key.to_owned(), all.value(key).unwrap_or_default())).collect());
     HostSpec {
         name: section.value("name").unwrap_or_default(),
         machine_id: machine_id(section),
@@ -91,6 +105,7 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
         initial_state: section.value("initial_state").unwrap_or_default(),
         mac: section.value("mac").unwrap_or_default(),
         oob_macs: section.has("oob_macs").then(|| OobMacs { macs: section.list("oob_macs") }),
+        labels: labels.unwrap_or_default(),
         rack: section.value("rack").unwrap_or_default(),
         instance_type: section.value("instance_type").unwrap_or_default(),
     }

@@ -6,7 +6,7 @@ use rules::StatePath;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    FindingId, NewDpu, Parts, Result, SiteCache, StoreError, Tx,
+    FindingId, Labels, NewDpu, Parts, Result, SiteCache, StoreError, Tx,
     batch::BatchStatement,
     error::{failed, taken_or_failed},
     row::{Row, micros, to_json},
@@ -30,6 +30,10 @@ pub struct Host {
     pub instance_type: Option<String>,
     /// The rack that it is in.
     pub rack: Option<String>,
+    /// Labels from its description.
+    pub labels: Labels,
+    /// Labels that operators have set since.
+    pub operator_labels: Labels,
     /// When the host was added to the site.
     pub added_at: Timestamp,
     /// Version of the desired managed-host network, which all DPUs of the host have to acknowledge.
@@ -44,7 +48,7 @@ impl Host {
     /// Whether its description says what is known.
     fn is_as(&self, new: &NewHost) -> bool {
         (&self.name, &self.mac, &self.oob_macs, &self.bmc) == (&new.name, &new.mac, &new.oob_macs, &new.bmc)
-            && (&self.instance_type, &self.rack) == (&new.instance_type, &new.rack)
+            && (&self.instance_type, &self.rack, &self.labels) == (&new.instance_type, &new.rack, &new.labels)
     }
 }
 
@@ -72,6 +76,8 @@ pub struct NewHost {
     pub instance_type: Option<String>,
     /// The rack that it is in.
     pub rack: Option<String>,
+    /// Its labels.
+    pub labels: Labels,
     /// Its DPUs, the primary first.
     pub dpus: Vec<NewDpu>,
     /// State to start in.
@@ -137,8 +143,8 @@ impl Tx {
                 let desired_network_version = past.map_or(version.clone(), |past| past.next(now.micros()).to_string());
                 sqlx::query(
                     "INSERT INTO hosts (id, name, mac, bmc, added_at, network_version, use_admin_network, state, \
-                     state_version, oob_macs, instance_type, rack, dpu_states, counters, notes, outcome) \
-                     VALUES ($1, $2, $3, $4, $5, $6, 1, $7, $8, $9, $10, $11, '{}', '{}', '{}', '{}')",
+                     state_version, oob_macs, instance_type, rack, labels, dpu_states, counters, notes, outcome) \
+                     VALUES ($1, $2, $3, $4, $5, $6, 1, $7, $8, $9, $10, $11, $12, '{}', '{}', '{}', '{}')",
                 )
                 .bind(new.id.as_str())
                 .bind(&new.name)
@@ -151,6 +157,7 @@ impl Tx {
                 .bind(&oob_macs)
                 .bind(&new.instance_type)
                 .bind(&new.rack)
+                .bind(new.labels.as_str())
                 .execute(self.changing(&new.id))
                 .await
                 .map_err(taken_or_failed("host name", &new.name, "adding a host"))?;
@@ -162,8 +169,8 @@ impl Tx {
                     self.remove_finding(&new.id, rules::Bmc::vendor).await?;
                 }
                 sqlx::query(
-                    "UPDATE hosts SET name = $1, mac = $2, bmc = $3, oob_macs = $4, instance_type = $5, rack = $6 \
-                     WHERE id = $7",
+                    "UPDATE hosts SET name = $1, mac = $2, bmc = $3, oob_macs = $4, instance_type = $5, rack = $6, \
+                     labels = $7 WHERE id = $8",
                 )
                 .bind(&new.name)
                 .bind(&new.mac)
@@ -171,6 +178,7 @@ impl Tx {
                 .bind(&oob_macs)
                 .bind(&new.instance_type)
                 .bind(&new.rack)
+                .bind(new.labels.as_str())
                 .bind(new.id.as_str())
                 .execute(self.changing(&new.id))
                 .await
@@ -291,7 +299,7 @@ impl Tx {
     pub async fn hosts(&mut self) -> Result<Vec<Host>> {
         let rows = sqlx::query(
             "SELECT id, name, mac, oob_macs, bmc, added_at, network_version, use_admin_network, quarantine, \
-             instance_type, rack FROM hosts ORDER BY name",
+             instance_type, rack, labels, operator_labels FROM hosts ORDER BY name",
         )
         .fetch_all(&mut *self.inner)
         .await
@@ -346,6 +354,8 @@ pub(super) fn read_host(row: &Row<'_>) -> Result<Host> {
         bmc: row.json("bmc")?,
         instance_type: row.text_if_any("instance_type")?,
         rack: row.text_if_any("rack")?,
+        labels: Labels::read(row, "labels")?,
+        operator_labels: Labels::read(row, "operator_labels")?,
         added_at: row.timestamp("added_at")?,
         desired_network_version: row.parsed("network_version")?,
         use_admin_network: row.int("use_admin_network")? != 0,

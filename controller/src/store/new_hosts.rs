@@ -42,8 +42,8 @@ impl Tx {
         for some in hosts.chunks(CHUNK) {
             let mut query = sqlx::query(AssertSqlSafe(format!(
                 "INSERT INTO hosts (id, name, mac, bmc, oob_macs, added_at, network_version, state, state_version, \
-                 use_admin_network, dpu_states, counters, notes, outcome, instance_type, rack) VALUES {}",
-                rows(16, some.len())
+                 use_admin_network, dpu_states, counters, notes, outcome, instance_type, rack, labels) VALUES {}",
+                rows(17, some.len())
             )));
             for host in some {
                 self.changing(&host.id);
@@ -52,7 +52,7 @@ impl Tx {
                 query = query.bind(host.id.as_str()).bind(&host.name).bind(&host.mac).bind(bmc).bind(oob_macs);
                 query = query.bind(micros(now)).bind(&version).bind(host.state.as_str()).bind(&version);
                 query = query.bind(1_i64).bind("{}").bind("{}").bind("{}").bind("{}");
-                query = query.bind(&host.instance_type).bind(&host.rack);
+                query = query.bind(&host.instance_type).bind(&host.rack).bind(host.labels.as_str());
             }
             query.execute(&mut *self.inner).await.map_err(|error| refused("host", error))?;
         }

@@ -16,7 +16,7 @@ bitflags::bitflags! {
     pub(super) struct Parts: u16 {
         /// Which machines there are, with their BMCs. If that changes, everything is read.
         const MACHINES = 1;
-        /// The host's desired network and quarantine.
+        /// The host's desired network, quarantine and labels.
         const NETWORK = 1 << 1;
         const LIFE = 1 << 2;
         const OBSERVATIONS = 1 << 3;

@@ -3,11 +3,11 @@
 use proto::site::{ListDpusRequest, ListHostsRequest, site_server::Site as _};
 use tonic::{Code, Request};
 
-use crate::support::{ManagedSite, dpu, host};
+use crate::support::{ManagedSite, dpu, host, new_hosts};
 
 /// Names on a page, and the next token.
 async fn hosts(site: &ManagedSite, state: &str, page_size: u32, page_token: String) -> (String, String) {
-    let request = ListHostsRequest { state_prefix: state.into(), page_size, page_token };
+    let request = ListHostsRequest { state_prefix: state.into(), page_size, page_token, ..Default::default() };
     let page = site.operators.list_hosts(Request::new(request)).await.unwrap().into_inner();
     (page.hosts.iter().map(|host| host.name.replace("host-", "")).collect(), page.next_page_token)
 }
@@ -35,6 +35,16 @@ async fn pages_have_each_wanted_host_once() {
     let (_, token) = hosts(&site, "", 2, String::new()).await;
     site.forget_host(2).await;
     assert_eq!(hosts(&site, "", 2, token).await.0, "34", "the last host of a page may go");
+}
+
+#[tokio::test]
+async fn a_page_ends_after_twenty_hosts_for_each_place() {
+    let site = ManagedSite::start(1, "Ready").await;
+    site.add(&new_hosts(25)[1..]).await;
+    // The last one by name.
+    site.put_in_state(&host(9), "Failed").await;
+    assert_eq!(hosts(&site, "Failed", 1, String::new()).await, (String::new(), "host-4".to_owned()));
+    assert_eq!(hosts(&site, "Failed", 1, "host-4".to_owned()).await, ("9".to_owned(), String::new()));
 }
 
 #[tokio::test]

@@ -13,6 +13,7 @@ mod daemon;
 mod discovery_image;
 mod files;
 mod fuzz;
+mod labels;
 mod lists;
 mod network;
 mod nico_agent;

@@ -5,7 +5,7 @@ use tonic::Status;
 
 use super::{
     SiteService, acts,
-    answer::from_store,
+    answer::{from_store, invalid},
     explain,
     page::page,
     summary::{self, time},
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     Timestamp, act, check_hosts, facts,
-    inventory::add_hosts_under,
+    inventory::{Selector, add_hosts_under},
     store::{Action, ActionStatus, HostRecord},
 };
 
@@ -63,7 +63,10 @@ impl SiteService {
 
     pub(super) async fn list(&self, request: site::ListHostsRequest) -> Result<site::ListHostsResponse, Status> {
         let cache = self.store.cached().await.map_err(from_store)?;
-        let wanted = |record: &HostRecord| record.life.state.as_str().starts_with(&request.state_prefix);
+        let selector = request.selector.parse::<Selector>().map_err(|error| invalid("selector", error))?;
+        let wanted = |record: &HostRecord| {
+            record.life.state.as_str().starts_with(&request.state_prefix) && selector.matches(&record.host)
+        };
         let place = (request.page_token.as_str(), request.page_size);
         let (hosts, next_page_token) = page(&cache, place, wanted, |record| self.summary(record)).await;
         Ok(site::ListHostsResponse { hosts, next_page_token })

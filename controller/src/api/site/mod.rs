@@ -11,6 +11,7 @@ mod extension_services;
 mod follow;
 mod hosts;
 mod instances;
+mod labels;
 mod page;
 mod racks;
 mod requests;
@@ -107,6 +108,10 @@ impl Site for SiteService {
 
     async fn list_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<site::ListHostsResponse> {
         self.list(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn label_host(&self, request: Request<site::LabelHostRequest>) -> SiteResult<site::HostLabels> {
+        self.label(request.into_inner()).await.map(Response::new)
     }
 
     async fn get_host(&self, request: Request<site::HostRef>) -> SiteResult<site::HostDetail> {

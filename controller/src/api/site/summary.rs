@@ -1,11 +1,13 @@
 //! Hosts and DPUs as operators see them, from rows. Pure.
 
+use std::collections::HashMap;
+
 use proto::site;
 
 use crate::{
     Timestamp, facts,
     network::{NetworkVersions, unconverged},
-    store::{AppliedReport, Dpu, HealthAlert, HostRecord, OutcomeKind},
+    store::{AppliedReport, Dpu, HealthAlert, Host, HostRecord, OutcomeKind},
 };
 
 pub(super) fn time(at: Option<Timestamp>) -> String {
@@ -36,8 +38,13 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         quarantined: record.host.quarantine.is_some(),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
+        labels: labels(&record.host),
         ..site::HostSummary::default()
     }
+}
+
+pub(super) fn labels(host: &Host) -> HashMap<String, String> {
+    host.all_labels().into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
 }
 
 /// A DPU that could not apply its configuration is not healthy, even if all its probes succeed.

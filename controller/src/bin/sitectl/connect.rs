@@ -156,8 +156,14 @@ impl Controller {
 
     /// All hosts whose state path starts with this.
     pub(crate) async fn hosts(&mut self, state: &str) -> Result<Vec<HostSummary>, Failure> {
+        self.selected_hosts(state, "").await
+    }
+
+    /// Those of them that a selector matches.
+    pub(crate) async fn selected_hosts(&mut self, state: &str, selector: &str) -> Result<Vec<HostSummary>, Failure> {
         let pages = all_pages(async |page_token| {
-            let request = ListHostsRequest { state_prefix: state.to_owned(), page_size: PAGE_SIZE, page_token };
+            let (state_prefix, selector) = (state.to_owned(), selector.to_owned());
+            let request = ListHostsRequest { state_prefix, selector, page_size: PAGE_SIZE, page_token };
             let page = self.site.list_hosts(request).await?.into_inner();
             Ok((page.hosts, page.next_page_token))
         });

@@ -1,12 +1,16 @@
 //! `sitectl host`.
 
-use std::{path::PathBuf, time::SystemTime};
+use std::{
+    collections::{BTreeMap, HashMap},
+    path::PathBuf,
+    time::SystemTime,
+};
 
 use proto::{
     MachineId,
     site::{
         AddHostsRequest, AddHostsResponse, BmcSpec, DpuSpec, HostBmcsRequest, HostDetail, HostEvent, HostHistory,
-        HostHistoryRequest, HostRef, HostRequest, HostSpec, HostSummary, ListHostsResponse, OobMacs,
+        HostHistoryRequest, HostRef, HostRequest, HostSpec, HostSummary, LabelHostRequest, ListHostsResponse, OobMacs,
     },
 };
 
@@ -28,6 +32,20 @@ pub(crate) enum HostCommand {
         /// Only hosts whose state path starts with this
         #[arg(long, default_value = "")]
         state: String,
+        /// Only hosts with these labels, or this `name`, `rack` or `instance_type`: KEY=A, KEY=A|B, KEY!=A, KEY, !KEY
+        #[arg(long, visible_alias = "selector", value_name = "SELECTOR")]
+        label: Vec<String>,
+    },
+    /// Sets or removes labels of a host, which selectors and rules can read
+    Label {
+        /// Machine id or name
+        host: String,
+        /// Label to set
+        #[arg(value_name = "KEY=VALUE", value_parser = pair, required_unless_present = "remove")]
+        set: Vec<(String, String)>,
+        /// Label to remove
+        #[arg(long, value_name = "KEY")]
+        remove: Vec<String>,
     },
     /// One host with its DPUs, alerts and last actions
     Show {
@@ -127,6 +145,9 @@ pub(crate) struct Add {
     /// The rack whose health reports count for it
     #[arg(long, default_value = "")]
     rack: String,
+    /// Label of the host
+    #[arg(long = "label", value_name = "KEY=VALUE", value_parser = pair, conflicts_with = "file")]
+    labels: Vec<(String, String)>,
     /// State to start in, for a host taken over from another system
     #[arg(long, default_value = "")]
     state: String,
@@ -143,8 +164,17 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
                 format!("{added} added, {changed} changed, {unchanged} unchanged")
             })
         }
-        HostCommand::List { state } => {
-            format.answer(&ListHostsResponse { hosts: controller.hosts(&state).await?, ..Default::default() }, list)
+        HostCommand::List { state, label } => {
+            let hosts = controller.selected_hosts(&state, &label.join(",")).await?;
+            format.answer(&ListHostsResponse { hosts, ..Default::default() }, list)
+        }
+        HostCommand::Label { host, set, remove } => {
+            let request = LabelHostRequest { host: host.clone(), set: set.into_iter().collect(), remove };
+            let answer = site.label_host(request).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| match labels(&answer.labels).as_str() {
+                "" => format!("{host} has no labels"),
+                labels => format!("{host} has {labels}"),
+            })
         }
         HostCommand::Show { host, bmc: true, ask } => {
             let answer = site.get_host_bmcs(HostBmcsRequest { host, ask }).await.map_err(failure)?.into_inner();
@@ -216,11 +246,16 @@ impl Add {
             initial_state: self.state.clone(),
             mac: self.mac.clone(),
             rack: self.rack.clone(),
+            labels: self.labels.iter().cloned().collect(),
             instance_type: self.instance_type.clone(),
             oob_macs: (!self.oob_macs.is_empty())
                 .then(|| OobMacs { macs: self.oob_macs.iter().filter(|mac| *mac != "none").cloned().collect() }),
         }])
     }
+}
+
+fn labels(labels: &HashMap<String, String>) -> String {
+    BTreeMap::from_iter(labels).iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
 }
 
 fn list(answer: &ListHostsResponse) -> String {
@@ -265,6 +300,7 @@ fn show(host: &HostDetail) -> String {
         ("withheld", summary.withheld),
         ("type", summary.instance_type),
         ("rack", summary.rack),
+        ("labels", labels(&summary.labels)),
         ("instance", summary.instance_id),
         ("network", format!("{network}  {}", host.network_config_version)),
         ("quarantine", quarantine),

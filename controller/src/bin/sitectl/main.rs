@@ -168,6 +168,8 @@ mod tests {
     fn every_verb_of_the_site_parses() {
         for line in [
             "host list --state Assigned",
+            "host list --label pool=a --selector rack=r7",
+            "host label host-1 pool=a --remove model",
             "host show host-1",
             "host explain host-1 --output json",
             "host history host-1 --limit 5",

@@ -43,6 +43,8 @@ fn made() -> ManagedHostNetworkConfigResponse {
         oob_macs: None,
         instance_type: None,
         rack: None,
+        labels: Default::default(),
+        operator_labels: Default::default(),
         bmc: Bmc::default(),
         added_at: Timestamp::default(),
         desired_network_version: "V3-T1733950583707475".parse().unwrap(),

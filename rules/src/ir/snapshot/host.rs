@@ -11,6 +11,14 @@ area! {
     Host as "host" at |s, d| s.host;
     facts {
         [Record]
+            /// Its name in the site.
+            name: String,
+            /// Its labels, each as `key=value`.
+            labels: Vec<String>,
+            /// Its rack; empty for none.
+            rack: String,
+            /// The kind of machine, as tenants ask for it; empty for none.
+            instance_type: String,
             /// The host record exists for its DPUs.
             paired: bool,
             /// DPUs in the host's topology, whether or not their snapshots loaded.

@@ -11,6 +11,8 @@ area! {
         [Record]
             /// An instance owns the host.
             present: bool,
+            /// Its tenant; empty without an instance.
+            tenant: String,
             /// Its deletion was requested.
             deletion_requested: bool,
             /// A one-shot boot into custom iPXE was requested.
