@@ -11,7 +11,7 @@
 //! api                        gRPC: `forge` for agents and tenants, `site` for operators
 //! access, listen             authentication and roles; connections
 //! reconcile                  for each host: read, decide, act, commit
-//! rule_packs                 the active rules, and queries to them
+//! rule_packs                 the active rules, canaries, and queries to them
 //! facts                      the snapshot that rules read, from rows
 //! act                        actions: rows, BMCs, the journal
 //! site_file, inventory       reads the site file, imports its hosts and networks, selects hosts

@@ -4,6 +4,8 @@ mod known;
 mod selector;
 mod shared_addresses;
 
+use std::sync::Arc;
+
 use proto::MachineId;
 use rules::RuleSet;
 use tracing::info;
@@ -11,7 +13,7 @@ use tracing::info;
 use crate::{
     Timestamp,
     network::{SiteNetwork, give_dpu_addresses},
-    store::{Added, DpuNumbers, NewHost, SiteCache, Store, StoreError},
+    store::{Added, DpuNumbers, HostRecord, NewHost, SiteCache, Store, StoreError},
 };
 
 use known::{KnownMachines, ToDo};
@@ -28,6 +30,9 @@ pub struct AddedHosts {
     /// Known hosts that already match their description.
     pub unchanged: u32,
 }
+
+/// Gives the rules that decide a host.
+type RulesOf<'a> = &'a (dyn Fn(&HostRecord) -> Arc<RuleSet> + Sync);
 
 /// New hosts that are added in one transaction; others can write between two.
 const SLICE: usize = 2_000;
@@ -56,7 +61,7 @@ pub async fn add_hosts(
 /// # Errors
 /// Also as for [`check_dpus_in_time`].
 pub(crate) async fn add_hosts_under(
-    rules: Option<&RuleSet>,
+    rules: Option<RulesOf<'_>>,
     store: &Store,
     site: Option<&SiteNetwork>,
     hosts: &[NewHost],
@@ -109,10 +114,10 @@ pub(crate) async fn add_hosts_under(
 ///
 /// # Errors
 /// [`StoreError::Leaving`].
-pub(crate) fn check_dpus_in_time(rules: &RuleSet, site: &SiteCache, new: &NewHost) -> Result<(), StoreError> {
+pub(crate) fn check_dpus_in_time(rules: RulesOf<'_>, site: &SiteCache, new: &NewHost) -> Result<(), StoreError> {
     let Some(known) = site.host(&new.id) else { return Ok(()) };
     match new.dpus.iter().find(|dpu| known.dpu(&dpu.id).is_none()) {
-        Some(dpu) if rules.is_ending(&known.life.state) => Err(StoreError::Leaving {
+        Some(dpu) if rules(&known).is_ending(&known.life.state) => Err(StoreError::Leaving {
             dpu: dpu.name.clone(),
             host: known.host.name.clone(),
             state: known.life.state.to_string(),

@@ -152,6 +152,8 @@ fn active_rules(registry: &mut Registry, rules: &ActiveRules) {
     let current = rules.current();
     let pack = Info::new([("hash".to_owned(), current.hash().to_owned())]);
     registry.register("rule_pack", "Active rules", pack);
+    let help = "Hosts of the running canary; 0 if there is none";
+    registry.register("rules_canary_hosts", help, gauge(rules.canary_hosts() as u64));
     let offers = rules.offers();
     let stale = gauge(u64::from(offers.refusal.is_some()));
     registry.register("rules_stale", "1 if the last rules that were offered were refused", stale);

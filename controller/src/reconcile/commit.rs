@@ -66,7 +66,7 @@ impl Move<'_> {
         }
         tx.commit_transition(host, read, &transition, now).await?;
         // Rules are activated in a transaction of their own, so not before this one ends.
-        if self.active.replaced_since(self.pack_hash) {
+        if self.active.replaced_since(self.record, self.pack_hash) {
             return Err(StoreError::Conflict { what: "rules for host", id: host.to_string() }.into());
         }
         change(&mut tx, self.record, &changes, now).await?;

@@ -129,7 +129,7 @@ impl Evaluation<'_> {
         }
         let mut tx = self.context.store.write().await?;
         if tx.life(&self.record.host.id).await?.version != self.record.life.version
-            || self.context.rules.replaced_since(self.rules.hash())
+            || self.context.rules.replaced_since(self.record, self.rules.hash())
         {
             return Ok(Evaluated::Conflict);
         }

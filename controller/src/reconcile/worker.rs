@@ -76,7 +76,7 @@ impl Worker {
         if record.work.iter().any(|order| order.deadline() <= Timestamp::now()) {
             return self.expire_work(host).await;
         }
-        let rules = self.context.rules.current();
+        let rules = self.context.rules.of(&record);
         if record.life.state.as_str().is_empty() {
             return self.begin(&record, &rules).await;
         }
@@ -224,7 +224,7 @@ impl Worker {
             Err(StoreError::Conflict { .. }) => return Ok(Evaluated::Conflict),
             other => other?,
         };
-        if self.context.rules.replaced_since(rules.hash()) {
+        if self.context.rules.replaced_since(record, rules.hash()) {
             return Ok(Evaluated::Conflict);
         }
         tx.commit().await?;

@@ -1,4 +1,4 @@
-//! Questions about a host that the active rules answer, apart from its next state. For requests that need an immediate
+//! Questions about a host that its rules answer, apart from its next state. For requests that need an immediate
 //! response.
 
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::{
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
 
-/// Answers questions about a host by the active rules, for requests that need an immediate response.
+/// Answers questions about a host by the rules that decide it, for requests that need an immediate response.
 #[derive(Debug, Clone)]
 pub struct Judge {
     rules: Arc<ActiveRules>,
@@ -30,13 +30,17 @@ impl Judge {
 
     /// Identifies the rules that answer now.
     pub(crate) fn rules_hash(&self) -> String {
-        self.rules.current().hash().to_owned()
+        let choice = self.rules.choice();
+        match &choice.canary {
+            Some(canary) => format!("{} {} {}", choice.active.hash(), canary.stored.number, canary.is_running()),
+            None => choice.active.hash().to_owned(),
+        }
     }
 
     /// Why the host cannot be allocated now. It is free if the rules leave it in its state, and would change that for
     /// an instance. `allow_unhealthy` ignores health.
     pub(crate) fn allocation_refusal(&self, host: &HostRecord, allow_unhealthy: bool) -> Option<String> {
-        let rules = self.rules.current();
+        let rules = self.rules.of(host);
         let snapshot = self.snapshot(host);
         // This applies regardless of the rules.
         if snapshot.host.cleaning_due {
@@ -51,7 +55,7 @@ impl Judge {
 
     /// Why a request to the host has no effect now; `ask` sets or withdraws it.
     pub(crate) fn ignores(&self, host: &HostRecord, ask: fn(&mut rules::Requests, bool)) -> Option<String> {
-        let rules = self.rules.current();
+        let rules = self.rules.of(host);
         let mut snapshot = self.snapshot(host);
         ask(&mut snapshot.requests, false);
         let before = rules.decision(&snapshot);
@@ -65,19 +69,19 @@ impl Judge {
 
     /// Whether the host's lifecycle is ending, and neither its state nor a later one serves this request.
     pub(crate) fn never_serves(&self, host: &HostRecord, request: &Request) -> bool {
-        let rules = self.rules.current();
+        let rules = self.rules.of(host);
         let with = |requests| without_timer(rules.decision(&self.snapshot(&HostRecord { requests, ..host.clone() }))).0;
         rules.is_ending(&host.life.state) && with(Vec::new()) == with(vec![request.clone()])
     }
 
     /// What the rules want of the host's discovery image now.
     pub(crate) fn image_task(&self, host: &HostRecord) -> Option<rules::ScoutTask> {
-        self.rules.current().scout_task(&self.snapshot(host), None)
+        self.rules.of(host).scout_task(&self.snapshot(host), None)
     }
 
     /// Why a host that looks free cannot be allocated.
     pub(crate) fn withheld(&self, host: &HostRecord, snapshot: &Snapshot) -> Option<String> {
-        if !is_withheld(&self.rules.current(), host, snapshot) {
+        if !is_withheld(&self.rules.of(host), host, snapshot) {
             return None;
         }
         if snapshot.host.cleaning_due {
@@ -88,12 +92,12 @@ impl Judge {
 
     /// Probes and classifications in the host's reports that the rules do not declare, with their places.
     pub(crate) fn undeclared(&self, host: &HostRecord) -> Vec<String> {
-        undeclared(&self.rules.current(), host)
+        undeclared(&self.rules.of(host), host)
     }
 
     /// Marks names in alerts that the rules do not declare.
-    pub(crate) fn mark_undeclared(&self, alerts: &mut [site::Alert]) {
-        let rules = self.rules.current();
+    pub(crate) fn mark_undeclared(&self, host: &HostRecord, alerts: &mut [site::Alert]) {
+        let rules = self.rules.of(host);
         for alert in alerts.iter_mut().filter(|alert| alert.source != HELD_SOURCE) {
             let probe = Some(&alert.probe).filter(|probe| !declares_probe(&rules, probe));
             let classes = alert.classifications.iter().filter(|class| !declares_classification(&rules, class));
@@ -101,28 +105,15 @@ impl Judge {
         }
     }
 
-    /// Refuses a report that names a probe or classification which the rules do not declare.
-    pub(crate) fn check_names(&self, report: &HealthReport) -> Result<(), String> {
-        let rules = self.rules.current();
-        let unknown = |what: &str, name: &str, known: Vec<&str>| {
-            let name: String = name.chars().take(80).collect();
-            Err(format!(
-                "the rules declare no {what} `{}`{}",
-                name.escape_default(),
-                types::did_you_mean(&name, &known)
-            ))
-        };
-        for alert in &report.alerts {
-            if !declares_probe(&rules, &alert.id) {
-                return unknown("probe", &alert.id, rules.probes().collect());
-            }
-            for class in &alert.classifications {
-                if !declares_classification(&rules, class) {
-                    return unknown("classification", class, rules.classifications().collect());
-                }
-            }
+    /// Refuses a report that names a probe or classification which the host's rules do not declare. A report without a
+    /// host, that of a rack, can be meant for the hosts of a canary or for the others.
+    pub(crate) fn check_names(&self, host: Option<&HostRecord>, report: &HealthReport) -> Result<(), String> {
+        let choice = self.rules.choice();
+        match (host, &choice.canary) {
+            (Some(host), _) => check_names(choice.of(host), report),
+            (None, Some(canary)) if check_names(&canary.rules, report).is_ok() => Ok(()),
+            (None, _) => check_names(&choice.active, report),
         }
-        Ok(())
     }
 
     /// Why a tenant cannot release the host now.
@@ -133,7 +124,7 @@ impl Judge {
     /// What the host's tenant may know of the first alert that prevents something; empty if the alert says nothing to
     /// tenants.
     pub(crate) fn tenant_message(&self, what: Prevented, host: &HostRecord) -> Option<String> {
-        let rules = self.rules.current();
+        let rules = self.rules.of(host);
         let (alert, _) = rules.prevented_by(what, &self.snapshot(host))?;
         Some(alert.tenant_message.unwrap_or_default())
     }
@@ -141,7 +132,7 @@ impl Judge {
     /// Whether a sign of life of the host's discovery image changes what the rules decide. The first one does: from then
     /// on, it can fall silent.
     pub(crate) fn misses_image(&self, host: &HostRecord) -> bool {
-        let (rules, mut snapshot) = (self.rules.current(), self.snapshot(host));
+        let (rules, mut snapshot) = (self.rules.of(host), self.snapshot(host));
         let (before, _) = without_timer(rules.decision(&snapshot));
         let is_first = snapshot.host.scout_seen_at.replace(snapshot.now).is_none();
         is_first || without_timer(rules.decision(&snapshot)).0 != before
@@ -149,7 +140,7 @@ impl Judge {
 
     /// The state that the tenant of the host's instance sees, with a reason if the state is not enough.
     pub(crate) fn tenant_sees(&self, host: &HostRecord) -> (TenantState, String) {
-        let rules = self.rules.current();
+        let rules = self.rules.of(host);
         let (state, detail) = rules.tenant_sees(&self.snapshot(host));
         (state, detail.to_owned())
     }
@@ -160,7 +151,7 @@ impl Judge {
 
     /// Describes the first alert that prevents something, after the rules have merged all reports.
     fn prevented(&self, what: Prevented, host: &HostRecord) -> Option<String> {
-        let rules = self.rules.current();
+        let rules = self.rules.of(host);
         let snapshot = self.snapshot(host);
         let (alert, classification) = rules.prevented_by(what, &snapshot)?;
         let dpus = host.dpus.iter().filter(|dpu| {
@@ -198,6 +189,24 @@ pub(crate) fn is_withheld(rules: &RuleSet, host: &HostRecord, snapshot: &Snapsho
             || snapshot.host.cleaning_due
             || rules.prevented_by(Prevented::Allocation, snapshot).is_some())
         && occupied(rules, snapshot.clone()).is_none()
+}
+
+fn check_names(rules: &RuleSet, report: &HealthReport) -> Result<(), String> {
+    let unknown = |what: &str, name: &str, known: Vec<&str>| {
+        let name: String = name.chars().take(80).collect();
+        Err(format!("the rules declare no {what} `{}`{}", name.escape_default(), types::did_you_mean(&name, &known)))
+    };
+    for alert in &report.alerts {
+        if !declares_probe(rules, &alert.id) {
+            return unknown("probe", &alert.id, rules.probes().collect());
+        }
+        for class in &alert.classifications {
+            if !declares_classification(rules, class) {
+                return unknown("classification", class, rules.classifications().collect());
+            }
+        }
+    }
+    Ok(())
 }
 
 fn declares_probe(rules: &RuleSet, name: &str) -> bool {

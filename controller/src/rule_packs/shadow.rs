@@ -4,7 +4,7 @@ use std::{sync::Arc, thread, time::Duration};
 
 use rules::{Action, Decision, DpuStep, RuleSet, Snapshot};
 
-use super::offload::offload;
+use super::{active_rules::PackChoice, offload::offload};
 use crate::{
     Timestamp, facts,
     store::{HostRecord, Store, StoreError},
@@ -41,7 +41,7 @@ const SLICE: usize = 48;
 pub(super) async fn shadow(
     store: &Store,
     switches: &rules::Site,
-    now: Arc<RuleSet>,
+    now: Arc<PackChoice>,
     then: Arc<RuleSet>,
 ) -> Result<Shadow, StoreError> {
     let (site, switches, at) = (store.cached().await?, switches.clone(), Timestamp::now());
@@ -51,7 +51,7 @@ pub(super) async fn shadow(
         for hosts in site.host_ids().chunks(SLICE) {
             let records = hosts.iter().filter_map(|host| site.current(host));
             for record in records.filter(|record| !record.life.state.as_str().is_empty()) {
-                shadow.compare(&record, &facts::snapshot(&record, &switches, at), &now, &then);
+                shadow.compare(&record, &facts::snapshot(&record, &switches, at), now.of(&record), &then);
             }
             // A low priority is not enough: Linux wakes other threads on idle cores, and this one would never be idle.
             thread::sleep(Duration::from_millis(1));

@@ -31,7 +31,7 @@ use crate::{
 use only_leader::OnlyLeader;
 use open_site::OpenSite;
 use tasks::{
-    Stop, Tasks, checkpoint, database_health, firmware_reload, host_work, memory, metrics_page, rules_reload,
+    Stop, Tasks, canary, checkpoint, database_health, firmware_reload, host_work, memory, metrics_page, rules_reload,
     tls_reload,
 };
 
@@ -168,6 +168,7 @@ fn start_upkeep(
         tasks.start("tls", |heartbeat| tls_reload::run(tls, heartbeat));
     }
     tasks.start("rules", |heartbeat| rules_reload::run(Arc::clone(&site.packs), heartbeat));
+    tasks.start("canary", |heartbeat| canary::run(Arc::clone(&site.packs), site.store.lead().clone(), heartbeat));
     if config.firmware.catalogue.is_some() {
         let (configured, updates) = (config.firmware.clone(), reconciler.firmware());
         tasks.start("firmware", |heartbeat| firmware_reload::run(configured, updates, heartbeat));

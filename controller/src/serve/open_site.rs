@@ -149,7 +149,7 @@ async fn import_site_file(
         let (mut hosts, known) = (without_deleted(store, hosts).await?, store.cached().await?);
         // One such host must not keep the whole site from starting.
         hosts.retain(|host| {
-            let checked = check_dpus_in_time(&rules, &known, host);
+            let checked = check_dpus_in_time(&|record| packs.rules().of(record), &known, host);
             checked.inspect_err(|error| warn!(%error, "the site file's entry of this host is ignored")).is_ok()
         });
         let counts = add_hosts(store, site, &hosts, now).await?;

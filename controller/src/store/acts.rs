@@ -1,5 +1,5 @@
 //! Who changed what, and why. A transaction on behalf of a person or a tenants' service records it with its changes, so
-//! that there is no change without its author. Calls of machines, and what the controller does by itself, have none.
+//! that there is no change without its author. Calls of machines, and what the rules decide, have none.
 
 use std::{collections::BTreeSet, future::Future};
 
@@ -19,7 +19,7 @@ tokio::task_local! {
 }
 
 /// On whose behalf a call changes the site.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Author {
     /// Name in the certificate, or as given where clients need none.
     pub(crate) name: String,
@@ -27,6 +27,13 @@ pub(crate) struct Author {
     pub(crate) call: String,
     /// As given; may be empty.
     pub(crate) reason: String,
+}
+
+impl Author {
+    /// The controller itself, where it changes what otherwise only people do.
+    pub(crate) fn controller(reason: impl Into<String>) -> Self {
+        Self { name: "site-controller".to_owned(), call: String::new(), reason: reason.into() }
+    }
 }
 
 /// A recorded change.

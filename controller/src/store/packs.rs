@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Result, Tx,
+    Result, Tx, author,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -36,6 +36,10 @@ pub struct PackUse {
     pub hash: String,
     /// When.
     pub at: Timestamp,
+    /// Who activated it; empty if it was read from the configured directory.
+    pub author: String,
+    /// Their reason; may be empty.
+    pub message: String,
 }
 
 impl Tx {
@@ -78,17 +82,21 @@ impl Tx {
         .transpose()
     }
 
-    /// Activates a stored pack.
+    /// Activates a stored pack, on behalf of the present call's author.
     ///
     /// # Errors
     /// If the pack is not stored.
     pub async fn use_pack(&mut self, hash: &str, now: Timestamp) -> Result<()> {
+        let author = author().unwrap_or_default();
         sqlx::query(
-            "INSERT INTO rule_pack_uses (number, hash, at) \
-             SELECT COALESCE(MAX(number), 0) + 1, CAST($1 AS TEXT), CAST($2 AS BIGINT) FROM rule_pack_uses",
+            "INSERT INTO rule_pack_uses (number, hash, at, author, message) \
+             SELECT COALESCE(MAX(number), 0) + 1, CAST($1 AS TEXT), CAST($2 AS BIGINT), CAST($3 AS TEXT), \
+             CAST($4 AS TEXT) FROM rule_pack_uses",
         )
         .bind(hash)
         .bind(micros(now))
+        .bind(author.name)
+        .bind(author.reason)
         .execute(&mut *self.inner)
         .await
         .map_err(failed("activating a rule pack"))?;
@@ -100,11 +108,16 @@ impl Tx {
     /// # Errors
     /// If the database fails.
     pub async fn pack_uses(&mut self, limit: u32) -> Result<Vec<PackUse>> {
-        let rows = sqlx::query("SELECT hash, at FROM rule_pack_uses ORDER BY number DESC LIMIT $1")
+        let rows = sqlx::query("SELECT * FROM rule_pack_uses ORDER BY number DESC LIMIT $1")
             .bind(i64::from(limit))
             .fetch_all(&mut *self.inner)
             .await
             .map_err(failed("reading rule pack uses"))?;
-        rows.iter().map(|row| Ok(PackUse { hash: Row(row).text("hash")?, at: Row(row).timestamp("at")? })).collect()
+        let read = |row| {
+            let row = Row(row);
+            let (hash, author, message) = (row.text("hash")?, row.text("author")?, row.text("message")?);
+            Ok(PackUse { hash, at: row.timestamp("at")?, author, message })
+        };
+        rows.iter().map(read).collect()
     }
 }

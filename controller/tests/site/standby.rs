@@ -7,7 +7,7 @@ use testbed::Process;
 use tonic::{Code, Status, transport::Channel};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 
-use crate::support::{Database, config, dpu, eventually, refused, site_text};
+use crate::support::{Database, change_pack, config, copy_pack, dpu, eventually, refused, site_text};
 
 /// A controller with an address that is known before it starts.
 struct Controller {
@@ -36,6 +36,15 @@ impl Controller {
 
     async fn wants(&self) -> Result<forge::ManagedHostNetworkConfigResponse, Status> {
         wants(&mut ForgeClient::new(self.channel().await), 1).await
+    }
+
+    /// What a command of `sitectl` prints, which has to succeed.
+    async fn sitectl(&self, line: &str) -> String {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
+        command.args(line.split(' ')).args(["--controller", &self.url]);
+        let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
     }
 
     async fn serves(&self) {
@@ -120,6 +129,30 @@ async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
     eventually("the former leader to end", async || !paused.process.is_running()).await;
     assert!(paused.process.log().contains("another works on the database now"), "{}", paused.process.tail(5));
     standby.wants().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn needs_postgres_a_standby_goes_on_with_a_canary() {
+    let Some(database) = Database::postgres().await else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let (mut active, standby) = both(dir.path(), &database).await;
+    let pack = dir.path().join("pack");
+    copy_pack(&pack);
+    change_pack(&pack);
+    let canary = "--canary --selector name=host-1 --for 1h --yes --force --reason wording";
+    active.sitectl(&format!("rules apply {} {canary}", pack.display())).await;
+    active.process.kill();
+    standby.serves().await;
+    for (line, words) in [
+        ("host explain host-1", " (canary)"),
+        ("rules canary", "running, 59 min"),
+        ("rules canary promote --reason fine", "promoted"),
+        ("rules history", "canary started on `name=host-1`"),
+        ("events", "promoted the canary of rules"),
+    ] {
+        let text = standby.sitectl(line).await;
+        assert!(text.contains(words), "{line}: {text}");
+    }
 }
 
 #[tokio::test]

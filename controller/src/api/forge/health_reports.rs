@@ -12,7 +12,7 @@ use super::{
 use crate::{
     Judge, Timestamp,
     facts::AGENT_SOURCE,
-    store::{AppliedReport, ApplyMode, Tx},
+    store::{AppliedReport, ApplyMode, HostRecord, Tx},
 };
 
 /// Limit for sources of reports on one machine or rack.
@@ -31,9 +31,10 @@ impl ForgeService {
 
     pub(super) async fn insert_report(&self, request: forge::InsertMachineHealthReportRequest) -> Result<(), Status> {
         let machine = machine_id("machine_id", request.machine_id.as_ref())?;
+        let record = self.store.cached().await.map_err(from_store)?.current(&machine);
         let mut tx = self.store.write().await.map_err(from_store)?;
         let stored = tx.health_reports(&machine).await.map_err(from_store)?;
-        let applied = read_entry(request.health_report_entry, machine.as_str(), &stored, &self.judge)?;
+        let applied = read_entry(request.health_report_entry, machine.as_str(), &stored, record.as_ref(), &self.judge)?;
         if applied.report.source == AGENT_SOURCE && machine.kind() == MachineKind::Dpu {
             let fault =
                 format!("`{AGENT_SOURCE}` is the agent's own: use another source, with mode Replace if need be");
@@ -67,6 +68,7 @@ pub(in crate::api) fn read_entry(
     entry: Option<forge::HealthReportEntry>,
     of: &str,
     stored: &[AppliedReport],
+    host: Option<&HostRecord>,
     judge: &Judge,
 ) -> Result<AppliedReport, Status> {
     let entry = entry.ok_or_else(|| invalid("health_report_entry", "is missing"))?;
@@ -84,7 +86,7 @@ pub(in crate::api) fn read_entry(
     }
     let now = Timestamp::now();
     let report = reports::read("health_report_entry.report", report, source, former, now, reports::LongTexts::Refuse)?;
-    judge.check_names(&report).map_err(|fault| invalid("health_report_entry.report.alerts", fault))?;
+    judge.check_names(host, &report).map_err(|fault| invalid("health_report_entry.report.alerts", fault))?;
     Ok(AppliedReport { mode, report })
 }
 

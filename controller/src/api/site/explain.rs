@@ -13,7 +13,7 @@ use crate::{
 impl SiteService {
     pub(super) async fn explain(&self, request: site::HostRef) -> Result<site::Explanation, Status> {
         let record = self.store.cached().await.and_then(|site| site.find(&request.host)).map_err(from_store)?;
-        let rules = self.packs.rules().current();
+        let rules = self.packs.rules().of(&record);
         let snapshot = facts::snapshot(&record, &self.switches, Timestamp::now());
         let mut answer = site::Explanation {
             host: record.host.name.clone(),
@@ -21,6 +21,7 @@ impl SiteService {
             action_error: action_error(&record),
             withheld: self.judge().withheld(&record, &snapshot).unwrap_or_default(),
             undeclared: self.judge().undeclared(&record),
+            canary: rules.hash() != self.packs.rules().current().hash(),
             work: work::of_host(&record),
             config_errors: config_errors(&record),
             ..explanation(rules.explain(&snapshot), &snapshot, rules.hash())

@@ -54,7 +54,8 @@ impl SiteService {
             }
         }
         drop(tx);
-        let counts = add_hosts_under(Some(&rules), &self.store, self.network.as_deref(), &hosts, Timestamp::now())
+        let rules_of = |record: &HostRecord| self.packs.rules().of(record);
+        let counts = add_hosts_under(Some(&rules_of), &self.store, self.network.as_deref(), &hosts, Timestamp::now())
             .await
             .map_err(from_store)?;
         self.dirty.mark_many(hosts.into_iter().map(|host| host.id));
@@ -97,8 +98,8 @@ impl SiteService {
         });
         let mut alerts = summary::alerts(&record);
         let snapshot = facts::snapshot(&record, &self.switches, Timestamp::now());
-        alerts.extend(self.packs.rules().current().raised_alerts(&snapshot).into_iter().map(explain::alert));
-        self.judge().mark_undeclared(&mut alerts);
+        alerts.extend(self.packs.rules().of(&record).raised_alerts(&snapshot).into_iter().map(explain::alert));
+        self.judge().mark_undeclared(&record, &mut alerts);
         Ok(site::HostDetail {
             summary: Some(self.summary(&record)),
             state_version: record.life.version.to_string(),
@@ -139,7 +140,7 @@ impl SiteService {
 
     /// Summary of a host, with its state's time limit.
     fn summary(&self, record: &HostRecord) -> site::HostSummary {
-        let rules = self.packs.rules().current();
+        let rules = self.packs.rules().of(record);
         let snapshot = facts::snapshot(record, &self.switches, Timestamp::now());
         let (above_sla, sla) = (facts::is_overdue(&snapshot, &rules), rules.sla(&snapshot));
         site::HostSummary {

@@ -5,6 +5,7 @@ mod acts;
 mod addresses;
 mod answer;
 mod bmcs;
+mod canary;
 mod dpus;
 mod explain;
 mod extension_services;
@@ -38,7 +39,7 @@ use crate::{
     listen::Rated,
     network::SiteNetwork,
     rule_packs::RulePacks,
-    store::{Store, Tx},
+    store::{CanaryOutcome, Store, Tx},
 };
 
 /// The operator interface's server.
@@ -290,5 +291,21 @@ impl Site for SiteService {
         request: Request<site::RollbackRulesRequest>,
     ) -> SiteResult<site::ApplyRulesResponse> {
         self.rollback(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn start_canary(&self, request: Request<site::StartCanaryRequest>) -> SiteResult<site::ApplyRulesResponse> {
+        self.begin_canary(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn get_canary(&self, _: Request<site::CanaryRequest>) -> SiteResult<site::Canary> {
+        self.canary().await.map(Response::new)
+    }
+
+    async fn promote_canary(&self, _: Request<site::CanaryRequest>) -> SiteResult<site::Canary> {
+        self.end_canary(CanaryOutcome::Promoted).await.map(Response::new)
+    }
+
+    async fn abort_canary(&self, _: Request<site::CanaryRequest>) -> SiteResult<site::Canary> {
+        self.end_canary(CanaryOutcome::Aborted).await.map(Response::new)
     }
 }

@@ -15,7 +15,7 @@ impl SiteService {
         check_name("rack", rack)?;
         let mut tx = self.store.write().await.map_err(from_store)?;
         let stored = tx.rack_reports(rack).await.map_err(from_store)?;
-        let applied = read_entry(request.health_report_entry, rack, &stored, &self.judge())?;
+        let applied = read_entry(request.health_report_entry, rack, &stored, None, &self.judge())?;
         tx.put_rack_report(rack, &applied).await.map_err(from_store)?;
         if tx.changed_machines().is_empty() {
             return Err(Status::not_found(format!("no host is in a rack `{rack}`")));

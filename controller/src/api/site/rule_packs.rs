@@ -4,9 +4,9 @@ use proto::site;
 use rules::fact_dictionary;
 use tonic::Status;
 
-use super::{SiteService, answer::from_store};
+use super::{SiteService, answer::from_store, canary};
 use crate::{
-    rule_packs::{Changed, Proposal, Verdict},
+    rule_packs::{CanaryProgress, Changed, Proposal, Verdict},
     store::PackFile,
 };
 
@@ -15,35 +15,39 @@ const MAX_FILES: usize = 256;
 const MAX_BYTES: usize = 8 << 20;
 /// Limit for listed uses of packs.
 const MAX_USES: u32 = 100;
+/// The same for canaries, each of which is read with its hosts.
+const MAX_CANARIES: u32 = 20;
 
 impl SiteService {
     pub(super) async fn rule_packs(&self) -> Result<site::ListRulePacksResponse, Status> {
         let mut tx = self.store.read().await.map_err(from_store)?;
         let uses = tx.pack_uses(MAX_USES).await.map_err(from_store)?;
+        let canaries = tx.canaries(MAX_CANARIES).await.map_err(from_store)?;
+        let canaries = canaries.into_iter().map(CanaryProgress::of).map(canary::view).collect();
         let rules = self.packs.rules().current();
         let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         let (states, arms, gates) = rules.size();
         let view = |(place, used): (usize, crate::store::PackUse)| {
             let in_force = place == 0 && used.hash == rules.hash();
-            let mut pack =
-                site::RulePack { loaded_at: used.at.to_string(), hash: used.hash, in_force, ..Default::default() };
+            let mut pack = site::RulePack {
+                loaded_at: used.at.to_string(),
+                hash: used.hash,
+                in_force,
+                author: used.author,
+                message: used.message,
+                ..Default::default()
+            };
             if in_force {
                 (pack.states, pack.arms, pack.gates) = (count(states), count(arms), count(gates));
                 pack.last_refusal = self.packs.rules().offers().refusal.unwrap_or_default();
             }
             pack
         };
-        Ok(site::ListRulePacksResponse { packs: uses.into_iter().enumerate().map(view).collect() })
+        Ok(site::ListRulePacksResponse { packs: uses.into_iter().enumerate().map(view).collect(), canaries })
     }
 
     pub(super) async fn apply(&self, request: site::ApplyRulesRequest) -> Result<site::ApplyRulesResponse, Status> {
-        let bytes: usize = request.files.iter().map(|file| file.path.len() + file.text.len()).sum();
-        if request.files.len() > MAX_FILES || bytes > MAX_BYTES {
-            let limit = format!("files: more than {MAX_FILES} files or {MAX_BYTES} bytes");
-            return Err(Status::invalid_argument(limit));
-        }
-        let files = request.files.into_iter().map(|file| PackFile { path: file.path, text: file.text }).collect();
-        let proposal = Proposal { files, dry_run: request.dry_run, force: request.force };
+        let proposal = proposal(request)?;
         Ok(answer(self.packs.apply(proposal).await.map_err(from_store)?))
     }
 
@@ -57,7 +61,17 @@ impl SiteService {
     }
 }
 
-fn answer(verdict: Verdict) -> site::ApplyRulesResponse {
+pub(super) fn proposal(request: site::ApplyRulesRequest) -> Result<Proposal, Status> {
+    let bytes: usize = request.files.iter().map(|file| file.path.len() + file.text.len()).sum();
+    if request.files.len() > MAX_FILES || bytes > MAX_BYTES {
+        let limit = format!("files: more than {MAX_FILES} files or {MAX_BYTES} bytes");
+        return Err(Status::invalid_argument(limit));
+    }
+    let files = request.files.into_iter().map(|file| PackFile { path: file.path, text: file.text }).collect();
+    Ok(Proposal { files, dry_run: request.dry_run, force: request.force })
+}
+
+pub(super) fn answer(verdict: Verdict) -> site::ApplyRulesResponse {
     let change = |changed: Changed| site::DecisionChange {
         host: changed.host,
         state: changed.state,
@@ -76,6 +90,7 @@ fn answer(verdict: Verdict) -> site::ApplyRulesResponse {
         refusal: verdict.refusal.unwrap_or_default(),
         objection: verdict.objection.unwrap_or_default(),
         warnings: verdict.warnings,
+        canary_hosts: verdict.canary_hosts,
     }
 }
 

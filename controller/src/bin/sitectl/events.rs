@@ -38,7 +38,7 @@ pub(crate) async fn run(args: EventsArgs, mut controller: Controller, format: Fo
 }
 
 /// A number with a unit: `s`, `m`, `h` or `d`.
-fn duration(text: &str) -> Result<Duration, String> {
+pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     let seconds = match text.chars().next_back() {
         Some('s') => 1,
         Some('m') => 60,

@@ -14,6 +14,7 @@ use crate::{
 /// The decision first, then its reasons, then every arm that was evaluated.
 pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
     let since = since(&answer.state_since, answer.sla_seconds, answer.above_sla, now);
+    let canary = if answer.canary { " (canary)" } else { "" };
     let mut parts = vec![fields(&[
         ("host", format!("{}  {}", answer.host, answer.machine_id)),
         ("state", answer.state.clone()),
@@ -22,7 +23,7 @@ pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
         ("gate", answer.gate.clone()),
         ("withheld", answer.withheld.clone()),
         ("action", answer.action_error.clone()),
-        ("rules", answer.pack_hash.get(..12).unwrap_or(&answer.pack_hash).to_owned()),
+        ("rules", format!("{:.12}{canary}", answer.pack_hash)),
     ])];
     if !answer.work.is_empty() {
         parts.push(work::waited_for(&answer.work, now));

@@ -217,6 +217,9 @@ mod tests {
             "rules apply rules/managed_host --yes --force",
             "rules rollback 3fa2 --dry-run",
             "rules history",
+            "rules apply new --canary --selector rack=r7 --for 30m --patience 2m --tolerate 0",
+            "rules canary",
+            "rules canary abort --reason slow",
             "rules graph --top Assigned --draw svg --live",
             "rules diff old new",
             "rules replay --from history.json",
@@ -226,7 +229,14 @@ mod tests {
             let words = std::iter::once("sitectl").chain(line.split(' '));
             assert!(Cli::try_parse_from(words).is_ok(), "{line}");
         }
-        for line in ["instance create --host any", "health insert host-1 --source x", "host frobnicate"] {
+        for line in [
+            "instance create --host any",
+            "health insert host-1 --source x",
+            "host frobnicate",
+            "rules apply --canary --for 30m",
+            "rules apply --selector rack=r7 --for 30m",
+            "rules apply --tolerate 5",
+        ] {
             let words = std::iter::once("sitectl").chain(line.split(' '));
             assert!(Cli::try_parse_from(words).is_err(), "{line}");
         }

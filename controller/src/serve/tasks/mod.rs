@@ -1,5 +1,6 @@
 //! Background tasks, one file each. [`super::serve`] starts them by name; metrics show when each last ran.
 
+pub(super) mod canary;
 pub(super) mod checkpoint;
 pub(super) mod database_health;
 pub(super) mod firmware_reload;

@@ -29,7 +29,7 @@ pub(crate) struct ManagedSite {
     bmcs: Vec<SimBmc>,
     dpu_bmcs: Vec<SimBmc>,
     vendors: Vec<VendorBmc>,
-    packs: Arc<RulePacks>,
+    pub(crate) packs: Arc<RulePacks>,
     pub(crate) database: Database,
     drain: u64,
 }

@@ -1,10 +1,12 @@
 //! `sitectl rules apply`, `rollback` and `history`.
 
+use std::cmp::Reverse;
+
 use proto::site::{
     ApplyRulesRequest, ApplyRulesResponse, ListRulePacksRequest, ListRulePacksResponse, RollbackRulesRequest, RuleFile,
 };
 
-use super::Pack;
+use super::{Pack, canary};
 use crate::{
     connect::Controller,
     failure::Failure,
@@ -17,6 +19,8 @@ pub(crate) struct Apply {
     pack: Pack,
     #[command(flatten)]
     how: How,
+    #[command(flatten)]
+    canary: canary::CanaryArgs,
 }
 
 #[derive(clap::Args)]
@@ -58,7 +62,11 @@ impl Apply {
             .run(format, async |dry_run| {
                 let failure = controller.failure();
                 let request = ApplyRulesRequest { files: files.clone(), dry_run, force };
-                Ok(controller.site.apply_rules(request).await.map_err(failure)?.into_inner())
+                let answer = match self.canary.request(&request) {
+                    Some(request) => controller.site.start_canary(request).await,
+                    None => controller.site.apply_rules(request).await,
+                };
+                Ok(answer.map_err(failure)?.into_inner())
             })
             .await
     }
@@ -133,12 +141,18 @@ fn told(answer: &ApplyRulesResponse) -> String {
         parts.push(answer.warnings.iter().map(|warning| format!("warning: {warning}")).collect::<Vec<_>>().join("\n"));
     }
     let (changes, hosts) = (answer.changes.len(), answer.hosts_evaluated);
-    let verb = if answer.applied { "are" } else { "would be" };
-    let sum = match answer.hash.is_empty() {
+    let is_canary = !answer.canary_hosts.is_empty();
+    let verb = if answer.applied && !is_canary { "are" } else { "would be" };
+    let mut sum = match answer.hash.is_empty() {
         true => "no host was evaluated".to_owned(),
         false => format!("{changes} of {hosts} hosts {verb} decided differently"),
     };
+    if is_canary && !answer.hash.is_empty() {
+        let tried = answer.changes.iter().filter(|change| answer.canary_hosts.contains(&change.host)).count();
+        sum += &format!(", {tried} of the canary's {}", answer.canary_hosts.len());
+    }
     parts.push(match (answer.applied, answer.refusal.as_str()) {
+        (true, _) if is_canary => format!("{sum}\ncanary: {}\nfollow it with `sitectl rules canary`", answer.hash),
         (true, _) => format!("{sum}\nactive: {}", answer.hash),
         (false, "") if answer.objection.is_empty() => sum,
         (false, "") => format!("{sum}\nneeds --force: {}", answer.objection),
@@ -153,9 +167,12 @@ pub(super) async fn history(mut controller: Controller, format: Format) -> Resul
     format.answer(&answer, |answer: &ListRulePacksResponse| {
         let rows = answer.packs.iter().map(|pack| {
             let now = if pack.in_force { "active" } else { "" };
-            [clock(&pack.loaded_at), now.to_owned(), pack.hash.clone()]
+            [pack.loaded_at.clone(), now.to_owned(), pack.author.clone(), pack.message.clone(), pack.hash.clone()]
         });
-        let text = table(["SINCE", "", "HASH"], rows.collect(), "no rules were ever active");
+        let mut rows: Vec<_> = rows.chain(answer.canaries.iter().flat_map(canary::history)).collect();
+        rows.sort_by_key(|[at, ..]| Reverse(at.parse::<prost_types::Timestamp>().ok().map(types::Timestamp::from)));
+        rows.iter_mut().for_each(|[at, ..]| *at = clock(at));
+        let text = table(["SINCE", "", "WHO", "REASON", "HASH"], rows, "no rules were ever active");
         let refusal = answer.packs.iter().map(|pack| pack.last_refusal.as_str()).find(|refusal| !refusal.is_empty());
         match refusal {
             Some(refusal) => format!("{text}\n\nstale: the last rules that were offered were refused: {refusal}"),

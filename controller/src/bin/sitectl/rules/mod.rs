@@ -1,6 +1,7 @@
 //! `sitectl rules`: tools for editing rules safely. Most of them work on a directory, without a controller.
 
 mod activate;
+mod canary;
 mod check;
 mod compare;
 mod explain;
@@ -46,7 +47,12 @@ pub(crate) enum RulesCommand {
     Apply(activate::Apply),
     /// Activates an earlier pack again
     Rollback(activate::Rollback),
-    /// Which packs were active, and since when
+    /// Shows how the pack of `apply --canary` is doing, or ends its trial
+    Canary {
+        #[command(subcommand)]
+        command: Option<canary::CanaryCommand>,
+    },
+    /// Which packs were active or tried, since when, and who wanted that
     History,
 }
 
@@ -90,6 +96,7 @@ pub(crate) async fn run(command: RulesCommand, controller: &ControllerArgs, form
         RulesCommand::Fmt(fmt) => fmt.run(format),
         RulesCommand::Apply(apply) => apply.run(controller.connect().await?, format).await,
         RulesCommand::Rollback(rollback) => rollback.run(controller.connect().await?, format).await,
+        RulesCommand::Canary { command } => canary::run(command, controller.connect().await?, format).await,
         RulesCommand::History => activate::history(controller.connect().await?, format).await,
     }
 }

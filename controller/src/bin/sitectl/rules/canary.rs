@@ -1,0 +1,133 @@
+//! `sitectl rules canary`, and the options of `sitectl rules apply` that start one.
+
+use std::time::Duration;
+
+use proto::site::{ApplyRulesRequest, Canary, CanaryHost, CanaryRequest, StartCanaryRequest};
+
+use crate::{
+    connect::Controller,
+    events::duration,
+    failure::Failure,
+    output::{Format, clock, fields, span, table},
+};
+
+/// Hosts without trouble that the table lists.
+const MOST_ROWS: usize = 20;
+
+#[derive(clap::Args)]
+pub(crate) struct CanaryArgs {
+    /// Gives the pack to some hosts first, and to all after a time, unless too many of them are in trouble
+    #[arg(long, requires_all = ["selector", "time"])]
+    canary: bool,
+    /// The hosts of the canary, as for `sitectl host list --selector`
+    #[arg(long, requires = "canary")]
+    selector: Option<String>,
+    /// How long the canary runs, e.g. `30m`
+    #[arg(long = "for", requires = "canary", value_parser = duration)]
+    time: Option<Duration>,
+    /// How long a host has to wait or fail until it counts as in trouble [default: a fifth of --for]
+    #[arg(long, requires = "canary", value_name = "TIME", value_parser = duration)]
+    patience: Option<Duration>,
+    /// The share of the canary's hosts that may be in trouble
+    #[arg(long, requires = "canary", value_name = "PERCENT", default_value_t = 10)]
+    tolerate: u32,
+}
+
+impl CanaryArgs {
+    /// The request to try these rules, if a canary is wanted.
+    pub(super) fn request(&self, rules: &ApplyRulesRequest) -> Option<StartCanaryRequest> {
+        self.canary.then(|| StartCanaryRequest {
+            rules: Some(rules.clone()),
+            selector: self.selector.clone().unwrap_or_default(),
+            seconds: self.time.unwrap_or_default().as_secs(),
+            patience_seconds: self.patience.unwrap_or_default().as_secs(),
+            tolerated_percent: self.tolerate,
+        })
+    }
+}
+
+#[derive(clap::Subcommand)]
+pub(crate) enum CanaryCommand {
+    /// Gives the canary's pack to all hosts now
+    Promote,
+    /// Gives the canary's hosts back to the active pack
+    Abort,
+}
+
+pub(super) async fn run(
+    command: Option<CanaryCommand>,
+    mut controller: Controller,
+    format: Format,
+) -> Result<String, Failure> {
+    let failure = controller.failure();
+    let answer = match command {
+        None => controller.site.get_canary(CanaryRequest {}).await,
+        Some(CanaryCommand::Promote) => controller.site.promote_canary(CanaryRequest {}).await,
+        Some(CanaryCommand::Abort) => controller.site.abort_canary(CanaryRequest {}).await,
+    };
+    format.answer(&answer.map_err(failure)?.into_inner(), text)
+}
+
+fn seconds(seconds: u64) -> String {
+    span(Duration::from_secs(seconds))
+}
+
+fn text(canary: &Canary) -> String {
+    let act = |at: &str, who: &str, why: &str| match (at, why) {
+        ("", _) => String::new(),
+        (_, "") => format!("{} by {who}", clock(at)),
+        _ => format!("{} by {who}: {why}", clock(at)),
+    };
+    let is_running = canary.ended_at.is_empty();
+    let (troubled, others): (Vec<_>, Vec<_>) = canary.hosts.iter().partition(|host| !host.trouble.is_empty());
+    let (mut status, mut hosts) =
+        (canary.status.clone(), format!("{} of `{}`", canary.selected_hosts, canary.selector));
+    if is_running {
+        status += &format!(", {} of {} left", seconds(canary.seconds_left), seconds(canary.seconds));
+        let moved = canary.hosts.iter().filter(|host| host.moved).count();
+        hosts += &format!(": {moved} moved, {} in trouble", troubled.len());
+    }
+    let limit = format!("{} % of them in trouble for {}", canary.tolerated_percent, seconds(canary.patience_seconds));
+    let mut parts = vec![fields(&[
+        ("canary", format!("{:.12}, tried against {:.12}", canary.hash, canary.base)),
+        ("status", status),
+        ("delayed", canary.obstacle.clone()),
+        ("hosts", hosts),
+        ("limit", limit),
+        ("started", act(&canary.started_at, &canary.author, &canary.message)),
+        ("ended", act(&canary.ended_at, &canary.ended_by, &canary.end_reason)),
+    ])];
+    if is_running {
+        let row = |host: &&CanaryHost| {
+            let lasted = if host.trouble.is_empty() { String::new() } else { seconds(host.trouble_seconds) };
+            let moved = if host.moved { "yes" } else { "no" };
+            [host.name.clone(), host.state.clone(), moved.to_owned(), lasted, host.trouble.clone()]
+        };
+        let rows = troubled.iter().chain(others.iter().take(MOST_ROWS)).map(row).collect();
+        let mut text = table(["HOST", "STATE", "MOVED", "FOR", "TROUBLE"], rows, "all its hosts were deleted");
+        if others.len() > MOST_ROWS {
+            text += &format!("\nand {} more without trouble", others.len() - MOST_ROWS);
+        }
+        parts.push(text);
+    } else if !others.is_empty() {
+        let rows = others.iter().map(|host| [host.name.clone(), host.state.clone()]).collect();
+        let hosts = table(["HOST", "STATE"], rows, "");
+        parts.push(format!("its rules still decide these hosts, until the active ones have their state:\n{hosts}"));
+    }
+    parts.join("\n\n")
+}
+
+/// Its lines in `sitectl rules history`: time, what, who, why, hash.
+pub(super) fn history(canary: &Canary) -> Vec<[String; 5]> {
+    let line = |at: &String, what: String, who: &String, why: &String| {
+        [at.clone(), what, who.clone(), why.clone(), canary.hash.clone()]
+    };
+    let now = if canary.ended_at.is_empty() { "running" } else { "started" };
+    let start = format!("canary {now} on `{}`", canary.selector);
+    let start = line(&canary.started_at, start, &canary.author, &canary.message);
+    // A promotion is the activation of the pack, which has its own line.
+    if canary.ended_at.is_empty() || canary.status == "promoted" {
+        return vec![start];
+    }
+    vec![line(&canary.ended_at, format!("canary {}", canary.status), &canary.ended_by, &canary.end_reason), start]
+}

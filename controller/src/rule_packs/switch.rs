@@ -1,0 +1,76 @@
+//! Changes which packs decide, in memory and in the database together. For this module.
+
+use std::sync::Arc;
+
+use tokio::sync::OwnedMutexGuard;
+use tracing::warn;
+
+use super::{PackChoice, RulePacks};
+use crate::{
+    Timestamp,
+    store::{self, Author, StoreError, Tx},
+};
+
+/// What is known of the commit of the last change.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) enum LastCommit {
+    #[default]
+    Answered,
+    /// The change was taken back in memory, but the database has it if only the answer was lost.
+    Failed,
+}
+
+/// The right to change which packs decide.
+pub(super) type Turn = OwnedMutexGuard<LastCommit>;
+
+impl RulePacks {
+    /// Waits for other changes to end. Afterwards the database says the same as memory.
+    pub(super) async fn turn(&self) -> Result<Turn, StoreError> {
+        let mut turn = Arc::clone(&self.permit).lock_owned().await;
+        if *turn == LastCommit::Failed {
+            let author = Author::controller("the database did not confirm it");
+            store::by(Some(author), self.undo_in_database()).await?;
+            *turn = LastCommit::Answered;
+        }
+        Ok(turn)
+    }
+
+    /// Commits a transaction that stores `choice`. Transitions of hosts also use write transactions, so none is decided
+    /// by one rule set and committed under another.
+    pub(super) async fn switch(&self, mut turn: Turn, tx: Tx, choice: PackChoice) -> Result<(), StoreError> {
+        let former = self.rules.swap(choice);
+        tx.commit().await.inspect_err(|_| {
+            self.rules.swap(former);
+            *turn = LastCommit::Failed;
+        })
+    }
+
+    /// The caller has heard that the change failed, and hosts have gone on without it: a restart must not bring it.
+    async fn undo_in_database(&self) -> Result<(), StoreError> {
+        let choice = self.rules.choice();
+        let running = choice.canary.as_ref().map(|canary| &canary.stored).filter(|stored| stored.end.is_none());
+        let mut tx = self.store.write().await?;
+        let has_active = tx.pack_uses(1).await?.pop().is_some_and(|last| last.hash == choice.active.hash());
+        if has_active && tx.canaries(1).await?.pop().filter(|last| last.end.is_none()).as_ref() == running {
+            return tx.confirm().await;
+        }
+        warn!("a change of rules that failed is in the database, and is undone there");
+        tx.describe("undid the last change of rules");
+        if !has_active {
+            tx.use_pack(choice.active.hash(), Timestamp::now()).await?;
+        }
+        tx.delete_running_canary().await?;
+        if let Some(running) = running {
+            tx.put_canary(running).await?;
+        }
+        tx.commit().await
+    }
+}
+
+/// Runs a change to its end even if the caller is gone, because memory and database have to agree.
+pub(super) async fn to_the_end<T: Send + 'static>(
+    change: impl Future<Output = T> + Send + 'static,
+) -> Result<T, StoreError> {
+    let ended = tokio::spawn(store::by(store::author(), change)).await;
+    ended.map_err(|error| StoreError::Failed { doing: "changing the rules", fault: error.to_string() })
+}
