@@ -22,6 +22,7 @@ pub(crate) struct Controller {
     pub(crate) forge: ForgeService,
     pub(crate) operators: SiteService,
     pub(crate) reconciler: Reconciler,
+    pub(crate) packs: Arc<RulePacks>,
     pub(crate) rules: Arc<ActiveRules>,
     pub(crate) dirty: DirtyHosts,
     pub(crate) database: Arc<Database>,
@@ -52,19 +53,21 @@ impl Controller {
     ) -> Result<Self> {
         let store = Store::open_with(&storage.url(), Some(storage.dir().join("logins"))).await?;
         let (dirty, pack) = (DirtyHosts::default(), Pack::last_active(&store).await?);
-        store.interfere(Arc::clone(&database) as _);
         let options = rules::LoadOptions::default();
         let settings = RuleSettings { switches: switches(), options, dir: None, changed_share: 0.2, replace: false };
         let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, Arc::clone(&pack.rules)));
+        packs.resume_canary(&Pack::all()?.each_ref().map(|pack| Arc::clone(&pack.rules))).await?;
+        store.interfere(Arc::clone(&database) as _);
         let rules = Arc::clone(packs.rules());
         let judge = Judge::new(Arc::clone(&rules), switches());
         let forge = ForgeService::new(store.clone(), Some(Arc::clone(network)), judge, dirty.clone())
             .with_others([OthersFulfil::UserData].into());
-        let operators = SiteService::new(store.clone(), Some(Arc::clone(network)), packs, switches(), dirty.clone());
+        let operators =
+            SiteService::new(store.clone(), Some(Arc::clone(network)), Arc::clone(&packs), switches(), dirty.clone());
         let bmcs = Arc::new(Bmcs { machines: machines.clone(), database: Arc::clone(&database) });
         let settings = ReconcileSettings { site: switches(), ..ReconcileSettings::default() };
         let reconciler = Reconciler::new(store.clone(), dirty.clone(), Arc::clone(&rules), bmcs, settings);
-        Ok(Self { store, forge, operators, reconciler, rules, dirty, database })
+        Ok(Self { store, forge, operators, reconciler, packs, rules, dirty, database })
     }
 }
 

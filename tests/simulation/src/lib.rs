@@ -18,6 +18,7 @@
 
 mod agents;
 mod bmc;
+mod canaries;
 mod clock;
 mod controller;
 mod database;

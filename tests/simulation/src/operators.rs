@@ -93,6 +93,7 @@ impl Site {
             28..=37 => self.change_vpcs().await,
             38..=44 => self.peer().await,
             45..=54 => self.free_addresses().await,
+            55..=57 => self.operate_canary().await,
             _ => self.attend(at).await,
         }
     }

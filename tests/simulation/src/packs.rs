@@ -1,18 +1,24 @@
-//! Operators swap two rule packs: the shipped one, and a careless one that releases addresses without waiting for DPUs.
-//! The controller has to be safe with both.
+//! Operators swap three rule packs: the shipped one, a careless one that releases addresses without waiting for DPUs, and
+//! one with a state of its own. The controller has to be safe with each.
 
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use controller::store::{PackFile, Store};
+use controller::{
+    Timestamp,
+    store::{PackFile, Store, StoredPack},
+};
 use proto::site::{ApplyRulesRequest, RuleFile, site_server::Site as _};
 use rules::{LoadOptions, RuleSet};
 use tonic::Request;
 
 use crate::site::Site;
 
+/// The state that only one pack has.
+pub(crate) const DETOUR: &str = "Assigned/Detour";
+
 pub(crate) struct Pack {
-    name: &'static str,
+    pub(crate) name: &'static str,
     files: Vec<PackFile>,
     pub(crate) rules: Arc<RuleSet>,
 }
@@ -25,8 +31,8 @@ impl Pack {
     }
 
     /// Loaded once for all simulations of this process.
-    fn both() -> Result<&'static [Self; 2]> {
-        static PACKS: OnceLock<[Pack; 2]> = OnceLock::new();
+    pub(crate) fn all() -> Result<&'static [Self; 3]> {
+        static PACKS: OnceLock<[Pack; 3]> = OnceLock::new();
         if let Some(packs) = PACKS.get() {
             return Ok(packs);
         }
@@ -40,39 +46,81 @@ impl Pack {
                 file.text = file.text.replace(gate, "");
             }
         }
-        let packs = [Self::of("shipped", shipped)?, Self::of("careless", careless)?];
+        let detour = Self::of("detour", with_detour(shipped.clone()))?;
+        let packs = [Self::of("shipped", shipped)?, Self::of("careless", careless)?, detour];
         ensure!(packs[0].rules.hash() != packs[1].rules.hash(), "the gates that careless rules lack have other names");
         Ok(PACKS.get_or_init(|| packs))
     }
 
-    /// The one that a controller starts with.
+    /// The one that a controller starts with. A new site gets the shipped one.
     pub(crate) async fn last_active(store: &Store) -> Result<&'static Self> {
         let last = store.read().await?.pack_uses(1).await?.pop();
-        let is_last = |pack: &&Self| last.as_ref().is_none_or(|last| last.hash == pack.rules.hash());
-        Self::both()?.iter().find(is_last).context("the database names rules that nobody applied")
+        if let Some(last) = last {
+            let found = Self::all()?.iter().find(|pack| pack.rules.hash() == last.hash);
+            return found.context("the database names rules that nobody applied");
+        }
+        let ([shipped, ..], now, mut tx) = (Self::all()?, Timestamp::now(), store.write().await?);
+        let hash = shipped.rules.hash();
+        tx.put_pack(&StoredPack { hash: hash.to_owned(), files: shipped.files.clone(), stored_at: now }).await?;
+        tx.use_pack(hash, now).await?;
+        tx.commit().await?;
+        Ok(shipped)
+    }
+
+    /// The request to apply it, whatever it changes.
+    pub(crate) fn request(&self) -> ApplyRulesRequest {
+        let files = self.files.iter().map(|file| RuleFile { path: file.path.clone(), text: file.text.clone() });
+        ApplyRulesRequest { files: files.collect(), force: true, ..Default::default() }
     }
 }
 
+/// A host that gets an instance first waits for some minutes in a new state.
+fn with_detour(mut files: Vec<PackFile>) -> Vec<PackFile> {
+    let first = "\"Assigned/WaitingForNetworkSegmentToBeReady\"";
+    for file in &mut files {
+        match file.path.as_str() {
+            "ready.rhai" => {
+                file.text = file.text.replace(first, &format!("\"{DETOUR}\""));
+                file.text += &format!(
+                    "state(\"{DETOUR}\").sla(minutes(30)).go({first}).when(|h| h.state.elapsed >= minutes(4)).wait(\"Detour\");"
+                );
+            }
+            "tenants.rhai" => file.text = file.text.replace(first, &format!("{first}, \"{DETOUR}\"")),
+            _ => {}
+        }
+    }
+    files
+}
+
 impl Site {
-    /// An operator applies the other pack, and the former one again if that fails.
+    /// One of the packs that are not active, and the active one.
+    pub(crate) fn other_and_active_pack(&mut self) -> Result<[&'static Pack; 2]> {
+        let mut packs = Pack::all()?.each_ref();
+        packs.sort_by_key(|pack| pack.rules.hash() == self.controller.rules.current().hash());
+        Ok([packs[self.rng.usize(..2)], packs[2]])
+    }
+
+    /// An operator applies another pack, and the former one again if that fails.
     pub(crate) async fn swap_rules(&mut self) -> Result<()> {
         // A second operator would wait for the first.
         if !self.busy.insert("rules".to_owned()) {
             return Ok(());
         }
-        let mut packs = Pack::both()?.each_ref();
-        packs.sort_by_key(|pack| pack.rules.hash() == self.controller.rules.current().hash());
         if self.fails(30) {
             self.plan_fault(3);
         }
-        for pack in packs {
-            let files = pack.files.iter().map(|file| RuleFile { path: file.path.clone(), text: file.text.clone() });
-            let request = ApplyRulesRequest { files: files.collect(), dry_run: false, force: true };
+        for pack in self.other_and_active_pack()? {
             let (what, operators) = (format!("the {} rules", pack.name), self.controller.operators.clone());
-            match self.call(async move { operators.apply_rules(Request::new(request)).await }).await? {
+            match self.call(async move { operators.apply_rules(Request::new(pack.request())).await }).await? {
                 Err(status) => self.refused(&format!("applying {what}"), &status)?,
-                Ok(answer) => {
-                    ensure!(answer.get_ref().applied, "{what} are refused: {answer:?}");
+                Ok(answer) if !answer.get_ref().applied => {
+                    let answer = answer.into_inner();
+                    let has_cause = !answer.stranded.is_empty() || answer.refusal.starts_with("a canary");
+                    ensure!(has_cause, "{what} are refused: {answer:?}");
+                    self.say(&format!("{what} are refused"), &answer.refusal);
+                    break;
+                }
+                Ok(_) => {
                     self.say(&format!("{what} are applied"), "");
                     self.count("rule packs swapped");
                     let next = self.watch(Pack::last_active(&self.controller.store)).await?.name;

@@ -30,6 +30,9 @@ impl Site {
         if !self.controller.database.is_killed() && self.chance(5) {
             self.tidy_up_hastily().await?;
         }
+        if !self.controller.database.is_killed() && self.chance(5) {
+            self.watch_canary().await?;
+        }
         self.act().await?;
         self.end_step().await
     }
