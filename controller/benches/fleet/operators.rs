@@ -51,7 +51,10 @@ pub(crate) async fn try_rules(endpoint: &Endpoint, hosts: usize) -> Result<f64> 
     let files = controller::read_pack_dir(PACK.as_ref())?.into_iter();
     let files = files.map(|file| RuleFile { path: file.path, text: file.text }).collect();
     let (mut client, began) = (SiteClient::new(endpoint.connect().await?), Instant::now());
-    let verdict = client.apply_rules(ApplyRulesRequest { files, dry_run: true, force: false }).await?.into_inner();
+    let verdict = client
+        .apply_rules(ApplyRulesRequest { files, dry_run: true, force: false, onto: String::new() })
+        .await?
+        .into_inner();
     ensure!(verdict.hosts_evaluated as usize == hosts, "the rules were not tried on all hosts: {verdict:?}");
     Ok(began.elapsed().as_secs_f64())
 }

@@ -51,7 +51,7 @@ pub struct RulePacks {
 }
 
 /// A pack to activate.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Proposal {
     /// Its files, tests included.
     pub files: Vec<PackFile>,
@@ -59,6 +59,8 @@ pub struct Proposal {
     pub dry_run: bool,
     /// Activate it regardless of how many decisions it changes.
     pub force: bool,
+    /// Start of the hash of the pack that has to be active, unless this one is; empty for any.
+    pub onto: String,
 }
 
 /// Result of a proposal.
@@ -137,7 +139,7 @@ impl RulePacks {
                 self.rules.took();
                 Ok(Verdict { applied: true, hash: choice.active.hash().to_owned(), ..Verdict::default() })
             }
-            Ok(files) => self.apply(Proposal { files, dry_run: false, force: false }).await,
+            Ok(files) => self.apply(Proposal { files, ..Proposal::default() }).await,
             Err(why) => {
                 self.rules.refuse(why.clone());
                 Ok(Verdict { refusal: Some(why), ..Verdict::default() })
@@ -209,6 +211,15 @@ impl RulePacks {
             Ok(rules) => Arc::new(rules),
             Err(RejectedPack { why, faults }) => return refuse(Verdict { faults, ..Verdict::default() }, why),
         };
+        let active = self.rules.current();
+        if !active.hash().starts_with(&proposal.onto) && active.hash() != rules.hash() {
+            let why = format!(
+                "the pack was made from rules {:.12}, but {:.12} are active, whose changes it would undo",
+                proposal.onto,
+                active.hash()
+            );
+            return refuse(Verdict::default(), why);
+        }
         let shadow =
             shadow::shadow(&self.store, &self.settings.switches, self.rules.choice(), Arc::clone(&rules)).await?;
         let verdict = Verdict {

@@ -110,7 +110,7 @@ impl RulePacks {
         packs.resume_canary(&[]).await?;
         match offer {
             Some(Ok(files)) => {
-                packs.apply(Proposal { files, dry_run: false, force: false }).await?;
+                packs.apply(Proposal { files, ..Proposal::default() }).await?;
             }
             Some(Err(error)) => {
                 warn!(%error, "the rules that were active last stay");

@@ -82,6 +82,12 @@ impl Tx {
         .transpose()
     }
 
+    /// Hashes of all stored packs.
+    pub(crate) async fn pack_hashes(&mut self) -> Result<Vec<String>> {
+        let rows = sqlx::query("SELECT hash FROM rule_packs").fetch_all(&mut *self.inner).await;
+        rows.map_err(failed("listing rule packs"))?.iter().map(|row| Row(row).text("hash")).collect()
+    }
+
     /// Activates a stored pack, on behalf of the present call's author.
     ///
     /// # Errors

@@ -274,6 +274,10 @@ impl Site for SiteService {
         self.rule_packs().await.map(Response::new)
     }
 
+    async fn get_rule_pack(&self, request: Request<site::GetRulePackRequest>) -> SiteResult<site::RulePackFiles> {
+        self.rule_pack(&request.get_ref().hash).await.map(Response::new)
+    }
+
     async fn list_facts(&self, _: Request<site::ListFactsRequest>) -> SiteResult<site::ListFactsResponse> {
         Ok(Response::new(rule_packs::facts()))
     }

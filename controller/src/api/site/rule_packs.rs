@@ -1,10 +1,14 @@
-//! Applies, rolls back and lists rule packs, and lists the facts.
+//! Applies, rolls back, lists and shows rule packs, and lists the facts.
 
 use proto::site;
 use rules::fact_dictionary;
 use tonic::Status;
 
-use super::{SiteService, answer::from_store, canary};
+use super::{
+    SiteService,
+    answer::{from_store, invalid},
+    canary,
+};
 use crate::{
     rule_packs::{CanaryProgress, Changed, Proposal, Verdict},
     store::PackFile,
@@ -46,6 +50,22 @@ impl SiteService {
         Ok(site::ListRulePacksResponse { packs: uses.into_iter().enumerate().map(view).collect(), canaries })
     }
 
+    pub(super) async fn rule_pack(&self, start: &str) -> Result<site::RulePackFiles, Status> {
+        let mut hashes = match start {
+            "" => vec![self.packs.rules().current().hash().to_owned()],
+            _ => self.store.read().await.map_err(from_store)?.pack_hashes().await.map_err(from_store)?,
+        };
+        hashes.retain(|hash| hash.starts_with(start));
+        let hash =
+            hashes.pop().ok_or_else(|| Status::not_found(format!("no pack of the site has the hash {start:.80}")))?;
+        if !hashes.is_empty() {
+            return Err(invalid("hash", format!("several packs have a hash that starts with {start}")));
+        }
+        let files = self.packs.files_of(&hash).await.map_err(from_store)?;
+        let files = files.into_iter().map(|file| site::RuleFile { path: file.path, text: file.text }).collect();
+        Ok(site::RulePackFiles { hash, files })
+    }
+
     pub(super) async fn apply(&self, request: site::ApplyRulesRequest) -> Result<site::ApplyRulesResponse, Status> {
         let proposal = proposal(request)?;
         Ok(answer(self.packs.apply(proposal).await.map_err(from_store)?))
@@ -56,7 +76,7 @@ impl SiteService {
         request: site::RollbackRulesRequest,
     ) -> Result<site::ApplyRulesResponse, Status> {
         let files = self.packs.files_of(&request.hash).await.map_err(from_store)?;
-        let proposal = Proposal { files, dry_run: request.dry_run, force: request.force };
+        let proposal = Proposal { files, dry_run: request.dry_run, force: request.force, onto: String::new() };
         Ok(answer(self.packs.apply(proposal).await.map_err(from_store)?))
     }
 }
@@ -68,7 +88,7 @@ pub(super) fn proposal(request: site::ApplyRulesRequest) -> Result<Proposal, Sta
         return Err(Status::invalid_argument(limit));
     }
     let files = request.files.into_iter().map(|file| PackFile { path: file.path, text: file.text }).collect();
-    Ok(Proposal { files, dry_run: request.dry_run, force: request.force })
+    Ok(Proposal { files, dry_run: request.dry_run, force: request.force, onto: request.onto })
 }
 
 pub(super) fn answer(verdict: Verdict) -> site::ApplyRulesResponse {

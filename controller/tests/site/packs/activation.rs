@@ -106,7 +106,7 @@ async fn rules_are_activated_to_the_end_if_the_client_hangs_up(database: &Databa
     let dir = testbed::test_dir();
     another_pack(&dir.path().join("other"));
     let files: Vec<PackFile> = controller::read_pack_dir(&dir.path().join("other")).unwrap();
-    let apply = packs.apply(Proposal { files, dry_run: false, force: true });
+    let apply = packs.apply(Proposal { files, dry_run: false, force: true, onto: String::new() });
     drop_once(apply, || packs.rules().current().hash() != before).await;
     let mut marked = Vec::new();
     while marked.len() < 2 {
@@ -142,7 +142,12 @@ async fn going_back_after_a_lost_answer_outlasts_a_restart(database: &Database) 
     let (dir, store) = (testbed::test_dir(), Store::open(&database.url).await.unwrap());
     let packs = RulePacks::open(store.clone(), DirtyHosts::default(), settings(shipped_pack())).await.unwrap();
     let shipped = active_hash(&store).await;
-    let of = |dir: &Path| Proposal { files: controller::read_pack_dir(dir).unwrap(), dry_run: false, force: true };
+    let of = |dir: &Path| Proposal {
+        files: controller::read_pack_dir(dir).unwrap(),
+        dry_run: false,
+        force: true,
+        onto: String::new(),
+    };
     another_pack(&dir.path().join("other"));
     lose_answer(&store, 1);
     packs.apply(of(&dir.path().join("other"))).await.unwrap_err();

@@ -56,7 +56,7 @@ impl OperatedSite {
     async fn apply(&self, rules: &str, test: &str) -> ApplyRulesResponse {
         let file = |path: &str, text: &str| RuleFile { path: path.to_owned(), text: text.to_owned() };
         let files = vec![file("a.rhai", rules), file("tests/t.yaml", test)];
-        let request = ApplyRulesRequest { files, dry_run: false, force: false };
+        let request = ApplyRulesRequest { files, dry_run: false, force: false, onto: String::new() };
         self.client.clone().apply_rules(request).await.unwrap().into_inner()
     }
 

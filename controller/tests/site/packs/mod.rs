@@ -3,3 +3,4 @@
 mod activation;
 mod bounds;
 mod canary;
+mod pulled;

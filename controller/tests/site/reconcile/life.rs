@@ -108,7 +108,7 @@ async fn do_not_wait_for_dpus(site: &ManagedSite) {
     let hasty = file.text.replace("    .pass(\"managed_host_config_synced\")\n", "");
     assert_ne!(file.text, hasty);
     file.text = hasty;
-    let request = ApplyRulesRequest { files, dry_run: false, force: true };
+    let request = ApplyRulesRequest { files, dry_run: false, force: true, onto: String::new() };
     let applied = site.operators.apply_rules(Request::new(request)).await.unwrap().into_inner();
     assert!(applied.applied, "{applied:?}");
 }

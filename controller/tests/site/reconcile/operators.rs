@@ -138,7 +138,7 @@ async fn a_forgotten_dpus_addresses_are_free_by_an_operator_alone() {
 async fn rules_are_tried_before_they_are_active_and_refused_whole() {
     let site = ManagedSite::start(2, "Ready").await;
     let apply = async |files: Vec<site::RuleFile>, dry_run, force| {
-        let request = site::ApplyRulesRequest { files, dry_run, force };
+        let request = site::ApplyRulesRequest { files, dry_run, force, onto: String::new() };
         site.operators.apply_rules(Request::new(request)).await.unwrap().into_inner()
     };
     let packs = async || {

@@ -6,7 +6,7 @@ use proto::site::{
     ApplyRulesRequest, ApplyRulesResponse, ListRulePacksRequest, ListRulePacksResponse, RollbackRulesRequest, RuleFile,
 };
 
-use super::{Pack, canary};
+use super::{Pack, canary, stored};
 use crate::{
     connect::Controller,
     failure::Failure,
@@ -17,6 +17,9 @@ use crate::{
 pub(crate) struct Apply {
     #[command(flatten)]
     pack: Pack,
+    /// Refuses unless this pack is active [default for a directory of `sitectl rules pull`: the one that was pulled]
+    #[arg(long, value_name = "HASH")]
+    onto: Option<String>,
     #[command(flatten)]
     how: How,
     #[command(flatten)]
@@ -52,21 +55,29 @@ impl Apply {
         let force = self.how.force;
         // Errors are formatted here, with colours if possible. The pack is still submitted, so that the site knows that
         // its rules are stale.
-        if let Err(faults) = self.pack.load() {
-            let failure = controller.failure();
-            let request = ApplyRulesRequest { files, dry_run: self.how.dry_run, force };
-            controller.site.apply_rules(request).await.map_err(failure)?;
-            return Err(faults);
-        }
+        let rules = match self.pack.load() {
+            Ok(rules) => rules,
+            Err(faults) => {
+                let failure = controller.failure();
+                let request = ApplyRulesRequest { files, dry_run: self.how.dry_run, force, onto: String::new() };
+                controller.site.apply_rules(request).await.map_err(failure)?;
+                return Err(faults);
+            }
+        };
+        let onto = stored::base(&mut controller, &self.pack.dir, rules.hash(), self.onto).await?;
         self.how
             .run(format, async |dry_run| {
                 let failure = controller.failure();
-                let request = ApplyRulesRequest { files: files.clone(), dry_run, force };
+                let request = ApplyRulesRequest { files: files.clone(), dry_run, force, onto: onto.clone() };
                 let answer = match self.canary.request(&request) {
                     Some(request) => controller.site.start_canary(request).await,
                     None => controller.site.apply_rules(request).await,
                 };
-                Ok(answer.map_err(failure)?.into_inner())
+                let answer = answer.map_err(failure)?.into_inner();
+                if answer.applied {
+                    stored::note_accepted(&self.pack.dir, &onto, &answer.hash, !answer.canary_hosts.is_empty())?;
+                }
+                Ok(answer)
             })
             .await
     }

@@ -27,11 +27,16 @@ impl Diff {
                 .map_err(|faults| Failure::Refused(format!("{} has faults\n\n{}", dir.display(), faults.join("\n\n"))))
         };
         let (old, new) = (load(&self.old)?, load(&self.new)?);
-        format.answer(&diff(&old, &new), |changes| match changes.as_slice() {
-            [] if old.hash() == new.hash() => "the packs are the same".to_owned(),
-            [] => "the packs decide the same: only comments or layout differ".to_owned(),
-            changes => changes.iter().map(line).collect::<Vec<_>>().join("\n"),
-        })
+        format.answer(&diff(&old, &new), |changes| text(&old, &new, changes))
+    }
+}
+
+/// The `changes` between two packs, for people.
+pub(super) fn text(old: &RuleSet, new: &RuleSet, changes: &[Change]) -> String {
+    match changes {
+        [] if old.hash() == new.hash() => "the packs are the same".to_owned(),
+        [] => "the packs decide the same: only comments or layout differ".to_owned(),
+        changes => changes.iter().map(line).collect::<Vec<_>>().join("\n"),
     }
 }
 

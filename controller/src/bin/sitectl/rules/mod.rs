@@ -7,6 +7,7 @@ mod compare;
 mod explain;
 mod fmt;
 mod graph;
+mod stored;
 
 use std::path::{Path, PathBuf};
 
@@ -43,6 +44,10 @@ pub(crate) enum RulesCommand {
     Replay(compare::Replay),
     /// Formats the files of a pack
     Fmt(fmt::Fmt),
+    /// The files of the active pack or an earlier one, or a place in one of them
+    Show(stored::Show),
+    /// Writes the active pack to a directory, to be changed and applied
+    Pull(stored::Pull),
     /// Evaluates a pack for all hosts and activates it
     Apply(activate::Apply),
     /// Activates an earlier pack again
@@ -94,6 +99,8 @@ pub(crate) async fn run(command: RulesCommand, controller: &ControllerArgs, form
         RulesCommand::Diff(diff) => diff.run(format),
         RulesCommand::Replay(replay) => replay.run(format),
         RulesCommand::Fmt(fmt) => fmt.run(format),
+        RulesCommand::Show(show) => show.run(controller.connect().await?, format).await,
+        RulesCommand::Pull(pull) => pull.run(controller.connect().await?, format).await,
         RulesCommand::Apply(apply) => apply.run(controller.connect().await?, format).await,
         RulesCommand::Rollback(rollback) => rollback.run(controller.connect().await?, format).await,
         RulesCommand::Canary { command } => canary::run(command, controller.connect().await?, format).await,

@@ -1,0 +1,47 @@
+//! Two operators who pull the rules, change them and apply them: neither undoes the other's change unawares.
+
+use std::{fs, process::Command};
+
+use proto::site::{ApplyRulesRequest, RuleFile};
+
+use crate::support::{change_pack, config, copy_pack, start};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_update_is_refused_with_what_would_be_lost() {
+    let dir = tempfile::tempdir().unwrap();
+    let at = |name: &str| dir.path().join(name);
+    copy_pack(&at("first"));
+    let daemon = start(dir.path(), controller::Config { rules: Some(at("first")), ..config(dir.path(), "") }).await;
+    let sitectl = async |line: &str, code: i32, words: &str| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
+        command.current_dir(dir.path()).env("SITECTL_CONTROLLER", daemon.url()).arg("rules").args(line.split(' '));
+        let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(output.status.code() == Some(code) && text.contains(words), "{line}: {text}");
+        text
+    };
+    sitectl("pull ada", 0, "are in ada").await;
+    sitectl("pull bob", 0, "are in bob").await;
+    sitectl("pull bob", 2, "bob is not empty").await;
+    let first = fs::read_to_string(at("bob/.pulled")).unwrap().trim().to_owned();
+
+    change_pack(&at("ada"));
+    sitectl("apply ada --yes --force --canary --selector name --for 1h", 0, "canary: ").await;
+    sitectl("canary promote", 0, "promoted").await;
+    fs::write(at("ada/more.rhai"), "// Ada's second change.").unwrap();
+    sitectl("apply ada --reason second", 0, "active: ").await;
+    sitectl("history", 0, "second").await;
+    sitectl("show more.rhai:1", 0, ">    1  // Ada's second change.").await;
+    sitectl(&format!("show {first:.8} more.rhai"), 3, "have no file `more.rhai`").await;
+
+    fs::write(at("bob/more.rhai"), "// Bob's change.").unwrap();
+    let refusal = sitectl("apply bob --yes --force", 1, "Nobody wants it").await;
+    let files = controller::read_pack_dir(&at("bob")).unwrap();
+    let files = files.into_iter().map(|file| RuleFile { path: file.path, text: file.text }).collect();
+    let request = ApplyRulesRequest { files, force: true, onto: first, ..Default::default() };
+    let answer = daemon.operators().await.apply_rules(request).await.unwrap().into_inner();
+    assert!(answer.refusal.ends_with("are active, whose changes it would undo"), "{answer:?}");
+    let active = refusal.split_whitespace().next_back().unwrap();
+    sitectl(&format!("apply bob --yes --force --onto {active}"), 0, "active: ").await;
+    daemon.stop().await;
+}
