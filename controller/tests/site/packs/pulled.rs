@@ -8,7 +8,7 @@ use crate::support::{change_pack, config, copy_pack, start};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_update_is_refused_with_what_would_be_lost() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let at = |name: &str| dir.path().join(name);
     copy_pack(&at("first"));
     let daemon = start(dir.path(), controller::Config { rules: Some(at("first")), ..config(dir.path(), "") }).await;
@@ -28,6 +28,10 @@ async fn a_lost_update_is_refused_with_what_would_be_lost() {
     change_pack(&at("ada"));
     sitectl("apply ada --yes --force --canary --selector name --for 1h", 0, "canary: ").await;
     sitectl("canary promote", 0, "promoted").await;
+    let promoted = fs::read_to_string(at("ada/.pulled")).unwrap().lines().nth(1).unwrap().to_owned();
+    sitectl(&format!("rollback {first} --yes --force"), 0, "active: ").await;
+    sitectl("apply ada --yes --force", 1, "whose changes would be lost").await;
+    sitectl(&format!("rollback {promoted} --yes --force"), 0, "active: ").await;
     fs::write(at("ada/more.rhai"), "// Ada's second change.").unwrap();
     sitectl("apply ada --reason second", 0, "active: ").await;
     sitectl("history", 0, "second").await;

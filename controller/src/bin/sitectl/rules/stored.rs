@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use proto::site::{GetRulePackRequest, RuleFile, RulePackFiles};
+use proto::site::{GetRulePackRequest, ListRulePacksRequest, RuleFile, RulePackFiles};
 
 use super::compare;
 use crate::{
@@ -122,7 +122,15 @@ pub(super) async fn base(
     hash: &str,
     onto: Option<String>,
 ) -> Result<String, Failure> {
-    let bases = onto.map_or_else(|| origins(dir), |onto| Ok(vec![onto]))?;
+    let mut bases = onto.map_or_else(|| origins(dir), |onto| Ok(vec![onto]))?;
+    if let [_, tried] = &bases[..] {
+        let failure = controller.failure();
+        let history = controller.site.list_rule_packs(ListRulePacksRequest {}).await.map_err(failure)?.into_inner();
+        // If the pack from before a promoted canary is active, somebody has rolled it back.
+        if history.canaries.iter().find(|canary| canary.hash == *tried).is_some_and(|last| last.status == "promoted") {
+            bases.remove(0);
+        }
+    }
     let Some(first) = bases.first() else { return Ok(String::new()) };
     let active = fetch(controller, "").await?;
     if active.hash == hash || bases.iter().any(|base| active.hash.starts_with(base)) {
