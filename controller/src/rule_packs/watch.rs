@@ -22,14 +22,16 @@ use crate::{
 pub(super) struct Canary {
     pub(super) rules: Arc<RuleSet>,
     pub(super) stored: StoredCanary,
-    /// When its time is up.
-    due: Instant,
-    last_look: Mutex<LastLook>,
+    seen: Mutex<Observed>,
 }
 
-/// What the last look found.
-#[derive(Debug, Default)]
-struct LastLook {
+/// What the looks so far have found.
+#[derive(Debug)]
+struct Observed {
+    /// When its time is up.
+    due: Instant,
+    /// Hosts that have failed since the start, with the cause. One that has recovered may fail again.
+    failed: BTreeMap<MachineId, String>,
     /// Since when each host has been in trouble at every look.
     troubled: BTreeMap<MachineId, Instant>,
     obstacle: String,
@@ -69,19 +71,20 @@ impl Canary {
     pub(super) fn new(rules: Arc<RuleSet>, stored: StoredCanary) -> Self {
         let left = stored.started_at.after(stored.plan.duration).since(Timestamp::now());
         let due = types::steady_now() + left.max(stored.plan.patience).min(stored.plan.duration);
-        Self { rules, stored, due, last_look: Mutex::default() }
+        let seen = Observed { due, failed: BTreeMap::new(), troubled: BTreeMap::new(), obstacle: String::new() };
+        Self { rules, stored, seen: Mutex::new(seen) }
     }
 
     pub(super) fn is_running(&self) -> bool {
         self.stored.end.is_none()
     }
 
-    fn last_look(&self) -> MutexGuard<'_, LastLook> {
-        self.last_look.lock().unwrap_or_else(PoisonError::into_inner)
+    fn seen(&self) -> MutexGuard<'_, Observed> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn host(&self, record: &HostRecord, trouble: Option<String>) -> CanaryHost {
-        let since = self.last_look().troubled.get(&record.host.id).copied().filter(|_| trouble.is_some());
+        let since = self.seen().troubled.get(&record.host.id).copied().filter(|_| trouble.is_some());
         CanaryHost {
             id: record.host.id.clone(),
             name: record.host.name.clone(),
@@ -99,7 +102,10 @@ impl Canary {
     /// What is wrong with a host that the pack may be the cause of.
     fn trouble(&self, record: &HostRecord, snapshot: &Snapshot, active: &RuleSet) -> Option<String> {
         if let Some(failure) = record.life.failure.as_ref().filter(|failure| failure.at >= self.stored.started_at) {
-            return Some(format!("has failed: {}", failure.cause));
+            self.seen().failed.insert(record.host.id.clone(), failure.cause.clone());
+        }
+        if let Some(cause) = self.seen().failed.get(&record.host.id) {
+            return Some(format!("has failed: {cause}"));
         }
         let is_excused = self.stored.excused.contains(&record.host.id) && !self.has_moved(record);
         own_trouble(record, snapshot, &self.rules).filter(|_| !is_excused).or_else(|| {
@@ -117,10 +123,10 @@ impl Canary {
 
     /// Notes which hosts are in trouble. Returns how the canary has to end now, and why.
     fn judge(&self, hosts: &[CanaryHost]) -> Option<(CanaryOutcome, String)> {
-        let (plan, now, mut seen) = (&self.stored.plan, types::steady_now(), self.last_look());
+        let (plan, now, mut seen) = (&self.stored.plan, types::steady_now(), self.seen());
         let troubled: Vec<_> = hosts.iter().filter(|host| host.trouble.is_some()).collect();
         let since = |host: &&CanaryHost| (host.id.clone(), seen.troubled.get(&host.id).copied().unwrap_or(now));
-        *seen = LastLook { troubled: troubled.iter().map(since).collect(), obstacle: String::new() };
+        (seen.troubled, seen.obstacle) = (troubled.iter().map(since).collect(), String::new());
         let (all, percent) = (hosts.len(), plan.tolerated_percent);
         let are_too_many = |count: usize| count * 100 > percent as usize * all;
         let lasting: Vec<_> = troubled.iter().filter(|host| host.troubled_for >= plan.patience).collect();
@@ -129,10 +135,12 @@ impl Canary {
             let why = format!("{count} of {all} hosts in trouble, more than {percent} %; {name} {trouble}");
             return Some((CanaryOutcome::Reverted, why));
         }
-        if hosts.is_empty() {
-            return Some((CanaryOutcome::Reverted, "all its hosts were deleted".to_owned()));
+        // The pack may have done that itself.
+        let (chosen, deleted) = (self.stored.hosts.len(), self.stored.hosts.len() - all);
+        if hosts.is_empty() || deleted * 100 > percent as usize * chosen {
+            return Some((CanaryOutcome::Reverted, format!("{deleted} of {chosen} hosts were deleted")));
         }
-        if now < self.due {
+        if now < seen.due {
             return None;
         }
         if are_too_many(troubled.len()) {
@@ -179,7 +187,7 @@ impl RulePacks {
             // This can last, and writers would wait for each check in the transaction.
             let stranded = stranded_by(&*self.store.cached().await?, &canary.rules);
             if !stranded.is_empty() {
-                canary.last_look().obstacle = CanaryError::Stranded(stranded).to_string();
+                canary.seen().obstacle = CanaryError::Stranded(stranded).to_string();
                 return Ok(());
             }
         } else {
@@ -193,6 +201,16 @@ impl RulePacks {
         }
     }
 
+    /// Hosts could not move for this time, which says nothing about the rules: the canary lasts that much longer, and the
+    /// times of trouble begin again.
+    pub fn extend_canary(&self, lost: Duration) {
+        if let Some(canary) = &self.rules.choice().canary {
+            let mut seen = canary.seen();
+            seen.due += lost;
+            seen.troubled.clear();
+        }
+    }
+
     /// The running canary, or else the last one.
     pub(crate) async fn canary_progress(&self) -> Result<Option<CanaryProgress>, StoreError> {
         let choice = self.rules.choice();
@@ -202,8 +220,8 @@ impl RulePacks {
         let mut progress = CanaryProgress::of(canary.stored.clone());
         if canary.is_running() {
             progress.hosts = self.hosts_of(canary, &choice.active).await?;
-            progress.time_left = canary.due.saturating_duration_since(types::steady_now());
-            progress.obstacle.clone_from(&canary.last_look().obstacle);
+            progress.time_left = canary.seen().due.saturating_duration_since(types::steady_now());
+            progress.obstacle.clone_from(&canary.seen().obstacle);
         } else {
             progress.hosts = self.hosts_left(&choice).await?;
         }

@@ -168,7 +168,7 @@ fn start_upkeep(
         tasks.start("tls", |heartbeat| tls_reload::run(tls, heartbeat));
     }
     tasks.start("rules", |heartbeat| rules_reload::run(Arc::clone(&site.packs), heartbeat));
-    tasks.start("canary", |heartbeat| canary::run(Arc::clone(&site.packs), site.store.lead().clone(), heartbeat));
+    tasks.start("canary", |heartbeat| canary::run(Arc::clone(&site.packs), site.store.clone(), heartbeat));
     if config.firmware.catalogue.is_some() {
         let (configured, updates) = (config.firmware.clone(), reconciler.firmware());
         tasks.start("firmware", |heartbeat| firmware_reload::run(configured, updates, heartbeat));

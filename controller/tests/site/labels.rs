@@ -98,7 +98,7 @@ fn a_wrong_label_in_the_site_file_is_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_read_name_labels_and_tenant() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let pack = dir.path().join("pack");
     copy_pack(&pack);
     let rule = format!(

@@ -134,7 +134,7 @@ async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn needs_postgres_a_standby_goes_on_with_a_canary() {
     let Some(database) = Database::postgres().await else { return };
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let (mut active, standby) = both(dir.path(), &database).await;
     let pack = dir.path().join("pack");
     copy_pack(&pack);

@@ -1,25 +1,35 @@
 //! Task `canary`: watches the hosts that try new rules, and promotes or reverts these.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use tracing::warn;
 
 use super::super::ServeError;
-use crate::{RulePacks, metrics::Heartbeat, store::Lead};
+use crate::{RulePacks, metrics::Heartbeat, store::Store};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 
+/// A longer time without a look was an outage, or this process was paused.
+const LONGEST_GAP: Duration = Duration::from_secs(10);
+
 /// Looks again and again. A failure is only logged: the canary goes on, and the next look tries again.
-pub(in crate::serve) async fn run(packs: Arc<RulePacks>, lead: Lead, heartbeat: Heartbeat) -> Result<(), ServeError> {
+pub(in crate::serve) async fn run(packs: Arc<RulePacks>, store: Store, heartbeat: Heartbeat) -> Result<(), ServeError> {
+    let mut looked = Instant::now();
     loop {
         tokio::time::sleep(INTERVAL).await;
-        // Hosts are not moved meanwhile, which says nothing about the rules.
-        if !lead.is_held() {
+        if !store.lead().is_held() || !store.writing().works() {
             continue;
+        }
+        if looked.elapsed() > LONGEST_GAP {
+            packs.extend_canary(looked.elapsed());
         }
         match packs.watch_canary().await {
             Ok(()) => heartbeat.beat(),
             Err(error) => warn!(%error, "the canary could not be watched or ended"),
         }
+        looked = Instant::now();
     }
 }

@@ -24,7 +24,7 @@ state("Detour").no_sla().go("Ready").when(|h| "go=on" in h.host.labels).wait("On
 
 /// Rules that differ in a reason, and have one more file.
 fn files(more: &str) -> Vec<site::RuleFile> {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = testbed::test_dir();
     let pack = dir.path().join("pack");
     copy_pack(&pack);
     change_pack(&pack);
@@ -147,6 +147,32 @@ async fn lasting_trouble_reverts_it() {
 }
 
 #[tokio::test]
+async fn a_host_that_has_recovered_has_still_failed() {
+    let site = two_hosts().await;
+    site.create_instance(1, &site.create_vpc().await).await;
+    let fails =
+        r#"any_state("more").within(["Ready"]).go("Failed").when(|h| h.instance.present).cause("BootStorageFailed");"#;
+    start(&site, plan(fails, 600)).await.unwrap();
+    site.evaluate(settings()).await;
+    site.packs.watch_canary().await.unwrap();
+    site.put_in_state(&host(1), "Assigned/Ready").await;
+    assert_eq!(site.record(1).await.life.failure, None);
+    let reason = "1 of 1 hosts in trouble, more than 0 %; host-1 has failed: BootStorageFailed";
+    assert_eq!(watch(&site).await.end_reason, reason);
+}
+
+#[tokio::test]
+async fn deleted_hosts_revert_it_and_an_outage_extends_it() {
+    let site = two_hosts().await;
+    start(&site, site::StartCanaryRequest { selector: "name".into(), ..plan("", 1) }).await.unwrap();
+    site.packs.extend_canary(Duration::from_secs(600));
+    assert_eq!(watch(&site).await.status, "running");
+    site.forget_host(2).await;
+    let ended = watch(&site).await;
+    assert_eq!((&*ended.status, &*ended.end_reason), ("reverted", "1 of 2 hosts were deleted"));
+}
+
+#[tokio::test]
 async fn a_step_that_is_held_up_is_trouble() {
     let site = two_hosts().await;
     let held = r#"any_state("more").within(["Ready"]).wait("Held").when(|h| h.requests.host_reprovision);"#;
@@ -245,7 +271,7 @@ async fn no_other_pack_is_taken_while_it_runs() {
 
 #[tokio::test]
 async fn a_start_does_not_activate_a_directory_that_was_tried() {
-    let (site, dir) = (two_hosts().await, tempfile::tempdir().unwrap());
+    let (site, dir) = (two_hosts().await, testbed::test_dir());
     for file in files("") {
         fs::write(dir.path().join(file.path), file.text).unwrap();
     }
