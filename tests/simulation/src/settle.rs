@@ -41,7 +41,8 @@ impl Site {
             self.read_truth().await?;
             self.attend(at).await?;
         }
-        Ok(())
+        // The last host may have been added again, and its DPUs can ask next.
+        self.read_truth().await
     }
 
     /// What is not in order yet.
