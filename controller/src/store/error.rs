@@ -146,7 +146,7 @@ pub(super) fn failed(doing: &'static str) -> impl Fn(sqlx::Error) -> StoreError 
 }
 
 /// Whether a write failed because another row has the same unique value.
-pub(super) fn is_taken(error: &sqlx::Error) -> bool {
+fn is_taken(error: &sqlx::Error) -> bool {
     error.as_database_error().is_some_and(sqlx::error::DatabaseError::is_unique_violation)
 }
 

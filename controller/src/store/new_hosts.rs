@@ -7,9 +7,9 @@ use sqlx::AssertSqlSafe;
 use uuid::Uuid;
 
 use super::{
-    NewDpu, NewHost, Result, StoreError, Tx,
+    NewDpu, NewHost, Result, Tx,
     dpus::number_of,
-    error::{failed, is_taken},
+    error::{failed, taken_or_failed},
     many::{CHUNK, rows},
     row::{Row, micros, to_json},
 };
@@ -36,7 +36,7 @@ impl Tx {
     /// [`Tx::add_host`] for hosts that are new, with their DPUs: neither known nor forgotten.
     ///
     /// # Errors
-    /// [`StoreError::Taken`] if one of them is known, or has the name of another.
+    /// [`super::StoreError::Taken`] if one of them is known, or has the name of another.
     pub(crate) async fn add_new_hosts(&mut self, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
         let version = ConfigVersion::first(now.micros()).to_string();
         for some in hosts.chunks(CHUNK) {
@@ -54,7 +54,7 @@ impl Tx {
                 query = query.bind(1_i64).bind("{}").bind("{}").bind("{}").bind("{}");
                 query = query.bind(&host.instance_type).bind(&host.rack).bind(host.labels.as_str());
             }
-            query.execute(&mut *self.inner).await.map_err(|error| refused("host", error))?;
+            query.execute(&mut *self.inner).await.map_err(taken_or_failed("host", "one of those to add", DOING))?;
         }
         let dpus: Vec<(&NewHost, usize, &NewDpu)> = hosts
             .iter()
@@ -70,12 +70,8 @@ impl Tx {
                 query = query.bind(dpu.id.as_str()).bind(host.id.as_str()).bind(number_of(*place)).bind(&dpu.name);
                 query = query.bind(bmc).bind(&dpu.oob_mac).bind(Uuid::new_v4().to_string());
             }
-            query.execute(&mut *self.inner).await.map_err(|error| refused("DPU", error))?;
+            query.execute(&mut *self.inner).await.map_err(taken_or_failed("DPU", "one of those to add", DOING))?;
         }
         Ok(())
     }
-}
-
-fn refused(what: &'static str, error: sqlx::Error) -> StoreError {
-    if is_taken(&error) { StoreError::taken(what, "one of those to add") } else { failed(DOING)(error) }
 }

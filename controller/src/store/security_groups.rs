@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Result, StoreError, Tx,
-    error::{failed, is_taken},
+    error::{failed, taken_or_failed},
     row::{Row, micros, to_json},
 };
 use crate::Timestamp;
@@ -107,13 +107,7 @@ impl Tx {
         .bind(micros(group.created_at))
         .execute(self.changing_group(&group.name))
         .await
-        .map_err(|error| {
-            if is_taken(&error) {
-                StoreError::taken("security group", &group.name)
-            } else {
-                failed("adding a security group")(error)
-            }
-        })?;
+        .map_err(taken_or_failed("security group", &group.name, "adding a security group"))?;
         Ok(())
     }
 

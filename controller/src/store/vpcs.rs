@@ -13,7 +13,7 @@ use sqlx::{AssertSqlSafe, any::AnyRow};
 use super::{
     NumberPool, Result, StoreError, Tx,
     batch::BatchStatement,
-    error::{failed, is_taken, taken_or_failed},
+    error::{failed, taken_or_failed},
     many::{CHUNK, places},
     row::{Row, micros},
 };
@@ -275,13 +275,7 @@ impl Tx {
                 .bind(peer.to_string())
                 .execute(self.changing_vpc(vpc))
                 .await
-                .map_err(|error| {
-                    if is_taken(&error) {
-                        StoreError::taken("VPC peering", format_args!("{one} and {other}"))
-                    } else {
-                        failed("peering VPCs")(error)
-                    }
-                })?;
+                .map_err(taken_or_failed("VPC peering", format!("{one} and {other}"), "peering VPCs"))?;
         }
         Ok(())
     }
