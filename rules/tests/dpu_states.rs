@@ -2,12 +2,11 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers are called by tests alone")]
 
-mod small;
-
 use std::collections::BTreeMap;
 
 use rules::{Decision, FailureChange, RuleSet, Snapshot};
-use small::{host, load, outcome};
+
+use crate::small::{host, load, outcome};
 
 const DPU_STATES: &str = r#"
 initial("Init/Off");

@@ -2,10 +2,9 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers are called by tests alone")]
 
-mod small;
-
 use rules::{HealthAlert, HealthReport};
-use small::{host, load, outcome};
+
+use crate::small::{host, load, outcome};
 use types::Timestamp;
 
 const REPORTS: &str = r#"

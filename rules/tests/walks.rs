@@ -5,7 +5,6 @@
 //! here what they do at a willing BMC: power goes on and off, requests are cleared, reports are stored.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
 
-#[path = "walks/world.rs"]
 mod world;
 
 use std::{

@@ -1,9 +1,8 @@
 //! Maintenance windows: the site's time of day, and the timer that wakes a host at a window's edge.
 
-mod small;
-
 use rules::{Decision, Site};
-use small::{host, load, outcome};
+
+use crate::small::{host, load, outcome};
 
 const HOUR: u64 = 3_600;
 /// Saturday, 2026-03-28 00:00 UTC. A day later, at 01:00 UTC, Europe's clocks are put forward.

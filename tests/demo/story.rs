@@ -9,7 +9,7 @@ use testbed::{DpuPlan, HostPlan, HostSide, Scenario, Services, Site, is_acknowle
 
 use crate::timeline::Timeline;
 
-/// Time limit for each expected result, in seconds.
+/// Time limit without progress, in seconds.
 const TIMEOUT: u64 = 60;
 const PREFIXES: [&str; 2] = ["10.20.0.0/24", "10.20.1.0/24"];
 
@@ -35,20 +35,19 @@ async fn site_comes_up(site: &mut Site, timeline: &mut Timeline) -> Result<()> {
     site.start_agents()?;
     let all = site.plan.dpus().count();
     timeline.say(format_args!("{all} dpu-agents start, each on its own simulated DPU"));
-    let mut told = None;
-    until("all DPUs to report the admin network", TIMEOUT as f64, async || {
-        let mut ready = 0;
-        for host in site.plan.hosts.clone() {
-            ready += site.dpu_status(&host).await?.iter().filter(|dpu| is_current(dpu)).count();
-        }
-        if told != Some(ready) {
-            timeline
-                .say(format_args!("{ready} of {all} DPUs report the configuration they should run, and are healthy"));
-            told = Some(ready);
-        }
-        Ok((ready == all).then_some(()))
-    })
-    .await?;
+    let mut most = None;
+    while most != Some(all) {
+        let more = until("more DPUs to report the admin network", TIMEOUT as f64, async || {
+            let mut ready = 0;
+            for host in &site.plan.hosts {
+                ready += site.dpu_status(host).await?.iter().filter(|dpu| is_current(dpu)).count();
+            }
+            Ok((Some(ready) > most).then_some(ready))
+        });
+        let ready = more.await?;
+        timeline.say(format_args!("{ready} of {all} DPUs report the configuration they should run, and are healthy"));
+        most = Some(ready);
+    }
     timeline.sitectl(site, &["host", "list"]).await?;
     timeline.proves("a site from nothing", format!("{all} DPUs run the admin network and say so"));
     Ok(())
@@ -89,7 +88,7 @@ async fn instance_becomes_ready(site: &Site, timeline: &mut Timeline, host: &Hos
     timeline.follow(site, host, TIMEOUT, async |seen| Ok(seen.state == "Assigned/Ready")).await?;
     let dpus = site.dpu_status(host).await?;
     ensure!(dpus.iter().all(is_current), "{} is Ready although its DPUs are not: {dpus:?}", host.name);
-    until("the tenant to see it", 5.0, async || {
+    until("the tenant to see it", TIMEOUT as f64, async || {
         Ok((site.tenant_state(&instance).await? == TenantState::Ready).then_some(()))
     })
     .await?;

@@ -84,7 +84,8 @@ impl Timeline {
         Ok(())
     }
 
-    /// Prints a host's state and what it waits for whenever they change, until `done` returns true.
+    /// Prints a host's state and what it waits for whenever they change, until `done` returns true. Fails after
+    /// `secs` in which the host has not moved.
     pub(crate) async fn follow(
         &self,
         site: &Site,
@@ -92,13 +93,17 @@ impl Timeline {
         secs: u64,
         mut done: impl AsyncFnMut(&Explanation) -> Result<bool>,
     ) -> Result<()> {
-        let deadline = Instant::now() + Duration::from_secs(secs);
+        let mut moved = Instant::now();
         let mut version = site.host_detail(host).await?.state_version;
         let mut told = String::new();
         loop {
             let seen = site.explain(host).await?;
+            let before = version.clone();
             let state;
             (version, state) = self.tell_transitions(site, host, &version).await?;
+            if version != before {
+                moved = Instant::now();
+            }
             let why = match seen.outcome.as_str() {
                 "wait" => format!("{} waits in {}: {}", host.name, seen.state, seen.reason),
                 "error" => format!("{} stays in {}: {}", host.name, seen.state, seen.reason),
@@ -112,8 +117,8 @@ impl Timeline {
             if done(&seen).await? {
                 return Ok(());
             }
-            if Instant::now() > deadline {
-                bail!("after {secs} s {} is still in {}: {}", host.name, seen.state, seen.reason);
+            if moved.elapsed() > Duration::from_secs(secs) {
+                bail!("after {secs} s without a transition {} is still in {}: {}", host.name, seen.state, seen.reason);
             }
             sleep(PAUSE).await;
         }

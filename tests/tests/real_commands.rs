@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::Value;
 use testbed::{
     Binaries,
-    real::{Lab, Part, missing, parsed},
+    real::{Lab, Part, parsed, require},
 };
 
 fn find<'v>(list: &'v Value, key: &str, value: &str) -> &'v Value {
@@ -15,10 +15,9 @@ fn find<'v>(list: &'v Value, key: &str, value: &str) -> &'v Value {
 }
 
 #[test]
+#[ignore = "needs root and iproute2"]
 fn needs_iproute2_links_and_learnt_addresses_are_read() {
-    if missing(&[Part::Namespaces]) {
-        return;
-    }
+    require(&[Part::Namespaces]);
     let programs = Binaries::ready(false).unwrap();
     let lab = Lab::new(&["dpu", "host"]);
     lab.link(("dpu", "pf0vf0_if"), ("host", "pf0vf0_if_r"));

@@ -8,7 +8,7 @@ use testbed::{
     Binaries, block_until,
     real::{
         AgentProcess, AgentSetup, DhcpService, HostClient, Lab, Lease, Part, ScriptedController, ServerKind,
-        admin_answer, missing,
+        admin_answer, require,
     },
 };
 
@@ -291,18 +291,18 @@ macro_rules! with_each_server {
     ($($test:ident),* $(,)?) => {
         mod needs_kea {
             $(#[test]
+            #[ignore = "needs root and Kea"]
             fn $test() {
-                if !super::missing(&[super::Part::Namespaces, super::Part::Kea, super::Part::DhcpClient]) {
-                    super::$test(super::ServerKind::Kea);
-                }
+                super::require(&[super::Part::Namespaces, super::Part::Kea, super::Part::DhcpClient]);
+                super::$test(super::ServerKind::Kea);
             })*
         }
         mod needs_dhcpd {
             $(#[test]
+            #[ignore = "needs root and dhcpd"]
             fn $test() {
-                if !super::missing(&[super::Part::Namespaces, super::Part::Dhcpd, super::Part::DhcpClient]) {
-                    super::$test(super::ServerKind::Dhcpd);
-                }
+                super::require(&[super::Part::Namespaces, super::Part::Dhcpd, super::Part::DhcpClient]);
+                super::$test(super::ServerKind::Dhcpd);
             })*
         }
     };

@@ -10,7 +10,7 @@ use std::{
 use serde_json::{Value, json};
 use testbed::{
     Binaries,
-    real::{Lab, Part, ServerKind, missing},
+    real::{Lab, Part, ServerKind, require},
 };
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures");
@@ -141,29 +141,29 @@ fn strange_values_break_no_file(kind: ServerKind) {
 }
 
 #[test]
+#[ignore = "needs root and Kea"]
 fn needs_kea_it_takes_what_is_rendered() {
-    if !missing(&[Part::Namespaces, Part::Kea]) {
-        the_server_takes_what_is_rendered(ServerKind::Kea);
-    }
+    require(&[Part::Namespaces, Part::Kea]);
+    the_server_takes_what_is_rendered(ServerKind::Kea);
 }
 
 #[test]
+#[ignore = "needs root and dhcpd"]
 fn needs_dhcpd_it_takes_what_is_rendered() {
-    if !missing(&[Part::Namespaces, Part::Dhcpd]) {
-        the_server_takes_what_is_rendered(ServerKind::Dhcpd);
-    }
+    require(&[Part::Namespaces, Part::Dhcpd]);
+    the_server_takes_what_is_rendered(ServerKind::Dhcpd);
 }
 
 #[test]
+#[ignore = "needs root and Kea"]
 fn needs_kea_strange_values_break_no_file() {
-    if !missing(&[Part::Namespaces, Part::Kea]) {
-        strange_values_break_no_file(ServerKind::Kea);
-    }
+    require(&[Part::Namespaces, Part::Kea]);
+    strange_values_break_no_file(ServerKind::Kea);
 }
 
 #[test]
+#[ignore = "needs root and dhcpd"]
 fn needs_dhcpd_strange_values_break_no_file() {
-    if !missing(&[Part::Namespaces, Part::Dhcpd]) {
-        strange_values_break_no_file(ServerKind::Dhcpd);
-    }
+    require(&[Part::Namespaces, Part::Dhcpd]);
+    strange_values_break_no_file(ServerKind::Dhcpd);
 }

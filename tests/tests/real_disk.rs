@@ -6,7 +6,7 @@ use std::{fs, time::Duration};
 use proto::forge::{DpuNetworkStatus, FlatInterfaceConfig, ManagedHostNetworkConfigResponse};
 use testbed::{
     Binaries,
-    real::{AgentProcess, AgentSetup, Lab, Part, ScriptedController, SmallDisk, admin_answer, missing},
+    real::{AgentProcess, AgentSetup, Lab, Part, ScriptedController, SmallDisk, admin_answer, require},
 };
 
 const REPORTED: Duration = Duration::from_secs(20);
@@ -33,15 +33,14 @@ fn acknowledges(report: Option<&DpuNetworkStatus>, version: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn needs_root_a_full_disk_is_told_while_it_is_full() {
-    if missing(&[Part::Namespaces]) {
-        return;
-    }
+    require(&[Part::Namespaces]);
     let lab = Lab::new(&[]);
     let controller = ScriptedController::start();
     let setup = AgentSetup { controller: controller.url(), ..AgentSetup::default() };
     let mut agent = AgentProcess::new(&lab, &Binaries::ready(false).unwrap(), &setup);
-    let disk = SmallDisk::mount(&lab.path().join("agent/state"), "256k").unwrap();
+    let disk = SmallDisk::mount(&lab.path().join("agent/state"), "256k");
     controller.wants(admin(1, 14));
     agent.start();
     let report = |what: &str, wanted: &dyn Fn(Option<&DpuNetworkStatus>) -> bool| {

@@ -9,7 +9,7 @@ use proto::{
 };
 use testbed::{
     Binaries, block_until,
-    real::{AgentProcess, AgentSetup, DPU_LOOPBACK, Fabric, Part, ROUTE_SERVER, ScriptedController, missing, parsed},
+    real::{AgentProcess, AgentSetup, DPU_LOOPBACK, Fabric, Part, ROUTE_SERVER, ScriptedController, parsed, require},
 };
 
 const PARTS: &[Part] = &[Part::Namespaces, Part::Frr];
@@ -106,10 +106,9 @@ fn response() -> ManagedHostNetworkConfigResponse {
 }
 
 #[test]
+#[ignore = "needs root and FRR"]
 fn needs_frr_uplink_alerts_come_and_go_with_the_tors() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let mut site = Site::up();
     let report = site.shows("all sessions up", &[]);
     assert_eq!(report.network_config_version.as_deref(), Some("V1-T1733950583707475"));
@@ -146,10 +145,9 @@ fn needs_frr_uplink_alerts_come_and_go_with_the_tors() {
 }
 
 #[test]
+#[ignore = "needs root and FRR"]
 fn needs_frr_strange_and_missing_peers_are_told_by_name() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let site = Site::up();
     site.shows("all sessions up", &[]);
     let critical: &[&str] = &[ALLOCATIONS, STATE_CHANGES];
@@ -175,10 +173,9 @@ fn needs_frr_strange_and_missing_peers_are_told_by_name() {
 }
 
 #[test]
+#[ignore = "needs root and FRR"]
 fn needs_frr_without_a_route_server_evpn_over_uplinks_counts() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let site = Site::up();
     site.shows("all sessions up", &[]);
     site.controller.wants(ManagedHostNetworkConfigResponse {
@@ -215,10 +212,9 @@ fn needs_frr_without_a_route_server_evpn_over_uplinks_counts() {
 }
 
 #[test]
+#[ignore = "needs root and FRR"]
 fn needs_frr_without_a_bgp_daemon_sessions_are_unknown() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let mut site = Site::up();
     site.shows("all sessions up", &[]);
     site.fabric.dpu.stop();
@@ -243,10 +239,9 @@ fn state(state: &serde_json::Value) -> String {
 }
 
 #[test]
+#[ignore = "needs root and FRR"]
 fn needs_frr_text_and_json_of_one_router_read_the_same() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let mut fabric = Fabric::up();
     let programs = Binaries::ready(false).unwrap();
     let both = |fabric: &Fabric| {

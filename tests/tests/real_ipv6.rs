@@ -8,7 +8,7 @@ use proto::forge::ManagedHostNetworkConfigResponse;
 use serde_json::json;
 use testbed::{
     Process, Tree, block_until,
-    real::{Lab, Part, Router, ServerKind, admin_answer, missing},
+    real::{Lab, Part, Router, ServerKind, admin_answer, require},
 };
 
 const ETV: i32 = 0;
@@ -112,20 +112,18 @@ fn a_host_follows(virtualization: i32, interfaces: [&str; 2], addresses: [(&str,
 }
 
 #[test]
-fn a_bridged_host_learns_its_address_and_segment() {
-    if missing(&[Part::Namespaces, Part::Frr, Part::Dhcp6]) {
-        return;
-    }
+#[ignore = "needs root, FRR and Kea"]
+fn needs_frr_needs_kea_a_bridged_host_learns_its_address_and_segment() {
+    require(&[Part::Namespaces, Part::Frr, Part::Dhcp6]);
     let addresses = [("2001:db8::1/64", "2001:db8::5"), ("2001:db8::1/64", "2001:db8::6")];
     let routes = a_host_follows(ETV, ["vlan100", "vlan101"], addresses);
     assert!(routes.contains("2001:db8::/64 dev eth0") && !routes.contains("default"), "{routes}");
 }
 
 #[test]
-fn a_routed_host_learns_its_address_and_router() {
-    if missing(&[Part::Namespaces, Part::Frr, Part::Dhcp6]) {
-        return;
-    }
+#[ignore = "needs root, FRR and Kea"]
+fn needs_frr_needs_kea_a_routed_host_learns_its_address_and_router() {
+    require(&[Part::Namespaces, Part::Frr, Part::Dhcp6]);
     let addresses = [("2001:db8::4/127", "2001:db8::5"), ("2001:db8::6/127", "2001:db8::7")];
     let routes = a_host_follows(FNN, ["pf0hpf_if", "pf0vf0_if"], addresses);
     assert!(routes.contains("default via fe80::") && routes.contains("mtu 1400"), "{routes}");

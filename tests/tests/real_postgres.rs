@@ -6,7 +6,7 @@ use std::{fs, process::Command};
 use anyhow::{Context as _, Result, ensure};
 use testbed::{
     HostSide, Process, SECS, Site, SitePlan, on_site,
-    real::{Part, Postgres, missing},
+    real::{Part, Postgres, require},
     until,
 };
 use tokio::time::{Duration, sleep};
@@ -45,10 +45,9 @@ async fn tell_agents(site: &mut Site, controllers: [String; 2]) -> Result<()> {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_tenant_notices_no_takeover() -> Result<()> {
-    if missing(&[Part::Postgres]) {
-        return Ok(());
-    }
+    require(&[Part::Postgres]);
     let server = Postgres::start();
     let database = server.new_database();
     on_postgres(&database, async |site| {
@@ -84,10 +83,9 @@ async fn needs_postgres_a_tenant_notices_no_takeover() -> Result<()> {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_site_outlives_controller_and_database() -> Result<()> {
-    if missing(&[Part::Postgres]) {
-        return Ok(());
-    }
+    require(&[Part::Postgres]);
     let mut server = Postgres::start();
     let database = server.new_database();
     on_postgres(&database, async |site| {

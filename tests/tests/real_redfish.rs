@@ -6,7 +6,7 @@ use std::time::Duration;
 use bmc::{Access, BmcClient, BmcError, PowerState, Redfish, RedfishSettings, ResetType};
 use testbed::{
     Binaries, SECS, Site, SitePlan, on_prepared,
-    real::{Emulator, EmulatorSettings, Part, missing},
+    real::{Emulator, EmulatorSettings, Part, require},
     until,
 };
 
@@ -38,10 +38,9 @@ fn resets(emulator: &Emulator) -> usize {
 }
 
 #[tokio::test]
+#[ignore = "needs sushy-tools"]
 async fn needs_sushy_a_system_is_restarted_and_powered() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let emulator = Emulator::start(EmulatorSettings { systems: 2, ..EmulatorSettings::default() });
     let (client, bmc, other) = (client(), bmc(&emulator, 0), bmc(&emulator, 1));
     assert_eq!(client.system(&bmc).await.unwrap().power, Some(PowerState::On));
@@ -74,10 +73,9 @@ async fn needs_sushy_a_system_is_restarted_and_powered() {
 }
 
 #[tokio::test]
+#[ignore = "needs sushy-tools"]
 async fn needs_sushy_the_only_system_is_found_without_its_id() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let client = client();
     for (systems, found) in [(1, true), (2, false)] {
         let emulator = Emulator::start(EmulatorSettings { systems, ..EmulatorSettings::default() });
@@ -93,10 +91,9 @@ async fn needs_sushy_the_only_system_is_found_without_its_id() {
 }
 
 #[tokio::test]
+#[ignore = "needs sushy-tools"]
 async fn needs_sushy_boot_settings_arrive() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let emulator = Emulator::start(EmulatorSettings { systems: 1, ..EmulatorSettings::default() });
     let (client, bmc) = (client(), bmc(&emulator, 0));
     client.boot_once_uefi_http(&bmc).await.unwrap();
@@ -108,10 +105,9 @@ async fn needs_sushy_boot_settings_arrive() {
 }
 
 #[tokio::test]
+#[ignore = "needs sushy-tools"]
 async fn needs_sushy_tls_and_password_are_used_a_wrong_one_is_told() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let emulator = Emulator::start(EmulatorSettings { systems: 1, password: true, tls: true });
     assert!(emulator.url().starts_with("https://"), "{}", emulator.url());
     let (client, bmc) = (client(), bmc(&emulator, 0));
@@ -126,10 +122,9 @@ async fn needs_sushy_tls_and_password_are_used_a_wrong_one_is_told() {
 }
 
 #[tokio::test]
+#[ignore = "needs sushy-tools"]
 async fn needs_sushy_a_bmc_that_is_gone_is_worth_another_try() {
-    if missing(PARTS) {
-        return;
-    }
+    require(PARTS);
     let emulator = Emulator::start(EmulatorSettings { systems: 1, ..EmulatorSettings::default() });
     let (client, bmc) = (client(), bmc(&emulator, 0));
     client.system(&bmc).await.unwrap();
@@ -140,10 +135,9 @@ async fn needs_sushy_a_bmc_that_is_gone_is_worth_another_try() {
 
 /// A whole site whose host hangs on the emulator: the rules restart it for its tenant.
 #[tokio::test]
+#[ignore = "needs sushy-tools"]
 async fn needs_sushy_a_host_is_restarted_for_its_tenant() -> anyhow::Result<()> {
-    if missing(PARTS) {
-        return Ok(());
-    }
+    require(PARTS);
     let emulator = Emulator::start(EmulatorSettings { systems: 1, ..EmulatorSettings::default() });
     let site = Site::prepare(SitePlan::new(1, 1), Binaries::ready(false)?)?;
     on_prepared(site, async |site| {

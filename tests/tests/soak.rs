@@ -10,7 +10,7 @@ use proto::{
 };
 use testbed::{
     HostPlan, SECS, Site, SitePlan, on_site,
-    real::{Part, Postgres, missing},
+    real::{Part, Postgres, require},
 };
 use tokio::{task::JoinSet, time::sleep};
 use tonic::transport::Channel;
@@ -154,6 +154,9 @@ async fn round(site: &mut Site, tenants: &mut [Tenant], prefixes: &[String]) -> 
 
 async fn soak(name: &str, database: Option<String>) -> Result<()> {
     let kills = env::var("SOAK_KILLS").map_or(Ok(5), |kills| kills.parse())?;
+    let seed = env::var("SOAK_SEED").map_or(Ok(1), |seed| seed.parse())?;
+    println!("SOAK_SEED={seed}");
+    fastrand::seed(seed);
     // A boot whose report is lost with the controller has to be repeated.
     on_site(SitePlan { database, recovery_secs: Some(15), ..SitePlan::new(3, 1) }, async |site| {
         site.ready_host().await?;
@@ -191,10 +194,9 @@ async fn kills_lose_nothing_on_sqlite() -> Result<()> {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_kills_lose_nothing() -> Result<()> {
-    if missing(&[Part::Postgres]) {
-        return Ok(());
-    }
+    require(&[Part::Postgres]);
     let server = Postgres::start();
     soak("PostgreSQL", Some(server.new_database())).await
 }

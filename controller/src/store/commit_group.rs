@@ -313,7 +313,6 @@ mod tests {
     use std::{env, process::Command};
 
     use sqlx::{AssertSqlSafe, Connection as _};
-    use testbed::real::SITE_TEST_POSTGRES;
     use uuid::Uuid;
 
     use super::*;
@@ -343,7 +342,7 @@ mod tests {
     #[tokio::test]
     #[ignore = "started by another test"]
     async fn two_callers_until_the_process_dies() {
-        let Ok(url) = env::var(DATABASE) else { return };
+        let url = env::var(DATABASE).expect("this is started by another test");
         let store = Store::open(&url).await.unwrap();
         tokio::join!(claim(store.clone(), "192.0.2.1".into()), claim(store, "192.0.2.2".into()));
     }
@@ -378,11 +377,9 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn needs_postgres_a_killed_controller_has_done_all_or_nothing() {
-        let Ok(server) = env::var(SITE_TEST_POSTGRES) else {
-            eprintln!("SKIPPED: {SITE_TEST_POSTGRES} names no PostgreSQL server");
-            return;
-        };
+        let server = testbed::real::shared_postgres();
         sqlx::any::install_default_drivers();
         let mut connection = sqlx::AnyConnection::connect(&format!("{server}/postgres")).await.unwrap();
         for (point, held) in POINTS {

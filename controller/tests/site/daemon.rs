@@ -182,8 +182,9 @@ async fn a_database_has_one_controller_at_a_time() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_controller_without_its_lock_stops() {
-    let Some(database) = Database::postgres().await else { return };
+    let database = Database::postgres().await;
     let dir = testbed::test_dir();
     let config = Config { database: database.url.clone(), ..config(dir.path(), "") };
     let first = start(dir.path(), config).await;

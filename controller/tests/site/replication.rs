@@ -13,7 +13,7 @@ use tokio::{
 };
 use tonic::{Status, transport::Channel};
 
-use crate::support::{Database, TENANT, config, eventually, start};
+use crate::support::{TENANT, config, eventually, start};
 
 /// The URL of an address that follows the primary, and where to say which server that is.
 async fn address_of(primary: &Postgres) -> (String, watch::Sender<String>) {
@@ -44,8 +44,9 @@ async fn create(mut client: SiteClient<Channel>, caller: u8, number: u8) -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_promoted_replica_has_every_acknowledged_write() {
-    let Some(_installed) = Database::postgres().await else { return };
+    testbed::real::require(&[testbed::real::Part::Postgres]);
     let (dir, mut primary) = (testbed::test_dir(), Postgres::start());
     let mut replica = primary.start_replica();
     let (database, follows) = address_of(&primary).await;
@@ -91,8 +92,9 @@ async fn needs_postgres_a_promoted_replica_has_every_acknowledged_write() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_lists_come_from_the_replica_while_it_is_there() {
-    let Some(_installed) = Database::postgres().await else { return };
+    testbed::real::require(&[testbed::real::Part::Postgres]);
     let (dir, primary) = (testbed::test_dir(), Postgres::start());
     let mut replica = primary.start_replica();
     std::fs::write(dir.path().join("replica.url"), format!("{}/postgres\n", replica.url())).unwrap();

@@ -97,8 +97,9 @@ async fn both(dir: &Path, database: &Database) -> (Controller, Controller) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_standby_replaces_a_killed_controller() {
-    let Some(database) = Database::postgres().await else { return };
+    let database = Database::postgres().await;
     let dir = testbed::test_dir();
     let (mut active, standby) = both(dir.path(), &database).await;
     let mut health = HealthClient::new(standby.channel().await);
@@ -130,8 +131,9 @@ async fn needs_postgres_a_standby_replaces_a_killed_controller() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
-    let Some(database) = Database::postgres().await else { return };
+    let database = Database::postgres().await;
     let dir = testbed::test_dir();
     let (mut paused, standby) = both(dir.path(), &database).await;
     let mut client = ForgeClient::new(paused.channel().await);
@@ -148,8 +150,9 @@ async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_standby_goes_on_with_a_canary() {
-    let Some(database) = Database::postgres().await else { return };
+    let database = Database::postgres().await;
     let dir = testbed::test_dir();
     let (mut active, standby) = both(dir.path(), &database).await;
     let pack = dir.path().join("pack");

@@ -1,4 +1,4 @@
-//! Short simulations. `tests/run` searches for longer, with fresh seeds and on PostgreSQL, too.
+//! Short simulations. `tests/run --all` searches for longer and on PostgreSQL, `--long` with fresh seeds.
 
 use simulation::Plan;
 

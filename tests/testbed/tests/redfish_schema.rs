@@ -5,7 +5,7 @@ use std::{fs, process::Stdio};
 
 use testbed::{
     BMC_PASSWORD, BMC_USER, BmcFaults, SimBmc, VendorBmc,
-    real::{Part, missing, validator_program},
+    real::{Part, require, validator_program},
 };
 
 /// An error of the validator: the resource, the property with its value, and the reason.
@@ -36,10 +36,9 @@ async fn faults(url: &str) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "needs the Redfish validator"]
 async fn needs_validator_vendors_bmcs_keep_to_the_schemas() {
-    if missing(&[Part::RedfishValidator]) {
-        return;
-    }
+    require(&[Part::RedfishValidator]);
     for vendor in VendorBmc::VENDORS.into_iter().chain(["bluefield", "generic"]) {
         let bmc = VendorBmc::start(vendor).await.unwrap();
         let faults = faults(bmc.url()).await;
@@ -54,10 +53,9 @@ async fn needs_validator_vendors_bmcs_keep_to_the_schemas() {
 }
 
 #[tokio::test]
+#[ignore = "needs the Redfish validator"]
 async fn needs_validator_a_simulated_hosts_bmc_keeps_to_the_schemas() {
-    if missing(&[Part::RedfishValidator]) {
-        return;
-    }
+    require(&[Part::RedfishValidator]);
     let bmc = SimBmc::start(BmcFaults::default()).await.unwrap();
     assert_eq!(faults(bmc.url()).await, Vec::<String>::new());
 }

@@ -189,8 +189,9 @@ fn catalogue(shelf: &Shelf) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "a large site"]
 async fn every_host_of_a_rack_ends_where_it_should() {
-    let seed = std::env::var("RACK_SEED").map_or_else(|_| fastrand::u64(..), |seed| seed.parse().unwrap());
+    let seed = std::env::var("RACK_SEED").map_or(1, |seed| seed.parse().unwrap());
     println!("RACK_SEED={seed}");
     let plan: Vec<(&str, usize)> = (1..=HOSTS).map(|n| (vendor(n), dpus(n))).collect();
     let (site, machines) = ManagedSite::rack(&plan).await;

@@ -34,9 +34,10 @@ async fn note(store: &Store, value: &str) -> Result<(), controller::store::Store
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root"]
 async fn needs_root_a_commit_that_fails_stops_no_later_one() {
     let dir = testbed::test_dir();
-    let Some(disk) = SmallDisk::mount(&dir.path().join("disk"), SMALL) else { return };
+    let disk = SmallDisk::mount(&dir.path().join("disk"), SMALL);
     let store = Store::open(&database_on(&disk)).await.unwrap();
     note(&store, "kept").await.unwrap();
     let ballast = disk.fill();
@@ -73,9 +74,10 @@ async fn health_becomes(daemon: &Daemon, wanted: i32) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root"]
 async fn needs_root_health_and_metrics_tell_of_a_full_disk() {
     let dir = testbed::test_dir();
-    let Some(disk) = SmallDisk::mount(&dir.path().join("disk"), SMALL) else { return };
+    let disk = SmallDisk::mount(&dir.path().join("disk"), SMALL);
     let free = testbed::reserved_address().unwrap();
     let config = Config { database: database_on(&disk), metrics_listen: Some(free), ..config(dir.path(), "") };
     let daemon = start(dir.path(), config).await;
@@ -204,9 +206,10 @@ async fn holders(connection: &mut AnyConnection) -> Vec<i64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_server_that_was_silent_ends_no_controller() {
     for after in [Flow::Open, Flow::Reconnected] {
-        let Some(database) = Database::postgres().await else { return };
+        let database = Database::postgres().await;
         let (address, name) = database.url.rsplit_once('@').unwrap().1.split_once('/').unwrap();
         let proxy = Proxy::start(address.to_owned()).await;
         let dir = testbed::test_dir();
@@ -232,8 +235,9 @@ async fn needs_postgres_a_server_that_was_silent_ends_no_controller() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_controller_whose_lock_was_taken_ends() {
-    let Some(database) = Database::postgres().await else { return };
+    let database = Database::postgres().await;
     let (address, name) = database.url.rsplit_once('@').unwrap().1.split_once('/').unwrap();
     let proxy = Proxy::start(address.to_owned()).await;
     let dir = testbed::test_dir();

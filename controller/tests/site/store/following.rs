@@ -41,8 +41,9 @@ async fn both(database: &Database, dir: &Path) -> (Leader, JoinHandle<Leader>, A
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_standby_reads_only_what_has_changed() {
-    let (Some(database), dir) = (Database::postgres().await, testbed::test_dir()) else { return };
+    let (database, dir) = (Database::postgres().await, testbed::test_dir());
     let ((leader, lock), standby, mut beside) = both(&database, dir.path()).await;
     sqlx::query("UPDATE hosts SET state = 'Failed' WHERE name = 'host-9'").execute(&mut beside).await.unwrap();
     assert_eq!(leader.check_cache().await.unwrap(), 1, "what the leader mends, the standby does, too");
@@ -71,8 +72,9 @@ async fn needs_postgres_a_standby_reads_only_what_has_changed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_standby_drops_its_copy_of_a_replaced_database() {
-    let (Some(database), dir) = (Database::postgres().await, testbed::test_dir()) else { return };
+    let (database, dir) = (Database::postgres().await, testbed::test_dir());
     let (leader, standby, mut beside) = both(&database, dir.path()).await;
     let restored = "UPDATE change_log SET id = 'of another history'; UPDATE hosts SET state = 'Failed'";
     sqlx::raw_sql(restored).execute(&mut beside).await.unwrap();

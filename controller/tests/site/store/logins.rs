@@ -101,10 +101,11 @@ async fn no_row_lacks_its_login_after_an_unanswered_commit() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_former_leader_changes_no_login() {
     // A change is added to the file, a deletion replaces it.
     for deletes in [false, true] {
-        let (Some(database), dir) = (Database::postgres().await, testbed::test_dir()) else { return };
+        let (database, dir) = (Database::postgres().await, testbed::test_dir());
         let file = dir.path().join("logins");
         let lead = async || Store::open_to_lead(&database.url, Some(file.clone()), Patience::Standby).await.unwrap();
         let with_password = |password: &str| {

@@ -59,8 +59,9 @@ async fn a_database_that_cannot_be_opened_says_which_and_why() {
 
 /// A former leader may not know yet that it is one, e.g. because it was paused.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_former_leader_commits_nothing() {
-    let Some(database) = Database::postgres().await else { return };
+    let database = Database::postgres().await;
     let lead = async || Store::open_to_lead(&database.url, None, Patience::Standby).await.unwrap();
     let (former, lock) = lead().await;
     let mut begun = former.write().await.unwrap();
@@ -79,8 +80,9 @@ async fn needs_postgres_a_former_leader_commits_nothing() {
 
 /// Its rules and logins would be those from before the other one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_no_leader_resumes_after_another_one() {
-    let Some(database) = Database::postgres().await else { return };
+    let database = Database::postgres().await;
     let lead = async || Store::open_to_lead(&database.url, None, Patience::Standby).await.unwrap();
     let (store, mut lock) = lead().await;
     let mut beside = sqlx::AnyConnection::connect(&database.url).await.unwrap();

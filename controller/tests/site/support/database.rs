@@ -7,9 +7,8 @@ use std::sync::{
 
 use controller::store::{CommitFate, Interference, Store};
 use sqlx::Connection;
-use testbed::real::SITE_TEST_POSTGRES;
 
-/// Runs each test on SQLite and, where `SITE_TEST_POSTGRES` names a server, on PostgreSQL.
+/// Runs each test on SQLite and on PostgreSQL.
 macro_rules! on_each_database {
     ($($test:ident),* $(,)?) => {
         mod sqlite {
@@ -20,10 +19,9 @@ macro_rules! on_each_database {
         }
         mod needs_postgres {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
             async fn $test() {
-                if let Some(database) = $crate::support::Database::postgres().await {
-                    super::$test(&database).await;
-                }
+                super::$test(&$crate::support::Database::postgres().await).await;
             })*
         }
     };
@@ -47,19 +45,15 @@ impl Database {
         Self { url: format!("sqlite:{}", dir.path().join("site.db").display()), _dir: Some(dir) }
     }
 
-    /// None, and said so, if there is no server.
-    pub(crate) async fn postgres() -> Option<Self> {
-        let Ok(server) = std::env::var(SITE_TEST_POSTGRES) else {
-            eprintln!("SKIPPED: {SITE_TEST_POSTGRES} names no PostgreSQL server");
-            return None;
-        };
+    pub(crate) async fn postgres() -> Self {
+        let server = testbed::real::shared_postgres();
         testbed::record_log();
         let name = format!("site_{}", uuid::Uuid::new_v4().simple());
         sqlx::any::install_default_drivers();
         let mut connection = sqlx::AnyConnection::connect(&format!("{server}/postgres")).await.unwrap();
         let make = sqlx::AssertSqlSafe(format!("CREATE DATABASE {name}"));
         sqlx::query(make).execute(&mut connection).await.unwrap();
-        Some(Self { url: format!("{server}/{name}"), _dir: None })
+        Self { url: format!("{server}/{name}"), _dir: None }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use serde_json::json;
-use testbed::real::{Part, missing};
+use testbed::real::{Part, require};
 
 use super::{Desk, PAGES, browser::Browser};
 
@@ -25,10 +25,9 @@ async fn visit(browser: &Browser, desk: &Desk, site: &str, scheme: &str, pages: 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn needs_chromium_small_sites_are_shown_and_stay_live() {
-    if missing(&[Part::Browser]) {
-        return;
-    }
+    require(&[Part::Browser]);
     let (browser, empty) = (Browser::start().await, Desk::start(0).await);
     visit(&browser, &empty, "0-hosts", "light", &PAGES).await;
     let desk = Desk::eventful().await;
@@ -74,10 +73,9 @@ async fn needs_chromium_small_sites_are_shown_and_stay_live() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn needs_chromium_pages_of_4500_hosts_are_small_and_cheap() {
-    if missing(&[Part::Browser]) {
-        return;
-    }
+    require(&[Part::Browser]);
     let desk = Desk::start(4_500).await;
     let is_quiet = async || {
         let is_done = desk.metric("reconcile_queued").await + desk.metric("reconcile_running").await == 0;

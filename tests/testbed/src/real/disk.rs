@@ -28,20 +28,17 @@ pub struct DiskFiller {
 }
 
 impl SmallDisk {
-    /// Mounts one of this size, as `mount` spells it. `None`, with a message, if nothing can be mounted.
+    /// Mounts one of this size, as `mount` spells it.
     ///
     /// # Panics
-    /// If the directory cannot be made.
+    /// If it cannot be mounted.
     #[must_use]
-    pub fn mount(at: &Path, size: &str) -> Option<Self> {
+    pub fn mount(at: &Path, size: &str) -> Self {
         fs::create_dir_all(at).expect("a directory");
         let mut mount = Command::new("mount");
         mount.args(["-t", "tmpfs", "-o", &format!("size={size},mode=700"), "tmpfs"]).arg(at);
-        if !mount.status().is_ok_and(|status| status.success()) {
-            eprintln!("SKIPPED: nothing can be mounted here");
-            return None;
-        }
-        Some(Self(at.to_owned()))
+        assert!(mount.status().is_ok_and(|status| status.success()), "this test needs the right to mount");
+        Self(at.to_owned())
     }
 
     /// Where it is mounted.

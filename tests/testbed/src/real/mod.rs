@@ -1,7 +1,7 @@
 //! Real parts for tests: routers, DHCP servers, a database, a BMC.
 //!
-//! `tests/install` installs them. A test checks the parts that it needs with [`missing`] and returns if one is not
-//! installed. Everything that a test starts runs in a [`Lab`]: its own network namespaces and directory, which are
+//! `tests/install` installs them. A test that needs one is `#[ignore]`d, has `needs_PART` in its name, and calls
+//! [`require`]. Everything that a test starts runs in a [`Lab`]: its own network namespaces and directory, which are
 //! removed when the lab is dropped, even after a panic. Nothing leaves the machine.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "a harness fails the test that it works for")]
@@ -25,8 +25,8 @@ pub use disk::{DiskFiller, SmallDisk};
 pub use fabric::{DPU_LOOPBACK, Fabric, ROUTE_SERVER};
 pub use frr::Router;
 pub use lab::Lab;
-pub use parts::{Part, missing, validator_program};
-pub use postgres::{Postgres, SITE_TEST_POSTGRES};
+pub use parts::{Part, missing, require, validator_program};
+pub use postgres::{Postgres, SITE_TEST_POSTGRES, shared_postgres};
 pub use redfish::{Emulator, EmulatorSettings};
 pub use scripted::{Listener, Script, ScriptedController, admin_answer};
 

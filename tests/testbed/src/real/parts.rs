@@ -1,15 +1,10 @@
 //! Finds the real parts that are installed on this machine. Tests check before they use one.
 
 use std::{
-    fs::OpenOptions,
-    io::Write,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     sync::OnceLock,
 };
-
-/// Environment variable: when it is `required`, a missing part fails a test instead of skipping it.
-const STRICTNESS: &str = "REAL_PARTS";
 
 /// A real part that tests use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,29 +64,19 @@ impl Part {
     }
 }
 
-/// Whether a part is missing, in which case the test has to return.
-///
-/// Says so on standard error and in `target/real-parts/skipped`, which `tests/run` shows at its end.
-///
-/// # Panics
-/// If a part is missing and the environment says `REAL_PARTS=required`.
+/// Whether a part is missing.
 #[must_use]
 pub fn missing(parts: &[Part]) -> bool {
+    parts.iter().any(|part| !part.there())
+}
+
+/// Fails the test if a part is missing, so that it never passes without having run.
+///
+/// # Panics
+/// If a part is missing.
+pub fn require(parts: &[Part]) {
     let lacking: Vec<&str> = parts.iter().filter(|part| !part.there()).map(|part| part.package()).collect();
-    if lacking.is_empty() {
-        return false;
-    }
-    let test = std::thread::current().name().unwrap_or("a test").to_owned();
-    let line = format!("SKIPPED {test}: needs {} (run tests/install)", lacking.join(", "));
-    assert!(std::env::var_os(STRICTNESS).is_none_or(|value| value != "required"), "{line}");
-    eprintln!("{line}");
-    let directory = target().join("real-parts");
-    let list = std::fs::create_dir_all(&directory)
-        .and_then(|()| OpenOptions::new().create(true).append(true).open(directory.join("skipped")));
-    if let Ok(mut list) = list {
-        let _ = writeln!(list, "{line}");
-    }
-    true
+    assert!(lacking.is_empty(), "this test needs {} (run tests/install)", lacking.join(", "));
 }
 
 /// Full path of a program, in PATH or in Debian's directories for system daemons.

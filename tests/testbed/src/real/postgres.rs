@@ -31,6 +31,16 @@ pub struct Postgres {
 /// `postgres://postgres@127.0.0.1:5432`: tests that support it create databases there instead of starting a server.
 pub const SITE_TEST_POSTGRES: &str = "SITE_TEST_POSTGRES";
 
+/// The URL of the server that tests share.
+///
+/// # Panics
+/// If [`SITE_TEST_POSTGRES`] is not set.
+#[must_use]
+pub fn shared_postgres() -> String {
+    std::env::var(SITE_TEST_POSTGRES)
+        .unwrap_or_else(|_| panic!("{SITE_TEST_POSTGRES} names no PostgreSQL server: use `tests/run --all`"))
+}
+
 impl Postgres {
     /// Creates a cluster and starts its server, without durability.
     ///

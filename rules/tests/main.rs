@@ -1,0 +1,26 @@
+//! The tests of the rule engine and the shipped pack, in one program: each further one costs a build and a link.
+
+mod agree;
+mod alike;
+mod bounds;
+mod causes;
+mod conditions;
+mod conformance;
+mod cycles;
+mod diagnostics;
+mod dpu_states;
+mod fallbacks;
+mod gates;
+mod graph_and_diff;
+mod health_reports;
+mod hostile;
+mod language;
+mod layers;
+mod no_effect;
+mod pack;
+mod readme;
+mod small;
+mod unknown;
+mod views;
+mod walks;
+mod windows;
