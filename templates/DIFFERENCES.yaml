@@ -1,6 +1,7 @@
-# Where the rendered files differ from those of NICo on purpose. `pairs` names the pairs of response and tree in
-# tests/fixtures/nvue that show a difference, with the lines that only one of the two trees has; everything else in all
-# pairs is equal. A test checks this list in both directions.
+# Where the rendered files differ from those of NICo on purpose. `pairs` names the pairs of response and tree that show a
+# difference, with the lines that only one of the two trees has; everything else in all pairs is equal. The pairs are in
+# `nvue/` of the reference fixtures, outside this repository (see tests/fixtures/README.md). With them, a test checks this
+# list in both directions.
 
 - what: A layer 2 port of an FNN or ETV tenant network always has its VLAN and VNI in the bridge.
   why: >

@@ -33,12 +33,12 @@ const READINGS: &[Reading] = &[
     reading!(bgp_text, "frr_live/frr-8.4.4/006_up_bgp_summary.txt"),
     reading!(bgp_json, "frr_live/frr-10.3/111_scale_200.json"),
     reading!(bgp_json, "frr_live/frr-8.4.4/007_up_bgp_summary_json.json"),
-    reading!(bgp_json, "bgp/012_sonic_ipv4_bgp_summary.json"),
+    reading!(bgp_json, "cases/old-field-set.json"),
     reading!(nv_tables, "cases/nv-show-interface-nested.txt"),
     reading!(nv_bgp, "cases/nv-bgp-uptime-with-days.txt"),
-    reading!(supervisorctl, "commands/supervisorctl_status.txt"),
-    reading!(fdb, "bgp/hbn_bridge_fdb.json"),
-    reading!(df, "commands/df_HP.txt"),
+    reading!(supervisorctl, "dpu/supervisorctl-status.txt"),
+    reading!(fdb, "dpu/bridge-fdb.json"),
+    reading!(df, "dpu/df.txt"),
 ];
 
 #[divan::bench(args = READINGS)]

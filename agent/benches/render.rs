@@ -19,8 +19,7 @@ const FNN: i32 = 5;
 
 /// A known response with 16 virtual functions, each with so many prefixes of its VPC.
 fn response(kind: i32, prefixes: u32) -> ManagedHostNetworkConfigResponse {
-    let path =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/nvue/nvue_startup_fnn_with_leaks.input.json");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/nvue/fnn_tenant_leaks.input.json");
     let mut response: ManagedHostNetworkConfigResponse =
         serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
     let port = response.tenant_interfaces[0].clone();

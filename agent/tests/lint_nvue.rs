@@ -29,15 +29,25 @@ fn set(settings: &str) -> String {
 
 #[test]
 fn configurations_of_operators_pass() {
+    all_pass(&repository().join("tests/fixtures/hbn"), 2);
+}
+
+#[test]
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_published_configurations_pass() {
+    all_pass(&testbed::reference_fixtures().join("nvue_hbn"), 5);
+}
+
+fn all_pass(directory: &Path, count: usize) {
     let mut seen = 0;
-    for entry in fs::read_dir(repository().join("tests/fixtures/nvue_hbn")).unwrap() {
+    for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         if path.extension().is_some_and(|extension| extension == "yaml") {
             assert_eq!(faults(&fs::read_to_string(&path).unwrap()), Vec::<String>::new(), "{}", path.display());
             seen += 1;
         }
     }
-    assert_eq!(seen, 5);
+    assert_eq!(seen, count);
 }
 
 #[test]

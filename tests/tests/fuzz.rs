@@ -31,8 +31,9 @@ fn example(path: &str) -> String {
     lines.filter(|line| !line.is_empty()).flat_map(|line| [line, "\n"]).collect()
 }
 
-static OUTPUTS: LazyLock<Files> =
-    LazyLock::new(|| ["bgp", "cases", "commands"].map(|dir| files(&format!("tests/fixtures/{dir}"), "")).concat());
+static OUTPUTS: LazyLock<Files> = LazyLock::new(|| {
+    ["cases", "dpu", "frr_live/frr-8.4.4-nsvrf"].map(|dir| files(&format!("tests/fixtures/{dir}"), "")).concat()
+});
 static RESPONSES: LazyLock<Files> = LazyLock::new(|| files("tests/fixtures/nvue", ".input.json"));
 static PACK: LazyLock<Files> = LazyLock::new(|| files("rules/managed_host", ".rhai"));
 static CASES: LazyLock<Files> = LazyLock::new(|| files("rules/managed_host/tests", ".yaml"));

@@ -65,22 +65,33 @@ mod tests {
 
     #[test]
     fn the_host_is_the_other_of_two() {
-        let mut ports = HostPorts {
-            fdb: fdb(&fixture("bgp/hbn_bridge_fdb.json")).unwrap(),
-            links: links(&fixture("commands/ip_j_address_show_pf0vf0_if_r.json")).unwrap(),
-        };
-        assert_eq!(ports.host_mac(21), Some("7e:f6:b2:b2:f0:97"));
+        let (entries, own) = (fixture("dpu/bridge-fdb.json"), fixture("dpu/ip-address.json"));
+        check_host_mac(&entries, &own, (310, "02:00:5e:10:00:a2"), 320);
+    }
+
+    #[test]
+    #[ignore = "needs SITE_TEST_FIXTURES"]
+    fn needs_fixtures_the_host_of_a_real_dpu_is_the_other_of_two() {
+        let entries = testbed::reference_fixture("bgp/hbn_bridge_fdb.json");
+        let own = testbed::reference_fixture("commands/ip_j_address_show_pf0vf0_if_r.json");
+        check_host_mac(&entries, &own, (21, "7e:f6:b2:b2:f0:97"), 49);
+    }
+
+    /// `vlan` is on `pf0vf0_if`, whose other end is in `own`; `other_vlan` is on another port.
+    fn check_host_mac(entries: &str, own: &str, (vlan, host): (u16, &str), other_vlan: u32) {
+        let mut ports = HostPorts { fdb: fdb(entries).unwrap(), links: links(own).unwrap() };
+        assert_eq!(ports.host_mac(vlan.into()), Some(host));
         // The other end of this port is not known, so either address could be the host's.
-        assert_eq!(ports.host_mac(49), None);
+        assert_eq!(ports.host_mac(other_vlan), None);
         assert_eq!(ports.host_mac(4000), None);
         // A third address on the port, or on another port, makes it a guess.
         for ifname in ["pf0vf0_if", "pf0vf1_if"] {
             let (mac, state) = ("02:00:5e:10:00:01".to_owned(), String::new());
-            ports.fdb.push(FdbEntry { mac, ifname: ifname.into(), vlan: Some(21), state });
-            assert_eq!(ports.host_mac(21), None);
+            ports.fdb.push(FdbEntry { mac, ifname: ifname.into(), vlan: Some(vlan), state });
+            assert_eq!(ports.host_mac(vlan.into()), None);
             ports.fdb.pop();
         }
         ports.links.clear();
-        assert_eq!(ports.host_mac(21), None);
+        assert_eq!(ports.host_mac(vlan.into()), None);
     }
 }

@@ -148,7 +148,7 @@ pub(super) mod tests {
             findings.report().alerts.iter().any(|alert| alert.message == "Service nobody is not RUNNING, but UNKNOWN")
         );
         let mut findings = Findings::default();
-        judge_services(&printed(3, &fixture("commands/supervisorctl_status.txt")), &required[..3], &mut findings);
+        judge_services(&printed(3, &fixture("dpu/supervisorctl-status.txt")), &required[..3], &mut findings);
         assert!(findings.is_healthy());
         for silent in [printed(4, &fixture("cases/supervisorctl-refused.txt")), printed(1, "")] {
             let mut findings = Findings::default();
@@ -166,7 +166,7 @@ pub(super) mod tests {
             (judge_ifreload, printed(0, "\n"), true),
             (judge_ifreload, printed(0, "error: vlan14: no such bridge"), false),
             (judge_ifreload, printed(1, ""), false),
-            (judge_privilege, printed(0, &fixture("commands/mlxprivhost_query.txt")), true),
+            (judge_privilege, printed(0, &fixture("dpu/mlxprivhost.txt")), true),
             (judge_privilege, printed(0, "level : PRIVILEGED"), false),
             (judge_privilege, printed(0, "nothing"), false),
         ] {
@@ -175,5 +175,18 @@ pub(super) mod tests {
             assert_eq!(findings.is_healthy(), healthy, "{result:?}");
             assert!(findings.any());
         }
+    }
+
+    #[test]
+    #[ignore = "needs SITE_TEST_FIXTURES"]
+    fn needs_fixtures_services_and_privilege_of_a_real_dpu_are_healthy() {
+        let required = ["frr", "nl2doca", "rsyslog"].map(String::from);
+        let status = testbed::reference_fixture("commands/supervisorctl_status.txt");
+        let mut findings = Findings::default();
+        judge_services(&printed(3, &status), &required, &mut findings);
+        assert!(findings.is_healthy());
+        let mut findings = Findings::default();
+        judge_privilege(&printed(0, &testbed::reference_fixture("commands/mlxprivhost_query.txt")), &mut findings);
+        assert!(findings.is_healthy() && findings.any());
     }
 }

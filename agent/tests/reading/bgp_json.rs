@@ -132,7 +132,16 @@ fn another_answer_is_a_fault_with_its_place() {
     }
     let fault = bgp_json(&case("mac-table.json")).unwrap_err();
     assert_eq!((fault.line, fault.expected.as_str(), fault.found.as_str()), (2, levels, "1"), "{fault}");
-    assert!(bgp_json(&fixture("bgp/034_suzieq_evpn_vni_detail_dual_evpn_exit01.json")).is_err());
+    for version in ["7.5.1", "8.4.4", "10.3"] {
+        let vnis = fixture(&format!("frr_live/frr-{version}/042_evpn_evpn_vni_detail_json.json"));
+        assert!(bgp_json(&vnis).is_err(), "{version}");
+    }
+}
+
+#[test]
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_details_of_vnis_are_no_summary() {
+    assert!(bgp_json(&testbed::reference_fixture("bgp/034_suzieq_evpn_vni_detail_dual_evpn_exit01.json")).is_err());
 }
 
 #[test]

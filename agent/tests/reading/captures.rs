@@ -30,8 +30,11 @@ fn summaries() -> Vec<(String, String, i32)> {
 }
 
 fn read(name: &str) -> BgpSummary {
-    let text = fixture(name);
-    let read = if name.ends_with(".json") { bgp_json(&text) } else { bgp_text(&text) };
+    parsed(name, &fixture(name))
+}
+
+fn parsed(name: &str, text: &str) -> BgpSummary {
+    let read = if name.ends_with(".json") { bgp_json(text) } else { bgp_text(text) };
     read.unwrap_or_else(|fault| panic!("{name}: {fault}"))
 }
 
@@ -139,7 +142,23 @@ fn a_family_on_our_side_only_shows_in_text_and_json() {
 }
 
 #[test]
-fn outputs_that_other_projects_published_are_read() {
+fn abridged_and_pasted_outputs_are_read() {
+    for (name, expected) in [
+        ("compact-ipv6.txt", &[("2001:db8:aaaa:bbbb::a:1", 6), ("2001:db8:aaaa:bbbb::a:2", 6)][..]),
+        ("pasted-into-notes.txt", &[("198.51.100.1", 12), ("198.51.100.3", 950_000)]),
+        ("columns-removed.txt", &[("192.0.2.201", 31), ("198.51.100.20", 1), ("2001:db8::20", 1)]),
+        ("no-trailer.txt", &[("192.0.2.201", 14)]),
+    ] {
+        let summary = read(&format!("cases/{name}"));
+        assert_eq!(summary.tables.len(), 1, "{name}");
+        let peers: Vec<_> = summary.tables[0].peers.iter().map(|it| (it.name.as_str(), it.received.unwrap())).collect();
+        assert_eq!(peers, expected, "{name}");
+    }
+}
+
+#[test]
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_outputs_that_other_projects_published_are_read() {
     for (name, tables, peers) in [
         ("008_frrexporter_show_bgp_vrf_all_ipv4_summary.json", 2, 5),
         ("012_sonic_ipv4_bgp_summary.json", 1, 24),
@@ -154,7 +173,7 @@ fn outputs_that_other_projects_published_are_read() {
         ("039_sonic_quagga.txt", 1, 2),
         ("043_sonic_mgmt_short.txt", 1, 1),
     ] {
-        let summary = read(&format!("bgp/{name}"));
+        let summary = parsed(name, &testbed::reference_fixture(&format!("bgp/{name}")));
         let sessions: usize = summary.tables.iter().map(|table| table.peers.len()).sum();
         assert_eq!((summary.tables.len(), sessions), (tables, peers), "{name}");
     }

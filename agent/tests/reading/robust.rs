@@ -1,6 +1,6 @@
 //! Whatever is printed, a parser answers: with data, or with a fault that has a place.
 
-use std::fs;
+use std::{fs, path::PathBuf};
 
 use agent::parse::KINDS;
 use proptest::prelude::*;
@@ -23,7 +23,7 @@ fn seeds() -> Vec<String> {
         "mac-table.json",
         "apply-success-words.txt",
     ];
-    cases.iter().map(|name| case(name)).chain([fixture("commands/df_HP.txt")]).collect()
+    cases.iter().map(|name| case(name)).chain([fixture("dpu/df.txt")]).collect()
 }
 
 fn read_all(text: &str) {
@@ -59,7 +59,19 @@ proptest! {
 
 #[test]
 fn an_output_of_another_kind_is_answered() {
-    let mut folders = vec![fixtures()];
+    read_all_below(fixtures());
+}
+
+#[test]
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_an_output_of_another_kind_is_answered() {
+    for folder in ["bgp", "commands", "dhcp", "nvue", "nvue_hbn"] {
+        read_all_below(testbed::reference_fixtures().join(folder));
+    }
+}
+
+fn read_all_below(folder: PathBuf) {
+    let mut folders = vec![folder];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
@@ -76,6 +88,6 @@ fn an_output_of_another_kind_is_answered() {
 fn kinds_are_found_by_name() {
     assert!(KINDS.is_sorted_by_key(|kind| kind.name));
     let kind = agent::parse::Kind::named("df").unwrap();
-    assert_eq!(kind.read(&fixture("commands/df_HP.txt")).unwrap()[3]["mount"], "/");
+    assert_eq!(kind.read(&fixture("dpu/df.txt")).unwrap()[3]["mount"], "/");
     assert!(agent::parse::Kind::named("du").is_none());
 }

@@ -15,7 +15,7 @@ fn refusal(response: &ManagedHostNetworkConfigResponse) -> String {
 
 #[test]
 fn deprecated_types_of_fnn_are_fnn_in_every_respect() {
-    let mut response = response("admin_fnn_primary");
+    let mut response = response("fnn_admin");
     response.network_virtualization_type = Some(5);
     let fnn = files(&response);
     for number in [3, 4] {
@@ -26,7 +26,7 @@ fn deprecated_types_of_fnn_are_fnn_in_every_respect() {
 
 #[test]
 fn a_secondary_dpu_of_an_etv_admin_network_serves_no_host() {
-    let mut response = response("admin_etv_primary");
+    let mut response = response("etv_admin");
     response.is_primary_dpu = false;
     let files = files(&response);
     assert_eq!(
@@ -34,7 +34,7 @@ fn a_secondary_dpu_of_an_etv_admin_network_serves_no_host() {
         Expectations {
             uplinks: vec!["p0_if".into(), "p1_if".into()],
             min_links: 2,
-            route_servers: ["192.168.126.5", "192.168.126.11", "192.168.126.12"].map(|ip| ip.parse().unwrap()).into(),
+            route_servers: ["10.41.0.1", "10.41.0.2"].map(|ip| ip.parse().unwrap()).into(),
             ..Expectations::default()
         }
     );
@@ -42,12 +42,12 @@ fn a_secondary_dpu_of_an_etv_admin_network_serves_no_host() {
     assert_eq!(names(&settings["interface"]), ["lo", "p0_if", "p1_if", "pf0dpu1_if"]);
     let router = &settings["vrf"]["default"]["router"];
     assert!(router.get("static").is_none());
-    assert_eq!(names(&router["bgp"]["address-family"]["ipv4-unicast"]["network"]), ["192.168.96.36/32"]);
+    assert_eq!(names(&router["bgp"]["address-family"]["ipv4-unicast"]["network"]), ["10.40.0.7/32"]);
 }
 
 #[test]
 fn texts_that_yaml_takes_for_something_else_stay_texts() {
-    let mut response = response("nvue_startup_fnn_with_leaks");
+    let mut response = response("fnn_tenant_leaks");
     for password in ["0x1e3", "on", "null", "1e10", "uplink: p0 # spare", "64500:100", "02:00:00:00:00:10", "~", "12"] {
         response.bgp_leaf_session_password = Some(password.into());
         let underlay = &settings(&response)["vrf"]["default"]["router"]["bgp"]["peer-group"]["underlay"];
@@ -62,13 +62,13 @@ fn ports_are_named_by_the_version_of_hbn() {
     {
         let environment = Environment { hbn_version: Some(version.parse().unwrap()), ..environment() };
         let named = |ports: &[&str]| ports.iter().map(|port| format!("{port}_{suffix}")).collect::<Vec<_>>();
-        for name in ["nvue_startup", "nvue_startup_fnn_classic"] {
+        for name in ["etv_tenant", "fnn_tenant"] {
             let config = NetworkConfig::try_from(&response(name)).unwrap();
             let files = render::files(&config, &environment, &TEMPLATES).unwrap();
             let document: Value = serde_yaml::from_str(&files.nvue).unwrap();
             let mut ports = names(&document[1]["set"]["interface"]);
             ports.retain(|port| port.starts_with('p'));
-            assert_eq!(ports, named(&["p0", "p1", "pf0dpu1", "pf0dpu5", "pf0hpf", "pf0vf0"]), "{version} {name}");
+            assert_eq!(ports, named(&["p0", "p1", "pf0dpu1", "pf0dpu3", "pf0hpf", "pf0vf0"]), "{version} {name}");
             assert_eq!(files.expected.uplinks, named(&["p0", "p1"]));
             let isolated = render::isolated(&environment, Some(config.underlay()), &TEMPLATES).unwrap();
             let document: Value = serde_yaml::from_str(&isolated.nvue).unwrap();
@@ -76,7 +76,7 @@ fn ports_are_named_by_the_version_of_hbn() {
             assert_eq!(isolated.expected.uplinks, named(&["p0", "p1"]));
         }
     }
-    let config = NetworkConfig::try_from(&response("nvue_startup")).unwrap();
+    let config = NetworkConfig::try_from(&response("etv_tenant")).unwrap();
     let environment = Environment { hbn_version: Some("1.4.0".parse().unwrap()), ..environment() };
     let refused = render::files(&config, &environment, &TEMPLATES).unwrap_err().to_string();
     assert_eq!(refused, "HBN 1.4.0 is too old: files are written for 2.0.0-doca2.5.0 and later");
@@ -84,7 +84,7 @@ fn ports_are_named_by_the_version_of_hbn() {
 
 #[test]
 fn what_health_is_to_expect_follows_the_configuration() {
-    let mut response = response("nvue_startup_fnn_with_leaks");
+    let mut response = response("fnn_tenant_leaks");
     response.min_dpu_functioning_links = Some(1);
     let peer = |vrf: &str, address: &str| TenantPeer { vrf: vrf.into(), address: address.parse().unwrap() };
     assert_eq!(
@@ -93,12 +93,12 @@ fn what_health_is_to_expect_follows_the_configuration() {
             uplinks: vec!["p0_if".into(), "p1_if".into()],
             min_links: 1,
             evpn_on_uplinks: false,
-            route_servers: ["172.43.0.1", "172.43.0.2"].map(|ip| ip.parse().unwrap()).into(),
+            route_servers: ["10.41.0.1", "10.41.0.2"].map(|ip| ip.parse().unwrap()).into(),
             tenant_peers: [
-                peer("vpc_1025186", "10.10.10.3"),
-                peer("vpc_1025186", "10.217.5.162"),
-                peer("vpc_1025197", "10.10.10.3"),
-                peer("vpc_1025197", "10.217.5.170"),
+                peer("vpc_7001", "10.60.0.3"),
+                peer("vpc_7001", "10.50.2.2"),
+                peer("vpc_7002", "10.60.0.3"),
+                peer("vpc_7002", "10.50.1.6"),
             ]
             .into(),
             dhcp_served: false,
@@ -117,13 +117,13 @@ fn of_two_instance_versions_the_older_is_acknowledged() {
         let known = files(response).acknowledge.unwrap();
         (known.managed_host.to_string(), known.instance_network.map(|version| version.to_string()), known.instance_id)
     };
-    let id = Some("b4c38910-9319-4bee-ac04-10cabb569a4c".to_owned());
-    let host = "V3-T1733950583707475".to_owned();
-    let own = "V1-T1733950572461281".to_owned();
+    let id = Some("0b0b0b0b-1111-4222-8333-000000000002".to_owned());
+    let host = "V4-T1900000000000500".to_owned();
+    let own = "V2-T1900000000000300".to_owned();
     assert_eq!(acknowledged(&response), (host.clone(), Some(own.clone()), id.clone()));
     for (embedded, expected) in [
-        ("V1-T1733950572461200", "V1-T1733950572461200".to_owned()),
-        ("V2-T1733950572461999", own.clone()),
+        ("V2-T1900000000000200", "V2-T1900000000000200".to_owned()),
+        ("V3-T1900000000000999", own.clone()),
         ("nonsense", own.clone()),
         ("", own.clone()),
     ] {
@@ -162,12 +162,12 @@ fn unused_fields_hold_up_no_quarantine_and_no_admin_network() {
         broken
     };
     for (name, list) in [
-        ("nvue_startup_with_nsg", "p0005_security_group_ipv4_in"),
-        ("tenant_fnn_classic_with_nsg", "p0005_0_security_group_ipv4_host_egress"),
+        ("etv_tenant_group", "p0005_security_group_ipv4_in"),
+        ("fnn_tenant_group", "p0005_0_security_group_ipv4_host_egress"),
     ] {
         let mut quarantined = broken(name);
         let fault =
-            "tenant_interfaces[1].network_security_group.rules[0] (anything).rule.protocol is 77, which has no meaning";
+            "tenant_interfaces[1].network_security_group.rules[0] (web).rule.protocol is 77, which has no meaning";
         assert_eq!(refusal(&quarantined), fault);
         quarantined.managed_host_config.as_mut().unwrap().quarantine_state =
             Some(ManagedHostQuarantineState::default());
@@ -177,41 +177,41 @@ fn unused_fields_hold_up_no_quarantine_and_no_admin_network() {
         assert_eq!(names(&acls[list]["rule"]), ["65535"]);
     }
 
-    let mut admin = broken("nvue_startup_with_nsg");
+    let mut admin = broken("etv_tenant_group");
     admin.use_admin_network = true;
     admin.is_primary_dpu = true;
-    admin.admin_interface = response("admin_etv_primary").admin_interface;
+    admin.admin_interface = response("etv_admin").admin_interface;
     admin.deny_prefixes = vec!["nothing".into()];
     assert_eq!(
         names(&settings(&admin)["interface"]),
-        ["lo", "p0_if", "p1_if", "pf0dpu1_if", "pf0dpu5_if", "pf0hpf_if", "vlan14"]
+        ["lo", "p0_if", "p1_if", "pf0dpu1_if", "pf0dpu3_if", "pf0hpf_if", "vlan30"]
     );
     admin.deny_prefixes = Vec::new();
     admin.network_virtualization_type = Some(5);
     assert_eq!(refusal(&admin), "network_security_policy_overrides expand to 131070 ACL rules, more than 10000");
     admin.network_security_policy_overrides = Vec::new();
-    admin.admin_interface = response("admin_fnn_primary").admin_interface;
+    admin.admin_interface = response("fnn_admin").admin_interface;
     assert!(settings(&admin)["acl"]["p0005_0_security_group_ipv4_host_egress"].is_mapping());
 
-    let mut tenant = response("nvue_startup");
+    let mut tenant = response("etv_tenant");
     tenant.admin_interface.get_or_insert_default().gateway = String::new();
     tenant.routing_profile.as_mut().unwrap().accepted_leaks_from_underlay =
         vec![PrefixFilterPolicyEntry { prefix: "nothing".into() }];
-    assert_eq!(files(&tenant).nvue, files(&response("nvue_startup")).nvue);
+    assert_eq!(files(&tenant).nvue, files(&response("etv_tenant")).nvue);
     tenant.network_virtualization_type = Some(5);
     assert_eq!(refusal(&tenant), "routing_profile.accepted_leaks_from_underlay[0] is \"nothing\", not an IP prefix");
 }
 
 #[test]
 fn a_route_server_and_a_host_share_an_address_across_vrfs() {
-    let mut response = response("nvue_startup_fnn_classic");
+    let mut response = response("fnn_tenant");
     response.route_servers = vec![response.tenant_interfaces[0].ip.clone()];
     assert!(!files(&response).nvue.is_empty());
 }
 
 #[test]
 fn the_underlay_is_known_whatever_else_is_wrong() {
-    let mut response = response("nvue_startup_fnn_with_leaks");
+    let mut response = response("fnn_tenant_leaks");
     let whole = NetworkConfig::try_from(&response).unwrap();
     response.tenant_interfaces.clear();
     response.deny_prefixes = vec!["nothing".into()];
@@ -225,8 +225,8 @@ fn the_underlay_is_known_whatever_else_is_wrong() {
 #[test]
 fn an_isolated_dpu_takes_the_routes_that_its_network_took() {
     for (name, inbound, lists) in [
-        ("nvue_startup", Some("FORGE_FROM_UNDERLAY"), &["FORGE_FROM_UNDERLAY", "OWN_LOOPBACK"][..]),
-        ("nvue_startup_fnn_classic", None, &["OWN_LOOPBACK"]),
+        ("etv_tenant", Some("FORGE_FROM_UNDERLAY"), &["FORGE_FROM_UNDERLAY", "OWN_LOOPBACK"][..]),
+        ("fnn_tenant", None, &["OWN_LOOPBACK"]),
     ] {
         let config = NetworkConfig::try_from(&response(name)).unwrap();
         let text = render::isolated(&environment(), Some(config.underlay()), &TEMPLATES).unwrap().nvue;
@@ -243,7 +243,7 @@ fn an_isolated_dpu_takes_the_routes_that_its_network_took() {
 
 #[test]
 fn a_password_is_in_the_file_and_nowhere_else() {
-    let mut response = response("nvue_startup_fnn_with_leaks");
+    let mut response = response("fnn_tenant_leaks");
     response.bgp_leaf_session_password = Some("s3cret: #x".into());
     let config = NetworkConfig::try_from(&response).unwrap();
     let files = render::files(&config, &environment(), &TEMPLATES).unwrap();

@@ -36,7 +36,7 @@ fn only_nvue_is_the_file_alone() {
     assert!(text.starts_with("- header:\n    model: VX\n"), "{text}");
     let document: serde_yaml::Value = serde_yaml::from_str(&text).unwrap();
     let set = &document[1]["set"];
-    assert_eq!(set["interface"]["pf0hpf_if"]["bridge"]["domain"]["br_default"]["access"], 16);
+    assert_eq!(set["interface"]["pf0hpf_if"]["bridge"]["domain"]["br_default"]["access"], 120);
     assert!(set["interface"]["pf0dpu1_if"]["ip"]["address"]["169.254.169.253/30"].is_mapping());
 }
 
@@ -47,7 +47,7 @@ fn uplinks_and_metadata_interface_are_those_asked_for() {
     let document: serde_yaml::Value = serde_yaml::from_str(&text).unwrap();
     let interfaces = document[1]["set"]["interface"].as_mapping().unwrap();
     let names: Vec<_> = interfaces.keys().map(|name| name.as_str().unwrap()).collect();
-    assert_eq!(names, ["lo", "p7_if", "pf0hpf_if", "vlan16"]);
+    assert_eq!(names, ["lo", "p7_if", "pf0hpf_if", "vlan120"]);
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn all_files_are_printed_with_names_or_written_out() {
 
 #[test]
 fn an_isolated_dpu_keeps_its_underlay_and_nothing_of_the_host() {
-    let text = printed(&["--isolated", &fixture("nvue_startup_fnn_with_leaks.input.json"), "--only", "nvue"]);
+    let text = printed(&["--isolated", &fixture("fnn_tenant_leaks.input.json"), "--only", "nvue"]);
     let document: serde_yaml::Value = serde_yaml::from_str(&text).unwrap();
     let set = &document[1]["set"];
     let port = &set["interface"]["pf0hpf_if"];
@@ -98,12 +98,12 @@ fn faults_name_the_field() {
     let text = fs::read_to_string(fixture("docs_example_etv.input.json")).unwrap();
     for (from, to, fault) in [
         (
-            "\"192.168.98.1/26\"",
-            "\"192.168.98.1/99\"",
-            "tenant_interfaces[0].gateway is \"192.168.98.1/99\", not an IPv4 prefix",
+            "\"198.51.100.1/26\"",
+            "\"198.51.100.1/99\"",
+            "tenant_interfaces[0].gateway is \"198.51.100.1/99\", not an IPv4 prefix",
         ),
-        ("\"192.168.96.36\"", "\"\"", "managed_host_config.loopback_ip is missing: it must be an IPv4 address"),
-        ("\"vlan_id\": 16", "\"vlan_id\": 4095", "tenant_interfaces[0].vlan_id is 4095, not a VLAN, 1 to 4094"),
+        ("\"192.0.2.7\"", "\"\"", "managed_host_config.loopback_ip is missing: it must be an IPv4 address"),
+        ("\"vlan_id\": 120", "\"vlan_id\": 4095", "tenant_interfaces[0].vlan_id is 4095, not a VLAN, 1 to 4094"),
         (
             "\"vpc_isolation_behavior\": 2",
             "\"vpc_isolation_behavior\": 0",
@@ -120,7 +120,7 @@ fn faults_name_the_field() {
             "network_virtualization_type is 1, which this agent does not know",
         ),
         (
-            "\"V3-T1733950583707475\"",
+            "\"V4-T1900000000000500\"",
             "\"3\"",
             "managed_host_config_version is \"3\", not a config version, V<number>-T<microseconds>",
         ),
@@ -184,7 +184,7 @@ fn faults_in_templates_are_located() {
 /// Places in a template that a password must not come out of, whatever the fault is.
 #[test]
 fn no_fault_tells_a_password() {
-    let response = fixture("nvue_startup_fnn_with_leaks.input.json");
+    let response = fixture("fnn_tenant_leaks.input.json");
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("response.json");
     let place = "password = {{ password }}";

@@ -1,18 +1,15 @@
 //! What DHCP servers are told.
 
-use std::{fs, path::PathBuf};
-
 use agent::render::{self, Dhcp, DhcpFiles, DhcpServer, DhcpSettings, Environment, NetworkConfig, Templates};
 use proto::forge::ManagedHostNetworkConfigResponse;
-use serde_json::Value;
+use serde_json::{Value, json};
+use testbed::reference_fixture;
 
-fn fixture(name: &str) -> String {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures").join(name);
-    fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
+use super::responses::response;
 
-fn response(name: &str) -> ManagedHostNetworkConfigResponse {
-    let mut input: Value = serde_json::from_str(&fixture(&format!("{name}.input.json"))).unwrap();
+/// The response of a DHCP case in the reference fixtures.
+fn reference_response(name: &str) -> ManagedHostNetworkConfigResponse {
+    let mut input: Value = serde_json::from_str(&reference_fixture(&format!("dhcp/{name}.input.json"))).unwrap();
     let response = match input.get_mut("network_config") {
         Some(response) => response.take(),
         None => input,
@@ -50,7 +47,8 @@ fn kea(response: &ManagedHostNetworkConfigResponse) -> Value {
 }
 
 #[test]
-fn nicos_server_gets_the_files_it_knows() {
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_nicos_server_gets_the_files_it_knows() {
     let three = &["127.0.0.1", "127.0.0.2", "127.0.0.3"][..];
     for (name, hbn, ntp_servers, serves) in [
         ("upstream_admin", "2.2.0-doca2.7.0", three, true),
@@ -60,13 +58,13 @@ fn nicos_server_gets_the_files_it_knows() {
     ] {
         let environment =
             Environment { hbn_version: Some(hbn.parse().unwrap()), ..environment(DhcpServer::Nico, ntp_servers) };
-        let files = match (rendered(&response(&format!("dhcp/{name}")), &environment), serves) {
+        let files = match (rendered(&reference_response(name), &environment), serves) {
             (Dhcp::Serve(files), true) | (Dhcp::Stop(files), false) => files,
             (other, _) => panic!("{name}: {other:?}"),
         };
         let beside = |name: &str| &files.beside.iter().find(|file| file.name == name).unwrap().text;
         let yaml = |text: &str| serde_yaml::from_str::<serde_yaml::Value>(text).unwrap();
-        let expected = |kind: &str| fixture(&format!("dhcp/{name}.{kind}"));
+        let expected = |kind: &str| reference_fixture(&format!("dhcp/{name}.{kind}"));
         assert_eq!(yaml(&files.config), yaml(&expected("dhcp.expected.yaml")), "{name}");
         assert_eq!(yaml(beside("host.yaml")), yaml(&expected("host.expected.yaml")), "{name}");
         // The first line says who wrote the file.
@@ -78,8 +76,51 @@ fn nicos_server_gets_the_files_it_knows() {
 }
 
 #[test]
+fn nicos_server_gets_its_settings_its_hosts_and_its_program() {
+    let host = |address: &str, gateway: &str, prefix: &str, fqdn: &str, booturl: Option<&str>| json!({ "address": address, "gateway": gateway, "prefix": prefix, "fqdn": fqdn, "booturl": booturl });
+    let admin =
+        |booturl| json!({ "vlan30": host("10.42.0.30", "10.42.0.1", "10.42.0.0/24", "host-1.example.com", booturl) });
+    let data = host("10.50.1.6", "10.50.1.1", "10.50.1.1/28", "data.blue.example", None);
+    let web = host("10.50.2.2", "10.50.2.1", "10.50.2.0/30", "web.blue.example", None);
+    let two = &["10.1.1.2", "10.1.1.3"][..];
+    for (name, ntp_servers, serves, interfaces, hosts) in [
+        ("etv_admin_intercept", two, true, &["vlan30"][..], admin(Some("http://10.41.0.80/boot.efi"))),
+        ("etv_tenant", &[], true, &["vlan310", "vlan320"], json!({ "vlan310": data, "vlan320": web })),
+        ("fnn_tenant", two, true, &["vlan310", "pf0hpf_if"], json!({ "vlan310": data, "pf0hpf_if": web })),
+        ("fnn_admin_secondary", two, false, &["vlan30"], admin(None)),
+    ] {
+        let response = response(name);
+        let files = match (rendered(&response, &environment(DhcpServer::Nico, ntp_servers)), serves) {
+            (Dhcp::Serve(files), true) | (Dhcp::Stop(files), false) => files,
+            (other, _) => panic!("{name}: {other:?}"),
+        };
+        let beside = |name: &str| &files.beside.iter().find(|file| file.name == name).unwrap().text;
+        let yaml = |text: &str| serde_yaml::from_str::<Value>(text).unwrap();
+        let settings = json!({
+            "carbide_dhcp_server": "10.40.0.7", "carbide_provisioning_server_ipv4": "10.0.0.1", "carbide_api_url": null,
+            "carbide_nameservers": ["10.1.1.1"], "carbide_ntpservers": ntp_servers,
+            "lease_time_secs": 604_800, "renewal_time_secs": 3_600, "rebinding_time_secs": 432_000,
+        });
+        assert_eq!(yaml(&files.config), settings, "{name}");
+        let hosts = json!({ "host_interface_id": response.host_interface_id, "host_ip_addresses": hosts });
+        assert_eq!(yaml(beside("host.yaml")), hosts, "{name}");
+        let words: Vec<_> = beside("default-forge-dhcp-server.conf").split_whitespace().collect();
+        let after = |key: &[&str]| -> Vec<&str> {
+            words.windows(key.len() + 1).filter(|run| run.starts_with(key)).map(|run| run[key.len()]).collect()
+        };
+        assert_eq!(after(&["--interfaces"]), interfaces, "{name}");
+        for (option, file) in [("--dhcp-config", "dhcp.yaml"), ("--host-config", "host.yaml")] {
+            assert_eq!(after(&[option]), [format!("/var/support/forge-dhcp/conf/{file}")], "{name}");
+        }
+        for key in ["autostart", "autorestart"] {
+            assert_eq!(after(&[key, "="]), [serves.to_string()], "{name}");
+        }
+    }
+}
+
+#[test]
 fn nicos_server_listens_where_its_hosts_are() {
-    let mut response = response("nvue/admin_fnn_primary");
+    let mut response = response("fnn_admin");
     for (layer2, interface) in [(false, "pf0hpf_if"), (true, "vlan14")] {
         let admin = response.admin_interface.as_mut().unwrap();
         (admin.is_l2_segment, admin.vlan_id) = (layer2, 14);
@@ -93,7 +134,7 @@ fn nicos_server_listens_where_its_hosts_are() {
 
 #[test]
 fn kea_gives_each_port_its_own_address_and_options() {
-    let config = kea(&response("nvue/nvue_startup_fnn_with_leaks"));
+    let config = kea(&response("fnn_tenant_leaks"));
     let dhcp = &config["Dhcp4"];
     assert_eq!(dhcp["valid-lifetime"], 604_800);
     assert_eq!(dhcp["renew-timer"], 3_600);
@@ -120,16 +161,16 @@ fn kea_gives_each_port_its_own_address_and_options() {
         subnets.iter().map(told).collect::<Vec<_>>(),
         [
             (
-                "port-vlan196".into(),
-                "10.217.5.168/29".into(),
-                "10.217.5.170 - 10.217.5.170".into(),
-                options("10.217.5.169", "myhost.forge.1"),
+                "port-vlan310".into(),
+                "10.50.1.0/28".into(),
+                "10.50.1.6 - 10.50.1.6".into(),
+                options("10.50.1.1", "data.blue.example"),
             ),
             (
                 "port-pf0hpf_if".into(),
-                "10.217.5.160/30".into(),
-                "10.217.5.162 - 10.217.5.162".into(),
-                options("10.217.5.161", "myhost.forge.2"),
+                "10.50.2.0/30".into(),
+                "10.50.2.2 - 10.50.2.2".into(),
+                options("10.50.2.1", "web.blue.example"),
             ),
         ]
     );
@@ -137,12 +178,12 @@ fn kea_gives_each_port_its_own_address_and_options() {
     let classes = dhcp["client-classes"].as_array().unwrap();
     let tests: Vec<_> =
         classes.iter().map(|class| (class["name"].as_str().unwrap(), class["test"].as_str().unwrap())).collect();
-    assert_eq!(tests[0], ("port-vlan196", "pkt.iface == 'vlan196'"));
+    assert_eq!(tests[0], ("port-vlan310", "pkt.iface == 'vlan310'"));
     assert_eq!(
         tests[1],
         (
-            "http-vlan196-x86_64",
-            "member('port-vlan196') and substring(option[60].hex,0,10) == 'HTTPClient' and \
+            "http-vlan310-x86_64",
+            "member('port-vlan310') and substring(option[60].hex,0,10) == 'HTTPClient' and \
              (substring(option[60].hex,16,5) == '00007' or substring(option[60].hex,16,5) == '00016')"
         )
     );
@@ -152,7 +193,7 @@ fn kea_gives_each_port_its_own_address_and_options() {
 
 #[test]
 fn a_boot_url_and_an_mtu_of_the_port_win() {
-    let mut response = response("nvue/docs_example_etv");
+    let mut response = response("docs_example_etv");
     let port = &mut response.tenant_interfaces[0];
     port.booturl = Some("http://10.9.9.9/os.efi?a=1,2".into());
     port.mtu = Some(9000);
@@ -161,7 +202,7 @@ fn a_boot_url_and_an_mtu_of_the_port_win() {
     assert_eq!(dhcp["client-classes"][1]["option-data"][1]["data"], "http://10.9.9.9/os.efi?a=1\\,2");
     assert_eq!(
         dhcp["client-classes"][1]["test"],
-        "member('port-vlan16') and substring(option[60].hex,0,10) == 'HTTPClient'"
+        "member('port-vlan120') and substring(option[60].hex,0,10) == 'HTTPClient'"
     );
     let text = served(&response, DhcpServer::Dhcpd).config;
     assert!(text.contains("option bootfile-name \"http://10.9.9.9/os.efi?a=1,2\";"), "{text}");
@@ -170,18 +211,18 @@ fn a_boot_url_and_an_mtu_of_the_port_win() {
 
 #[test]
 fn dhcpd_is_told_the_same() {
-    let text = served(&response("nvue/docs_example_etv"), DhcpServer::Dhcpd).config;
+    let text = served(&response("docs_example_etv"), DhcpServer::Dhcpd).config;
     let expected = r#"
-# vlan16
-subnet 192.168.98.0 netmask 255.255.255.192 {
-  option routers 192.168.98.1;
-  option broadcast-address 192.168.98.63;
+# vlan120
+subnet 198.51.100.0 netmask 255.255.255.192 {
+  option routers 198.51.100.1;
+  option broadcast-address 198.51.100.63;
   option domain-name-servers 10.1.1.1;
   option ntp-servers 10.1.1.2;
   option interface-mtu 1500;
-  option host-name "192.168-98-11.unknowndomain";
-  option domain-name "192.168-98-11.unknowndomain";
-  option vendor-encapsulated-options 06:04:00:00:00:08:46:24:33:39:31:32:63:35:39:63:2d:38:66:63:30:2d:34:30:30:64:2d:62:30:35:66:2d:37:62:66:36:32:34:30:35:30:31:38:66;
+  option host-name "web.blue.example";
+  option domain-name "web.blue.example";
+  option vendor-encapsulated-options 06:04:00:00:00:08:46:24:30:61:30:61:30:61:30:61:2d:31:31:31:31:2d:34:32:32:32:2d:38:33:33:33:2d:30:30:30:30:30:30:30:30:30:30:30:31;
   next-server 10.0.0.1;
   if substring(option vendor-class-identifier, 0, 10) = "HTTPClient"
     and (substring(option vendor-class-identifier, 16, 5) = "00007" or substring(option vendor-class-identifier, 16, 5) = "00016")
@@ -196,27 +237,29 @@ subnet 192.168.98.0 netmask 255.255.255.192 {
     option bootfile-name "http://10.0.0.1:8080/public/blobs/internal/aarch64/ipxe.efi";
   }
 }
-host vlan16-discover { host-identifier option dhcp-message-type 1; fixed-address 192.168.98.11; }
-host vlan16-request { host-identifier option dhcp-message-type 3; fixed-address 192.168.98.11; }
+host vlan120-discover { host-identifier option dhcp-message-type 1; fixed-address 198.51.100.20; }
+host vlan120-request { host-identifier option dhcp-message-type 3; fixed-address 198.51.100.20; }
 "#;
     assert!(text.contains(expected), "{text}");
 }
 
 #[test]
 fn ports_on_one_vlan_share_a_network() {
-    let mut response = response("nvue/docs_example_etv");
+    let mut response = response("docs_example_etv");
     let mut second = response.tenant_interfaces[0].clone();
     second.function_type = 1;
     second.virtual_function_id = Some(0);
-    second.ip = "192.168.98.12".into();
+    second.ip = "198.51.100.21".into();
     second.fqdn = "second.example.net".into();
     second.mtu = Some(9000);
     response.tenant_interfaces.push(second.clone());
     let pools = &kea(&response)["Dhcp4"]["subnet4"][0]["pools"];
-    for (pool, (address, name, mtu)) in pools.as_array().unwrap().iter().zip([
-        ("192.168.98.11", "192.168-98-11.unknowndomain", "1500"),
-        ("192.168.98.12", "second.example.net", "9000"),
-    ]) {
+    for (pool, (address, name, mtu)) in pools
+        .as_array()
+        .unwrap()
+        .iter()
+        .zip([("198.51.100.20", "web.blue.example", "1500"), ("198.51.100.21", "second.example.net", "9000")])
+    {
         assert_eq!(pool["pool"], format!("{address} - {address}"));
         let told = ["host-name", "domain-name", "interface-mtu"].map(|name| {
             let options = pool["option-data"].as_array().unwrap();
@@ -227,14 +270,14 @@ fn ports_on_one_vlan_share_a_network() {
     let text = served(&response, DhcpServer::Dhcpd).config;
     let expected = r#"
   pool {
-    range 192.168.98.12;
+    range 198.51.100.21;
     option interface-mtu 9000;
     option host-name "second.example.net";
     option domain-name "second.example.net";
   }
-  option routers 192.168.98.1;
+  option routers 198.51.100.1;
 "#;
-    assert!(text.contains(expected) && !text.contains("host vlan16"), "{text}");
+    assert!(text.contains(expected) && !text.contains("host vlan120"), "{text}");
 
     // Neither server listens at one address on two interfaces.
     let (vlan, vni) = (second.vlan_id + 1, second.vni + 1);
@@ -242,7 +285,7 @@ fn ports_on_one_vlan_share_a_network() {
     let config = NetworkConfig::try_from(&response).unwrap();
     for server in [DhcpServer::Kea, DhcpServer::Dhcpd] {
         let error = render::files(&config, &environment(server, &[]), &Templates::embedded().unwrap()).unwrap_err();
-        let fault = "tenant_interfaces[1].prefix: another interface than `vlan17` serves 192.168.98.0/26 already";
+        let fault = "tenant_interfaces[1].prefix: another interface than `vlan121` serves 198.51.100.0/26 already";
         assert_eq!(error.to_string(), fault, "{server:?}");
     }
 }
@@ -257,7 +300,7 @@ fn kea_holds_addresses_only_where_ports_identify_hosts() {
         Dhcp::Serve(files) => serde_json::from_str::<Value>(&files.config).unwrap()["Dhcp4"].clone(),
         other => panic!("not served: {other:?}"),
     };
-    let mut response = response("nvue/docs_example_etv");
+    let mut response = response("docs_example_etv");
     let alone = kea(&response);
     assert_eq!(alone["subnet4"][0]["valid-lifetime"], 1);
     let hook = &alone["hooks-libraries"][0];
@@ -270,14 +313,14 @@ fn kea_holds_addresses_only_where_ports_identify_hosts() {
     let mut second = response.tenant_interfaces[0].clone();
     second.function_type = 1;
     second.virtual_function_id = Some(0);
-    second.ip = "192.168.98.12".into();
+    second.ip = "198.51.100.21".into();
     response.tenant_interfaces.push(second);
     assert_eq!(kea(&response)["subnet4"][0].get("valid-lifetime"), None);
 }
 
 #[test]
 fn addresses_outside_every_network_of_the_port_are_refused() {
-    let mut response = response("nvue/docs_example_etv");
+    let mut response = response("docs_example_etv");
     response.tenant_interfaces[0].ip = "192.168.1.1".into();
     let config = NetworkConfig::try_from(&response).unwrap();
     let templates = Templates::embedded().unwrap();
@@ -292,9 +335,7 @@ fn addresses_outside_every_network_of_the_port_are_refused() {
 fn a_secondary_dpu_and_an_isolated_one_answer_nobody() {
     for server in [DhcpServer::Kea, DhcpServer::Dhcpd, DhcpServer::Nico] {
         let environment = environment(server, &[]);
-        let Dhcp::Stop(files) = rendered(&response("nvue/admin_fnn_secondary"), &environment) else {
-            panic!("{server:?}")
-        };
+        let Dhcp::Stop(files) = rendered(&response("fnn_admin_secondary"), &environment) else { panic!("{server:?}") };
         let isolated = render::isolated(&environment, None, &Templates::embedded().unwrap()).unwrap();
         let Dhcp::Stop(cut_off) = isolated.dhcp else { panic!("{server:?}") };
         if server == DhcpServer::Nico {
@@ -302,11 +343,11 @@ fn a_secondary_dpu_and_an_isolated_one_answer_nobody() {
             assert!(!cut_off.beside[1].text.contains("program"));
         } else {
             for text in [&files.config, &cut_off.config] {
-                assert!(!text.contains("192.168."), "{text}");
+                assert!(!text.contains("10.42."), "{text}");
             }
         }
         assert!(!isolated.expected.dhcp_served);
     }
-    let unmanaged = rendered(&response("nvue/docs_example_etv"), &environment(DhcpServer::None, &[]));
+    let unmanaged = rendered(&response("docs_example_etv"), &environment(DhcpServer::None, &[]));
     assert_eq!(unmanaged, Dhcp::Unmanaged);
 }

@@ -15,7 +15,7 @@ fn ipv6_only(virtualization: i32) -> ManagedHostNetworkConfigResponse {
     ManagedHostNetworkConfigResponse {
         network_virtualization_type: Some(virtualization),
         tenant_interfaces: vec![serde_json::from_value(port).unwrap()],
-        ..response("nvue_build_fnn_dual_stack")
+        ..response("fnn_dual_stack")
     }
 }
 

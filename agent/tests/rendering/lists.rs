@@ -39,7 +39,7 @@ fn group(id: &str, rules: Vec<ResolvedNetworkSecurityGroupRule>) -> Option<FlatI
 
 #[test]
 fn a_quarantined_host_on_the_admin_network_of_etv_is_blocked() {
-    let mut response = response("admin_etv_primary");
+    let mut response = response("etv_admin");
     assert!(settings(&response).get("acl").is_none());
     response.managed_host_config.as_mut().unwrap().quarantine_state = Some(ManagedHostQuarantineState::default());
     let settings = settings(&response);
@@ -57,7 +57,7 @@ fn a_quarantined_host_on_the_admin_network_of_etv_is_blocked() {
 
 #[test]
 fn a_quarantined_etv_tenant_has_no_permit_before_its_list() {
-    let mut response = response("nvue_startup");
+    let mut response = response("etv_tenant");
     let list = "p0000_deny_prefixes_ipv4";
     let denies = [(1001, "deny", "192.0.2.0/24".to_owned()), (1002, "deny", "198.51.100.0/24".to_owned())];
     assert_eq!(rules(&settings(&response), list)[4..], denies);
@@ -67,7 +67,7 @@ fn a_quarantined_etv_tenant_has_no_permit_before_its_list() {
 
 #[test]
 fn an_eleventh_prefix_takes_no_number_of_the_next_port() {
-    let mut response = response("nvue_startup");
+    let mut response = response("etv_tenant");
     let many = |from: u8, to: u8| (from..to).map(|number| format!("10.9.{number}.0/24")).collect::<Vec<_>>();
     response.tenant_interfaces[0].vpc_prefixes = many(0, 10);
     response.tenant_interfaces[1].vpc_prefixes = many(8, 12);
@@ -96,7 +96,7 @@ fn an_eleventh_prefix_takes_no_number_of_the_next_port() {
 
 #[test]
 fn the_rules_of_127_ports_stay_below_the_final_rule() {
-    let mut response = response("nvue_startup");
+    let mut response = response("etv_tenant");
     let port = response.tenant_interfaces[0].clone();
     response.tenant_interfaces = (0..127)
         .map(|number| {
@@ -117,7 +117,7 @@ fn the_rules_of_127_ports_stay_below_the_final_rule() {
 
 #[test]
 fn two_groups_of_an_etv_host_are_one_list_by_priority() {
-    let mut response = response("nvue_startup");
+    let mut response = response("etv_tenant");
     response.tenant_interfaces[0].network_security_group =
         group("b", vec![deny(20, "2.0.0.0/8"), deny(10, "1.0.0.0/8")]);
     response.tenant_interfaces[1].network_security_group = group("a", vec![deny(15, "3.0.0.0/8")]);
@@ -135,7 +135,7 @@ fn two_groups_of_an_etv_host_are_one_list_by_priority() {
 
 #[test]
 fn groups_of_fnn_are_numbered_by_id_and_attached_to_their_ports() {
-    let mut response = response("nvue_startup_fnn_classic");
+    let mut response = response("fnn_tenant");
     response.tenant_interfaces[0].network_security_group = group("b", vec![deny(1, "1.0.0.0/8")]);
     response.tenant_interfaces[1].network_security_group = group("a", vec![deny(1, "2.0.0.0/8")]);
     let settings = settings(&response);
@@ -151,7 +151,7 @@ fn groups_of_fnn_are_numbered_by_id_and_attached_to_their_ports() {
 
 #[test]
 fn one_group_with_different_rules_on_two_ports_is_two_groups() {
-    let mut response = response("nvue_startup_fnn_classic");
+    let mut response = response("fnn_tenant");
     response.tenant_interfaces[0].network_security_group = group("a", vec![deny(1, "1.0.0.0/8")]);
     response.tenant_interfaces[1].network_security_group = group("a", vec![deny(1, "2.0.0.0/8")]);
     let settings = settings(&response);
@@ -161,7 +161,7 @@ fn one_group_with_different_rules_on_two_ports_is_two_groups() {
 
 #[test]
 fn peers_of_all_ports_count_and_only_known_lists_attach() {
-    let mut response = response("nvue_startup_fnn_classic");
+    let mut response = response("fnn_tenant");
     let vpc_vni = response.tenant_interfaces[0].vpc_vni;
     response.tenant_interfaces[1].vpc_vni = vpc_vni;
     response.tenant_interfaces[0].vpc_peer_prefixes = Vec::new();
@@ -182,7 +182,7 @@ fn peers_of_all_ports_count_and_only_known_lists_attach() {
 
 #[test]
 fn a_network_that_is_there_twice_is_one_rule_without_host_bits() {
-    let mut response = response("nvue_startup");
+    let mut response = response("etv_tenant");
     response.deny_prefixes = ["192.0.2.7/24", "192.0.2.0/24", "192.0.2.0/24", "198.51.100.1"].map(str::to_owned).into();
     let denies: Vec<_> = rules(&settings(&response), "p0000_deny_prefixes_ipv4").split_off(4);
     assert_eq!(denies, [(1001, "deny", "192.0.2.0/24".into()), (1002, "deny", "198.51.100.1".into())]);
@@ -190,7 +190,7 @@ fn a_network_that_is_there_twice_is_one_rule_without_host_bits() {
 
 #[test]
 fn an_override_expands_by_ports_and_prefixes_of_its_family() {
-    let mut response = response("admin_fnn_primary");
+    let mut response = response("fnn_admin");
     let mut rule = deny(1, "1.0.0.0/8");
     rule.dst_prefixes.push("2001:db8::/32".into());
     let attributes = rule.rule.as_mut().unwrap();
@@ -209,7 +209,7 @@ fn an_override_expands_by_ports_and_prefixes_of_its_family() {
 
 #[test]
 fn icmp_of_ipv6_has_the_name_that_nvue_knows() {
-    let mut response = response("admin_fnn_primary");
+    let mut response = response("fnn_admin");
     let mut rule = deny(1, "2001:db8::/32");
     rule.src_prefixes = vec!["::/0".into()];
     let attributes = rule.rule.as_mut().unwrap();

@@ -6,6 +6,7 @@ mod choices;
 mod cli;
 mod dhcp;
 mod generated;
+mod golden;
 mod ipv6;
 mod laws;
 mod lists;

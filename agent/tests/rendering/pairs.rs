@@ -1,4 +1,4 @@
-//! Rendered NVUE trees against known pairs of response and tree.
+//! Rendered NVUE trees against the pairs of response and tree in the reference fixtures.
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
@@ -42,8 +42,7 @@ struct Edit {
 }
 
 fn fixture(name: &str) -> String {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/nvue").join(name);
-    fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+    testbed::reference_fixture(&format!("nvue/{name}"))
 }
 
 fn differences() -> Vec<Difference> {
@@ -102,7 +101,8 @@ fn rendered(name: &str, dpu: Dpu) -> String {
 }
 
 #[test]
-fn every_pair_renders_as_expected_but_for_listed_differences() {
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_every_pair_renders_as_expected_but_for_listed_differences() {
     let pairs: Vec<Pair> = serde_yaml::from_str(&fixture("index.yaml")).unwrap();
     assert_eq!(pairs.len(), 19);
     let differences = differences();
@@ -129,4 +129,11 @@ fn every_pair_renders_as_expected_but_for_listed_differences() {
         faults.extend(stale.map(|line| format!("{name}: not theirs alone: {line}")));
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+#[test]
+fn every_difference_says_what_and_why() {
+    let differences = differences();
+    assert!(!differences.is_empty());
+    assert!(differences.iter().all(|difference| !difference.what.is_empty() && !difference.why.is_empty()));
 }

@@ -1,6 +1,6 @@
 //! Responses of the fixtures, and what they are rendered to.
 
-use std::{fs, path::Path, sync::LazyLock};
+use std::{fs, path::PathBuf, sync::LazyLock};
 
 use agent::render::{self, DhcpServer, DhcpSettings, Environment, NetworkConfig, RenderedFiles, Templates};
 use proto::forge::ManagedHostNetworkConfigResponse;
@@ -8,8 +8,12 @@ use serde_yaml::Value;
 
 pub(crate) static TEMPLATES: LazyLock<Templates> = LazyLock::new(|| Templates::embedded().unwrap());
 
+pub(crate) fn directory() -> PathBuf {
+    testbed::workspace().join("tests/fixtures/nvue")
+}
+
 pub(crate) fn response(name: &str) -> ManagedHostNetworkConfigResponse {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/nvue").join(format!("{name}.input.json"));
+    let path = directory().join(format!("{name}.input.json"));
     serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap()
 }
 

@@ -5,10 +5,11 @@
 //! BMCs. [`Site`] starts the real controller and agents with them. [`real`] has real routers, DHCP servers, a database
 //! and a BMC. [`Process`] runs a program, [`until`] waits, and [`host_id`] and similar functions name the machines.
 //! [`check_rooms`] checks the order of imports in a crate. [`check_no_password_in`] searches files for passwords, and a
-//! [`TestDir`] its own.
+//! [`TestDir`] its own. [`reference_fixture`] reads test data of other projects.
 
 mod changes;
 mod dpu;
+mod fixtures;
 mod host;
 mod metadata;
 mod mutation;
@@ -29,6 +30,7 @@ pub use dpu::{
     NvArgs, NvScenario, Program, ProgramState, Revisions, Scenario, Services, Session, Step, Tree, run_crictl, run_kea,
     run_nv, run_supervisorctl, run_vtysh, serve_nvue, sessions,
 };
+pub use fixtures::{SITE_TEST_FIXTURES, reference_fixture, reference_fixtures};
 pub use host::{BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults, serve_bmcs};
 pub use metadata::MetadataClient;
 pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};

@@ -124,6 +124,24 @@ fn a_configuration_is_replaced_compared_and_applied() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn rendered_configurations_and_those_of_operators_are_accepted() -> Result<()> {
+    let mut count = 0;
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures");
+    for entry in fs::read_dir(fixtures.join("nvue"))?.chain(fs::read_dir(fixtures.join("hbn"))?) {
+        let path = entry?.path();
+        if path.extension().is_some_and(|extension| extension == "yaml") {
+            let dpu = Dpu::new()?;
+            let created = dpu.replace(&fs::read_to_string(&path)?)?;
+            let applied = dpu.nv("config apply -y")?;
+            assert_eq!(applied.stdout, "applied_and_saved [rev_id: 2]\n", "{}: {created:?}", path.display());
+            count += 1;
+        }
+    }
+    assert!(count >= 21, "only {count} fixtures");
+    Ok(())
+}
+
 /// The existing system renders one undefined reference: a tenant peer on the admin network, whose group is missing.
 const FAULTY_FIXTURE: (&str, &str) = (
     "full_nvue_startup_etv.expected.yaml",
@@ -132,9 +150,10 @@ const FAULTY_FIXTURE: (&str, &str) = (
 );
 
 #[test]
-fn configurations_of_others_are_accepted_but_one() -> Result<()> {
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_configurations_of_others_are_accepted_but_one() -> Result<()> {
     let mut count = 0;
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures");
+    let fixtures = testbed::reference_fixtures();
     for entry in fs::read_dir(fixtures.join("nvue"))?.chain(fs::read_dir(fixtures.join("nvue_hbn"))?) {
         let path: PathBuf = entry?.path();
         let name = path.to_string_lossy();

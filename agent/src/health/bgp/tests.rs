@@ -10,6 +10,8 @@ use crate::{
     render::TenantPeer,
 };
 
+mod reference;
+
 /// What a DPU with two uplinks expects.
 fn expected(route_servers: &[&str], tenants: &[&str]) -> Expectations {
     let address = |text: &&str| -> IpAddr { text.parse().unwrap() };
@@ -55,42 +57,37 @@ fn messages(reading: &BgpReading, expected: &Expectations) -> Vec<String> {
 }
 
 #[test]
-fn hbn_summaries_give_the_alerts_of_the_policy() {
+fn summaries_give_the_alerts_of_the_policy() {
     let both = ["BgpPeeringTor p0_if c", "BgpPeeringTor p1_if c"];
     for (name, route_servers, tenants, outcome) in [
-        ("no_route_server_success", &[][..], &[][..], vec![]),
-        ("no_route_server_failed_tor_peers", &[], &[], both.to_vec()),
+        ("up", &[][..], &[][..], vec![]),
+        ("uplinks-down", &[], &[], both.to_vec()),
         // p0 alone keeps new instances away.
-        ("no_route_server_single_failed_tor_peer", &[], &[], vec!["BgpPeeringTor p0_if a"]),
-        ("no_route_server_with_tenant_routes", &[], &["10.217.4.78"], vec![]),
-        ("no_route_server_with_tenant_routes", &[], &[], vec!["UnexpectedBgpPeer 10.217.4.78 c"]),
-        ("with_route_server_and_tenant_routes", &["10.217.126.67"], &["10.217.19.211"], vec![]),
+        ("p0-down", &[], &[], vec!["BgpPeeringTor p0_if a"]),
+        ("tenant", &[], &["198.51.100.20"], vec![]),
+        ("tenant", &[], &[], vec!["UnexpectedBgpPeer 198.51.100.20 c"]),
+        ("route-server-tenant", &["192.0.2.201"], &["198.51.100.20"], vec![]),
+        ("route-server-tenant", &[], &["198.51.100.20"], [&both[..], &["UnexpectedBgpPeer 192.0.2.201 c"]].concat()),
         (
-            "with_route_server_and_tenant_routes",
+            "route-server-all-down",
+            &["192.0.2.201"],
             &[],
-            &["10.217.19.211"],
-            [&both[..], &["UnexpectedBgpPeer 10.217.126.67 c"]].concat(),
-        ),
-        (
-            "with_route_server_failed_all_peers",
-            &["10.217.126.67"],
-            &[],
-            [&["BgpPeeringRouteServer 10.217.126.67 c"], &both[..]].concat(),
+            [&["BgpPeeringRouteServer 192.0.2.201 c"], &both[..]].concat(),
         ),
     ] {
-        let reading = reading(&format!("bgp/hbn_bgp_summary_{name}.json"));
+        let reading = reading(&format!("dpu/bgp-{name}.json"));
         assert_eq!(alerts(&reading, &expected(route_servers, tenants)), outcome, "{name} {route_servers:?}");
     }
 }
 
 #[test]
 fn messages_name_the_session_and_what_is_wrong_once() {
-    let idle = reading("bgp/hbn_bgp_summary_no_route_server_single_failed_tor_peer.json");
+    let idle = reading("dpu/bgp-p0-down.json");
     assert_eq!(messages(&idle, &expected(&[], &[])), ["Session p0_if is not Established, but in state Idle"]);
-    let tenant = reading("bgp/hbn_bgp_summary_no_route_server_with_tenant_routes.json");
+    let tenant = reading("dpu/bgp-tenant.json");
     assert_eq!(
         messages(&tenant, &expected(&[], &[])),
-        ["Unexpected BGP session referencing peer 10.217.4.78 was found in ipv4_unicast"]
+        ["Unexpected BGP session referencing peer 198.51.100.20 was found in ipv4_unicast"]
     );
     let absent = reading("cases/empty-object.json");
     assert_eq!(messages(&absent, &expected(&[], &[]))[0], "Expected session for p0_if was not found in BGP peer data");

@@ -1,4 +1,4 @@
-//! A site like the one in the protocol's documentation gives its DPU the documented response.
+//! A site gives its DPU the documented response: that of the README's example, and that of the protocol's documentation.
 
 use std::{fs, path::Path};
 
@@ -11,12 +11,76 @@ use proto::forge::ManagedHostNetworkConfigResponse;
 
 use crate::support::{dpu, host};
 
+/// The values in which the sites of the two examples differ.
+struct Example {
+    asn: u32,
+    loopbacks: &'static str,
+    loopback: &'static str,
+    route_servers: &'static [&'static str],
+    dhcp_server: &'static str,
+    fabric: &'static [&'static str],
+    admin_prefix: &'static str,
+    admin_gateway: &'static str,
+    admin_address: &'static str,
+    admin_vlan: u16,
+    vpc_vni: u32,
+    prefix: &'static str,
+    address: &'static str,
+    vlan: u16,
+    vni: u32,
+}
+
+const README: Example = Example {
+    asn: 4_200_000_100,
+    loopbacks: "192.0.2.0/25",
+    loopback: "192.0.2.7",
+    route_servers: &["192.0.2.201", "192.0.2.202"],
+    dhcp_server: "192.0.2.210",
+    fabric: &["198.51.100.0/24", "10.50.0.0/16"],
+    admin_prefix: "203.0.113.0/24",
+    admin_gateway: "203.0.113.1",
+    admin_address: "203.0.113.30",
+    admin_vlan: 30,
+    vpc_vni: 7000,
+    prefix: "198.51.100.0/26",
+    address: "198.51.100.20",
+    vlan: 120,
+    vni: 20_120,
+};
+
+const PROTOCOL: Example = Example {
+    asn: 4_294_967_000,
+    loopbacks: "192.168.96.0/24",
+    loopback: "192.168.96.36",
+    route_servers: &["192.168.126.5", "192.168.126.11", "192.168.126.12"],
+    dhcp_server: "192.168.126.2",
+    fabric: &["192.168.4.128/26", "192.168.98.0/24", "172.16.205.0/24"],
+    admin_prefix: "192.168.97.0/24",
+    admin_gateway: "192.168.97.1",
+    admin_address: "192.168.97.49",
+    admin_vlan: 14,
+    vpc_vni: 42,
+    prefix: "192.168.98.0/26",
+    address: "192.168.98.11",
+    vlan: 16,
+    vni: 1_025_032,
+};
+
 #[test]
 fn the_documented_response_comes_from_the_documented_site() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/nvue/docs_example_etv.input.json");
-    let documented: ManagedHostNetworkConfigResponse =
-        serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
-    let mut ours = made();
+    check(&README, &fs::read_to_string(path).unwrap());
+}
+
+#[test]
+#[ignore = "needs SITE_TEST_FIXTURES"]
+fn needs_fixtures_the_response_of_the_protocols_documentation_comes_from_its_site() {
+    check(&PROTOCOL, &testbed::reference_fixture("nvue/docs_example_etv.input.json"));
+}
+
+fn check(example: &Example, response: &str) {
+    let documented: ManagedHostNetworkConfigResponse = serde_json::from_str(response).unwrap();
+    let mut ours = made(example, &documented);
     assert!(ours.instance.is_some() && ours.tenant_interfaces[0].internal_uuid.is_some());
     assert_eq!(ours.admin_interface.as_ref().unwrap().fqdn, "host-1.example.com");
 
@@ -24,8 +88,8 @@ fn the_documented_response_comes_from_the_documented_site() {
     // virtualization and fields that no agent reads any more are not sent.
     ours.instance = None;
     ours.tenant_interfaces[0].internal_uuid = None;
-    ours.admin_interface.as_mut().unwrap().fqdn = "192.168-97-49.example.com".into();
-    ours.tenant_interfaces[0].fqdn = "192.168-98-11.unknowndomain".into();
+    ours.admin_interface.as_mut().unwrap().fqdn.clone_from(&documented.admin_interface.as_ref().unwrap().fqdn);
+    ours.tenant_interfaces[0].fqdn.clone_from(&documented.tenant_interfaces[0].fqdn);
     ours.network_virtualization_type = Some(2);
     ours.remote_id.clone_from(&documented.remote_id);
     ours.deprecated_deny_prefixes.clone_from(&documented.deprecated_deny_prefixes);
@@ -33,9 +97,10 @@ fn the_documented_response_comes_from_the_documented_site() {
     assert_eq!(ours, documented);
 }
 
-fn made() -> ManagedHostNetworkConfigResponse {
-    let (site, vpc) = (documented_site(), documented_vpc());
-    let instance = documented_instance(&vpc);
+/// What the site of `example` sends, with the ids and versions of `documented`.
+fn made(example: &Example, documented: &ManagedHostNetworkConfigResponse) -> ManagedHostNetworkConfigResponse {
+    let (site, vpc) = (documented_site(example), documented_vpc(example));
+    let instance = documented_instance(example, documented, &vpc);
     let the_host = Host {
         id: host(1),
         name: "host-1".into(),
@@ -47,7 +112,7 @@ fn made() -> ManagedHostNetworkConfigResponse {
         operator_labels: Default::default(),
         bmc: Bmc::default(),
         added_at: Timestamp::default(),
-        desired_network_version: "V3-T1733950583707475".parse().unwrap(),
+        desired_network_version: documented.managed_host_config_version.parse().unwrap(),
         use_admin_network: false,
         quarantine: None,
     };
@@ -58,14 +123,14 @@ fn made() -> ManagedHostNetworkConfigResponse {
         name: "host-1-dpu0".into(),
         bmc: Bmc::default(),
         oob_mac: String::new(),
-        host_interface_id: "3912c59c-8fc0-400d-b05f-7bf62405018f".into(),
+        host_interface_id: documented.host_interface_id.clone().unwrap(),
     };
     desired_config(DesiredInput {
         site: &site,
         host: &the_host,
         dpu: &the_dpu,
-        loopback: "192.168.96.36".parse().unwrap(),
-        admin_address: "192.168.97.49".parse().unwrap(),
+        loopback: example.loopback.parse().unwrap(),
+        admin_address: example.admin_address.parse().unwrap(),
         asn: None,
         intercept_vtep: None,
         instance: Some(&instance),
@@ -74,31 +139,29 @@ fn made() -> ManagedHostNetworkConfigResponse {
     })
 }
 
-fn documented_site() -> SiteNetwork {
+fn documented_site(example: &Example) -> SiteNetwork {
     SiteNetwork {
-        asn: 4_294_967_000,
+        asn: example.asn,
         datacenter_asn: 0,
-        loopbacks: "192.168.96.0/24".parse().unwrap(),
+        loopbacks: example.loopbacks.parse().unwrap(),
         admin: AdminSegment {
-            prefix: "192.168.97.0/24".parse().unwrap(),
-            gateway: "192.168.97.1".parse().unwrap(),
-            vlan: 14,
+            prefix: example.admin_prefix.parse().unwrap(),
+            gateway: example.admin_gateway.parse().unwrap(),
+            vlan: example.admin_vlan,
             vni: 0,
             vpc_vni: 0,
             svi: None,
         },
         vnis: 1..=10,
-        vlans: 16..=20,
-        route_servers: ["192.168.126.5", "192.168.126.11", "192.168.126.12"].map(|one| one.parse().unwrap()).into(),
+        vlans: 16..=120,
+        route_servers: example.route_servers.iter().map(|one| one.parse().unwrap()).collect(),
         deny_prefixes: vec![],
-        site_fabric_prefixes: ["192.168.4.128/26", "192.168.98.0/24", "172.16.205.0/24"]
-            .map(|one| one.parse().unwrap())
-            .into(),
+        site_fabric_prefixes: example.fabric.iter().map(|one| one.parse().unwrap()).collect(),
         anycast_site_prefixes: vec![],
         isolation: Isolation::Mutual,
         virtualization: Virtualization::Etv,
         min_dpu_functioning_links: None,
-        dhcp_servers: vec!["192.168.126.2".parse().unwrap()],
+        dhcp_servers: vec![example.dhcp_server.parse().unwrap()],
         boot_url: None,
         domain: "example.com".into(),
         mtu: None,
@@ -108,19 +171,19 @@ fn documented_site() -> SiteNetwork {
     }
 }
 
-fn documented_vpc() -> Vpc {
+fn documented_vpc(example: &Example) -> Vpc {
     Vpc {
         id: VpcId::random(),
         name: "docs".into(),
         tenant: "docs".into(),
         virtualization: Virtualization::Etv,
-        vni: 42,
+        vni: example.vpc_vni,
         prefixes: vec![VpcPrefix {
             id: VpcPrefixId::random(),
-            prefix: "192.168.98.0/26".parse().unwrap(),
+            prefix: example.prefix.parse().unwrap(),
             ipv6: None,
-            vni: 1_025_032,
-            vlan: Some(16),
+            vni: example.vni,
+            vlan: Some(example.vlan),
             name: None,
             deleted: false,
         }],
@@ -131,8 +194,8 @@ fn documented_vpc() -> Vpc {
     }
 }
 
-fn documented_instance(vpc: &Vpc) -> Instance {
-    let id: InstanceId = "b4c38910-9319-4bee-ac04-10cabb569a4c".parse().unwrap();
+fn documented_instance(example: &Example, documented: &ManagedHostNetworkConfigResponse, vpc: &Vpc) -> Instance {
+    let id: InstanceId = documented.instance_id.as_ref().unwrap().value.parse().unwrap();
     Instance {
         id,
         host: host(1),
@@ -140,14 +203,14 @@ fn documented_instance(vpc: &Vpc) -> Instance {
         instance_type_id: None,
         config: Default::default(),
         metadata: Default::default(),
-        config_version: "V1-T1733950572461281".parse().unwrap(),
-        desired_instance_version: "V1-T1733950572461281".parse().unwrap(),
+        config_version: documented.instance_network_config_version.parse().unwrap(),
+        desired_instance_version: documented.instance_network_config_version.parse().unwrap(),
         interfaces: vec![InstanceInterface {
             dpu_position: 0,
             function: PortFunction::Physical,
             vpc: vpc.id,
             prefix: vpc.prefixes[0].id,
-            address: "192.168.98.11".parse().unwrap(),
+            address: example.address.parse().unwrap(),
             ipv6: None,
             vrf_loopback: None,
             in_added_segment: false,
