@@ -37,7 +37,7 @@ pub mod render;
 pub mod simulated;
 mod state;
 
-pub use agent::{Agent, AgentError, Inspected, Pass, inspect_installation};
+pub use agent::{Agent, AgentError, Inspected, Pass, capture, inspect_installation};
 pub use config::{ConfigFault, LogFormat, Settings};
 pub use health::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Probe};
 pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};

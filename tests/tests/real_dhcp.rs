@@ -164,7 +164,7 @@ fn a_host_is_told_what_the_controller_says(kind: ServerKind) {
             ("ntpsrv", "192.168.126.9"),
             ("mtu", "9000"),
             ("hostname", "host-11.tenant.example.com"),
-            ("domain", "host-11.tenant.example.com"),
+            ("domain", "tenant.example.com"),
             ("lease", "604800"),
             ("siaddr", PXE_SERVER),
         ],

@@ -156,6 +156,12 @@ impl Dpu {
         }
     }
 
+    /// HBN runs in a new container, with new interfaces and perhaps without its configuration: → unverified.
+    pub(super) fn hbn_replaced(&mut self) {
+        self.hbn = Hbn::Recreated;
+        self.change_running(Running::invalidated);
+    }
+
     /// NVUE applied something that this agent did not order: → unverified.
     pub(super) fn drifted(&mut self) {
         self.change_running(Running::invalidated);
@@ -229,6 +235,7 @@ mod tests {
             dhcp: None,
             versions: Some(Versions { managed_host: version.into(), ..Versions::default() }),
             expected: None,
+            duties: crate::render::Duties::default(),
             since: "2031-01-01T00:00:00Z".into(),
         }
     }

@@ -12,11 +12,13 @@ pub(super) struct DriftWatch {
     known: Option<String>,
     /// What somebody else changed, until a later check finds no new change.
     found: Option<String>,
+    /// NVUE names no revision, so the check consists in verifying the configuration.
+    comparing: bool,
 }
 
 impl DriftWatch {
     pub(super) fn new(every: Duration, now: Instant) -> Self {
-        Self { every, next: now + every, known: None, found: None }
+        Self { every, next: now + every, known: None, found: None, comparing: false }
     }
 
     /// Whether checks are enabled.
@@ -36,6 +38,18 @@ impl DriftWatch {
     /// A check starts now.
     pub(super) fn looks(&mut self, now: Instant) {
         self.next = now + self.every;
+    }
+
+    /// This check verifies the configuration, since NVUE names no revision.
+    pub(super) fn compares(&mut self) {
+        (self.comparing, self.found) = (true, None);
+    }
+
+    /// The configuration was verified, and `restored` if it had to be applied again.
+    pub(super) fn compared(&mut self, restored: bool) {
+        if std::mem::take(&mut self.comparing) && restored {
+            self.differs(Err("NVUE lists no revisions".to_owned()));
+        }
     }
 
     /// The revision that was applied when the target was last known to run.

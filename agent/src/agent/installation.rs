@@ -7,9 +7,12 @@ use types::HealthReport;
 
 use crate::{
     Settings,
-    controller::{check_ca, check_certificate, check_controller, check_token},
-    hbn::{HbnContainer, nvue_answers, run},
+    apply::{ACLTOOL, policy_obstacle},
+    config::ProbeFamily,
+    controller::{check_ca, check_certificate, check_controller, check_token, check_vrf},
+    hbn::{HbnContainer, applied_revision, ask, links, nvue_answers, run},
     health::Probe,
+    parse::{SS_ARGUMENTS, sockets},
     render::DhcpServer,
 };
 
@@ -34,7 +37,7 @@ type Outcome = Result<Option<&'static str>, String>;
 
 /// Probes that run only if they are configured, and their keys.
 const OPTIONAL: [(Probe, &str); 9] = [
-    (Probe::BgpStats, "hbn.vtysh"),
+    (Probe::BgpStats, "health.probes"),
     (Probe::BgpDaemonEnabled, "health.frr_daemons"),
     (Probe::ContainerExists, "health.crictl"),
     (Probe::DhcpServer, "dhcp.status"),
@@ -57,11 +60,15 @@ pub async fn inspect_installation(mut settings: Settings, report: &HealthReport)
         ("tls.key", key),
         ("tls.token_file", check_token(&settings)),
         ("machine_id", if is_dpu { machine_id } else { Err("is that of a host, not of a DPU".to_owned()) }),
+        ("rpc.vrf", check_vrf(&settings)),
         ("controller", check_controller(&settings).await),
         ("hbn.nvue_file", in_directory(&settings.hbn.nvue_file_here())),
         (if settings.hbn.rest.is_some() { "hbn.rest" } else { "hbn.nv" }, nvue(&settings).await),
+        ("hbn.confirm_secs", trials(&settings).await),
+        ("hbn.acltool", policy(&settings).await),
         ("hbn.vtysh", settings.hbn.vtysh.first().map_or(Ok(Some("is not set")), |program| installed(program))),
-        ("dhcp", dhcp(&settings)),
+        ("dhcp", dhcp(&settings).await),
+        ("dhcp_ports", dhcp_ports(&settings).await),
     ];
     let mut found = Vec::new();
     for (part, outcome) in parts {
@@ -95,15 +102,39 @@ async fn nvue(settings: &Settings) -> Outcome {
     if let Some(rest) = &hbn.rest {
         return nvue_answers(rest, hbn.command_timeout).await.map(|()| None);
     }
-    match run(&hbn.nv, &["config", "revision", "-o", "json"], hbn.command_timeout).await {
+    match run(&hbn.nv, &["config", "diff"], hbn.command_timeout).await {
         Ok(output) if output.success() => Ok(None),
         Ok(output) => Err(output.ending()),
         Err(fault) => Err(fault.to_string()),
     }
 }
 
-/// Its commands change something, so they are only looked for.
-fn dhcp(settings: &Settings) -> Outcome {
+/// Whether the policy file can be installed: its directory is there, and `cl-acltool` lists its rules.
+async fn policy(settings: &Settings) -> Outcome {
+    let hbn = &settings.hbn;
+    if let Some(obstacle) = policy_obstacle(hbn) {
+        return Err(obstacle);
+    }
+    match run(&hbn.command(&hbn.acltool, ACLTOOL), &["-L", "ip"], hbn.command_timeout).await {
+        Ok(output) if output.success() => Ok(None),
+        Ok(output) => Err(output.ending()),
+        Err(fault) => Err(fault.to_string()),
+    }
+}
+
+/// NVUE's own trials need its list of revisions, which no source shows on HBN.
+async fn trials(settings: &Settings) -> Outcome {
+    Ok(match applied_revision(&settings.hbn).await {
+        _ if settings.hbn.confirm.is_zero() => Some("is 0, so no change is on trial"),
+        Err(_) if settings.hbn.rest.is_none() => {
+            Some("NVUE lists no revisions, so the agent rolls a bad change back itself, as long as it runs")
+        }
+        _ => None,
+    })
+}
+
+/// Most of its commands change something, so they are only looked for.
+async fn dhcp(settings: &Settings) -> Outcome {
     let dhcp = &settings.dhcp;
     if dhcp.server == DhcpServer::None {
         return Ok(Some("`dhcp.server` is none"));
@@ -111,7 +142,28 @@ fn dhcp(settings: &Settings) -> Outcome {
     for program in [&dhcp.check, &dhcp.reload, &dhcp.stop, &dhcp.status].into_iter().filter_map(|it| it.first()) {
         installed(program)?;
     }
+    // An empty file is valid for dhcpd, so this shows whether it is installed where it runs.
+    if dhcp.server == DhcpServer::Dhcpd && !dhcp.check.is_empty() {
+        let output = run(&dhcp.check, &["/dev/null"], settings.hbn.command_timeout).await;
+        let output = output.map_err(|fault| fault.to_string())?;
+        if !output.success() {
+            return Err(format!("`dhcp.check` fails for an empty file: {}", output.ending()));
+        }
+    }
     in_directory(&dhcp.config_file)
+}
+
+/// Whether the probe of the DHCP server's sockets can run.
+async fn dhcp_ports(settings: &Settings) -> Outcome {
+    let hbn = &settings.hbn;
+    let listed = async || {
+        links(&hbn.command(&hbn.ip, "ip"), hbn).await?;
+        ask(&hbn.command(&[], "ss"), &SS_ARGUMENTS, hbn.command_timeout, sockets).await
+    };
+    Ok(match settings.probes(ProbeFamily::DhcpPorts) {
+        true => listed().await.err().map(|_| "`ip` and `ss` cannot be run as `nv` is, so sockets are not checked"),
+        false => Some("is turned off"),
+    })
 }
 
 fn installed(program: &str) -> Outcome {

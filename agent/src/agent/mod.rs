@@ -1,6 +1,7 @@
 //! The agent's loop: each pass goes from the controller's response to the report. `cli` runs it. What is known about
 //! the DPU is in [`Dpu`], without I/O; this file does the I/O and reports events to it.
 
+mod capture;
 mod dpu;
 mod drift;
 mod installation;
@@ -15,7 +16,7 @@ use types::{HealthAlert, HealthReport, steady_now, system_now};
 
 use crate::{
     Settings,
-    apply::{FormerState, KnownState, apply, on_disk, plan},
+    apply::{FormerState, KnownState, Policy, Representors, apply, on_disk, plan},
     config::ProbeFamily,
     controller::{Instruction, Report, Retry, Site},
     desired::Desired,
@@ -25,6 +26,7 @@ use crate::{
     render::Expectations,
     state::{AppliedDir, Digest, Marker, StatusFile},
 };
+pub use capture::capture;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
@@ -38,6 +40,9 @@ pub struct Agent {
     release: Release,
     desired: Desired,
     dpu: Dpu,
+    /// Rendered in the first pass, as the command `check` must not write the guard of an operator's templates.
+    policy: Option<Policy>,
+    representors: Representors,
     metadata: MetadataService,
     applied: AppliedDir,
     drift: DriftWatch,
@@ -90,6 +95,8 @@ impl Agent {
             release: Release::new(&settings),
             desired: Desired::open(&settings),
             dpu: known_dpu(&settings, &applied),
+            policy: None,
+            representors: Representors::default(),
             metadata: MetadataService::new(&settings),
             applied,
             drift: DriftWatch::new(period.drift_check, steady_now()),
@@ -101,24 +108,26 @@ impl Agent {
 
     /// One pass: fetch, render, plan, apply, check, report.
     pub async fn pass(&mut self) -> Pass {
-        if self.container.is_missing() {
-            self.container.look_up(&mut self.settings).await;
-        }
+        self.container.look_up(&mut self.settings).await;
+        self.follow_container();
         let fetched = self.site.fetch(self.dpu.marker()).await;
         // Before the network changes, which takes time and may fail.
         self.metadata.follow(&fetched.instruction);
         self.metadata.serve(self.dpu.verified_versions());
         self.follow(fetched.instruction).await;
+        self.install_policy().await;
         self.look_for_drift().await;
         self.converge().await;
         self.metadata.serve(self.dpu.verified_versions());
         let mut findings = self.check().await;
         self.metadata.listen(&mut findings).await;
+        let replaced = self.follow_container();
         match self.dpu.probed(findings.is_hbn_unreachable()) {
             Contact::Steady => (),
             Contact::Lost => self.release.invalidate(),
             Contact::Returned => {
                 self.release.invalidate();
+                self.policy.iter_mut().for_each(Policy::invalidate);
                 tracing::info!("HBN answers again; its configuration is verified");
             }
         }
@@ -128,7 +137,10 @@ impl Agent {
         }
         self.write_status(&findings.report().alerts);
         let reconnect = self.settings.tls.renew && self.site.renew().await;
-        Pass { next_in: if reconnect { Duration::ZERO } else { self.next_in() }, healthy: findings.is_healthy() }
+        Pass {
+            next_in: if reconnect || replaced { Duration::ZERO } else { self.next_in() },
+            healthy: findings.is_healthy(),
+        }
     }
 
     /// Checks a DPU without changing anything: all probes of the daemon, its errors, and the probes that run only on
@@ -150,6 +162,18 @@ impl Agent {
         self.site.retry_now();
     }
 
+    /// Whether HBN runs in a new container, in which everything has to be verified without a pause.
+    fn follow_container(&mut self) -> bool {
+        let replaced = self.container.was_replaced();
+        if replaced {
+            self.dpu.hbn_replaced();
+            self.policy.iter_mut().for_each(Policy::invalidate);
+            self.release.invalidate();
+            self.retry.reset();
+        }
+        replaced
+    }
+
     /// Updates the target to what the controller wants.
     async fn follow(&mut self, instruction: Instruction) {
         if let Some(version) = self.release.find(&self.settings).await {
@@ -157,6 +181,13 @@ impl Agent {
             self.dpu.rename_uplinks(self.desired.uplinks());
         }
         self.desired.follow(instruction);
+    }
+
+    /// Closes the DPU's own ports, before any port of the host is configured.
+    async fn install_policy(&mut self) {
+        let text = || self.desired.policy(&self.settings).map_err(|fault| fault.to_string());
+        let policy = self.policy.get_or_insert_with(|| Policy::new(text(), &self.settings));
+        policy.install(&self.settings.hbn).await;
     }
 
     /// Checks every few minutes whether somebody else changed NVUE's configuration. If so, it is restored.
@@ -168,7 +199,11 @@ impl Agent {
         self.drift.looks(now);
         let applied = match applied_revision(hbn).await {
             Ok(applied) => applied,
-            Err(why) => return tracing::debug!("which revision NVUE runs is not known: {why}"),
+            Err(why) => {
+                tracing::info!("NVUE does not say which revision runs, so its configuration is compared: {why}");
+                self.drift.compares();
+                return self.dpu.drifted();
+            }
         };
         let places = match self.drift.known() {
             Some(known) if known == applied => return self.drift.differs(Ok(Vec::new())),
@@ -198,6 +233,9 @@ impl Agent {
         let plan = plan(target, &known);
         if plan.is_empty() {
             self.dpu.at_target(&target.files.expected);
+            if self.representors.has_failed() {
+                self.representors.set_up(&target.duties.representors, &self.settings.hbn).await;
+            }
             return;
         }
         let what = (target.nvue.clone(), target.dhcp.clone());
@@ -215,8 +253,10 @@ impl Agent {
                 let runs = versions.map_or("isolated", |versions| versions.managed_host.as_str());
                 let how = if done.changed { "changed" } else { "unchanged" };
                 tracing::info!("the DPU runs {runs} ({how})");
+                self.drift.compared(done.changed && !plan.replaces_nvue());
                 self.dpu.applied(done.marker, done.changed, &target.files.expected, steady_now());
                 self.retry.reset();
+                self.representors.set_up(&target.duties.representors, &self.settings.hbn).await;
                 if self.drift.is_on() && plan.verifies_nvue() {
                     self.drift.verified(applied_revision(&self.settings.hbn).await.ok());
                 }
@@ -237,6 +277,9 @@ impl Agent {
     async fn check(&mut self) -> Findings {
         let containers = self.container.look_up(&mut self.settings).await;
         let mut findings = health::check(&self.settings, self.dpu.expected(), containers.as_ref()).await;
+        if let Some(marker) = self.dpu.marker() {
+            health::check_dhcp_ports(&self.settings, &marker.duties.dhcp_interfaces, &mut findings).await;
+        }
         if !findings.any() {
             findings.alert(
                 Probe::HealthProbes,
@@ -246,6 +289,11 @@ impl Agent {
             );
         }
         self.site.check_certificate(&mut findings);
+        self.representors.report(&mut findings);
+        // If HBN is away, there is an alert for that already.
+        if let Some(policy) = self.policy.as_ref().filter(|_| !findings.is_hbn_unreachable()) {
+            policy.report(&mut findings);
+        }
         if self.settings.probes(ProbeFamily::PostConfigCheck) && self.settles_in().is_some() {
             let wait = self.settings.period.post_config_check.as_secs_f32();
             let message = format!("The configuration changed less than {wait} s ago");

@@ -1,5 +1,7 @@
 //! One change of the DPU's configuration, and how it is undone: what is known about the DPU after each outcome.
 
+use std::collections::BTreeSet;
+
 use super::{
     ApplyFault, FormerState,
     backup::DhcpBackup,
@@ -22,7 +24,29 @@ pub(super) struct Change<'a> {
     pub(super) target: &'a Target,
 }
 
+/// Whether a change is made or undone.
+#[derive(Clone, Copy)]
+pub(super) enum Direction {
+    Forward,
+    Back,
+}
+
 impl Change<'_> {
+    /// Restarts `nl2doca` if NVUE may have made a VRF that it misses.
+    pub(super) async fn offload(&self, direction: Direction) {
+        let none = BTreeSet::new();
+        let former = self.before.marker.map_or(&none, |marker| &marker.duties.fragile_vrfs);
+        let target = &self.target.duties.fragile_vrfs;
+        let (from, to) = match direction {
+            Direction::Forward if self.before.verified => (former, target),
+            Direction::Forward => (&none, target),
+            Direction::Back => (target, former),
+        };
+        if !to.is_subset(from) {
+            self.nvue.restart_offload().await;
+        }
+    }
+
     /// Gives NVUE the new configuration, if the plan says so.
     pub(super) async fn replace(&self, step: NvueStep, options: ReplaceOptions) -> Result<NvueDone, NvueFault> {
         match step {
@@ -102,6 +126,7 @@ impl Change<'_> {
             DhcpBackup::discard(self.before.applied);
         }
         if nvue.is_ok() {
+            self.offload(Direction::Back).await;
             self.nvue.after_apply().await;
         }
         let (end, former_runs) = match (nvue, dhcp, self.before.marker) {

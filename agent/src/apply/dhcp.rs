@@ -2,7 +2,6 @@
 
 use std::{
     io,
-    os::unix::fs::OpenOptionsExt as _,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -10,15 +9,16 @@ use std::{
 use super::backup::DhcpBackup;
 use crate::{
     Settings,
-    config::{CommandPrefix, DhcpSection},
-    hbn::run,
-    render::Dhcp,
+    config::{CommandPrefix, DhcpSection, HbnSection},
+    hbn::{links, run},
+    render::{Dhcp, DhcpServer, Duties},
     state::remove,
 };
 
 /// The DHCP server that answers the host.
 pub(crate) struct DhcpService<'a> {
     settings: &'a DhcpSection,
+    hbn: &'a HbnSection,
     limit: Duration,
 }
 
@@ -51,7 +51,7 @@ fn differs((path, text): &(PathBuf, &str)) -> bool {
 
 impl<'a> DhcpService<'a> {
     pub(crate) fn new(settings: &'a Settings) -> Self {
-        Self { settings: &settings.dhcp, limit: settings.hbn.command_timeout }
+        Self { settings: &settings.dhcp, hbn: &settings.hbn, limit: settings.hbn.command_timeout }
     }
 
     /// Lets the server check the file before anything changes.
@@ -67,6 +67,24 @@ impl<'a> DhcpService<'a> {
             Ok(output) if output.success() => removed.map_err(|source| DhcpFault::File { path, source }),
             Ok(output) => Err(DhcpFault::Refused { reason: output.ending() }),
             Err(fault) => Err(DhcpFault::Refused { reason: fault.to_string() }),
+        }
+    }
+
+    /// Kea binds a socket to each port's address without naming the VRF, which fails unless the kernel lets it bind to
+    /// any address. A failure is only logged: a probe shows a port without a socket.
+    pub(super) async fn allow_vrfs(&self, duties: &Duties) {
+        if self.settings.server != DhcpServer::Kea || !duties.routed || duties.dhcp_interfaces.is_empty() {
+            return;
+        }
+        // The kernel is changed only where the ports really are.
+        let links = links(&self.hbn.command(&self.hbn.ip, "ip"), self.hbn).await.unwrap_or_default();
+        if !links.iter().any(|link| link.master.is_some() && duties.dhcp_interfaces.contains(&link.name)) {
+            return;
+        }
+        match run(&self.hbn.command(&[], "sysctl"), &["-w", "net.ipv4.ip_nonlocal_bind=1"], self.limit).await {
+            Ok(output) if output.success() => (),
+            Ok(output) => tracing::warn!("Kea may not be able to listen in a VRF: {}", output.ending()),
+            Err(fault) => tracing::warn!("Kea may not be able to listen in a VRF: {fault}"),
         }
     }
 
@@ -150,17 +168,6 @@ impl<'a> DhcpService<'a> {
 
 /// Replaces a file as a whole; the server, which runs as another user, may read it.
 fn write_public(path: &Path, text: &str) -> Result<(), DhcpFault> {
-    let write = || {
-        #[cfg(feature = "simulated")]
-        crate::simulated::disk_has_room(text.len())?;
-        if let Some(directory) = path.parent() {
-            std::fs::create_dir_all(directory)?;
-        }
-        let mut options = atomic_write_file::OpenOptions::new();
-        options.mode(0o644);
-        let mut file = options.open(path)?;
-        io::Write::write_all(&mut file, text.as_bytes())?;
-        file.commit()
-    };
-    write().map_err(|source| DhcpFault::File { path: path.to_owned(), source })
+    crate::state::write_public(path, text.as_bytes())
+        .map_err(|source| DhcpFault::File { path: path.to_owned(), source })
 }

@@ -1,8 +1,9 @@
 //! Applies a target to the DPU, or leaves the DPU as it was.
 //!
 //! NVUE and the DHCP server change together or not at all. Steps that can be refused come first: the DHCP server's own
-//! check, then NVUE's. If configured, NVUE takes a change on trial and rolls it back unless the DPU proves that it
-//! still reaches the site. The marker is written when both run; until then everything needed to undo the change is on
+//! check, then NVUE's. If configured, a change is on trial, and is rolled back unless the DPU proves that it still
+//! reaches the site: by NVUE if it can, else by applying the previous text. Isolation and quarantine are never on trial
+//! and never undone. The marker is written when both run; until then everything needed to undo the change is on
 //! disk. The previous configuration is reported as running only if that is certain: nothing was done, or NVUE confirmed
 //! it. Only `agent` calls this module.
 
@@ -11,16 +12,20 @@ mod change;
 mod dhcp;
 mod nvue;
 mod plan;
+mod policy;
+mod representors;
 
 use std::time::Duration;
 
 use backup::DhcpBackup;
-use change::Change;
+use change::{Change, Direction};
 use dhcp::DhcpService;
 pub(crate) use dhcp::on_disk;
 use nvue::{Nvue, NvueDone, ReplaceOptions};
 use plan::{DhcpStep, Plan};
 pub(crate) use plan::{KnownState, plan};
+pub(crate) use policy::{ACLTOOL, Policy, obstacle as policy_obstacle};
+pub(crate) use representors::Representors;
 
 use crate::{
     Settings,
@@ -74,6 +79,9 @@ pub(crate) async fn apply(
     if target.versions.is_none() {
         return isolate(plan, &change).await;
     }
+    if target.duties.quarantine {
+        return quarantine(plan, &change).await;
+    }
     if plan.dhcp == DhcpStep::Install
         && let Err(fault) = dhcp.check(&target.files.dhcp).await
     {
@@ -85,12 +93,14 @@ pub(crate) async fn apply(
         Err(fault) if fault.outcome_unknown() => return Err(change.outcome_unknown(&fault).await),
         Err(fault) => return Err(change.not_started(fault.to_string()).await),
     };
+    change.offload(Direction::Forward).await;
     let backup = change.backup(plan.dhcp);
     let changed = replaced != NvueDone::Unchanged || plan.dhcp == DhcpStep::Install || !backup.is_empty();
     if let Err(error) = backup.save(before.applied) {
         let why = format!("the DHCP server's files cannot be backed up in the state directory: {error}");
         return Err(change.undo(replaced, DhcpBackup::default(), why).await);
     }
+    dhcp.allow_vrfs(&target.duties).await;
     let followed = match plan.dhcp {
         DhcpStep::Install => dhcp.install(&target.files.dhcp).await,
         DhcpStep::Stop => dhcp.stop(&target.files.dhcp).await,
@@ -99,16 +109,20 @@ pub(crate) async fn apply(
     if let Err(fault) = followed {
         return Err(change.undo(replaced, backup, fault.to_string()).await);
     }
-    if let NvueDone::OnTrial = replaced {
+    // Without a trial of NVUE's, only another text that is recorded can be brought back.
+    let can_undo = || trial.is_some() && plan.replaces_nvue() && before.nvue().is_some();
+    if replaced == NvueDone::OnTrial || replaced == NvueDone::Applied && can_undo() {
         // The rest of the time is for the confirmation itself.
         let time = settings.hbn.confirm.mul_f32(0.8);
         if let Err(why) = prove(time).await {
             let why = format!("the change was rolled back, since it cut the DPU off: {why}");
             return Err(change.undo(replaced, backup, why).await);
         }
-        if let Err(fault) = nvue.confirm().await {
-            return Err(change.undo(replaced, backup, fault.to_string()).await);
-        }
+    }
+    if replaced == NvueDone::OnTrial
+        && let Err(fault) = nvue.confirm().await
+    {
+        return Err(change.undo(replaced, backup, fault.to_string()).await);
     }
     let done = recorded(target, before, changed)?;
     nvue.after_apply().await;
@@ -140,6 +154,33 @@ async fn isolate(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault> {
     Ok(done)
 }
 
+/// Blocks the host's traffic at once. NVUE comes first, and stays changed whatever becomes of the DHCP server.
+async fn quarantine(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault> {
+    let Change { nvue, dhcp, before, target } = *change;
+    let replaced = change.replace(plan.nvue, ReplaceOptions { at_once: true, ..ReplaceOptions::default() }).await;
+    let replaced = replaced.map_err(|fault| ApplyFault {
+        former_runs: before.verified && !fault.outcome_unknown(),
+        reason: fault.to_string(),
+    })?;
+    change.offload(Direction::Forward).await;
+    let backup = change.backup(plan.dhcp);
+    if let Err(error) = backup.save(before.applied) {
+        tracing::error!("the DHCP server's files cannot be backed up in the state directory: {error}");
+    }
+    let followed = match plan.dhcp {
+        DhcpStep::Install => match dhcp.check(&target.files.dhcp).await {
+            Ok(()) => dhcp.install(&target.files.dhcp).await,
+            refused => refused,
+        },
+        DhcpStep::Stop => dhcp.stop(&target.files.dhcp).await,
+        DhcpStep::Keep => change.listen_again(replaced).await,
+    };
+    followed.map_err(|fault| ApplyFault { reason: format!("the quarantine runs, but {fault}"), former_runs: false })?;
+    let done = recorded(target, before, replaced != NvueDone::Unchanged || !backup.is_empty())?;
+    nvue.after_apply().await;
+    Ok(done)
+}
+
 /// Records what runs now.
 fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<Done, ApplyFault> {
     let since = match before.marker {
@@ -151,6 +192,7 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
         dhcp: target.dhcp.clone(),
         versions: target.versions.clone(),
         expected: Some(target.files.expected.clone()),
+        duties: target.duties.clone(),
         since,
     };
     let written = match before.marker == Some(&marker) {

@@ -44,6 +44,11 @@ impl Plan {
         *self == Self { nvue: NvueStep::Keep, dhcp: DhcpStep::Keep, acknowledge: false }
     }
 
+    /// Whether NVUE gets another text than the one that should run.
+    pub(crate) fn replaces_nvue(&self) -> bool {
+        self.nvue == NvueStep::Replace
+    }
+
     /// Whether NVUE is asked what it runs: if this succeeds, it runs the target.
     pub(crate) fn verifies_nvue(&self) -> bool {
         self.nvue != NvueStep::Keep
@@ -109,6 +114,7 @@ mod tests {
             dhcp: target.dhcp.clone(),
             versions: target.versions.clone(),
             expected: None,
+            duties: target.duties.clone(),
             since: "2031-01-01T00:00:00Z".into(),
         }
     }

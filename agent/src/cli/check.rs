@@ -1,8 +1,11 @@
 //! `dpu-agent check`: checks the installation, probes the DPU once, and prints what was found.
 
-use std::process::ExitCode;
+use std::{path::PathBuf, process::ExitCode};
 
-use agent::{Agent, Inspected, PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Settings, inspect_installation};
+use agent::{
+    Agent, Inspected, PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Settings, capture, inspect_installation,
+};
+use anyhow::Context as _;
 use clap::Args;
 use types::{HealthAlert, HealthReport};
 
@@ -14,6 +17,9 @@ pub(crate) struct Check {
     /// For people, or as the controller receives the report, with `installation` added.
     #[arg(long, value_enum, default_value_t)]
     output: Format,
+    /// Also save what the DPU's commands print into this directory, without secrets.
+    #[arg(long, value_name = "DIR")]
+    capture: Option<PathBuf>,
 }
 
 #[derive(serde::Serialize)]
@@ -27,6 +33,10 @@ impl Check {
     /// Checks the DPU once and prints what was found. Exits with 1 if something is in alert or at fault.
     pub(crate) fn run(&self, settings: Settings) -> anyhow::Result<ExitCode> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        if let Some(directory) = &self.capture {
+            let saved = runtime.block_on(capture(settings.clone(), directory));
+            saved.with_context(|| format!("cannot save the capture in {}", directory.display()))?;
+        }
         let report = runtime.block_on(Agent::check_once(settings.clone()));
         let installation = runtime.block_on(inspect_installation(settings, &report));
         let healthy = report.alerts.is_empty() && installation.iter().all(|it| it.verdict != Inspected::FAULT);

@@ -107,6 +107,7 @@ impl Render {
             uplinks: if self.uplinks.is_empty() { base.uplinks } else { Some(self.uplinks.clone()) },
             metadata_interface: metadata.unwrap_or(base.metadata_interface),
             hbn_version: self.hbn_version.clone().or(base.hbn_version),
+            nvue_rest: base.nvue_rest,
             dhcp: DhcpSettings {
                 // With only NVUE's file, a network that DHCP cannot serve is no error.
                 server: if self.only == Some(Only::Nvue) { DhcpServer::None } else { server },

@@ -140,6 +140,9 @@ impl Settings {
         if self.names_container() && self.health.crictl.is_empty() {
             return fault("`health.crictl` must say how containers are listed, for commands with `{container}`");
         }
+        if self.rpc.vrf.as_ref().is_some_and(|name| !(1..16).contains(&name.len()) || name.contains('/')) {
+            return fault("`rpc.vrf` must be the name of a network device, for example \"mgmt\"");
+        }
         if self.hbn.uplinks.as_ref().is_some_and(Vec::is_empty) {
             return fault("`hbn.uplinks` must name at least one uplink");
         }
@@ -161,7 +164,7 @@ impl Settings {
     }
 
     /// The commands that may contain the placeholder.
-    fn commands(&mut self) -> [&mut CommandPrefix; 11] {
+    fn commands(&mut self) -> [&mut CommandPrefix; 12] {
         let Self { hbn, dhcp, health, .. } = self;
         [
             &mut hbn.nv,
@@ -169,6 +172,7 @@ impl Settings {
             &mut hbn.supervisorctl,
             &mut hbn.bridge,
             &mut hbn.ip,
+            &mut hbn.acltool,
             &mut hbn.after_apply,
             &mut health.ifreload,
             &mut dhcp.check,
@@ -186,6 +190,7 @@ impl Settings {
             uplinks: hbn.uplinks.clone(),
             metadata_interface: hbn.metadata_interface.as_deref().map(MetadataInterface::from).unwrap_or_default(),
             hbn_version: hbn.version.clone(),
+            nvue_rest: hbn.rest.is_some(),
             dhcp: DhcpSettings {
                 server: dhcp.server,
                 nameservers: dhcp.nameservers.clone(),
@@ -204,15 +209,15 @@ impl Settings {
     #[must_use]
     pub fn probes(&self, family: ProbeFamily) -> bool {
         let configured = match family {
-            ProbeFamily::Bgp => !self.hbn.vtysh.is_empty(),
             ProbeFamily::Container => !self.health.crictl.is_empty(),
             ProbeFamily::NvueApi => self.hbn.rest.is_some(),
             ProbeFamily::Ifreload => !self.health.ifreload.is_empty(),
             ProbeFamily::Services => !self.hbn.supervisorctl.is_empty() && !self.health.services.is_empty(),
             ProbeFamily::Dhcp => self.dhcp.server != DhcpServer::None && !self.dhcp.status.is_empty(),
+            ProbeFamily::DhcpPorts => self.dhcp.server != DhcpServer::None,
             ProbeFamily::Disk => !self.health.df.is_empty(),
             ProbeFamily::Files => !self.health.files.is_empty(),
-            ProbeFamily::PostConfigCheck => true,
+            ProbeFamily::Bgp | ProbeFamily::Links | ProbeFamily::PostConfigCheck => true,
         };
         configured && self.health.probes.as_ref().is_none_or(|list| list.contains(&family))
     }

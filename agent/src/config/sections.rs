@@ -3,7 +3,7 @@
 use std::{
     net::{Ipv4Addr, Ipv6Addr, SocketAddrV4},
     num::NonZeroU32,
-    path::PathBuf,
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -35,7 +35,7 @@ pub struct TlsSection {
     pub renew: bool,
 }
 
-/// Limits of one call.
+/// Calls to the controller: their limits and their way.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RpcSection {
@@ -47,6 +47,8 @@ pub struct RpcSection {
     pub call_timeout: Duration,
     /// Largest accepted response, in MiB.
     pub max_message_mib: u16,
+    /// The VRF in which the controller and the name servers are reached, `mgmt` on a BlueField; absent: the agent's own.
+    pub vrf: Option<String>,
 }
 
 /// Intervals and time limits of the loop, in seconds; fractions are allowed.
@@ -88,7 +90,7 @@ pub struct HbnSection {
     pub nv: CommandPrefix,
     /// NVUE's REST interface, to be used instead of `nv`.
     pub rest: Option<NvueRest>,
-    /// How to run `vtysh`; empty: BGP is not checked.
+    /// How to run `vtysh`; empty, or no such program: sessions are read with `nv`.
     pub vtysh: CommandPrefix,
     /// How to run `supervisorctl` in HBN; empty: services are not checked.
     pub supervisorctl: CommandPrefix,
@@ -96,10 +98,16 @@ pub struct HbnSection {
     pub bridge: CommandPrefix,
     /// How to run `ip` in HBN, see `bridge`.
     pub ip: CommandPrefix,
+    /// How to run `ip` outside HBN, to set the representors of the host's functions up; empty: they are left alone.
+    pub representor_ip: CommandPrefix,
+    /// How to run `cl-acltool` in HBN; empty: as `nv` is run.
+    pub acltool: CommandPrefix,
+    /// The directory of its policy files, by its path in HBN.
+    pub policy_dir: PathBuf,
     /// MAC address of the host's physical function, as the factory gave it.
     #[serde(deserialize_with = "parsed_some")]
     pub host_mac: Option<MacAddress>,
-    /// Run after each change that NVUE applied, for example to restart `nl2doca`; empty: nothing.
+    /// Run after each change that NVUE applied; empty: nothing.
     pub after_apply: CommandPrefix,
     /// Longest time for one command.
     #[serde(rename = "command_timeout_secs", deserialize_with = "seconds")]
@@ -111,6 +119,10 @@ pub struct HbnSection {
     /// Time within which the agent confirms a change; NVUE rolls back by itself if it does not. 0: apply at once.
     #[serde(rename = "confirm_secs", deserialize_with = "seconds_or_none")]
     pub confirm: Duration,
+    /// How long the uplinks and the controller must stay reachable before a change is confirmed; at most a quarter of
+    /// `confirm_secs`.
+    #[serde(rename = "steady_secs", deserialize_with = "seconds_or_none")]
+    pub steady: Duration,
 }
 
 /// NVUE's REST interface.
@@ -201,8 +213,10 @@ pub struct HealthSection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ProbeFamily {
-    /// Sessions, from `vtysh`.
+    /// Sessions, from `vtysh` or `nv`.
     Bgp,
+    /// The link state of the uplinks, from NVUE.
+    Links,
     /// HBN's container, from `crictl`.
     Container,
     /// NVUE's REST interface.
@@ -213,6 +227,8 @@ pub enum ProbeFamily {
     Ifreload,
     /// Whether the DHCP server runs, by `dhcp.status`.
     Dhcp,
+    /// Whether it has a socket on each port of the host, from `ip` and `ss` in HBN.
+    DhcpPorts,
     /// Disk space, from `df`.
     Disk,
     /// Files that HBN needs.
@@ -255,6 +271,27 @@ impl HbnSection {
     pub fn nvue_file_here(&self) -> PathBuf {
         under(&self.root_dir, &self.nvue_file)
     }
+
+    /// The agent's policy file as the agent sees it.
+    pub(crate) fn policy_file_here(&self) -> PathBuf {
+        under(&self.root_dir, &self.policy_dir).join("70-dpu-agent.rules")
+    }
+
+    /// How to run a program in HBN: as `configured`, or else in the way that `nv` is run. Empty if that command
+    /// does not end with `nv`.
+    pub(crate) fn command(&self, configured: &[String], program: &str) -> CommandPrefix {
+        if !configured.is_empty() {
+            return configured.to_vec();
+        }
+        let Some((nv, way)) = self.nv.split_last().filter(|(nv, _)| Path::new(nv).ends_with("nv")) else {
+            return Vec::new();
+        };
+        let beside = Some(Path::new(nv).with_file_name(program)).filter(|path| path.is_absolute() && path.is_file());
+        way.iter()
+            .cloned()
+            .chain([beside.map_or_else(|| program.to_owned(), |path| path.display().to_string())])
+            .collect()
+    }
 }
 
 impl Default for TlsSection {
@@ -265,7 +302,12 @@ impl Default for TlsSection {
 
 impl Default for RpcSection {
     fn default() -> Self {
-        Self { connect_timeout: Duration::from_secs(5), call_timeout: Duration::from_secs(10), max_message_mib: 32 }
+        Self {
+            connect_timeout: Duration::from_secs(5),
+            call_timeout: Duration::from_secs(10),
+            max_message_mib: 32,
+            vrf: None,
+        }
     }
 }
 
@@ -294,12 +336,16 @@ impl Default for HbnSection {
             supervisorctl: Vec::new(),
             bridge: Vec::new(),
             ip: Vec::new(),
+            representor_ip: words(&["ip"]),
+            acltool: Vec::new(),
+            policy_dir: "/etc/cumulus/acl/policy.d".into(),
             host_mac: None,
             after_apply: Vec::new(),
             command_timeout: Duration::from_secs(45),
             nvue_file: "/var/support/nvue_startup.yaml".into(),
             root_dir: "/".into(),
             confirm: Duration::from_secs(120),
+            steady: Duration::from_secs(10),
         }
     }
 }

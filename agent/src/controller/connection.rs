@@ -7,6 +7,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use hyper_util::rt::TokioIo;
 use proto::forge::{ManagedHostNetworkConfigResponse, VersionRequest, forge_client::ForgeClient};
 use tonic::{
     Code, Status,
@@ -14,7 +15,10 @@ use tonic::{
     transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
 };
 
-use super::certificate::{OwnCertificate, Validity};
+use super::{
+    certificate::{OwnCertificate, Validity},
+    dial::dial,
+};
 use crate::{
     Settings,
     config::{RpcSection, TlsSection},
@@ -169,7 +173,6 @@ impl ConnectionSettings {
             .map_err(fault)?
             .connect_timeout(self.rpc.connect_timeout)
             .timeout(self.rpc.call_timeout)
-            .tcp_nodelay(true)
             // The controller would keep a table of headers for each of its many connections.
             .http2_header_table_size(0)
             .http2_keep_alive_interval(Duration::from_secs(20))
@@ -178,7 +181,12 @@ impl ConnectionSettings {
             endpoint = endpoint.tls_config(self.tls(identity)?).map_err(fault)?;
         }
         let limit = usize::from(self.rpc.max_message_mib) * 1024 * 1024;
-        Ok(ForgeClient::new(endpoint.connect_lazy()).max_decoding_message_size(limit))
+        let (vrf, time) = (self.rpc.vrf.clone(), self.rpc.connect_timeout);
+        let connector = tower::service_fn(move |uri| {
+            let stream = dial(uri, vrf.clone(), time);
+            async move { stream.await.map(TokioIo::new) }
+        });
+        Ok(ForgeClient::new(endpoint.connect_with_connector_lazy(connector)).max_decoding_message_size(limit))
     }
 
     fn tls(&self, identity: Option<Identity>) -> Result<ClientTlsConfig, ConnectFault> {

@@ -4,6 +4,7 @@
 
 mod certificate;
 mod connection;
+mod dial;
 mod enrolment;
 mod extension_services;
 mod fetch;
@@ -17,4 +18,4 @@ pub(crate) use fetch::Instruction;
 pub(crate) use report::Report;
 pub(crate) use retry::Retry;
 pub(crate) use site::Site;
-pub(crate) use trial::{check_ca, check_certificate, check_controller, check_token};
+pub(crate) use trial::{check_ca, check_certificate, check_controller, check_token, check_vrf};

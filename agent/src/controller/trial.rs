@@ -78,8 +78,27 @@ pub(crate) async fn check_controller(settings: &Settings) -> Outcome {
             Ok(Some("it responds, but answers only once this DPU has enrolled"))
         }
         Response::Failed(failure) => {
-            Err(format!("{}{}", failure.reason, advice(&failure.reason, is_secured(settings))))
+            let advice = match advice(&failure.reason, is_secured(settings)) {
+                "" if !failure.reachable && settings.rpc.vrf.is_none() && has_device("mgmt") => {
+                    "; if the site is reached in the VRF mgmt, set `rpc.vrf`"
+                }
+                advice => advice,
+            };
+            Err(format!("{}{advice}", failure.reason))
         }
+    }
+}
+
+fn has_device(name: &str) -> bool {
+    Path::new("/sys/class/net").join(name).exists()
+}
+
+/// Whether the VRF of the controller exists.
+pub(crate) fn check_vrf(settings: &Settings) -> Outcome {
+    match &settings.rpc.vrf {
+        None => Ok(Some("is not set")),
+        Some(vrf) if has_device(vrf) => Ok(None),
+        Some(vrf) => Err(format!("there is no device {vrf}")),
     }
 }
 

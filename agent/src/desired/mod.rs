@@ -11,7 +11,7 @@ use proto::forge::ManagedHostNetworkConfigResponse;
 use crate::{
     Settings,
     controller::Instruction,
-    render::{self, Environment, HbnVersion, NetworkConfig, RenderedFiles, TemplateError, Templates, Underlay},
+    render::{self, Duties, Environment, HbnVersion, NetworkConfig, RenderedFiles, TemplateError, Templates, Underlay},
     state::{Digest, Intent, IntentFile},
 };
 use render_guard::RenderGuard;
@@ -67,6 +67,19 @@ impl Desired {
         (self.target, self.unusable) = (None, None);
     }
 
+    /// The policy file for the DPU's own ports: from the built-in template if the operator's templates fail.
+    pub(crate) fn policy(&self, settings: &Settings) -> Result<String, TemplateError> {
+        let listen = &settings.metadata.listen;
+        if let Ok(templates) = &self.templates {
+            let _rendering = self.guard.as_ref().map(RenderGuard::begin);
+            match render::policy(listen, templates) {
+                Ok(text) => return Ok(text),
+                Err(fault) => tracing::error!("the built-in policy file is used, since the operator's fails: {fault}"),
+            }
+        }
+        render::policy(listen, &Templates::embedded()?)
+    }
+
     /// The uplinks by HBN's names.
     pub(crate) fn uplinks(&self) -> Vec<String> {
         self.environment.uplinks()
@@ -103,11 +116,16 @@ impl Desired {
             return;
         }
         let (files, fault) = self.files(&intent);
-        if let Some(target) = files.map(Target::from) {
+        if let Some(target) = files.map(|files| Target { duties: self.duties(&intent), ..files.into() }) {
             self.store(intent);
             self.target = Some((digest.clone(), target));
         }
         self.unusable = fault.map(|reason| (digest, reason));
+    }
+
+    fn duties(&self, intent: &Intent) -> Duties {
+        let Intent::Config(response) = intent else { return Duties::default() };
+        NetworkConfig::try_from(&**response).map(|config| Duties::of(&config, &self.environment)).unwrap_or_default()
     }
 
     /// Stores an intent for a restart, and tries again at every pass if that fails. Meanwhile the file must not hold an

@@ -1,7 +1,7 @@
 //! The target: the files that the DPU should run, with digests that are cheap to compare. `apply` plans and applies it.
 
 use crate::{
-    render::{Dhcp, RenderedFiles},
+    render::{Dhcp, Duties, RenderedFiles},
     state::{Digest, Versions},
 };
 
@@ -13,6 +13,7 @@ pub(crate) struct Target {
     pub(crate) dhcp: Option<Digest>,
     /// None: isolated.
     pub(crate) versions: Option<Versions>,
+    pub(crate) duties: Duties,
 }
 
 impl From<RenderedFiles> for Target {
@@ -24,7 +25,7 @@ impl From<RenderedFiles> for Target {
         });
         let nvue = Digest::of(&[files.nvue.as_bytes()]);
         let versions = files.acknowledge.as_ref().map(Versions::from);
-        Self { files, nvue, dhcp, versions }
+        Self { files, nvue, dhcp, versions, duties: Duties::default() }
     }
 }
 

@@ -118,6 +118,14 @@ pub(crate) async fn ask<T>(
     }
 }
 
+/// Waits between two looks at HBN.
+pub(crate) async fn pause(time: Duration) {
+    #[cfg(feature = "simulated")]
+    crate::simulated::sleep(time).await;
+    #[cfg(not(feature = "simulated"))]
+    tokio::time::sleep(time).await;
+}
+
 /// A process group that is killed unless its command ended by itself.
 struct Group(Option<rustix::process::Pid>);
 

@@ -6,13 +6,15 @@ mod command;
 mod container;
 mod host_ports;
 mod last_request;
+mod links;
 mod nvue_http;
 mod release;
 
 pub(crate) use applied_revision::{applied_revision, changed_since};
-pub(crate) use command::{CommandFault, CommandOutput, CommandResult, run};
+pub(crate) use command::{CommandFault, CommandOutput, CommandResult, ask, pause, run};
 pub(crate) use container::HbnContainer;
 pub(crate) use host_ports::HostPorts;
 pub(crate) use last_request::last_dhcp_requests;
+pub(crate) use links::{link_states, links};
 pub(crate) use nvue_http::{HttpFault, Reply, answers as nvue_answers, send};
 pub(crate) use release::Release;

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, net::IpAddr};
 use super::{
     findings::{Findings, Severity},
     probe::Probe,
+    uplinks::{severity, watched},
 };
 use crate::{
     parse::{BgpPeer, BgpSummary, BgpTable, Family, PeerState},
@@ -17,6 +18,8 @@ pub(crate) enum BgpReading {
     Summary(BgpSummary),
     /// FRR's output is missing or not understood: the sessions are unknown, not down.
     Unreadable(String),
+    /// Nothing on this DPU shows the sessions.
+    NotChecked(String),
 }
 
 /// For JSON that counts failed sessions without naming them: returns the text form, which names them, or, if that is
@@ -25,22 +28,22 @@ pub(crate) fn named(mut counted: BgpSummary, text: BgpReading) -> BgpReading {
     let why = match text {
         BgpReading::Summary(named) if !named.tables.is_empty() => return BgpReading::Summary(named),
         BgpReading::Summary(empty) => empty.notes.join("; "),
-        BgpReading::Unreadable(why) => why,
+        BgpReading::Unreadable(why) | BgpReading::NotChecked(why) => why,
     };
     counted.notes.push(if why.is_empty() { "show bgp summary says nothing".to_owned() } else { why });
     BgpReading::Summary(counted)
 }
 
 /// Compares the sessions with what is expected.
-///
-/// p0 carries the boot traffic of the host, so while it is down the host gets no new instance. An alert for p1 alone
-/// blocks nothing. Without both uplinks the DPU is disconnected, and the host stays in its state.
 pub(crate) fn judge(reading: &BgpReading, expected: &Expectations, findings: &mut Findings) {
     let summary = match reading {
         BgpReading::Summary(summary) => summary,
         BgpReading::Unreadable(why) => {
             findings.hbn_unreachable(Probe::BgpStats, format!("BGP sessions cannot be read: {why}"));
             return;
+        }
+        BgpReading::NotChecked(why) => {
+            return findings.alert(Probe::BgpStats, None, Severity::Notice, format!("BGP is not checked: {why}"));
         }
     };
     let ipv4 = Sessions::of(summary, Family::Ipv4Unicast);
@@ -86,26 +89,18 @@ fn links(expected: &Expectations, findings: &mut Findings) {
 }
 
 fn uplinks(ipv4: &Sessions<'_>, evpn: &Sessions<'_>, expected: &Expectations, findings: &mut Findings) {
-    let watched: Vec<&String> = expected.uplinks.iter().take(expected.min_links).collect();
-    let watched: Vec<(usize, &str, Vec<Session>)> = (watched.iter().enumerate())
-        .map(|(index, uplink)| {
-            let evpn = expected.evpn_on_uplinks.then(|| evpn.session(uplink));
-            (index, uplink.as_str(), [ipv4.session(uplink)].into_iter().chain(evpn).collect())
-        })
-        .collect();
+    let sessions = |uplink: &String| -> Vec<Session> {
+        [ipv4.session(uplink)].into_iter().chain(expected.evpn_on_uplinks.then(|| evpn.session(uplink))).collect()
+    };
+    let watched: Vec<_> = watched(expected).iter().map(|uplink| (uplink, sessions(uplink))).collect();
     let faulty = |session: &Session| matches!(session, Session::Faulty(_));
-    let down = watched.iter().filter(|(_, _, sessions)| sessions.iter().any(faulty)).count();
-    for (index, uplink, sessions) in watched {
+    let down = watched.iter().filter(|(_, sessions)| sessions.iter().any(faulty)).count();
+    for (index, (uplink, sessions)) in watched.into_iter().enumerate() {
         if sessions.iter().all(|session| matches!(session, Session::Up)) {
             findings.success(Probe::BgpPeeringTor, Some(uplink));
         }
-        let severity = match (down, index) {
-            (2.., _) => Severity::Critical,
-            (_, 0) => Severity::PreventsAllocations,
-            _ => Severity::Notice,
-        };
         for session in sessions {
-            if let Session::Faulty(fault) = session {
+            if let (Session::Faulty(fault), Some(severity)) = (session, severity(index, down, expected)) {
                 findings.alert(Probe::BgpPeeringTor, Some(uplink), severity, fault);
             }
         }

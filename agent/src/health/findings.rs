@@ -120,6 +120,11 @@ impl Findings {
         self.report.alerts.iter().any(|alert| alert.id == probe.id())
     }
 
+    /// Whether a probe has succeeded for a target.
+    pub(super) fn has_success(&self, probe: Probe, target: &str) -> bool {
+        self.report.successes.iter().any(|it| it.id == probe.id() && it.target.as_deref() == Some(target))
+    }
+
     /// The report, without times: the controller adds them.
     pub(crate) fn report(&self) -> &HealthReport {
         &self.report

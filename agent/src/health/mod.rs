@@ -2,24 +2,28 @@
 //! results. `agent` calls it, for the daemon and for the command `check`.
 
 mod bgp;
+mod dhcp_ports;
 mod disk;
 mod files;
 mod findings;
 mod hbn;
+mod nv_sessions;
 mod probe;
+mod uplinks;
 
 use std::collections::BTreeSet;
 
 use bgp::BgpReading;
 pub(crate) use findings::{Findings, Severity};
 pub use findings::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES};
+pub(crate) use nv_sessions::NEIGHBORS;
 pub use probe::Probe;
 
 use crate::{
     Settings,
     config::{CommandPrefix, ProbeFamily, under},
-    hbn::{CommandResult, nvue_answers, run},
-    parse::{BgpSummary, ParseFault, bgp_json, bgp_text},
+    hbn::{CommandFault, CommandResult, ask, link_states, links, nvue_answers, run},
+    parse::{BgpSummary, ParseFault, SS_ARGUMENTS, bgp_json, bgp_text, sockets},
     render::Expectations,
 };
 
@@ -74,9 +78,44 @@ pub(crate) async fn check(
     }
     // FRR without its BGP daemon has no sessions, and there is an alert for that already.
     if settings.probes(ProbeFamily::Bgp) && !findings.has_alert(Probe::BgpDaemonEnabled) {
-        bgp::judge(&runner.sessions().await, expected, &mut findings);
+        bgp::judge(&runner.sessions(expected).await, expected, &mut findings);
+    }
+    if !settings.probes(ProbeFamily::Bgp) && findings.any() {
+        bgp::judge(&BgpReading::NotChecked("`health.probes` leaves it out".into()), expected, &mut findings);
+    }
+    // NVUE is slow, so it is asked only about links that no session proves.
+    if settings.probes(ProbeFamily::Links)
+        && !findings.is_hbn_unreachable()
+        && uplinks::judge_by_sessions(expected, &mut findings)
+    {
+        match link_states(&settings.hbn).await {
+            Ok(links) => uplinks::judge(&links, expected, &mut findings),
+            Err(why) => tracing::debug!("the state of the uplinks is not known: {why}"),
+        }
     }
     findings
+}
+
+/// Whether the DHCP server listens on these interfaces of HBN. Nothing is said if there is an alert that explains it,
+/// or if HBN's links or sockets cannot be listed.
+pub(crate) async fn check_dhcp_ports(settings: &Settings, interfaces: &BTreeSet<String>, findings: &mut Findings) {
+    let is_explained = findings.is_hbn_unreachable() || findings.has_alert(Probe::DhcpServer);
+    if interfaces.is_empty() || is_explained || !settings.probes(ProbeFamily::DhcpPorts) {
+        return;
+    }
+    let hbn = &settings.hbn;
+    let judged = async {
+        let links = links(&hbn.command(&hbn.ip, "ip"), hbn).await?;
+        let ports = dhcp_ports::with_carrier(&links, interfaces);
+        if !ports.is_empty() {
+            let sockets = ask(&hbn.command(&[], "ss"), &SS_ARGUMENTS, hbn.command_timeout, sockets).await?;
+            dhcp_ports::judge(&ports, &sockets, settings.dhcp.server, findings);
+        }
+        Ok::<(), String>(())
+    };
+    if let Err(why) = judged.await {
+        tracing::debug!("the DHCP server's sockets are not checked: {why}");
+    }
 }
 
 /// Probes that only the command `check` runs: they do not need to run every 30 s.
@@ -90,7 +129,7 @@ pub(crate) async fn check_once(settings: &Settings, findings: &mut Findings) {
 /// Names of the uplinks whose session is up.
 pub(crate) async fn established_uplinks(settings: &Settings) -> BTreeSet<String> {
     let uplinks = settings.environment().uplinks_of_any_version();
-    bgp::established(&ProbeRunner { settings }.sessions().await, &uplinks)
+    bgp::established(&ProbeRunner { settings }.sessions(&Expectations::default()).await, &uplinks)
 }
 
 /// Runs the commands of probes.
@@ -104,11 +143,14 @@ impl ProbeRunner<'_> {
     }
 
     /// Reads FRR's sessions as JSON, and as text if FRR prints no JSON or its JSON does not name the sessions that it
-    /// counts as failed.
-    async fn sessions(&self) -> BgpReading {
+    /// counts as failed. Without `vtysh`, NVUE is asked.
+    async fn sessions(&self, expected: &Expectations) -> BgpReading {
         let vtysh = &self.settings.hbn.vtysh;
         let text = async || reading(self.run(vtysh, &["-c", "show bgp summary"]).await, bgp_text);
         let json = self.run(vtysh, &["-c", "show bgp summary json"]).await;
+        if let Err(CommandFault::Start { .. }) = json {
+            return nv_sessions::reading(&self.run(&self.settings.hbn.nv, &NEIGHBORS).await, expected);
+        }
         if json.as_ref().is_ok_and(|output| output.stdout.contains('%') && !output.stdout.contains('{')) {
             return text().await;
         }

@@ -35,7 +35,9 @@ probes! {
     ConfigDrift,
     /// The container of HBN runs.
     ContainerExists,
-    /// The DHCP server runs.
+    /// Hosts are kept away from the DPU's own ports.
+    ControlPlanePolicy,
+    /// The DHCP server runs, and listens on a port.
     DhcpServer,
     /// The usage of the root file system is known and below the limit.
     DpuDiskUtilizationCheck,
@@ -47,6 +49,8 @@ probes! {
     FileIsValid,
     /// Probes are configured.
     HealthProbes,
+    /// The representor of a function of the host could be set up.
+    HostPort,
     /// The configuration of the interfaces is valid.
     Ifreload,
     /// The metadata service listens.
@@ -65,4 +69,6 @@ probes! {
     SupervisorctlStatus,
     /// A session that is not expected.
     UnexpectedBgpPeer,
+    /// The link of an uplink is up.
+    UplinkState,
 }

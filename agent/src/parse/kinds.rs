@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{
     ParseFault, apply_answer, bgp_json, bgp_text, containers, df, dhcp_timestamps, diff, fdb, images, kea_leases,
-    link_states, links, mac_table, nv_answer, nv_bgp, nv_document, nv_revisions, nv_tables, privilege_level,
+    link_states, links, mac_table, nv_answer, nv_bgp, nv_document, nv_revisions, nv_tables, privilege_level, sockets,
     supervisorctl, system_version,
 };
 
@@ -69,5 +69,6 @@ pub const KINDS: &[Kind] = &[
     Kind { name: "nv-revision", command: "nv config revision", read: |text| nv_revisions(text).map(value) },
     Kind { name: "nv-show", command: "nv show …", read: |text| nv_tables(text).map(value) },
     Kind { name: "nv-system", command: "nv show system -o json", read: |text| system_version(text).map(value) },
+    Kind { name: "ss", command: "ss -a -n -p -0 -u", read: |text| sockets(text).map(value) },
     Kind { name: "supervisorctl", command: "supervisorctl status", read: |text| supervisorctl(text).map(value) },
 ];

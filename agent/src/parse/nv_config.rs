@@ -5,13 +5,13 @@ use nom::{
     branch::alt,
     bytes::complete::{tag, tag_no_case, take_till1},
     character::complete::{char, space0},
-    combinator::opt,
+    combinator::{opt, value},
     sequence::{delimited, preceded},
 };
 use serde::Serialize;
 use types::{MAX_LEVELS, nesting};
 
-use super::fault::excerpt;
+use super::{fault::excerpt, nv_revision::is_applied};
 
 /// Id of an NVUE revision: a number, or `changeset/<user>/<time>_<letters>` in old releases.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
@@ -40,6 +40,10 @@ pub enum ApplyAnswer {
     Applied(RevisionId),
     /// `confirm [rev_id: N]`: it runs, and is rolled back unless it is confirmed in time.
     OnTrial(RevisionId),
+    /// NVUE's notice that the configuration will be rolled back unless it is confirmed. It names no revision.
+    TrialNotice,
+    /// The revision equals the applied one, so NVUE did nothing.
+    NoDiff,
     /// `confirm_fail [rev_id: N]`: it was on trial, and was rolled back.
     RolledBack(RevisionId),
     /// Only a revision was named (`created`, `attached`, …): nothing is applied.
@@ -96,10 +100,12 @@ pub fn apply_answer(text: &str) -> ApplyAnswer {
         under_complaint = complaint(line).is_ok();
         if under_complaint {
             complaints.push(classify_error(reason()));
+        } else if let Ok((_, answer)) = notice(line) {
+            named.push(answer);
         } else if let Ok((_, (word, id))) = revision_line(line) {
             let id = RevisionId::from(id);
             named.push(match word {
-                "applied" | "applied_and_saved" => ApplyAnswer::Applied(id),
+                word if is_applied(word) => ApplyAnswer::Applied(id),
                 "confirm" => ApplyAnswer::OnTrial(id),
                 "confirm_fail" | "confirm_no" => ApplyAnswer::RolledBack(id),
                 _ => ApplyAnswer::Named(id),
@@ -121,6 +127,9 @@ pub fn apply_answer(text: &str) -> ApplyAnswer {
             true => ApplyAnswer::Failed(all()),
             false => complaints.swap_remove(0),
         },
+        // A trial may also be reported as applied, before or after its notice.
+        (None, false) if named.contains(&ApplyAnswer::TrialNotice) => ApplyAnswer::TrialNotice,
+        (None, false) if named.contains(&ApplyAnswer::NoDiff) => ApplyAnswer::NoDiff,
         (None, false) => match named.pop() {
             Some(last) => last,
             None if text.trim().is_empty() => ApplyAnswer::Silent,
@@ -128,6 +137,16 @@ pub fn apply_answer(text: &str) -> ApplyAnswer {
         },
     }
 }
+
+/// A line that tells the result without naming a revision.
+fn notice(line: &str) -> IResult<&str, ApplyAnswer> {
+    let trial = value(ApplyAnswer::TrialNotice, tag_no_case("applied configuration will be rolled back"));
+    let equal = value(ApplyAnswer::NoDiff, (opt(tag_no_case("config apply executed with ")), tag(NO_DIFF)));
+    preceded(space0, alt((trial, equal))).parse(line)
+}
+
+/// NVUE's words for a revision that equals the applied one.
+pub(super) const NO_DIFF: &str = "no config diff";
 
 fn same_kind(one: &ApplyAnswer, other: &ApplyAnswer) -> bool {
     std::mem::discriminant(one) == std::mem::discriminant(other)
@@ -145,7 +164,7 @@ fn classify_error(reason: String) -> ApplyAnswer {
         ApplyAnswer::Refused(reason)
     } else if is_unknown_option(&reason) {
         ApplyAnswer::UnknownOption(reason)
-    } else if contains(&reason, "no configuration to confirm") {
+    } else if contains(&reason, "no configuration to confirm") || contains(&reason, "unknown state:") {
         ApplyAnswer::NothingOnTrial(reason)
     } else {
         ApplyAnswer::Failed(reason)
@@ -166,7 +185,11 @@ fn refused_before_change(reason: &str) -> IResult<&str, &str> {
 /// Whether NVUE says that it does not know the option, or in its REST interface the key, for a change on trial.
 #[must_use]
 pub fn is_unknown_option(reason: &str) -> bool {
-    const WORDS: [&str; 7] = [
+    const WORDS: [&str; 11] = [
+        "invalid command",
+        "is not one of",
+        "not supported",
+        "unknown command",
         "invalid option",
         "unknown option",
         "no such option",
@@ -198,6 +221,8 @@ fn complaint(line: &str) -> IResult<&str, &str> {
         (space0, opt(progress)),
         alt((
             tag_no_case("invalid config"),
+            tag_no_case("invalid command"),
+            tag_no_case("unknown state:"),
             tag_no_case("error"),
             tag_no_case("failed to"),
             tag_no_case("failure"),

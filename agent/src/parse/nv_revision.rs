@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     fault::{ParseFault, excerpt},
+    nv_config::NO_DIFF,
     nv_objects::json,
     nv_show::nv_tables,
 };
@@ -34,7 +35,7 @@ impl Revision {
         is_applied(&self.state)
     }
 
-    /// Whether NVUE is working on it.
+    /// Whether NVUE may be working on it: its state is not known to be final.
     #[must_use]
     pub fn is_under_way(&self) -> bool {
         is_under_way(&self.state)
@@ -46,6 +47,16 @@ impl Revision {
         is_aborted(&self.state)
     }
 
+    /// Whether NVUE has tried to change the DPU for it.
+    pub(crate) fn was_tried(&self) -> bool {
+        !is_at_rest(&self.state) && !is_refused(&self.state)
+    }
+
+    /// It was on trial, and NVUE has rolled it back.
+    pub(crate) fn is_rolled_back(&self) -> bool {
+        self.state == "confirm_fail"
+    }
+
     /// It runs until it is confirmed or rolled back.
     #[must_use]
     pub fn is_on_trial(&self) -> bool {
@@ -55,27 +66,39 @@ impl Revision {
 
 /// With `ignore_fail`, services did not come back, and NVUE asks whether to ignore that.
 fn is_aborted(state: &str) -> bool {
-    matches!(state, "ignore_fail" | "apply_fail" | "reload_fail" | "save_fail")
+    matches!(state, "ignore_fail" | "apply_error" | "apply_fail" | "reload_fail" | "save_fail")
 }
 
-/// Whether NVUE is working on a revision in this state.
+/// NVUE stopped before it changed anything; with `ays_…`, "Are you sure?" was answered with no, or not at all.
+fn is_refused(state: &str) -> bool {
+    matches!(state, "invalid" | "verify_error" | "verify_fail" | "ready_error" | "ays_fail" | "ays_no")
+}
+
+/// Nobody has asked NVUE to apply it, or it was replaced by a later one.
+fn is_at_rest(state: &str) -> bool {
+    matches!(state, "pending" | "detached" | "inactive")
+}
+
+/// Whether NVUE may be working on a revision in this state: in any that is not known to be final.
 fn is_under_way(state: &str) -> bool {
-    const STATES: [&str; 8] = ["apply", "ays", "ays_yes", "verify", "reload", "save", "confirm_yes", "ignore_fail_yes"];
-    STATES.contains(&state)
+    let is_final = is_applied(state) || is_aborted(state) || is_refused(state) || is_at_rest(state);
+    !is_final && !matches!(state, "confirm" | "confirm_fail")
 }
 
 /// Whether a revision in this state runs. A missing state counts as no.
 #[must_use]
 pub fn is_applied(state: &str) -> bool {
-    matches!(state, "applied" | "applied_and_saved")
+    matches!(state, "applied" | "applied_and_saved" | "auto_save")
 }
 
 /// The progress of applying a revision, according to NVUE's REST interface.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum RevisionState {
-    /// No apply was requested, or the state is unknown.
+    /// No apply was requested.
     Idle,
-    /// Still in progress.
+    /// It equals the applied revision, so NVUE did nothing.
+    NoDiff,
+    /// Still in progress, or in a state that is not known.
     InProgress,
     /// NVUE asks for a confirmation, or processes the one sent with the request: because of warnings, before anything
     /// is applied, or for a change on trial. The state alone does not show which.
@@ -110,14 +133,15 @@ pub fn revision_state(answer: &serde_json::Value) -> RevisionState {
     let state = answer.get("state").and_then(serde_json::Value::as_str).unwrap_or_default();
     let reason = || excerpt(&if words.is_empty() { format!("state {state}") } else { words.join(": ") });
     match state {
-        // A part of it does not run, even if the state says otherwise.
-        state if (is_applied(state) || state == "apply") && has_error(transition) => RevisionState::Aborted(reason()),
+        state if is_refused(state) && !has_error(transition) && words.iter().any(|text| text.contains(NO_DIFF)) => {
+            RevisionState::NoDiff
+        }
+        state if is_refused(state) => RevisionState::Refused(reason()),
+        "confirm_fail" => RevisionState::RolledBack(reason()),
+        // With an error, a part of it may not run, whatever the state says.
+        state if is_aborted(state) || has_error(transition) => RevisionState::Aborted(reason()),
         state if is_applied(state) => RevisionState::Applied,
         "confirm" => RevisionState::OnTrial,
-        "confirm_fail" | "confirm_no" => RevisionState::RolledBack(reason()),
-        state if is_aborted(state) => RevisionState::Aborted(reason()),
-        // "Are you sure?" was answered with no, or not at all.
-        "invalid" | "verify_error" | "verify_fail" | "ays_fail" | "ays_no" => RevisionState::Refused(reason()),
         "ays" => RevisionState::Asks,
         state if is_under_way(state) => RevisionState::InProgress,
         _ => RevisionState::Idle,

@@ -19,6 +19,8 @@ pub struct Environment {
     pub hbn_version: Option<HbnVersion>,
     /// The DHCP server on the DPU.
     pub dhcp: DhcpSettings,
+    /// Whether the agent reaches NVUE by its REST interface, which then has to listen beyond HBN's own loopback.
+    pub nvue_rest: bool,
 }
 
 /// HBN's side of the link to the metadata service.
@@ -106,6 +108,11 @@ impl HbnVersion {
     /// The oldest version that files are written for.
     pub(crate) fn oldest() -> Self {
         Self { hbn: vec![2, 0, 0], doca: vec![2, 5, 0] }
+    }
+
+    /// The first version whose `nl2doca` needs no restart for a new VRF, according to NICo's pull requests 562 and 664.
+    pub(crate) fn reliable_offload() -> Self {
+        Self { hbn: vec![3, 2, 2], doca: Vec::new() }
     }
 
     /// The first version that names ports `..._if`.

@@ -7,17 +7,21 @@
 mod config;
 mod dhcp;
 mod dialect;
+mod duties;
 mod environment;
 mod files;
 mod marks;
 mod names;
 mod nvue;
+mod policy;
 mod statements;
 mod templates;
 
 pub use config::{Acknowledgement, ConfigError, NetworkConfig, Underlay};
+pub(crate) use duties::Duties;
 pub use environment::{
     DhcpServer, DhcpServerError, DhcpSettings, Environment, HbnVersion, HbnVersionError, MetadataInterface,
 };
 pub use files::{ConfigFile, Dhcp, DhcpFiles, Expectations, RenderError, RenderedFiles, TenantPeer, files, isolated};
+pub(crate) use policy::policy;
 pub use templates::{TemplateError, Templates};

@@ -13,7 +13,7 @@ use super::{
     digest::Digest,
     private_file::{remove, write_private},
 };
-use crate::render::{Acknowledgement, Expectations};
+use crate::render::{Acknowledgement, Duties, Expectations};
 
 /// What the DPU runs. It is written as a whole, after NVUE and the DHCP server both confirmed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +27,9 @@ pub(crate) struct Marker {
     /// What health checks should find while this configuration runs.
     #[serde(default)]
     pub(crate) expected: Option<Expectations>,
+    /// What this configuration asks of the agent besides its files.
+    #[serde(default)]
+    pub(crate) duties: Duties,
     /// When the last change was confirmed, as RFC 3339.
     pub(crate) since: String,
 }
@@ -150,6 +153,10 @@ pub(crate) enum Note {
     OnTrial,
     /// NVUE was told to apply something, and the operator's command after a change has not run yet.
     Applying,
+    /// The last trial failed for a reason of NVUE's, not of the configuration.
+    TrialFailed,
+    /// So did the one before it.
+    TrialsFail,
 }
 
 impl Note {
@@ -158,6 +165,8 @@ impl Note {
             Self::HalfApplied => "half-applied",
             Self::OnTrial => "on-trial",
             Self::Applying => "applying",
+            Self::TrialFailed => "trial-failed",
+            Self::TrialsFail => "trials-fail",
         }
     }
 }
@@ -177,6 +186,7 @@ mod tests {
             dhcp: None,
             versions: Some(Versions { managed_host: "V1-T1".into(), ..Versions::default() }),
             expected: None,
+            duties: Duties::default(),
             since: timestamp(SystemTime::UNIX_EPOCH),
         }
     }

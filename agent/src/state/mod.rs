@@ -13,5 +13,5 @@ pub(crate) use intent::{Intent, IntentFile};
 pub use lock::StateDirLock;
 pub(crate) use marker::{AppliedDir, Marker, Note, Versions, timestamp};
 pub use private_file::MAX_FILE_BYTES;
-pub(crate) use private_file::{modified, remove, write_private};
+pub(crate) use private_file::{modified, remove, write_private, write_public};
 pub use status::{LastResponse, Runs, StatusFile};

@@ -1,4 +1,4 @@
-//! Files that only the agent can read, replaced atomically. Every module that keeps state calls it.
+//! Files, most of which only the agent can read, replaced atomically. Every module that keeps state calls it.
 
 use std::{
     io::{self, Write as _},
@@ -25,13 +25,22 @@ pub(crate) fn modified(path: &Path) -> Option<SystemTime> {
 
 /// Replaces a file as a whole, readable by its owner only; its directory is created if necessary.
 pub(crate) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    write(path, bytes, 0o600)
+}
+
+/// The same for a file without secrets that a program of another user reads.
+pub(crate) fn write_public(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    write(path, bytes, 0o644)
+}
+
+fn write(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     #[cfg(feature = "simulated")]
     crate::simulated::disk_has_room(bytes.len())?;
     if let Some(directory) = path.parent() {
         std::fs::create_dir_all(directory)?;
     }
     let mut options = atomic_write_file::OpenOptions::new();
-    options.mode(0o600);
+    options.mode(mode);
     let mut file = options.open(path)?;
     file.write_all(bytes)?;
     file.commit()

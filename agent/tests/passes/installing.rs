@@ -43,14 +43,20 @@ async fn each_mistake_of_an_installer_is_named() {
             &["machine_id: `tls.cert` is for another machine"],
         ),
         (json!({ "controller": "https://localhost:1" }), &["controller: Unavailable"]),
-        (json!({ "hbn": { "nv": ["no-nv"] } }), &["hbn.nv: `no-nv config revision -o json` cannot be started"]),
+        (json!({ "rpc": { "vrf": "no-vrf" } }), &["rpc.vrf: there is no device no-vrf", "controller: Unavailable"]),
+        (
+            json!({ "hbn": { "nv": ["no-nv"] } }),
+            &["hbn.nv: `no-nv config diff` cannot be started", "hbn.acltool: `hbn.nv` does not show"],
+        ),
         (json!({ "hbn": { "vtysh": ["no-vtysh"] } }), &["hbn.vtysh: there is no program no-vtysh"]),
         (json!({ "machine_id": ID.replace("fm100d", "fm100h") }), &["machine_id: is that of a host"]),
         (
             json!({ "tls": { "cert": "{dpu}/none.pem", "token_file": "{dpu}/other.key" } }),
             &["tls.token_file: ", "controller: "],
         ),
-        (json!({ "hbn": { "root_dir": "/no" } }), &["hbn.nvue_file: there is no directory /no/"]),
+        (json!({ "hbn": { "root_dir": "/no" } }), &["hbn.nvue_file: there is no directory /no/", "hbn.acltool: there"]),
+        (json!({ "hbn": { "policy_dir": "/no" } }), &["hbn.acltool: there is no directory /no"]),
+        (json!({ "hbn": { "acltool": ["no-acltool"] } }), &["hbn.acltool: `no-acltool -L ip` cannot be started"]),
         (json!({ "dhcp": { "reload": ["no-systemctl"] } }), &["dhcp: there is no program no-systemctl"]),
         (json!({ "dhcp": { "config_file": "/no/kea.conf" } }), &["dhcp: there is no directory /no"]),
     ] {

@@ -5,6 +5,7 @@
 
 mod answers;
 mod authority;
+mod capturing;
 mod hostile_templates;
 mod installing;
 mod looking;

@@ -14,7 +14,7 @@ use clap::Parser as _;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use testbed::{
-    Binaries, DHCP_PROGRAM, DPU_DIR, DpuDir, HANGS, HostSide, NvArgs, Revisions, Scenario, Tree,
+    Binaries, DHCP_PROGRAM, DPU_DIR, DpuDir, HANGS, HostSide, NvAnswers, NvArgs, POLICY_DIR, Revisions, Scenario, Tree,
     real::ScriptedController, run_nv, serve_nvue,
 };
 
@@ -29,6 +29,8 @@ pub(crate) struct Dpu {
     _temporary: TempDir,
     pub(crate) dir: DpuDir,
     pub(crate) config: Value,
+    /// How its NVUE answers where the sources are silent, whatever else goes wrong.
+    pub(crate) answers: NvAnswers,
     seen: Cell<usize>,
 }
 
@@ -56,6 +58,9 @@ impl Dpu {
                 "vtysh": command(&["vtysh"]),
                 "command_timeout_secs": 10,
                 "confirm_secs": 1,
+                "steady_secs": 0,
+                "representor_ip": [],
+                "policy_dir": format!("{place}/{POLICY_DIR}"),
                 "nvue_file": format!("{place}/nvue.yaml"),
             },
             "dhcp": {
@@ -67,7 +72,7 @@ impl Dpu {
                 "provisioning_server": "192.0.2.54",
             },
         });
-        let dpu = Self { _temporary: temporary, dir, config, seen: 0.into() };
+        let dpu = Self { _temporary: temporary, dir, config, answers: NvAnswers::default(), seen: 0.into() };
         dpu.fails(Scenario::default());
         dpu
     }
@@ -116,13 +121,14 @@ impl Dpu {
     /// What goes wrong from now on.
     pub(crate) fn fails(&self, mut scenario: Scenario) {
         scenario.nv.trial_secs.get_or_insert(TRIAL_SECS);
+        scenario.nv.answers = self.answers.clone();
         self.dir.set_scenario(&scenario).unwrap();
     }
 
     /// Somebody runs `nv` on the DPU, and nothing fails.
     pub(crate) fn nv(&self, line: &str) {
         let scenario = self.dir.scenario().unwrap();
-        self.fails(Scenario::default());
+        self.dir.set_scenario(&Scenario::default()).unwrap();
         let line = self.placed(line);
         let answer = run_nv(&self.dir, NvArgs::parse_from(line.split(' '))).unwrap();
         assert_eq!(answer.code, 0, "{line}: {answer:?}");

@@ -21,4 +21,7 @@ macro_rules! files {
     };
 }
 
-files!(asking, drifting, following, killed, orders, probing, refusing, releases, rest, silence, trials, unverified);
+files!(
+    answering, asking, drifting, following, killed, orders, policy, ports, probing, refusing, releases, rest, silence,
+    trials, unverified, uplinks
+);

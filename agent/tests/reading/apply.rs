@@ -1,8 +1,51 @@
 //! What `nv config apply` and its kin print, read into what happened.
 
-use agent::parse::{ApplyAnswer, Diff, apply_answer, diff, is_applied};
+use agent::parse::{ApplyAnswer, Diff, RevisionState, apply_answer, diff, is_applied, nv_revisions, revision_state};
+use serde_json::json;
 
 use super::case;
+
+const TRIAL_NOTICE: &str = "Applied configuration will be rolled back after 2 minutes unless confirmed.
+  Configuration will be rolled back at 2031-03-04T09:12:00+00:00
+
+To keep this configuration, use
+
+    nv config apply [<revision>] --confirm-yes
+";
+
+#[test]
+fn a_state_that_is_not_known_to_be_final_is_under_way() {
+    let under_way = "apply checking checked verifying verified readying ready reloading reloaded auto_saving ays_yes \
+                     confirm_yes confirm_no ignore_fail_yes ignore_fail_no a_state_of_tomorrow";
+    for (states, meaning) in [
+        (under_way, "InProgress"),
+        ("applied applied_and_saved auto_save", "Applied"),
+        ("invalid verify_error ready_error ays_fail", "Refused"),
+        ("apply_error apply_fail ignore_fail", "Aborted"),
+        ("confirm", "OnTrial"),
+        ("confirm_fail", "RolledBack"),
+        ("pending detached inactive", "Idle"),
+    ] {
+        for state in states.split_whitespace() {
+            let read = format!("{:?}", revision_state(&json!({ "state": state })));
+            assert!(read.starts_with(meaning), "{state}: {read}");
+            let listed = nv_revisions(&json!({ "7": { "state": state } }).to_string()).unwrap();
+            assert_eq!(listed[0].is_under_way(), meaning == "InProgress", "{state}");
+        }
+    }
+}
+
+#[test]
+fn issues_count_in_any_state() {
+    let read = |state, severity, message| {
+        let issue = json!({ "0": { "severity": severity, "message": message } });
+        revision_state(&json!({ "state": state, "transition": { "issue": issue } }))
+    };
+    assert_eq!(read("invalid", "info", "config apply executed with no config diff"), RevisionState::NoDiff);
+    assert_eq!(read("invalid", "error", "no config diff"), RevisionState::Refused("no config diff".into()));
+    assert_eq!(read("reloading", "error", "frr"), RevisionState::Aborted("frr".into()));
+    assert_eq!(read("reloading", "warning", "frr"), RevisionState::InProgress);
+}
 
 #[test]
 fn an_error_is_one_whatever_the_exit_status() {
@@ -54,7 +97,14 @@ fn other_words_are_told_apart() {
         ),
         ("Failure during apply. Ignore?\n", ApplyAnswer::Aborted("Failure during apply. Ignore?".into())),
         ("confirm [rev_id: 9]\n", ApplyAnswer::OnTrial("9".into())),
-        ("no config diff\n", ApplyAnswer::Unclear("no config diff".into())),
+        ("no config diff\n", ApplyAnswer::NoDiff),
+        ("config apply executed with no config diff\n", ApplyAnswer::NoDiff),
+        (TRIAL_NOTICE, ApplyAnswer::TrialNotice),
+        (&format!("{TRIAL_NOTICE}applied [rev_id: 7]\n"), ApplyAnswer::TrialNotice),
+        ("Unknown state: 'pending'\n", ApplyAnswer::NothingOnTrial("Unknown state: 'pending'".into())),
+        ("Invalid Command: apply --confirm\n", ApplyAnswer::UnknownOption("Invalid Command: apply --confirm".into())),
+        ("auto_save [rev_id: 7]\n", ApplyAnswer::Applied("7".into())),
+        ("something new\n", ApplyAnswer::Unclear("something new".into())),
         // Both yes and no is neither.
         (
             "applied [rev_id: 7]\nError: cannot save\n",

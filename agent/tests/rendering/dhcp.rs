@@ -156,7 +156,8 @@ fn kea_gives_each_port_its_own_address_and_options() {
                 .map(|name| option(name).unwrap()),
         )
     };
-    let options = |router: &str, name: &str| [router, "10.1.1.1", "10.1.1.2", name, name, "1500"].map(str::to_owned);
+    let options =
+        |router: &str, name: &str| [router, "10.1.1.1", "10.1.1.2", name, "blue.example", "1500"].map(str::to_owned);
     assert_eq!(
         subnets.iter().map(told).collect::<Vec<_>>(),
         [
@@ -221,7 +222,7 @@ subnet 198.51.100.0 netmask 255.255.255.192 {
   option ntp-servers 10.1.1.2;
   option interface-mtu 1500;
   option host-name "web.blue.example";
-  option domain-name "web.blue.example";
+  option domain-name "blue.example";
   option vendor-encapsulated-options 06:04:00:00:00:08:46:24:30:61:30:61:30:61:30:61:2d:31:31:31:31:2d:34:32:32:32:2d:38:33:33:33:2d:30:30:30:30:30:30:30:30:30:30:30:31;
   next-server 10.0.0.1;
   if substring(option vendor-class-identifier, 0, 10) = "HTTPClient"
@@ -265,7 +266,7 @@ fn ports_on_one_vlan_share_a_network() {
             let options = pool["option-data"].as_array().unwrap();
             options.iter().find(|option| option["name"] == name).unwrap()["data"].as_str().unwrap()
         });
-        assert_eq!(told, [name, name, mtu]);
+        assert_eq!(told, [name, name.split_once('.').unwrap().1, mtu]);
     }
     let text = served(&response, DhcpServer::Dhcpd).config;
     let expected = r#"
@@ -273,7 +274,7 @@ fn ports_on_one_vlan_share_a_network() {
     range 198.51.100.21;
     option interface-mtu 9000;
     option host-name "second.example.net";
-    option domain-name "second.example.net";
+    option domain-name "example.net";
   }
   option routers 198.51.100.1;
 "#;
@@ -350,4 +351,17 @@ fn a_secondary_dpu_and_an_isolated_one_answer_nobody() {
     }
     let unmanaged = rendered(&response("docs_example_etv"), &environment(DhcpServer::None, &[]));
     assert_eq!(unmanaged, Dhcp::Unmanaged);
+}
+
+#[test]
+fn a_name_without_a_domain_and_a_link_without_a_broadcast_address_have_no_such_options() {
+    let mut response = response("fnn_tenant_leaks");
+    response.tenant_interfaces.retain(|port| !port.is_l2_segment);
+    let port = &mut response.tenant_interfaces[0];
+    (port.gateway, port.prefix) = ("10.50.2.0/31".into(), "10.50.2.0/31".into());
+    (port.ip, port.interface_prefix, port.fqdn) = ("10.50.2.1".into(), "10.50.2.1/32".into(), "db".into());
+    for server in [DhcpServer::Kea, DhcpServer::Dhcpd] {
+        let text = served(&response, server).config.replace("domain-name-servers", "");
+        assert!(text.contains("\"db\"") && !text.contains("domain-name") && !text.contains("broadcast"), "{text}");
+    }
 }

@@ -19,6 +19,8 @@ use crate::{
     plane::{Plane, addresses_in},
 };
 
+const NO_DIFF: &str = "config apply executed with no config diff\n";
+
 /// Exit code and output of a command.
 type Output = (u8, String);
 
@@ -48,6 +50,8 @@ pub(crate) struct Hbn {
     /// The last revisions, with their states.
     states: BTreeMap<u32, &'static str>,
     last_id: u32,
+    /// If not, it has only the commands that are known to work on HBN.
+    lists_revisions: bool,
     /// The last texts, which need not be read again.
     known: Vec<Rc<Plane>>,
     dhcp_file: PathBuf,
@@ -66,8 +70,8 @@ pub(crate) struct Hbn {
 }
 
 impl Hbn {
-    pub(crate) fn new(dhcp_file: PathBuf) -> Self {
-        Self { dhcp_file, ..Self::default() }
+    pub(crate) fn new(dhcp_file: PathBuf, lists_revisions: bool) -> Self {
+        Self { dhcp_file, lists_revisions, ..Self::default() }
     }
 
     /// The configurations by which it forwards.
@@ -134,19 +138,27 @@ impl Hbn {
 
     pub(crate) fn run(&mut self, command: &[&str], effect: Effect, now: Duration) -> Result<Output> {
         self.follow_time(now);
-        let nothing = || (1, "Error: There is no configuration to confirm.\n".to_owned());
+        let nothing = || (1, "Unknown state: 'pending'\n".to_owned());
+        let on_trial = self.trial.as_ref().map(|_| self.applied.id.to_string());
         Ok(match command {
-            ["nv" | "vtysh", ..] if now < self.away_until || self.misses_pass => {
+            ["nv" | "vtysh" | "supervisorctl" | "cl-acltool", ..] if now < self.away_until || self.misses_pass => {
                 (1, "Error: the container is not running\n".to_owned())
+            }
+            ["nv", "config", "revision", ..] | ["nv", "config", "diff", _, _] if !self.lists_revisions => {
+                (1, "Error: Invalid command\n".to_owned())
             }
             ["nv", "config", "apply", how @ .., "-y"] => self.apply(how, effect, now)?,
             _ if effect != Effect::All => (1, "Error: out of memory\n".to_owned()),
-            ["nv", "config", "apply", "--confirm-no"] => self.roll_back().unwrap_or_else(nothing),
-            ["nv", "config", "apply", "--confirm-yes"] if self.trial.is_none() => nothing(),
-            ["nv", "config", "apply", "--confirm-yes"] => {
-                (self.trial, self.has_forgotten) = (None, false);
-                self.activate(self.applied.clone(), "applied")
+            ["nv", "config", "apply", id, _] if on_trial.as_deref() != Some(id) => nothing(),
+            ["nv", "config", "apply", .., "--confirm-no"] => {
+                self.roll_back().map_or_else(nothing, |_| Output::default())
             }
+            ["nv", "config", "apply", _, "--confirm-yes"] => {
+                (self.trial, self.has_forgotten) = (None, false);
+                self.activate(self.applied.clone(), "applied");
+                Output::default()
+            }
+            ["supervisorctl", "restart", "nl2doca"] | ["cl-acltool", "-i"] => Output::default(),
             ["nv", "config", "replace", file] => (0, self.replace(fs::read_to_string(file)?)?),
             ["nv", "config", "detach"] => {
                 self.pending.take().and_then(|pending| self.states.remove(&pending.id));
@@ -165,6 +177,8 @@ impl Hbn {
                 (0, all.to_string())
             }
             ["vtysh", "-c", "show bgp summary json"] => (0, self.sessions(now)),
+            ["nv", "show", "interface", "-o", "json"] => (0, "{}".to_owned()),
+            ["ip", "-j", "link", "show"] => (0, "[]".to_owned()),
             ["dhcp", "check", _] => Output::default(),
             ["dhcp", "reload"] => self.start_dhcp().map(|()| Output::default())?,
             ["dhcp", "stop"] => {
@@ -193,9 +207,13 @@ impl Hbn {
     }
 
     fn apply(&mut self, how: &[&str], effect: Effect, now: Duration) -> Result<Output> {
-        let Some(pending) = self.pending.clone() else { return Ok((0, "no config diff\n".to_owned())) };
+        let Some(pending) = self.pending.clone() else { return Ok((0, NO_DIFF.to_owned())) };
         if self.trial.is_some() {
             return Ok((1, "Error: Another configuration waits to be confirmed.\n".to_owned()));
+        }
+        // Even if only a part of the applied revision runs.
+        if pending.plane.text == self.applied.plane.text {
+            return Ok((0, NO_DIFF.to_owned()));
         }
         let id = pending.id;
         Ok(match (effect, how) {
@@ -214,7 +232,8 @@ impl Hbn {
             (Effect::All, ["--confirm", time]) => {
                 let time = Duration::from_secs(time.trim_end_matches('s').parse()?);
                 (self.pending, self.trial) = (None, Some((self.applied.clone(), now + time)));
-                self.activate(pending, "confirm")
+                self.activate(pending, "confirm");
+                (0, "Applied configuration will be rolled back after 2 minutes unless confirmed.\n".to_owned())
             }
             (Effect::All, _) => {
                 (self.pending, self.has_forgotten) = (None, false);

@@ -44,6 +44,9 @@ impl Process {
              version = '3.2.0'
              nvue_file = '{dir}/nvue.yaml'
              confirm_secs = {confirm}
+             policy_dir = '{dir}'
+             representor_ip = []
+             steady_secs = 1
              [dhcp]
              config_file = '{dir}/{DHCP_FILE}'
              check = ['dhcp', 'check']

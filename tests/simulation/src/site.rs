@@ -113,7 +113,7 @@ impl Site {
             let dir = storage.dir().join(&name);
             Ok(Dpu {
                 agent: Process::new(&id, &dir, rng.u32(..4) > 0)?,
-                hbn: Hbn::new(dir.join(DHCP_FILE)),
+                hbn: Hbn::new(dir.join(DHCP_FILE), n % 3 > 0),
                 bmc: format!("http://{name}"),
                 id,
                 name,

@@ -27,8 +27,8 @@ mod wait;
 pub use changes::changed;
 pub use dpu::{
     Answer, BgpScenario, ContainerScenario, DHCP_PROGRAM, DPU_DIR, Daemon, DpuDir, Effect, Fault, HANGS, HostSide,
-    NvArgs, NvScenario, Program, ProgramState, Revisions, Scenario, Services, Session, Step, Tree, run_crictl, run_kea,
-    run_nv, run_supervisorctl, run_vtysh, serve_nvue, sessions,
+    NvAnswers, NvArgs, NvScenario, POLICY_DIR, Program, ProgramState, Revisions, Scenario, Services, Session, Step,
+    Tree, Trials, run_acltool, run_crictl, run_kea, run_nv, run_supervisorctl, run_vtysh, serve_nvue, sessions,
 };
 pub use fixtures::{SITE_TEST_FIXTURES, reference_fixture, reference_fixtures};
 pub use host::{BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults, serve_bmcs};

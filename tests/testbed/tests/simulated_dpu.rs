@@ -36,6 +36,9 @@ const UNDERLAY: &str = "\
                 address-family: {ipv4-unicast: {enable: off}, l2vpn-evpn: {enable: on}}
 ";
 
+const NO_DIFF: &str = "config apply executed with no config diff\n";
+const NO_TRIAL: &str = "Unknown state: 'pending'\n";
+
 struct Dpu {
     _temporary: tempfile::TempDir,
     dir: DpuDir,
@@ -180,7 +183,7 @@ fn a_file_that_is_no_configuration_changes_nothing() -> Result<()> {
         let dpu = Dpu::new()?;
         let said = dpu.replace(text)?;
         assert!(said.code == 1 && said.stderr.contains(complaint), "{said:?}");
-        assert_eq!(dpu.nv("config apply -y")?.stdout, "no config diff\n");
+        assert_eq!(dpu.nv("config apply -y")?.stdout, NO_DIFF);
     }
     Ok(())
 }
@@ -209,7 +212,7 @@ fn faults_strike_as_often_as_the_scenario_says() -> Result<()> {
         dpu.nv("config apply --confirm-yes")?;
         dpu.replace(UNDERLAY)?;
         let again = dpu.nv("config apply -y")?.stdout;
-        assert!(again.starts_with("applied_and_saved"), "{does:?}: {again}");
+        assert!(again.starts_with(if runs == 0 { "applied_and_saved" } else { NO_DIFF }), "{does:?}: {again}");
         assert_eq!(dpu.peers()?.len(), 4, "{does:?}");
     }
     Ok(())
@@ -243,6 +246,22 @@ fn a_half_applied_configuration_is_not_called_applied() -> Result<()> {
 }
 
 #[test]
+fn an_equal_revision_does_not_repair_half_an_apply() -> Result<()> {
+    let dpu = Dpu::new()?;
+    dpu.replace(UNDERLAY)?;
+    dpu.nv("config apply -y")?;
+    let whole = Revisions::open(&dpu.dir)?.running()?;
+    dpu.replace(&UNDERLAY.replace("10.1.0.1", "10.1.0.2"))?;
+    dpu.fails(Step::Apply, Effect::Half, "Failed to apply [rev_id: 3]\n")?;
+    dpu.nv("config apply -y")?;
+    dpu.replace(UNDERLAY)?;
+    let said = dpu.nv("config apply -y")?;
+    assert_eq!((said.code, said.stdout.as_str()), (0, NO_DIFF));
+    assert_ne!(Revisions::open(&dpu.dir)?.running()?, whole);
+    Ok(())
+}
+
+#[test]
 fn apply_asks_only_without_yes_and_takes_no_input_as_no() -> Result<()> {
     let dpu = Dpu::new()?;
     dpu.replace(UNDERLAY)?;
@@ -264,15 +283,17 @@ fn apply_asks_only_without_yes_and_takes_no_input_as_no() -> Result<()> {
 fn a_trial_is_rolled_back_unless_it_is_confirmed() -> Result<()> {
     let dpu = Dpu::new()?;
     dpu.replace(UNDERLAY)?;
-    assert_eq!(dpu.nv("config apply -y --confirm 0.4s")?.stdout, "confirm [rev_id: 2]\n");
+    let notice = dpu.nv("config apply -y --confirm 0.4s")?.stdout;
+    assert!(notice.starts_with("Applied configuration will be rolled back after") && !notice.contains("rev_id"));
     assert_eq!(dpu.peers()?.len(), 4, "a trial runs");
     thread::sleep(Duration::from_millis(500));
     assert_eq!(dpu.peers()?.len(), 0, "nobody confirmed it");
-    assert_eq!(dpu.nv("config apply --confirm-yes")?.stdout, "Error: There is no configuration to confirm.\n");
+    assert_eq!(dpu.nv("config apply --confirm-yes")?.stdout, NO_TRIAL);
 
     dpu.replace(UNDERLAY)?;
     dpu.nv("config apply -y --confirm 30s")?;
-    assert_eq!(dpu.nv("config apply --confirm-yes")?.stdout, "applied_and_saved [rev_id: 3]\n");
+    assert_eq!(dpu.nv("config apply 3 --confirm-yes")?.code, 0);
+    assert_eq!(dpu.nv("config apply 3 --confirm-no")?.stdout, "Unknown state: 'applied_and_saved'\n");
     assert_eq!(dpu.peers()?.len(), 4);
 
     // Either may end without a message.
@@ -282,7 +303,7 @@ fn a_trial_is_rolled_back_unless_it_is_confirmed() -> Result<()> {
         dpu.nv("config apply -y --confirm 30s")?;
         dpu.fails(step, Effect::All, "Unrecoverable internal error\n")?;
         assert_eq!(dpu.nv(&format!("config apply {option}"))?.stdout, "Unrecoverable internal error\n");
-        assert_eq!(dpu.nv("config apply --confirm-yes")?.stdout, "Error: There is no configuration to confirm.\n");
+        assert_eq!(dpu.nv("config apply --confirm-yes")?.stdout, NO_TRIAL);
         assert_eq!(dpu.peers()?.len(), runs, "{option}");
     }
     Ok(())

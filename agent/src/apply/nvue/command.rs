@@ -1,24 +1,36 @@
-//! NVUE through its `nv` command: a file becomes the pending revision, which is compared, applied, confirmed or rolled
-//! back.
+//! NVUE through its `nv` command: a file becomes the pending revision, which is compared and applied.
+//!
+//! Only `replace`, `diff`, `detach` and `apply -y` are known to work on HBN. Everything else is used if NVUE has it.
 
-use std::{path::PathBuf, time::Duration};
+use std::{cell::RefCell, time::Duration};
 
-use super::{APPLY, Attempt, Journal, NvueDone, NvueFault};
+use super::{APPLY, Attempt, NvueDone, NvueFault, no_trial, staged::StagedFile, text::with_description, trial::Trial};
 use crate::{
     config::HbnSection,
     hbn::{CommandOutput, run},
     parse::{ApplyAnswer, Diff, NvDocument, Revision, apply_answer, diff, nv_document, nv_revisions},
-    state::{remove, write_private},
 };
 
 /// NVUE through its `nv` command.
 pub(super) struct NvCommand<'a> {
-    hbn: &'a HbnSection,
+    pub(super) hbn: &'a HbnSection,
+    pub(super) trial: RefCell<Option<Trial>>,
+}
+
+/// What came of giving NVUE the file once.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Offer {
+    Done(NvueDone),
+    /// NVUE printed a difference, and then saw none to apply. HBN does that, but so would a revision that somebody
+    /// detached in between.
+    Contradicted,
+    /// The apply succeeded without saying so, and NVUE does not show the revision's state.
+    Unreported,
 }
 
 impl<'a> NvCommand<'a> {
     pub(super) fn new(hbn: &'a HbnSection) -> Self {
-        Self { hbn }
+        Self { hbn, trial: RefCell::new(None) }
     }
 
     /// Makes NVUE run `text`.
@@ -26,7 +38,7 @@ impl<'a> NvCommand<'a> {
         attempt.after_earlier(self.resolve_earlier(attempt.journal)).await?;
         self.drop_pending().await?;
         let file = StagedFile::write(self.hbn.nvue_file_here(), text)?;
-        let done = self.replace_staged(attempt).await;
+        let done = self.replace_staged(text, attempt).await;
         if let Err(fault) = &done {
             if fault.is_half() {
                 // Now, as a restarted agent could not see it from a revision that is detached.
@@ -41,121 +53,97 @@ impl<'a> NvCommand<'a> {
         done
     }
 
-    async fn replace_staged(&self, attempt: &Attempt<'_>) -> Result<NvueDone, NvueFault> {
+    async fn replace_staged(&self, text: &str, attempt: &Attempt<'_>) -> Result<NvueDone, NvueFault> {
+        let first = self.offer(text, attempt).await?;
+        if let Offer::Done(done) = first {
+            return Ok(done);
+        }
+        // If NVUE sees no difference at the second time, it runs the text.
+        let unclear = |answer| NvueFault::Unclear { step: APPLY, answer };
+        match (first, self.offer(text, attempt).await) {
+            (Offer::Unreported, Ok(Offer::Done(NvueDone::Unchanged) | Offer::Contradicted)) => Ok(NvueDone::Applied),
+            (Offer::Unreported, Err(fault)) if !fault.outcome_unknown() => Err(unclear(fault.to_string())),
+            (_, Ok(Offer::Contradicted)) => Ok(NvueDone::Unchanged),
+            (_, Ok(Offer::Unreported)) => Err(unclear("it printed nothing".into())),
+            (_, Ok(Offer::Done(done))) => Ok(done),
+            (_, Err(fault)) => Err(fault),
+        }
+    }
+
+    async fn offer(&self, text: &str, attempt: &Attempt<'_>) -> Result<Offer, NvueFault> {
         let revision = self.replaced().await?;
+        let revision = revision.as_deref();
         let mut differs = match self.diff().await? {
             Diff::Empty => false,
             Diff::MaskedOnly => !attempt.options.believed_running,
             Diff::Changes => true,
         };
-        if !differs && !attempt.journal.is_half() {
-            match self.runs(&revision).await {
-                Some(true) => {
-                    self.detach().await;
-                    return Ok(NvueDone::Unchanged);
-                }
-                // NVUE printed no difference although there is one.
-                Some(false) => differs = true,
-                // Nothing shows that it runs, so NVUE has to apply it and confirm that.
-                None => (),
-            }
+        let runs = if differs { None } else { self.runs(revision.unwrap_or("pending")).await };
+        // NVUE may have printed no difference although there is one.
+        differs |= runs == Some(false);
+        let offer = match runs {
+            Some(true) => Offer::Done(NvueDone::Unchanged),
+            // If nothing shows that it runs, the answer to an apply does.
+            _ => self.apply(revision, differs, attempt).await?,
+        };
+        if offer != Offer::Done(NvueDone::Unchanged) {
+            return Ok(offer);
         }
-        if let Some(time) = attempt.options.trial.filter(|_| differs) {
-            let time = format!("{}s", time.as_secs().max(1));
-            attempt.journal.begin_apply(true)?;
-            match self.apply(vec!["--confirm", &time, "-y"], &revision).await {
-                Err(NvueFault::UnknownOption { reason, .. }) => {
-                    tracing::warn!("NVUE takes no changes on trial, so this one is applied at once: {reason}");
+        if revision.is_none() && !differs {
+            self.check_replace(text).await?;
+        }
+        self.detach().await;
+        Ok(if differs { Offer::Contradicted } else { offer })
+    }
+
+    /// Applies the pending revision, on trial if that is wanted and NVUE can show how a trial ends.
+    async fn apply(&self, revision: Option<&str>, differs: bool, attempt: &Attempt<'_>) -> Result<Offer, NvueFault> {
+        if let Some(time) = differs.then(|| attempt.trial()).flatten() {
+            match revision {
+                Some(revision) if self.revisions().await.is_some() => {
+                    attempt.journal.begin_apply(true)?;
+                    match self.start_trial(revision, time).await {
+                        Err(NvueFault::UnknownOption { reason, .. }) => no_trial(&reason),
+                        done => return done.map(Offer::Done),
+                    }
                     attempt.journal.end_trial();
                 }
-                // Some releases report a change on trial as `applied`, too.
-                done => return done.map(|_| NvueDone::OnTrial),
+                _ => no_trial("`nv config revision` does not list its revisions"),
             }
         }
         attempt.journal.begin_apply(false)?;
-        match differs {
-            true => self.apply(vec!["-y"], &revision).await,
-            // NVUE sees no difference, so it is told which revision to apply.
-            false => self.apply(vec![&revision, "-y"], &revision).await,
-        }
-    }
-
-    /// Applies the pending revision, which has to be the given one.
-    async fn apply(&self, arguments: Vec<&str>, meant: &str) -> Result<NvueDone, NvueFault> {
-        let output = self.config(APPLY, &arguments).await?;
-        match apply_answer(&output.both()) {
-            ApplyAnswer::Applied(revision) | ApplyAnswer::OnTrial(revision)
-                if output.success() && revision.as_str() != meant =>
-            {
-                let answer = format!("revision {} was applied, not {meant}", revision.as_str());
-                Err(NvueFault::Unclear { step: APPLY, answer })
+        let output = self.config(APPLY, &["-y"]).await?;
+        match checked(&output, revision)? {
+            ApplyAnswer::NoDiff => Ok(Offer::Done(NvueDone::Unchanged)),
+            ApplyAnswer::Applied(id) => {
+                tracing::info!("NVUE applied revision {}", id.as_str());
+                Ok(Offer::Done(NvueDone::Applied))
             }
-            ApplyAnswer::Applied(revision) if output.success() => {
-                tracing::info!("NVUE applied revision {}", revision.as_str());
-                Ok(NvueDone::Applied)
-            }
-            ApplyAnswer::OnTrial(revision) if output.success() => {
-                tracing::info!("NVUE has revision {} on trial", revision.as_str());
-                Ok(NvueDone::OnTrial)
-            }
-            answer => Err(fault(APPLY, answer, &output)),
-        }
-    }
-
-    /// Keeps a text that is on trial.
-    pub(super) async fn confirm(&self) -> Result<(), NvueFault> {
-        let output = self.config(APPLY, &["--confirm-yes"]).await?;
-        match apply_answer(&output.both()) {
-            ApplyAnswer::Applied(_) if output.success() => Ok(()),
-            answer => Err(fault(APPLY, answer, &output)),
-        }
-    }
-
-    /// Rolls back a text that is on trial.
-    pub(super) async fn roll_back(&self) -> Result<(), NvueFault> {
-        let output = self.config(APPLY, &["--confirm-no"]).await?;
-        match apply_answer(&output.both()) {
-            ApplyAnswer::RolledBack(_) if output.success() => Ok(()),
-            answer => Err(fault(APPLY, answer, &output)),
-        }
-    }
-
-    /// An apply may still be running after the agent restarted or stopped waiting for it. While NVUE is applying, or
-    /// may still roll back a trial, its applied revision can change at any time, so nothing is compared.
-    async fn resolve_earlier(&self, journal: &Journal<'_>) -> Result<(), NvueFault> {
-        let mut unresolved = None;
-        if journal.has_trial() {
-            let output = self.config(APPLY, &["--confirm-no"]).await?;
-            tracing::info!("a change that may be on trial is rolled back: {}", output.ending());
-            match apply_answer(&output.both()) {
-                ApplyAnswer::RolledBack(_) if output.success() => (),
-                ApplyAnswer::NothingOnTrial(_) => (),
-                answer => unresolved = Some(fault(APPLY, answer, &output)),
+            answer => {
+                let on_trial = matches!(answer, ApplyAnswer::OnTrial(_) | ApplyAnswer::TrialNotice);
+                match self.settled(revision).await {
+                    Some(end) if end.is_on_trial() => Ok(Offer::Done(self.on_trial(&end.id, true))),
+                    Some(end) if end.is_applied() && !on_trial => Ok(Offer::Done(NvueDone::Applied)),
+                    None if !on_trial => Ok(Offer::Unreported),
+                    _ => Err(fault(APPLY, answer, &output)),
+                }
             }
         }
-        let revisions = self.revisions().await;
-        if let Some(busy) = revisions.iter().find(|it| it.is_under_way() && journal.may_be_under_way()) {
-            let answer = format!("revision {} is still under way ({})", busy.id, busy.state);
-            return Err(NvueFault::Unclear { step: APPLY, answer });
-        }
-        journal.ended_unseen(&revisions);
-        match unresolved {
-            Some(fault @ NvueFault::DaemonGone { .. }) => return Err(fault),
-            Some(fault) if revisions.iter().any(Revision::is_on_trial) => return Err(fault),
-            // The output is not understood. Unless NVUE lists its revisions or the trial expired long ago, it may still
-            // be on trial.
-            Some(fault) if revisions.is_empty() && !journal.trial_expired(self.hbn.confirm) => return Err(fault),
-            _ => journal.end_trial(),
-        }
-        Ok(())
     }
 
-    /// All revisions, if this release can list them.
-    async fn revisions(&self) -> Vec<Revision> {
-        match self.config("revision", &["-o", "json"]).await {
-            Ok(output) if output.success() => nv_revisions(&output.stdout).unwrap_or_default(),
-            _ => Vec::new(),
-        }
+    /// Where NVUE names no revision, only a difference shows that `replace` does anything: another text must give one.
+    async fn check_replace(&self, text: &str) -> Result<(), NvueFault> {
+        StagedFile::write(self.hbn.nvue_file_here(), &with_description(text)?)?;
+        let replaced = self.replace_once().await;
+        StagedFile::write(self.hbn.nvue_file_here(), text)?;
+        replaced?;
+        if self.diff().await? == Diff::Changes { Ok(()) } else { Err(not_opened()) }
+    }
+
+    /// All revisions; none if this release cannot list them.
+    pub(super) async fn revisions(&self) -> Option<Vec<Revision>> {
+        let output = self.config("revision", &["-o", "json"]).await.ok().filter(CommandOutput::success)?;
+        nv_revisions(&output.stdout).ok()
     }
 
     /// A pending revision left by somebody else, or by an interrupted agent, must not be applied with ours.
@@ -167,29 +155,28 @@ impl<'a> NvCommand<'a> {
         Ok(())
     }
 
-    /// Gives NVUE the file; returns the revision that was opened for it.
-    async fn replaced(&self) -> Result<String, NvueFault> {
-        let path = self.hbn.nvue_file.to_string_lossy();
-        let output = self.config("replace", &[&path]).await?;
-        if let Some(revision) = accepted(&output)?.revision() {
-            return Ok(revision.as_str().to_owned());
+    /// Gives NVUE the file; returns the revision that was opened for it, unless NVUE neither names nor lists revisions.
+    async fn replaced(&self) -> Result<Option<String>, NvueFault> {
+        if let Some(revision) = self.replace_once().await? {
+            return Ok(Some(revision));
         }
         // If NVUE does not name the revision, the pending one may be somebody else's. Ours is the one that did not
         // exist before.
         self.detach().await;
         let before = self.revisions().await;
-        let output = self.config("replace", &[&path]).await?;
-        if let Some(revision) = accepted(&output)?.revision() {
-            return Ok(revision.as_str().to_owned());
+        if let Some(revision) = self.replace_once().await? {
+            return Ok(Some(revision));
         }
-        let opened = self
-            .revisions()
-            .await
-            .into_iter()
-            .rev()
-            .find(|revision| revision.state == "pending" && !before.iter().any(|known| known.id == revision.id));
-        let silent = || NvueFault::Unclear { step: "replace", answer: "no revision was opened".into() };
-        opened.map(|revision| revision.id).ok_or_else(silent)
+        let Some(before) = before else { return Ok(None) };
+        let is_new = |it: &Revision| it.state == "pending" && !before.iter().any(|known| known.id == it.id);
+        let opened = self.revisions().await.unwrap_or_default().into_iter().rfind(is_new);
+        opened.map(|revision| Some(revision.id)).ok_or_else(not_opened)
+    }
+
+    /// The revision that `replace` names, if it does.
+    async fn replace_once(&self) -> Result<Option<String>, NvueFault> {
+        let output = self.config("replace", &[&self.hbn.nvue_file.to_string_lossy()]).await?;
+        Ok(accepted("replace", &output)?.revision().map(|revision| revision.as_str().to_owned()))
     }
 
     /// Whether the running configuration equals a revision, according to what NVUE prints of both; none if it does not
@@ -223,7 +210,7 @@ impl<'a> NvCommand<'a> {
         }
     }
 
-    async fn config(&self, step: &'static str, arguments: &[&str]) -> Result<CommandOutput, NvueFault> {
+    pub(super) async fn config(&self, step: &'static str, arguments: &[&str]) -> Result<CommandOutput, NvueFault> {
         let arguments: Vec<&str> = ["config", step].into_iter().chain(arguments.iter().copied()).collect();
         run(&self.hbn.nv, &arguments, self.limit()).await.map_err(|fault| NvueFault::Command { step, fault })
     }
@@ -233,19 +220,37 @@ impl<'a> NvCommand<'a> {
     }
 }
 
-/// `nv config replace` says little on success, so only error messages and the exit status count.
-fn accepted(output: &CommandOutput) -> Result<ApplyAnswer, NvueFault> {
+fn not_opened() -> NvueFault {
+    NvueFault::Unclear { step: "replace", answer: "no revision was opened".into() }
+}
+
+/// The answer of a command that succeeded and printed no error. What it prints on success differs between releases.
+pub(super) fn accepted(step: &'static str, output: &CommandOutput) -> Result<ApplyAnswer, NvueFault> {
     match apply_answer(&output.both()) {
         answer @ (ApplyAnswer::Named(_)
         | ApplyAnswer::Silent
         | ApplyAnswer::Applied(_)
         | ApplyAnswer::OnTrial(_)
+        | ApplyAnswer::TrialNotice
+        | ApplyAnswer::NoDiff
         | ApplyAnswer::Unclear(_))
             if output.success() =>
         {
             Ok(answer)
         }
-        answer => Err(fault("replace", answer, output)),
+        answer => Err(fault(step, answer, output)),
+    }
+}
+
+/// The answer of an apply that succeeded, and names no other revision than the one that was meant.
+pub(super) fn checked(output: &CommandOutput, meant: Option<&str>) -> Result<ApplyAnswer, NvueFault> {
+    let answer = accepted(APPLY, output)?;
+    match answer.revision().zip(meant) {
+        Some((id, meant)) if id.as_str() != meant => {
+            let answer = format!("revision {} was applied, not {meant}", id.as_str());
+            Err(NvueFault::Unclear { step: APPLY, answer })
+        }
+        _ => Ok(answer),
     }
 }
 
@@ -269,38 +274,8 @@ fn fault(step: &'static str, answer: ApplyAnswer, output: &CommandOutput) -> Nvu
         | ApplyAnswer::Silent
         | ApplyAnswer::Applied(_)
         | ApplyAnswer::RolledBack(_)
+        | ApplyAnswer::TrialNotice
+        | ApplyAnswer::NoDiff
         | ApplyAnswer::OnTrial(_) => NvueFault::Unclear { step, answer: output.ending() },
-    }
-}
-
-/// The file that `nv` reads. Until NVUE has accepted it, the previous text can be restored.
-struct StagedFile {
-    path: PathBuf,
-    former: Option<Vec<u8>>,
-}
-
-impl StagedFile {
-    fn write(path: PathBuf, text: &str) -> Result<Self, NvueFault> {
-        let former = types::read_file(&path, crate::MAX_FILE_BYTES).ok();
-        if former.as_deref() != Some(text.as_bytes())
-            && let Err(source) = write_private(&path, text.as_bytes())
-        {
-            return Err(NvueFault::File { path, source });
-        }
-        Ok(Self { path, former })
-    }
-
-    /// Keeps the rejected text as `….error`, and restores the previous one.
-    fn reject(self) {
-        let mut aside = self.path.clone().into_os_string();
-        aside.push(".error");
-        let moved = std::fs::rename(&self.path, &aside);
-        let back = match &self.former {
-            Some(former) => write_private(&self.path, former),
-            None => remove(&self.path),
-        };
-        if let Err(error) = moved.and(back) {
-            tracing::warn!("cannot restore {}: {error}", self.path.display());
-        }
     }
 }

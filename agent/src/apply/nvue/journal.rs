@@ -2,7 +2,7 @@
 
 use std::{cell::Cell, time::Duration};
 
-use super::{NvueDone, NvueFault};
+use super::{APPLY, NvueDone, NvueFault};
 use crate::{
     parse::Revision,
     state::{AppliedDir, Note},
@@ -11,21 +11,27 @@ use crate::{
 /// The longest time that an apply can take.
 const MAX_APPLY: Duration = Duration::from_secs(900);
 
+/// How long NVUE is not asked for trials after two in a row have failed.
+const WITHOUT_TRIALS: Duration = Duration::from_secs(86_400);
+
 /// What must be known if the agent ends while NVUE applies something. It is on disk before NVUE is told to apply.
 pub(super) struct Journal<'a> {
     applied: &'a AppliedDir,
     /// Set once NVUE was told to apply in this attempt: whether the operator's command was still due from an earlier one.
     begun: Cell<Option<bool>>,
+    /// NVUE was asked for a trial in this attempt.
+    tried: Cell<bool>,
 }
 
 impl<'a> Journal<'a> {
     pub(super) fn new(applied: &'a AppliedDir) -> Self {
-        Self { applied, begun: Cell::new(None) }
+        Self { applied, begun: Cell::new(None), tried: Cell::new(false) }
     }
 
     /// A text is about to be given to NVUE.
     pub(super) fn open(&self) {
         self.begun.set(None);
+        self.tried.set(false);
     }
 
     /// NVUE is about to be told to apply. Existing notes are written again, since their age matters. A trial that
@@ -33,6 +39,7 @@ impl<'a> Journal<'a> {
     pub(super) fn begin_apply(&self, trial: bool) -> Result<(), NvueFault> {
         let due = self.begun.get().unwrap_or_else(|| self.is_due());
         self.begun.set(Some(due));
+        self.tried.set(trial);
         self.note(Note::Applying, false);
         self.note(Note::Applying, true);
         if !trial {
@@ -50,10 +57,10 @@ impl<'a> Journal<'a> {
                 self.note(Note::HalfApplied, false);
             }
             Ok(NvueDone::OnTrial) => self.note(Note::OnTrial, true),
-            Ok(NvueDone::Unchanged) => (),
             Err(fault) if fault.is_half() => self.note(Note::HalfApplied, true),
+            Err(fault) if fault.outcome_unknown() && self.tried.get() => self.trial_failed(),
             Err(fault) if fault.outcome_unknown() => (),
-            Err(_) => {
+            Ok(NvueDone::Unchanged) | Err(_) => {
                 if let Some(due) = self.begun.get() {
                     self.note(Note::OnTrial, false);
                     self.note(Note::Applying, due);
@@ -62,13 +69,33 @@ impl<'a> Journal<'a> {
         }
     }
 
+    /// NVUE failed to start or to confirm a trial, in a way that does not show whether it has trials at all.
+    pub(super) fn trial_failed(&self) {
+        if self.applied.notes(Note::TrialFailed) {
+            self.note(Note::TrialsFail, false);
+            self.note(Note::TrialsFail, true);
+        }
+        self.note(Note::TrialFailed, true);
+    }
+
+    /// NVUE has confirmed a trial.
+    pub(super) fn trial_worked(&self) {
+        self.note(Note::TrialFailed, false);
+        self.note(Note::TrialsFail, false);
+    }
+
+    /// Whether the last two trials failed, not long ago.
+    pub(super) fn trials_fail(&self) -> bool {
+        self.applied.age(Note::TrialsFail).is_some_and(|age| age < WITHOUT_TRIALS)
+    }
+
     /// A change may be on trial.
     pub(super) fn has_trial(&self) -> bool {
         self.applied.notes(Note::OnTrial)
     }
 
     /// The trial has expired, so NVUE has rolled it back by itself.
-    pub(super) fn trial_expired(&self, time: Duration) -> bool {
+    fn trial_expired(&self, time: Duration) -> bool {
         self.applied.age(Note::OnTrial).is_some_and(|age| age > time * 2 + Duration::from_secs(10))
     }
 
@@ -79,9 +106,21 @@ impl<'a> Journal<'a> {
 
     /// Nobody saw how the last apply ended. Unless NVUE's revisions show otherwise, it may have failed half-way.
     pub(super) fn ended_unseen(&self, revisions: &[Revision]) {
-        if revisions.iter().rfind(|revision| revision.state != "pending").is_none_or(Revision::is_aborted) {
+        if revisions.iter().rfind(|it| it.was_tried()).is_none_or(|last| last.is_aborted() || last.is_under_way()) {
             self.broke_off();
         }
+    }
+
+    /// The same where NVUE lists no revisions. A trial of this `time` has to expire. An apply that is still under way
+    /// ends before the next one starts, so applying again is enough.
+    pub(super) fn ended_unlisted(&self, time: Duration) -> Result<(), NvueFault> {
+        if self.has_trial() && !self.trial_expired(time) {
+            let answer = "a change may still be on trial, and NVUE does not list its revisions".to_owned();
+            return Err(NvueFault::Unclear { step: APPLY, answer });
+        }
+        self.end_trial();
+        self.broke_off();
+        Ok(())
     }
 
     /// An earlier apply turns out to have failed half-way.
@@ -89,7 +128,7 @@ impl<'a> Journal<'a> {
         self.note(Note::HalfApplied, true);
     }
 
-    /// An apply failed half-way: NVUE's applied revision may not run, so even an equal text is applied.
+    /// An apply failed half-way: NVUE's applied revision may not run, and an equal text changes nothing.
     pub(super) fn is_half(&self) -> bool {
         self.applied.notes(Note::HalfApplied)
     }

@@ -4,6 +4,9 @@
 mod command;
 mod journal;
 mod rest;
+mod staged;
+mod text;
+mod trial;
 
 use std::{cell::RefCell, io, path::PathBuf, time::Duration};
 
@@ -50,6 +53,16 @@ struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
+    /// The time of the trial to ask NVUE for, if any.
+    fn trial(&self) -> Option<Duration> {
+        let time = self.options.trial?;
+        if self.journal.trials_fail() {
+            no_trial("its last two trials failed");
+            return None;
+        }
+        Some(time)
+    }
+
     /// Waits for the outcome of an earlier change, if one may be in progress.
     async fn after_earlier(&self, resolve: impl Future<Output = Result<(), NvueFault>>) -> Result<(), NvueFault> {
         if !self.journal.has_trial() && !self.journal.is_due() {
@@ -63,6 +76,11 @@ impl Attempt<'_> {
             resolved => resolved,
         }
     }
+}
+
+/// Says that a change is applied without a trial of NVUE's.
+fn no_trial(reason: &str) {
+    tracing::warn!("NVUE takes no change on trial, so the agent rolls it back itself if it has to: {reason}");
 }
 
 /// The outcome of a text that NVUE accepted.
@@ -131,7 +149,7 @@ impl NvueFault {
 impl<'a> Nvue<'a> {
     pub(crate) fn new(hbn: &'a HbnSection, applied: &'a AppliedDir) -> Self {
         let transport = match &hbn.rest {
-            Some(rest) => Transport::Rest(NvRest::new(rest, hbn.command_timeout)),
+            Some(rest) => Transport::Rest(NvRest::new(rest, hbn)),
             None => Transport::Command(NvCommand::new(hbn)),
         };
         Self { hbn, transport, journal: Journal::new(applied) }
@@ -139,6 +157,31 @@ impl<'a> Nvue<'a> {
 
     /// Makes NVUE run `text`.
     pub(crate) async fn replace(&self, text: &str, options: ReplaceOptions) -> Result<NvueDone, NvueFault> {
+        match self.attempt(text, options).await? {
+            NvueDone::Unchanged if self.journal.is_half() => self.repair(text, options.at_once).await,
+            done => Ok(done),
+        }
+    }
+
+    /// NVUE calls `text` applied, but an apply broke off since. It does nothing for an equal revision, so it gets one
+    /// that differs in a description first.
+    async fn repair(&self, text: &str, at_once: bool) -> Result<NvueDone, NvueFault> {
+        tracing::warn!("an apply may have broken off, so NVUE is made to apply its configuration again");
+        let options = ReplaceOptions { at_once, ..ReplaceOptions::default() };
+        let failed = |answer| NvueFault::Unclear { step: APPLY, answer };
+        for text in [&text::with_description(text)?, text] {
+            match self.attempt(text, options).await {
+                Ok(NvueDone::Unchanged) => return Err(failed("NVUE sees no difference where there is one".into())),
+                Ok(_) => (),
+                Err(fault) if fault.outcome_unknown() => return Err(fault),
+                // Even after a refusal, what runs is not known.
+                Err(fault) => return Err(failed(fault.to_string())),
+            }
+        }
+        Ok(NvueDone::Applied)
+    }
+
+    async fn attempt(&self, text: &str, options: ReplaceOptions) -> Result<NvueDone, NvueFault> {
         let journal = &self.journal;
         journal.open();
         let attempt = Attempt { options, journal, unresolved: RefCell::new(None) };
@@ -160,8 +203,10 @@ impl<'a> Nvue<'a> {
         match &self.transport {
             Transport::Command(nv) => nv.confirm().await,
             Transport::Rest(nv) => nv.confirm().await,
-        }?;
+        }
+        .inspect_err(|_| self.journal.trial_failed())?;
         self.journal.end_trial();
+        self.journal.trial_worked();
         Ok(())
     }
 
@@ -173,6 +218,20 @@ impl<'a> Nvue<'a> {
         }?;
         self.journal.end_trial();
         Ok(())
+    }
+
+    /// Restarts `nl2doca`, which programs the hardware, if NVUE has applied anything. A failure is only logged: a trial
+    /// or the probes show whether the DPU is connected.
+    pub(crate) async fn restart_offload(&self) {
+        if !self.journal.is_due() || self.hbn.after_apply.iter().any(|word| word.contains("nl2doca")) {
+            return;
+        }
+        let supervisorctl = self.hbn.command(&self.hbn.supervisorctl, "supervisorctl");
+        match run(&supervisorctl, &["restart", "nl2doca"], self.hbn.command_timeout).await {
+            Ok(output) if output.success() => tracing::info!("nl2doca is restarted, as this HBN needs for a new VRF"),
+            Ok(output) => tracing::warn!("nl2doca cannot be restarted: {}", output.ending()),
+            Err(fault) => tracing::warn!("nl2doca cannot be restarted: {fault}"),
+        }
     }
 
     /// Runs the operator's command after a change, if NVUE applied anything since it last ran. NVUE runs the change already,

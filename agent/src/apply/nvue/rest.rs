@@ -9,11 +9,11 @@ use hyper::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use super::{APPLY, Attempt, Journal, NvueDone, NvueFault};
+use super::{APPLY, Attempt, Journal, NvueDone, NvueFault, no_trial, text::set_of};
 use crate::{
-    config::NvueRest,
+    config::{HbnSection, NvueRest},
     hbn::{HttpFault, Reply, send},
-    parse::{Diff, RevisionState, is_unknown_option, json_diff, nv_revisions, revision_state},
+    parse::{Diff, RevisionState, json_diff, nv_revisions, revision_state},
 };
 
 /// NVUE through its REST interface. A successful response to the last step only means that NVUE accepted the request,
@@ -22,6 +22,8 @@ pub(super) struct NvRest<'a> {
     rest: &'a NvueRest,
     /// For one request, and for a revision to become active.
     limit: Duration,
+    /// The time of a trial.
+    confirm: Duration,
     /// The revision on trial.
     trial: RefCell<Option<String>>,
 }
@@ -33,13 +35,13 @@ const PAUSE: Duration = Duration::from_millis(500);
 const ID: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 impl<'a> NvRest<'a> {
-    pub(super) fn new(rest: &'a NvueRest, limit: Duration) -> Self {
-        Self { rest, limit, trial: RefCell::new(None) }
+    pub(super) fn new(rest: &'a NvueRest, hbn: &HbnSection) -> Self {
+        Self { rest, limit: hbn.command_timeout, confirm: hbn.confirm, trial: RefCell::new(None) }
     }
 
     /// Makes NVUE run `text`.
     pub(super) async fn replace(&self, text: &str, attempt: &Attempt<'_>) -> Result<NvueDone, NvueFault> {
-        let tree = set_of(text).map_err(|reason| NvueFault::Refused { step: "replace", reason })?;
+        let tree = set_of(text)?;
         attempt.after_earlier(self.resolve_earlier(attempt.journal)).await?;
         let revision = self.new_revision().await?;
         let done = self.fill_and_apply(&revision, &tree, attempt).await;
@@ -47,6 +49,10 @@ impl<'a> NvRest<'a> {
             Ok(NvueDone::Applied) => (),
             Ok(NvueDone::OnTrial) => *self.trial.borrow_mut() = Some(revision),
             Ok(NvueDone::Unchanged) => self.delete(&revision).await,
+            Err(fault) if fault.is_half() => {
+                attempt.journal.broke_off();
+                self.give_up(&revision).await;
+            }
             // A revision that may still become active is left alone.
             Err(fault) if fault.outcome_unknown() => (),
             Err(_) => self.delete(&revision).await,
@@ -75,19 +81,20 @@ impl<'a> NvRest<'a> {
             Diff::MaskedOnly => !attempt.options.believed_running,
             Diff::Changes => true,
         };
-        if !differs && !attempt.journal.is_half() {
+        if !differs {
             return Ok(NvueDone::Unchanged);
         }
-        if let Some(time) = attempt.options.trial.filter(|_| differs) {
+        if let Some(time) = attempt.trial() {
+            // An automatic answer to `confirm` would end the trial at once.
             let order = json!({
                 "state": "apply",
-                "auto-prompt": { "ays": "ays_yes", "confirm": "confirm_yes" },
+                "auto-prompt": { "ays": "ays_yes" },
                 "state-controls": { "confirm": time.as_secs().max(1) },
             });
             attempt.journal.begin_apply(true)?;
             match self.ask(APPLY, Method::PATCH, &path_of(revision), Some(&order)).await {
                 Err(NvueFault::UnknownOption { reason, .. }) => {
-                    tracing::warn!("NVUE takes no changes on trial, so this one is applied at once: {reason}");
+                    no_trial(&reason);
                     attempt.journal.end_trial();
                 }
                 accepted => {
@@ -106,8 +113,8 @@ impl<'a> NvRest<'a> {
         let id = encoded(revision);
         let added = format!("/nvue_v1/?rev={id}&diff=applied&filled=false");
         let removed = format!("/nvue_v1/?rev=applied&diff={id}&filled=false");
-        let added = self.ask("diff", Method::GET, &added, None).await?;
-        let removed = self.ask("diff", Method::GET, &removed, None).await?;
+        let added = self.ask("diff", Method::GET, &added, None).await.map(without_header)?;
+        let removed = self.ask("diff", Method::GET, &removed, None).await.map(without_header)?;
         match [&added, &removed].into_iter().find(|part| !part.is_object() && !part.is_null()) {
             Some(part) => Err(NvueFault::Unclear { step: "diff", answer: part.to_string() }),
             None => Ok(json_diff(&[&added, &removed])),
@@ -124,7 +131,7 @@ impl<'a> NvRest<'a> {
     /// What a revision holds, even if that is nothing.
     async fn contents(&self, revision: &str) -> Result<Value, NvueFault> {
         let path = format!("/nvue_v1/?rev={}&filled=false", encoded(revision));
-        self.ask("show", Method::GET, &path, None).await
+        self.ask("show", Method::GET, &path, None).await.map(without_header)
     }
 
     /// What a revision holds, which must be something.
@@ -140,6 +147,7 @@ impl<'a> NvRest<'a> {
     async fn applied(&self, revision: &str, on_trial: bool) -> Result<NvueDone, NvueFault> {
         match self.outcome(revision, on_trial).await? {
             RevisionState::Applied => Ok(NvueDone::Applied),
+            RevisionState::NoDiff => Ok(NvueDone::Unchanged),
             RevisionState::OnTrial => Ok(NvueDone::OnTrial),
             RevisionState::Refused(reason) => Err(NvueFault::Refused { step: APPLY, reason }),
             RevisionState::Aborted(reason) => Err(NvueFault::Aborted { reason }),
@@ -173,8 +181,8 @@ impl<'a> NvRest<'a> {
     async fn is_active(&self, revision: &str) -> bool {
         match self.diff(revision).await {
             Ok(Diff::MaskedOnly) => true,
-            Ok(Diff::Empty) => self.runs(revision).await.unwrap_or(false),
-            Ok(Diff::Changes) | Err(_) => false,
+            Ok(Diff::Empty | Diff::Changes) => self.runs(revision).await.unwrap_or(false),
+            Err(_) => false,
         }
     }
 
@@ -189,7 +197,12 @@ impl<'a> NvRest<'a> {
     /// Confirms a text that is on trial.
     pub(super) async fn confirm(&self) -> Result<(), NvueFault> {
         let revision = self.on_trial()?;
-        let ordered = self.ask(APPLY, Method::PATCH, &path_of(&revision), Some(&apply_order())).await;
+        // Clients for switches show two ways, each with its state.
+        let order = match self.state_of(&revision, self.limit).await {
+            RevisionState::Asks => apply_order(),
+            _ => json!({ "state": "confirm_yes" }),
+        };
+        let ordered = self.ask(APPLY, Method::PATCH, &path_of(&revision), Some(&order)).await;
         let state = match ordered {
             Ok(_) => self.outcome(&revision, false).await?,
             // The response may be lost although the request arrived.
@@ -221,8 +234,12 @@ impl<'a> NvRest<'a> {
 
     async fn roll_back_revision(&self, revision: &str) -> Result<(), NvueFault> {
         // A request for a revision that is no longer on trial could apply it again.
-        if let RevisionState::OnTrial | RevisionState::Asks = self.state_of(revision, self.limit).await {
-            let order = json!({ "state": "apply", "auto-prompt": { "ays": "ays_no" } });
+        let order = match self.state_of(revision, self.limit).await {
+            RevisionState::OnTrial => Some(json!({ "state": "confirm_fail" })),
+            RevisionState::Asks => Some(json!({ "state": "apply", "auto-prompt": { "ays": "ays_no" } })),
+            _ => None,
+        };
+        if let Some(order) = order {
             self.ask(APPLY, Method::PATCH, &path_of(revision), Some(&order)).await?;
         }
         match self.outcome(revision, false).await? {
@@ -234,7 +251,10 @@ impl<'a> NvRest<'a> {
     /// A revision may still be in progress after the agent restarted or stopped waiting for it. Until it has ended,
     /// nothing can be compared. A revision on trial is rolled back.
     async fn resolve_earlier(&self, journal: &Journal<'_>) -> Result<(), NvueFault> {
-        let revisions = self.ask(APPLY, Method::GET, "/nvue_v1/revision", None).await?;
+        let revisions = match self.ask(APPLY, Method::GET, "/nvue_v1/revision", None).await {
+            Err(NvueFault::Refused { .. }) => return journal.ended_unlisted(self.confirm),
+            revisions => revisions?,
+        };
         journal.ended_unseen(&nv_revisions(&revisions.to_string()).unwrap_or_default());
         let Some(revisions) = revisions.as_object() else {
             return Err(NvueFault::Unclear { step: APPLY, answer: revisions.to_string() });
@@ -252,13 +272,26 @@ impl<'a> NvRest<'a> {
                 }
                 state => state,
             };
-            if state == RevisionState::OnTrial {
+            if let RevisionState::Aborted(_) = state {
+                self.give_up(id).await;
+            }
+            if state == RevisionState::OnTrial || revision["state"] == "confirm" {
                 tracing::info!("revision {id}, which was on trial, is rolled back");
                 self.roll_back_revision(id).await?;
             }
         }
         journal.end_trial();
         Ok(())
+    }
+
+    /// Answers NVUE's question whether to ignore a failure, if it asks: it may start nothing else until then.
+    async fn give_up(&self, revision: &str) {
+        let path = path_of(revision);
+        if self.ask(APPLY, Method::GET, &path, None).await.is_ok_and(|shown| shown["state"] == "ignore_fail")
+            && let Err(fault) = self.ask(APPLY, Method::PATCH, &path, Some(&json!({ "state": "ignore_fail_no" }))).await
+        {
+            tracing::warn!("revision {revision} still waits for an answer about its failure: {fault}");
+        }
     }
 
     async fn new_revision(&self) -> Result<String, NvueFault> {
@@ -281,6 +314,7 @@ impl<'a> NvRest<'a> {
         path: &str,
         body: Option<&Value>,
     ) -> Result<Value, NvueFault> {
+        let asks_for_trial = body.is_some_and(|body| body.get("state-controls").is_some());
         let reply = send(self.rest, method, path, body, self.limit).await;
         match reply.map_err(|fault| NvueFault::Http { step, fault })? {
             Reply { status: 200..=299, body } => Ok(body),
@@ -292,9 +326,7 @@ impl<'a> NvRest<'a> {
                 let text = ["detail", "title", "message"].into_iter().find_map(|name| body.get(name)?.as_str());
                 let reason = format!("{} (status {status})", text.unwrap_or("no reason is given"));
                 Err(match status {
-                    400 | 422 if step == APPLY && is_unknown_option(&reason) => {
-                        NvueFault::UnknownOption { step, reason }
-                    }
+                    400 | 422 if asks_for_trial => NvueFault::UnknownOption { step, reason },
                     // A proxy in between timed out.
                     408 => NvueFault::Failed { step, reason },
                     400..=499 => NvueFault::Refused { step, reason },
@@ -316,6 +348,7 @@ fn unexpected_end(state: &RevisionState) -> NvueFault {
     let answer = match state {
         RevisionState::RolledBack(reason) => format!("it was rolled back ({reason})"),
         RevisionState::Refused(reason) | RevisionState::Aborted(reason) => reason.clone(),
+        RevisionState::NoDiff => "it equals the applied one".to_owned(),
         RevisionState::Applied => "it is applied, and no longer on trial".to_owned(),
         RevisionState::Idle | RevisionState::InProgress | RevisionState::Asks | RevisionState::OnTrial => {
             "it did not end".to_owned()
@@ -332,11 +365,12 @@ fn encoded(revision: &str) -> String {
     utf8_percent_encode(revision, ID).to_string()
 }
 
-/// The `set` part of NVUE's file, as JSON: neither the header nor the wrapper belongs in a revision.
-fn set_of(text: &str) -> Result<Value, String> {
-    let entries: Vec<Value> = serde_yaml::from_str(text).map_err(|error| error.to_string())?;
-    let set = entries.into_iter().find_map(|mut entry| entry.get_mut("set").map(Value::take));
-    set.ok_or_else(|| "the file sets nothing".to_owned())
+/// A header names the revision and the release: it is no configuration.
+fn without_header(mut tree: Value) -> Value {
+    if let Some(map) = tree.as_object_mut() {
+        map.remove("header");
+    }
+    tree
 }
 
 #[cfg(test)]
@@ -350,13 +384,5 @@ mod tests {
             path_of("changeset/agent/2031-04-06_20.22.44_T2XP"),
             "/nvue_v1/revision/changeset%2Fagent%2F2031-04-06_20.22.44_T2XP"
         );
-    }
-
-    #[test]
-    fn only_what_is_set_goes_into_a_revision() {
-        let text = "- header:\n    version: x\n- set:\n    evpn:\n      enable: on\n    vlan:\n      '10': {}\n";
-        assert_eq!(set_of(text), Ok(json!({ "evpn": { "enable": "on" }, "vlan": { "10": {} } })));
-        assert!(set_of("- header: {}\n").is_err());
-        assert!(set_of("{").is_err());
     }
 }

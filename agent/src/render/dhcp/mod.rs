@@ -7,6 +7,7 @@ mod nico;
 
 use super::{Dhcp, DhcpServer, Environment, NetworkConfig, RenderError, Templates};
 pub(super) use ipv6::{Ipv6Network, ipv6_networks};
+pub(super) use networks::interface;
 
 /// The DHCP server's mode and files for a configuration.
 pub(super) fn render(

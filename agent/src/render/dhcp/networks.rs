@@ -28,6 +28,8 @@ pub(super) struct DhcpNetwork {
     pub(super) network: Ipv4Addr,
     pub(super) netmask: Ipv4Addr,
     pub(super) broadcast: Ipv4Addr,
+    /// A /31 or /32 has none: its last address is that of the host or the gateway.
+    pub(super) has_broadcast: bool,
     /// One, unless several ports share the interface.
     pub(super) hosts: Vec<Host>,
     pub(super) gateway: Ipv4Addr,
@@ -41,6 +43,8 @@ pub(super) struct DhcpNetwork {
 pub(super) struct Host {
     pub(super) address: Ipv4Addr,
     pub(super) name: Option<String>,
+    /// The name without its first label.
+    pub(super) domain: Option<String>,
     pub(super) mtu: u16,
 }
 
@@ -55,7 +59,7 @@ pub(super) struct Boot {
 }
 
 /// The interface on which a host's requests arrive.
-pub(super) fn interface(config: &NetworkConfig, environment: &Environment, port: &Port) -> String {
+pub(in crate::render) fn interface(config: &NetworkConfig, environment: &Environment, port: &Port) -> String {
     match port.vlan {
         Some(vlan) if config.virtualization == Virtualization::Etv || port.layer2 => svi_name(vlan),
         _ => port_name(port, environment),
@@ -71,7 +75,8 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
         let (Some(address), Some(gateway)) = (port.address, &port.gateway) else { continue };
         let interface = interface(config, environment, port);
         let subnet = subnet(port, gateway, address)?;
-        let host = Host { address, name: port.host_name.clone(), mtu: port.mtu.unwrap_or(DEFAULT_MTU) };
+        let domain = port.host_name.as_deref().and_then(domain_of);
+        let host = Host { address, name: port.host_name.clone(), domain, mtu: port.mtu.unwrap_or(DEFAULT_MTU) };
         match by_interface.get(&interface).and_then(|index: &usize| networks.get_mut(*index)) {
             Some(network) if network.subnet == subnet => network.hosts.push(host),
             Some(network) => {
@@ -93,6 +98,7 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
                     network: subnet.network(),
                     netmask: subnet.netmask(),
                     broadcast: subnet.broadcast(),
+                    has_broadcast: subnet.prefix_len() < 31,
                     hosts: vec![host],
                     // A parsed gateway is always IPv4.
                     gateway: gateway.v4().unwrap_or(Ipv4Addr::UNSPECIFIED),
@@ -103,6 +109,10 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
         }
     }
     Ok(networks)
+}
+
+fn domain_of(name: &str) -> Option<String> {
+    name.split_once('.').map(|(_, domain)| domain.to_owned()).filter(|domain| !domain.is_empty())
 }
 
 /// The network of a port's address: that of `prefix`, or that of the gateway if `prefix` is narrower.

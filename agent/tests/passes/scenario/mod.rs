@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_yaml::{Mapping, Value};
-use testbed::Fault;
+use testbed::{Fault, NvAnswers};
 
 pub(crate) use play::play_all;
 
@@ -37,6 +37,9 @@ struct Story {
     /// NVUE is reached by its REST interface.
     #[serde(default)]
     rest: bool,
+    /// How NVUE answers where the sources are silent.
+    #[serde(default)]
+    answers: NvAnswers,
     /// Files that the DPU has at first.
     #[serde(default)]
     files: BTreeMap<String, String>,
@@ -80,6 +83,8 @@ struct Step {
     /// How often `then` is to hold, each time after a pass.
     #[serde(default = "once")]
     passes: usize,
+    /// At most so many passes until `then` holds. What is reported has to run after each of them.
+    within: Option<usize>,
     /// The agent is killed as soon as a command hangs, and `then` is what is seen without it.
     #[serde(default)]
     killed: bool,

@@ -10,10 +10,10 @@ use std::{
 
 use agent::{Agent, Pass};
 use proto::forge::ManagedHostNetworkConfigResponse;
-use testbed::real::ScriptedController;
+use testbed::{NvAnswers, Trials, real::ScriptedController};
 use tonic::Code;
 
-use super::{Answer, Step, Story, look::Inspection, read};
+use super::{Answer, Seen, Step, Story, look::Inspection, read};
 use crate::{answers::answer, sim::Dpu};
 
 /// Most scenarios wait for commands that hang, so more of them run at once than there are cores.
@@ -22,7 +22,8 @@ const AT_ONCE: usize = 8;
 const HANGS_WITHIN: Duration = Duration::from_secs(20);
 
 /// Plays all scenarios of a file and fails with everything that was seen otherwise. The environment variable `SCENARIO` picks
-/// those with a text in their names.
+/// those with a text in their names. With `ANSWERS`, such as `{lists_revisions: false}`, NVUE answers in that way in all
+/// of them; then it only has to hold that what is reported runs, and that a last configuration is reported in the end.
 pub(crate) fn play_all(file: &str) {
     let only = env::var("SCENARIO").unwrap_or_default();
     let stories: Vec<_> = read(file).into_iter().filter(|(name, _)| name.contains(&only)).collect();
@@ -64,16 +65,26 @@ async fn play(story: &Story) -> Vec<String> {
     if story.rest {
         dpu.reach_by_rest().await;
     }
+    let imposed: Option<NvAnswers> = env::var("ANSWERS").ok().map(|text| serde_yaml::from_str(&text).unwrap());
+    dpu.answers = imposed.as_ref().unwrap_or(&story.answers).clone();
+    dpu.fails(testbed::Scenario::default());
     let mut scene = Scene { dpu, controller, answers: BTreeMap::new(), reports: 0, written: BTreeMap::new() };
     scene.dpu.configure(&story.settings);
     story.files.iter().for_each(|(name, text)| scene.dpu.write(name, text));
     let mut agent = scene.dpu.agent();
     if story.start != "nothing" {
         scene.answer(&Answer::Plain(story.start.clone()));
-        if !agent.pass().await.healthy {
+        // A trial that fails for no known reason is repeated once.
+        let tries = if scene.dpu.answers.trials == Trials::Fail { 3 } else { 1 };
+        let mut healthy = false;
+        for _ in 0..tries {
+            healthy = healthy || agent.pass().await.healthy;
+        }
+        if !healthy {
             return vec![format!("it does not start well: {:?}", scene.dpu.status())];
         }
     }
+    let anything = Seen::default();
     let (mut faults, mut next_in) = (Vec::new(), Duration::ZERO);
     for (number, step) in (1..).zip(&story.steps) {
         if scene.prepare(step) {
@@ -86,12 +97,13 @@ async fn play(story: &Story) -> Vec<String> {
             tokio::time::sleep(next_in).await;
         }
         scene.dpu.commands();
-        for count in 1..=step.passes {
+        let passes = step.within.unwrap_or(step.passes);
+        for count in 1..=passes {
             scene.reports = scene.controller.script().reports.len();
             scene.written = scene.dpu.written();
             let begun = Instant::now();
             let pass = if step.killed {
-                scene.kill(agent).await;
+                scene.kill(agent, imposed.is_none()).await;
                 agent = scene.dpu.agent();
                 Pass { next_in: Duration::ZERO, healthy: false }
             } else {
@@ -99,13 +111,40 @@ async fn play(story: &Story) -> Vec<String> {
             };
             next_in = pass.next_in;
             let look = Inspection { scene: &scene, pass, took: begun.elapsed() };
-            faults.extend(look.faults(&step.then).into_iter().map(|it| format!("step {number}, pass {count}: {it}")));
+            let mut found = look.faults(if imposed.is_some() { &anything } else { &step.then });
+            if step.within.is_some() && found.is_empty() {
+                break;
+            }
+            if step.within.is_some() && count < passes {
+                found = look.faults(&anything);
+            }
+            faults.extend(found.into_iter().map(|it| format!("step {number}, pass {count}: {it}")));
         }
+    }
+    if imposed.is_some() && story.start != "nothing" {
+        faults.extend(scene.recovers(agent).await);
     }
     faults
 }
 
 impl Scene {
+    /// What is seen otherwise if a new configuration is not reported soon after all faults have ended.
+    async fn recovers(&mut self, mut agent: Agent) -> Vec<String> {
+        self.dpu.fails(testbed::Scenario::default());
+        self.answer(&Answer::Plain("V9".into()));
+        let (expected, mut found) = (Seen { reported: Some("V9".into()), ..Seen::default() }, Vec::new());
+        for _ in 0..4 {
+            agent.retry_now();
+            self.reports = self.controller.script().reports.len();
+            let pass = agent.pass().await;
+            found = Inspection { scene: self, pass, took: Duration::ZERO }.faults(&expected);
+            if found.is_empty() {
+                break;
+            }
+        }
+        found
+    }
+
     /// Does what happens before a pass. True if a new agent is to take over.
     fn prepare(&mut self, step: &Step) -> bool {
         step.controller.iter().for_each(|answer| self.answer(answer));
@@ -148,14 +187,14 @@ impl Scene {
     }
 
     /// Ends an agent while a command hangs.
-    async fn kill(&self, mut agent: Agent) {
+    async fn kill(&self, mut agent: Agent, must_hang: bool) {
         let hangs = async {
             while !self.dpu.hangs() {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
         tokio::select! {
-            _ = agent.pass() => panic!("the pass ended, and no command hung"),
+            _ = agent.pass() => assert!(!must_hang, "the pass ended, and no command hung"),
             hung = tokio::time::timeout(HANGS_WITHIN, hangs) => hung.unwrap(),
         }
     }

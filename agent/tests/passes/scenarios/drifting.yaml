@@ -54,5 +54,5 @@
     - somebody: ["nv config apply 2 -y"]
       files: { kea-dhcp4.conf: "{}" }
       faults: [{ on: revisions, times: 1 }]
-      then: { ran: { stop kea-dhcp4: 1 }, nvue: V1 }
+      then: { ran: { stop kea-dhcp4: 1 }, runs: isolated }
     - then: { runs: isolated }

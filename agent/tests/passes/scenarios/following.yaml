@@ -10,13 +10,14 @@
       then:
         healthy: true
         commands:
+          - cl-acltool -i
           - kea-dhcp4 -t DPU/kea-dhcp4.conf.new
           - nv config diff
           - nv config replace DPU/nvue.yaml
           - nv config diff
           - nv config apply --confirm 1s -y
           - supervisorctl restart kea-dhcp4
-          - nv config apply --confirm-yes
+          - nv config apply 2 --confirm-yes
         runs: V3
         reported: V3
         error: none
@@ -29,6 +30,9 @@
             - { id: BgpPeeringTor, target: p0_if }
             - { id: BgpPeeringTor, target: p1_if }
             - { id: BgpStats, target: null }
+            - { id: ControlPlanePolicy, target: null }
+            - { id: UplinkState, target: p0_if }
+            - { id: UplinkState, target: p1_if }
 
 - scenario: an unchanged answer runs nothing and writes nothing
   steps:
@@ -79,6 +83,7 @@
       then:
         # That there is no difference is believed only where NVUE shows what runs.
         commands:
+          - cl-acltool -i
           - nv config diff
           - nv config replace DPU/nvue.yaml
           - nv config diff
@@ -95,12 +100,13 @@
       restart: true
       then:
         commands:
+          - cl-acltool -i
           - nv config diff
           - nv config replace DPU/nvue.yaml
           - nv config diff
           - nv config apply --confirm 1s -y
           - supervisorctl restart kea-dhcp4
-          - nv config apply --confirm-yes
+          - nv config apply 4 --confirm-yes
         runs: V1
 
 - scenario: after a boot the DHCP server looks for its interfaces once

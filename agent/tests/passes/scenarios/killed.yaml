@@ -8,7 +8,7 @@
       then: { trial: true }
     - controller: Unavailable
       faults: []
-      then: { ran: { nv config apply --confirm-no: 1 } }
+      then: { ran: { nv config apply 3 --confirm-no: 1 } }
     - controller: V2
       then: { reported: V2, runs: V2, trial: false }
 

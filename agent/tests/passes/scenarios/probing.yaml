@@ -19,6 +19,7 @@
     hbn:
       root_dir: "{dpu}"
       nvue_file: /nvue.yaml
+      policy_dir: /etc/cumulus/acl/policy.d
       nv: [env, "DPU_DIR={dpu}", "{bin}/crictl", exec, "{container}", nv]
       vtysh: [env, "DPU_DIR={dpu}", "{bin}/crictl", exec, "{container}", vtysh]
       supervisorctl: [env, "DPU_DIR={dpu}", "{bin}/crictl", exec, "{container}", supervisorctl]
@@ -69,3 +70,15 @@
       then: { healthy: true }
     - controller: V2
       then: { reported: V2, runs: V2 }
+
+- scenario: a new container that has lost its configuration is configured before anything is reported
+  settings: *hbn
+  files: *files
+  steps:
+    - dpu: { container: { id: two } }
+      files: { nv: null }
+      then: { reported: V1, runs: V1, ran: { restart kea-dhcp4: 1 } }
+    - dpu: { container: { id: three } }
+      files: { nv: null }
+      faults: [{ on: diff, says: "Error: Could not connect to nvued." }]
+      then: { reported: nothing }

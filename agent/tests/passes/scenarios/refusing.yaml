@@ -60,10 +60,10 @@
     - controller: V2
       faults: [{ on: apply, does: for_good, says: "Failed to apply [rev_id: 2]\n  frr did not reload\n" }]
       then: { reported: nothing }
-    # Not even a restart forgets it. The revision is named.
+    # Not even a restart forgets it. NVUE gets another revision first.
     - faults: []
       restart: true
-      then: { reported: V2, runs: V2, ran: { nv config apply 4 -y: 1 } }
+      then: { reported: V2, runs: V2, ran: { nv config apply -y: 2 } }
     - then: { commands: [] }
 
 - scenario: what runs already is acknowledged without an apply
@@ -99,7 +99,7 @@
           - nv config diff
           - nv config apply --confirm 1s -y
           - supervisorctl restart kea-dhcp4
-          - nv config apply --confirm-yes
+          - nv config apply 4 --confirm-yes
         reported: V2
         runs: V2
 
@@ -131,7 +131,7 @@
           - nv config diff
           - nv config apply --confirm 1s -y
           - supervisorctl restart kea-dhcp4
-          - nv config apply --confirm-yes
+          - nv config apply 3 --confirm-yes
         reported: V2
     # A change that is taken back makes interfaces a second time.
     - controller:
@@ -145,7 +145,7 @@
           - nv config diff
           - nv config apply --confirm 1s -y
           - supervisorctl restart kea-dhcp4
-          - nv config apply --confirm-no
+          - nv config apply 4 --confirm-no
           - supervisorctl restart kea-dhcp4
         reported: V2
 

@@ -13,6 +13,7 @@
         - { on: poll, exit: 0, times: 1, says: '{"transition": {"progress": "reloading"}}' }
       then:
         commands:
+          - cl-acltool -i
           - kea-dhcp4 -t DPU/kea-dhcp4.conf.new
           - POST /nvue_v1/revision
           - DELETE /nvue_v1/?rev=changeset%2Fagent%2F2
@@ -22,7 +23,7 @@
         probed: { GET /nvue_v1/revision/changeset%2Fagent%2F2: 5 }
         reported: V1
         runs: V1
-        report: { /dpu_health/successes/3/id: NvueApiRunning }
+        report: { /dpu_health/successes/4/id: NvueApiRunning }
 
 - scenario: by REST, what runs already is dropped and acknowledged
   rest: true

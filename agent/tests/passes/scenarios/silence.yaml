@@ -39,7 +39,7 @@
   steps:
     - controller: V1
       passes: 10
-      then: { reported: nothing, error: no revision was opened }
+      then: { reported: nothing, error: it printed nothing }
     # Nor that a host is cut off.
     - controller: NotFound
       then: { status: { /runs/kind: nothing } }
@@ -54,9 +54,13 @@
       then: { reported: V1, runs: V1 }
 
 - scenario: another revision that was applied in place of ours is noticed
+  cases:
+    - at once: { confirm_secs: 0, error: "was applied, not 77" }
+      on trial: { confirm_secs: 1, error: does not show the state of revision 77 }
+  settings: { hbn: { confirm_secs: $confirm_secs } }
   steps:
     - files: { other.yaml: "- set: {}" }
       somebody: ["nv config replace {dpu}/other.yaml"]
       faults: [{ on: replace, says: "created [rev_id: 77]", exit: 0 }, { on: detach, exit: 0 }]
       controller: V2
-      then: { reported: nothing, error: "was applied, not 77" }
+      then: { reported: nothing, error: $error }

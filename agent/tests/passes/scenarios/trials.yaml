@@ -1,17 +1,19 @@
 # NVUE takes a change on trial: what is kept, what is rolled back, and what nobody knows.
 
-- scenario: a change is kept only if NVUE says so
+- scenario: a change is kept only if its revision's state says so
   cases:
-    - too late: { fault: { on: confirm, does: rolls_back, says: "confirm_fail [rev_id: 2]", exit: 0 } }
+    - too late: { kept: V1, fault: { on: confirm, does: rolls_back, says: "confirm_fail [rev_id: 2]", exit: 0 } }
       far too late:
-        fault: { on: confirm, does: rolls_back, says: "Error: There is no configuration to confirm.", exit: 0 }
-      in other words: { fault: { on: confirm, does: rolls_back, says: nothing to do, exit: 0 } }
-      silence: { fault: { on: confirm, exit: 0 } }
-      silence when done: { fault: { on: confirm, does: all, says: "", exit: 0 } }
-      a revision: { fault: { on: confirm, says: "attached [rev_id: 2]", exit: 0 } }
-      slow: { fault: { on: confirm, hangs_secs: 60 } }
-      slow when done: { fault: { on: confirm, does: all, hangs_secs: 60 } }
-      gone when done: { fault: { on: confirm, does: all, says: "Error: Could not connect to nvued." } }
+        kept: V1
+        fault: { on: confirm, does: rolls_back, says: "Unknown state: 'confirm_fail'", exit: 0 }
+      in other words: { kept: V1, fault: { on: confirm, does: rolls_back, says: nothing to do, exit: 0 } }
+      silence: { kept: V1, fault: { on: confirm, exit: 0 } }
+      silence when done: { kept: V2, fault: { on: confirm, does: all, says: "", exit: 0 } }
+      a revision: { kept: V1, fault: { on: confirm, says: "attached [rev_id: 2]", exit: 0 } }
+      empty words: { kept: V1, fault: { on: confirm, says: "applied [rev_id: 3]", exit: 0 } }
+      slow: { kept: V1, fault: { on: confirm, hangs_secs: 60 } }
+      slow when done: { kept: V2, fault: { on: confirm, does: all, hangs_secs: 60 } }
+      gone when done: { kept: V2, fault: { on: confirm, does: all, says: "Error: Could not connect to nvued." } }
     # With either exit status, NVUE may say that nothing is on trial.
     - status 1: { nothing_on_trial: { on: roll_back, times: 0 } }
       status 0: { nothing_on_trial: { on: roll_back, does: all, exit: 0 } }
@@ -19,7 +21,7 @@
   steps:
     - controller: V2
       faults: [$fault, $nothing_on_trial]
-      then: { reported: V1, runs: V1, trial: false }
+      then: { reported: $kept, runs: $kept, trial: false }
     - faults: [$nothing_on_trial]
       then: { reported: V2, runs: V2, pending: false }
 
@@ -45,8 +47,10 @@
       faults:
         - { on: confirm, says: "Error: busy", exit: 0 }
         - { on: roll_back, says: "Error: in words that nobody knows" }
-        - { on: revisions }
       then: { reported: nothing }
+    # Nothing shows whether it is over.
+    - faults: [{ on: revisions }]
+      then: { reported: nothing, error: may still be on trial }
     # NVUE went back by itself.
     - somebody: [nv config apply --confirm-no]
       aged: { state/applied/on-trial: 60 }

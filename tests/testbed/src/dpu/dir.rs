@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result};
 use atomic_write_file::AtomicWriteFile;
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::Scenario;
+use super::{POLICY_DIR, Scenario};
 
 /// Environment variable that names the directory of a simulated DPU.
 pub const DPU_DIR: &str = "DPU_DIR";
@@ -37,7 +37,7 @@ impl DpuDir {
     /// If the directory cannot be created.
     pub fn at(dir: impl Into<PathBuf>) -> Result<Self> {
         let dir = dir.into();
-        fs::create_dir_all(&dir).with_context(|| format!("make {}", dir.display()))?;
+        fs::create_dir_all(dir.join(POLICY_DIR)).with_context(|| format!("make {}", dir.display()))?;
         Ok(Self(dir))
     }
 

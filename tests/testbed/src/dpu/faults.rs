@@ -75,6 +75,8 @@ pub enum Step {
     Poll,
     /// REST: empties a new revision, which starts as a copy of the running one.
     Empty,
+    /// `cl-acltool -i`.
+    Policy,
     /// `vtysh`.
     Vtysh,
     /// `supervisorctl status`.
@@ -102,6 +104,8 @@ pub enum Effect {
     ForGood,
     /// An apply is a trial, even if none was requested.
     OnTrial,
+    /// An apply goes on after its command, until the scenario no longer has this fault or another apply waits for it.
+    Late,
     /// A confirmation rolls back.
     RollsBack,
 }

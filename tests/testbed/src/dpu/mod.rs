@@ -4,6 +4,7 @@
 //! ones, and tests and people can see what a DPU runs. `scenario.toml` in that directory defines faults. NVUE itself
 //! cannot be redistributed; the stand-in keeps revisions, validates, applies and fails with NVUE's messages.
 
+mod acltool;
 mod bgp;
 mod container;
 mod dir;
@@ -13,12 +14,13 @@ mod nvue;
 mod scenario;
 mod services;
 
+pub use acltool::{POLICY_DIR, run_acltool};
 pub use bgp::{Session, run_vtysh, sessions};
 pub use container::{ContainerScenario, run_crictl};
 pub use dir::{DPU_DIR, DpuDir};
 pub use faults::{Effect, Fault, HANGS, Step};
 pub use host_side::HostSide;
-pub use nvue::{NvArgs, Revisions, Tree, run_nv, serve_nvue};
+pub use nvue::{NvAnswers, NvArgs, Revisions, Tree, Trials, run_nv, serve_nvue};
 pub use scenario::{BgpScenario, Daemon, NvScenario, Scenario};
 pub use services::{DHCP_PROGRAM, Program, ProgramState, Services, run_kea, run_supervisorctl};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ContainerScenario, Fault, ProgramState};
+use super::{ContainerScenario, Fault, NvAnswers, ProgramState};
 
 /// Faults of a simulated DPU: the content of its `scenario.toml`. By default there are none.
 ///
@@ -54,6 +54,10 @@ pub struct NvScenario {
     pub applies_during_trial: bool,
     /// Duration of trials in seconds, regardless of the command: for tests that end trials themselves.
     pub trial_secs: Option<f64>,
+    /// The state of an apply that has outlasted its command.
+    pub late_state: String,
+    /// Answers that the sources leave open.
+    pub answers: NvAnswers,
 }
 
 impl Default for NvScenario {
@@ -66,6 +70,8 @@ impl Default for NvScenario {
             build: "HBN 3.2.0".into(),
             applies_during_trial: false,
             trial_secs: None,
+            late_state: "reloading".into(),
+            answers: NvAnswers::default(),
         }
     }
 }
@@ -86,6 +92,8 @@ pub struct BgpScenario {
     pub cut_while: Option<Vec<String>>,
     /// The uplinks that are down then; empty for all.
     pub cut: Vec<String>,
+    /// Uplinks without carrier.
+    pub links_down: Vec<String>,
     /// Peers that FRR has but the configuration does not name.
     pub unexpected: Vec<String>,
     /// Number of dynamic peers, from a listen range.
@@ -100,6 +108,7 @@ impl Default for BgpScenario {
             peers: BTreeMap::new(),
             cut_while: None,
             cut: Vec::new(),
+            links_down: Vec::new(),
             unexpected: Vec::new(),
             dynamic_peers: 0,
         }

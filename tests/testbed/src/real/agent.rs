@@ -8,7 +8,7 @@ use std::{
 use proto::health::HealthReport;
 
 use super::{Lab, started};
-use crate::{Binaries, Process};
+use crate::{Binaries, POLICY_DIR, Process};
 
 /// A `dpu-agent` process on a lab's DPU, with its configuration and state in the lab's directory.
 ///
@@ -67,13 +67,15 @@ impl AgentProcess {
         let config = format!(
             "controller = {controller}\nmachine_id = \"{DPU_ID}\"\nstate_dir = {state}\n\
              [period]\nloop_secs = 0.3\npost_config_check_secs = {check:?}\n\
-             [hbn]\nuplinks = [\"p0_if\", \"p1_if\"]\nnv = {nv}\nvtysh = {vtysh}\ncommand_timeout_secs = 10\nnvue_file = {nvue}\n\
+             [hbn]\nuplinks = [\"p0_if\", \"p1_if\"]\nnv = {nv}\nvtysh = {vtysh}\ncommand_timeout_secs = 10\n\
+             steady_secs = 0\nrepresentor_ip = []\npolicy_dir = {policy}\nnvue_file = {nvue}\n\
              [dhcp]\n{dhcp}\n",
             controller = toml_text(&setup.controller),
             state = text(&directory.join("state")),
             check = setup.post_config_check_secs,
             nv = toml_list(&nv),
             vtysh = toml_list(&setup.vtysh),
+            policy = text(&lab.subdirectory(&format!("nvue/{POLICY_DIR}"))),
             nvue = text(&directory.join("nvue_startup.yaml")),
         );
         let path = directory.join("config.toml");

@@ -38,7 +38,8 @@ impl Lab {
         sweep();
         let id = format!("{PREFIX}-{}-{}", std::process::id(), NUMBER.fetch_add(1, Ordering::Relaxed));
         // Daemons that drop root must still be able to enter the directory.
-        let directory = tempfile::Builder::new().prefix(&id).tempdir_in("/tmp").expect("a directory in /tmp");
+        let made_in = |place| tempfile::Builder::new().prefix(&id).tempdir_in(place);
+        let directory = made_in("/tmp").or_else(|_| made_in("/var/tmp")).expect("a directory in /tmp or /var/tmp");
         std::fs::set_permissions(directory.path(), Permissions::from_mode(0o755)).expect("permissions");
         let mut lab = Self { id, nodes: Vec::new(), directory };
         for &node in nodes {

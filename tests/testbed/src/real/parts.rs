@@ -21,6 +21,8 @@ pub enum Part {
     Dhcpd,
     /// `udhcpc`, the DHCP client of simulated hosts.
     DhcpClient,
+    /// User-Mode Linux, for VRFs.
+    Guest,
     /// PostgreSQL's server programs.
     Postgres,
     /// `chromium`, and `chromedriver` to control it.
@@ -41,6 +43,7 @@ impl Part {
             Self::Dhcp6 => "the Debian packages kea-dhcp6-server and dhcpcd-base",
             Self::Dhcpd => "the Debian package isc-dhcp-server",
             Self::DhcpClient => "the Debian package udhcpc",
+            Self::Guest => "the Debian packages user-mode-linux and busybox",
             Self::Postgres => "the Debian package postgresql",
             Self::Browser => "the Debian packages chromium and chromium-driver",
             Self::RedfishEmulator => "the Python package sushy-tools, and openssl",
@@ -56,6 +59,7 @@ impl Part {
             Self::Dhcp6 => program("kea-dhcp6").is_some() && program("dhcpcd").is_some(),
             Self::Dhcpd => program("dhcpd").is_some(),
             Self::DhcpClient => program("udhcpc").is_some(),
+            Self::Guest => program("linux.uml").is_some() && program("busybox").is_some(),
             Self::Postgres => postgres_program("initdb").is_some(),
             Self::Browser => program("chromium").is_some() && program("chromedriver").is_some(),
             Self::RedfishEmulator => emulator_program().is_file() && program("openssl").is_some(),

@@ -277,6 +277,9 @@ impl SiteDir {
                 "supervisorctl": [program("supervisorctl")],
                 "command_timeout_secs": 10.0,
                 "confirm_secs": plan.confirm_secs,
+                "steady_secs": 0,
+                "representor_ip": [],
+                "policy_dir": dir.join(crate::POLICY_DIR),
                 "nvue_file": dir.join("nvue_startup.yaml"),
             },
             "dhcp": {
@@ -298,7 +301,7 @@ impl SiteDir {
             tls["token_file"] = json!(self.path(&format!("dpus/{}.token", dpu.name)));
             config["tls"] = tls;
         }
-        fs::create_dir_all(&dir)?;
+        fs::create_dir_all(dir.join(crate::POLICY_DIR))?;
         self.write(&format!("dpus/{}.toml", dpu.name), &toml::to_string(&config)?)
     }
 

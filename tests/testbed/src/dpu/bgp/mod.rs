@@ -4,6 +4,7 @@
 mod sessions;
 mod summary;
 
+pub(super) use sessions::FAMILIES;
 pub use sessions::{Session, sessions};
 
 use anyhow::Result;

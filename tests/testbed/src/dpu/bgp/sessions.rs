@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::dpu::{BgpScenario, DpuDir, Revisions, Tree, dir::millis_now};
 
 /// FRR's and NVUE's names of address families, in FRR's order, and whether NVUE enables them by default.
-pub(super) const FAMILIES: [(&str, &str, bool); 3] =
+pub(in crate::dpu) const FAMILIES: [(&str, &str, bool); 3] =
     [("ipv4Unicast", "ipv4-unicast", true), ("ipv6Unicast", "ipv6-unicast", false), ("l2VpnEvpn", "l2vpn-evpn", false)];
 const MEMORY: &str = "bgp.json";
 const UP: &str = "Established";
@@ -144,6 +144,7 @@ fn wanted_state<'a>(running: &Tree, scenario: &'a BgpScenario, vrf: &str, peer: 
         running.at(&path).is_some() && peer.parse::<IpAddr>().is_err() && named
     });
     match scenario.peers.get(peer) {
+        _ if scenario.links_down.iter().any(|link| link == peer) => "Idle",
         _ if cut => "Active",
         Some(state) => state,
         // By default, hosts do not use BGP.

@@ -9,8 +9,10 @@ use anyhow::Result;
 use clap::{Args, Parser, Subcommand};
 
 use super::{
-    Tree,
+    Tree, Trials,
+    answers::{BUSY, NO_DIFF, PHANTOM, trial_notice, unknown_state, unknown_word},
     daemon::{ApplyEnd, Nvue},
+    revisions::RevisionState,
     show,
 };
 use crate::dpu::{Answer, DpuDir, Effect, Step, dir::millis_now};
@@ -108,6 +110,9 @@ pub fn run_nv(dir: &DpuDir, args: NvArgs) -> Result<Answer> {
     fs::create_dir_all(dir.join("nv"))?;
     let _lock = dir.lock("nv/lock")?;
     let mut nv = Nvue::open(dir)?;
+    if let Some(refusal) = nv.lacks(&args.verb) {
+        return Ok(Answer::complains(refusal));
+    }
     match dir.struck(args.verb.step(), || nv.given(&args.verb))? {
         Some(fault) => fault.strike(dir, |effect| nv.run(args.verb, effect)),
         None => nv.run(args.verb, Effect::All),
@@ -131,9 +136,48 @@ impl Verb {
 }
 
 impl Nvue {
+    /// The error for a command that this release does not have.
+    fn lacks(&self, verb: &Verb) -> Option<String> {
+        let answers = &self.scenario.nv.answers;
+        let Verb::Config { verb } = verb else { return None };
+        match verb {
+            ConfigVerb::Revision { .. } if !answers.lists_revisions => Some(unknown_word("revision")),
+            ConfigVerb::Diff { revisions, .. } if !answers.prints_revisions => {
+                revisions.first().map(|word| unknown_word(word))
+            }
+            ConfigVerb::Apply(apply) if apply.confirm.is_some() || apply.confirm_yes || apply.confirm_no => {
+                match answers.trials {
+                    Trials::Refused => Some(unknown_word("--confirm")),
+                    Trials::Fail => Some("Unrecoverable internal error\n".to_owned()),
+                    Trials::Work | Trials::Ignored => None,
+                }
+            }
+            _ => None,
+        }
+    }
+
+    /// Ends the trial of the revision that the command names, or of any.
+    fn end_trial_as_told(&mut self, args: &Apply, effect: Effect) -> Result<Answer> {
+        let named = args.revision.map(|id| self.revisions.all().get(&id).map(|revision| revision.state));
+        let state = match named {
+            Some(None) => return Ok(unknown_revision(&args.revision.unwrap_or_default().to_string())),
+            Some(Some(state)) => state,
+            None if self.revisions.has_trial() => RevisionState::Confirm,
+            None => RevisionState::Pending,
+        };
+        if state != RevisionState::Confirm {
+            return Ok(Answer::complains(unknown_state(self.word(state))));
+        }
+        let ended = self.end_trial(args.confirm_yes, effect)?.filter(|_| self.scenario.nv.answers.reports_trial_end);
+        Ok(Answer::says(ended.map(|(id, state)| format!("{} [rev_id: {id}]\n", state.word())).unwrap_or_default()))
+    }
+
     fn run(&mut self, verb: Verb, effect: Effect) -> Result<Answer> {
         let verb = match verb {
             Verb::Show { path, output } => {
+                if let Some(state) = show::state(self, &path, &output)? {
+                    return Ok(state);
+                }
                 return Ok(show::object(&self.revisions.running()?, &self.scenario.nv.build, &path, &output));
             }
             Verb::Config { verb } => verb,
@@ -145,12 +189,7 @@ impl Nvue {
                 self.propose(&file, Some(base))
             }
             ConfigVerb::Diff { revisions, output } => self.diff(&revisions, &output),
-            ConfigVerb::Apply(apply) if apply.confirm_yes || apply.confirm_no => {
-                Ok(match self.end_trial(apply.confirm_yes, effect)? {
-                    Some((id, state)) => Answer::says(format!("{} [rev_id: {id}]\n", state.word())),
-                    None => Answer::complains("Error: There is no configuration to confirm.\n"),
-                })
-            }
+            ConfigVerb::Apply(apply) if apply.confirm_yes || apply.confirm_no => self.end_trial_as_told(&apply, effect),
             ConfigVerb::Apply(apply) => self.apply_as_told(&apply, effect),
             ConfigVerb::Detach => self.revisions.detach().map(|()| Answer::default()),
             ConfigVerb::Show { revision, applied, output } => {
@@ -158,8 +197,8 @@ impl Nvue {
                 let shown = self.named(&revision)?.map(|tree| show::config(&tree, &output));
                 Ok(shown.unwrap_or_else(|| unknown_revision(&revision)))
             }
-            ConfigVerb::History { output } => Ok(show::history(&self.revisions, &output, true)),
-            ConfigVerb::Revision { output } => Ok(show::history(&self.revisions, &output, false)),
+            ConfigVerb::History { output } => Ok(show::history(self, &output, true)),
+            ConfigVerb::Revision { output } => Ok(show::history(self, &output, false)),
             ConfigVerb::Save => {
                 self.revisions.save_applied()?;
                 Ok(Answer::says("saved [rev_id: applied]\n"))
@@ -195,7 +234,11 @@ impl Nvue {
             tree = base;
         }
         let (id, new) = self.revisions.propose(&tree)?;
-        Ok(Answer::says(if new { format!("created [rev_id: {id}]\n") } else { String::new() }))
+        Ok(Answer::says(if new && self.scenario.nv.answers.names_revisions {
+            format!("created [rev_id: {id}]\n")
+        } else {
+            String::new()
+        }))
     }
 
     fn diff(&self, names: &[String], output: &str) -> Result<Answer> {
@@ -212,6 +255,9 @@ impl Nvue {
             let masked = "- set: {system: {aaa: {user: {agent: {hashed-password: '*'}}}}}";
             set.get_or_insert_default().merge(Tree::parse(masked)?);
         }
+        if self.scenario.nv.answers.phantom_diff && self.revisions.pending().is_some() && to != "applied" {
+            set.get_or_insert_default().merge(Tree::parse(PHANTOM)?);
+        }
         Ok(show::diff(set, unset, output))
     }
 
@@ -224,13 +270,10 @@ impl Nvue {
             }));
         }
         let Some(id) = args.revision.or(self.revisions.pending()) else {
-            return Ok(Answer::says("no config diff\n"));
+            return Ok(Answer::says(format!("{NO_DIFF}\n")));
         };
         if !self.revisions.all().contains_key(&id) {
             return Ok(unknown_revision(&id.to_string()));
-        }
-        if self.revisions.has_trial() && !self.scenario.nv.applies_during_trial {
-            return Ok(Answer::complains("Error: Another configuration waits to be confirmed.\n"));
         }
         let mut said = String::new();
         if let Some(warning) = &self.scenario.nv.warning {
@@ -245,6 +288,12 @@ impl Nvue {
                 Answer::complains(format!("Invalid config [rev_id: {id}]\n{reasons}"))
             }
             ApplyEnd::Aborted => Answer::complains(format!("{said}Failed to apply [rev_id: {id}]\n")),
+            ApplyEnd::Equal => Answer::says(format!("{NO_DIFF}\n")),
+            ApplyEnd::Busy => Answer::complains(BUSY),
+            ApplyEnd::Runs(RevisionState::Confirm) => {
+                Answer::says(said + &trial_notice(args.confirm.as_deref().unwrap_or("10m")))
+            }
+            ApplyEnd::Runs(_) if !self.scenario.nv.answers.reports_apply => Answer::says(said),
             ApplyEnd::Runs(state) => Answer::says(format!("{said}{} [rev_id: {id}]\n", state.word())),
         })
     }

@@ -5,7 +5,7 @@ use std::{thread, time::Duration};
 use anyhow::Result;
 
 use super::{
-    Tree, check,
+    Tree, Trials, check,
     revisions::{RevisionState, Revisions},
     schema,
 };
@@ -21,6 +21,10 @@ pub(super) struct Nvue {
 pub(super) enum ApplyEnd {
     /// NVUE refuses it for these reasons.
     Invalid(Vec<String>),
+    /// It equals the applied revision, so nothing is done, even if only a part of that runs.
+    Equal,
+    /// NVUE waits for an answer about another revision.
+    Busy,
     /// Only a part of it was applied.
     Aborted,
     /// It was applied and is in this state.
@@ -29,7 +33,21 @@ pub(super) enum ApplyEnd {
 
 impl Nvue {
     pub(super) fn open(dir: &DpuDir) -> Result<Self> {
-        Ok(Self { revisions: Revisions::open(dir)?, scenario: dir.scenario()? })
+        let mut nvue = Self { revisions: Revisions::open(dir)?, scenario: dir.scenario()? };
+        if !nvue.scenario.faults.iter().any(|fault| fault.does == Effect::Late) {
+            nvue.end_late()?;
+        }
+        Ok(nvue)
+    }
+
+    fn end_late(&mut self) -> Result<()> {
+        let Some((id, trial)) = self.revisions.take_late() else { return Ok(()) };
+        self.activate(id, trial, Effect::All).map(drop)
+    }
+
+    /// A revision's state as NVUE spells it.
+    pub(super) fn word(&self, state: RevisionState) -> &str {
+        if state == RevisionState::Late { &self.scenario.nv.late_state } else { state.word() }
     }
 
     /// The configuration of a revision by its name or number.
@@ -55,14 +73,30 @@ impl Nvue {
 
     /// Applies a revision; `trial` is the duration of a trial in milliseconds, if one is requested.
     pub(super) fn apply(&mut self, id: u64, trial: Option<u64>, effect: Effect) -> Result<ApplyEnd> {
+        self.end_late()?;
+        let asks = self.revisions.all().values().any(|revision| revision.state == RevisionState::AsksToIgnore);
+        if asks || self.revisions.has_trial() && !self.scenario.nv.applies_during_trial {
+            return Ok(ApplyEnd::Busy);
+        }
         let proposed = self.revisions.tree(id)?;
+        if proposed == self.revisions.tree(self.revisions.applied())? {
+            return Ok(ApplyEnd::Equal);
+        }
         let reasons = [schema::faults(&proposed), check::faults(&proposed)].concat();
         if !reasons.is_empty() {
             self.revisions.mark(id, RevisionState::Invalid)?;
             return Ok(ApplyEnd::Invalid(reasons));
         }
         thread::sleep(Duration::from_secs_f64(self.scenario.nv.apply_secs));
+        self.activate(id, trial.filter(|_| self.scenario.nv.answers.trials == Trials::Work), effect)
+    }
+
+    fn activate(&mut self, id: u64, trial: Option<u64>, effect: Effect) -> Result<ApplyEnd> {
         let state = match (effect, trial) {
+            (Effect::Late, _) => {
+                self.revisions.begin_late(id, trial)?;
+                return Ok(ApplyEnd::Runs(RevisionState::Late));
+            }
             (Effect::Half, _) => {
                 self.revisions.break_off(id)?;
                 return Ok(ApplyEnd::Aborted);

@@ -1,5 +1,6 @@
 //! NVUE: revisions, validation, and its two interfaces, `nv` and REST, with their messages.
 
+mod answers;
 mod check;
 mod command;
 mod daemon;
@@ -10,6 +11,7 @@ mod schema;
 mod show;
 mod tree;
 
+pub use answers::{NvAnswers, Trials};
 pub use command::{NvArgs, run_nv};
 pub use https::serve_nvue;
 pub use revisions::Revisions;

@@ -32,6 +32,8 @@ struct RevisionLog {
     trial: Option<Trial>,
     /// The running configuration, if it is not that of `applied`.
     broken_off: Option<u64>,
+    /// An apply that has outlasted its command, and the duration of its trial.
+    late: Option<(u64, Option<u64>)>,
     revisions: BTreeMap<u64, Revision>,
 }
 
@@ -46,6 +48,7 @@ impl Default for RevisionLog {
             pending: None,
             trial: None,
             broken_off: None,
+            late: None,
             revisions: BTreeMap::from([(1, factory)]),
         }
     }
@@ -76,6 +79,13 @@ pub(super) enum RevisionState {
     Pending,
     #[serde(rename = "invalid")]
     Invalid,
+    /// NVUE also calls it `invalid`.
+    #[serde(rename = "equal")]
+    Equal,
+    #[serde(rename = "reloading")]
+    Late,
+    #[serde(rename = "ignore_fail")]
+    AsksToIgnore,
     #[serde(rename = "confirm")]
     Confirm,
     #[serde(rename = "confirm_fail")]
@@ -92,7 +102,9 @@ impl RevisionState {
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Pending => "pending",
-            Self::Invalid => "invalid",
+            Self::Invalid | Self::Equal => "invalid",
+            Self::Late => "reloading",
+            Self::AsksToIgnore => "ignore_fail",
             Self::Confirm => "confirm",
             Self::RolledBack => "confirm_fail",
             Self::Failed => "apply_fail",
@@ -245,6 +257,18 @@ impl Revisions {
         self.write(&format!("nv/half-{id}.yaml"), &half)?;
         self.log.broken_off = Some(id);
         self.mark(id, RevisionState::Failed)
+    }
+
+    /// Starts an apply that ends later.
+    pub(super) fn begin_late(&mut self, id: u64, trial: Option<u64>) -> Result<()> {
+        self.log.late = Some((id, trial));
+        self.log.pending.take_if(|pending| *pending == id);
+        self.mark(id, RevisionState::Late)
+    }
+
+    /// The apply that has outlasted its command, which the caller ends.
+    pub(super) fn take_late(&mut self) -> Option<(u64, Option<u64>)> {
+        self.log.late.take()
     }
 
     /// Confirms the revision on trial. `None` if there is none.

@@ -2,11 +2,12 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
+use anyhow::Result;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{Tree, revisions::Revisions};
-use crate::dpu::Answer;
+use super::{Tree, answers::unknown_word, daemon::Nvue};
+use crate::dpu::{Answer, bgp::FAMILIES, sessions};
 
 /// Release that the stand-in reports.
 const BUILD: &str = "HBN 3.2.0";
@@ -33,13 +34,14 @@ pub(super) fn diff(set: Option<Tree>, unset: Option<Tree>, output: &str) -> Answ
 }
 
 /// `nv config history` (only applied revisions) and `nv config revision`.
-pub(super) fn history(revisions: &Revisions, output: &str, only_applied: bool) -> Answer {
+pub(super) fn history(nvue: &Nvue, output: &str, only_applied: bool) -> Answer {
+    let revisions = &nvue.revisions;
     let listed = revisions.all().iter().filter(|(_, revision)| !only_applied || revision.applied_at.is_some());
     if output == "json" {
         let mut map = serde_json::Map::new();
         for (id, revision) in listed {
             let entry = json!({
-                "state": revision.state,
+                "state": nvue.word(revision.state),
                 "transition": {"issue": {}, "progress": ""},
                 "additional-data": {"parent-revision-id": revision.parent.to_string()},
             });
@@ -65,7 +67,7 @@ pub(super) fn history(revisions: &Revisions, output: &str, only_applied: bool) -
         let how =
             if revision.applied_at.is_some() { ["CLI", &revision.by, "Config update", &message] } else { [""; 4] };
         let [kind, user, reason, message] = how;
-        let cells = [&id.to_string(), revision.state.word(), &apply_id, &date, kind, user, reason, message];
+        let cells = [&id.to_string(), nvue.word(revision.state), &apply_id, &date, kind, user, reason, message];
         row(&mut text, &cells, &widths);
     }
     Answer::says(text)
@@ -84,6 +86,45 @@ fn date(millis: u64) -> String {
     let seconds = i64::try_from(millis / 1000).unwrap_or_default();
     let text = prost_types::Timestamp { seconds, nanos: 0 }.to_string();
     text.trim_end_matches('Z').replace('T', " ")
+}
+
+/// `nv show PATH` for the state of links and sessions; `None` for any other path.
+pub(super) fn state(nvue: &Nvue, path: &[String], output: &str) -> Result<Option<Answer>> {
+    let keys: Vec<&str> = path.iter().map(String::as_str).collect();
+    let answer = match keys.as_slice() {
+        ["interface"] => print(&links(nvue)?, output),
+        ["vrf", vrf, "router", "bgp", "neighbor"] if output == "auto" => neighbors(nvue, vrf)?,
+        _ => return Ok(None),
+    };
+    let refusal = || Answer::complains(unknown_word(keys.last().copied().unwrap_or_default()));
+    Ok(Some(if nvue.scenario.nv.answers.shows_state { answer } else { refusal() }))
+}
+
+/// The configured interfaces with their operational state.
+pub(super) fn links(nvue: &Nvue) -> Result<serde_json::Value> {
+    let link = |(name, body): (&str, &Tree)| {
+        let is_shut = body.at(&["link", "state", "down"]).is_some();
+        let is_down = is_shut || nvue.scenario.bgp.links_down.iter().any(|link| link == name);
+        (name.to_owned(), json!({ "link": { "oper-status": if is_down { "down" } else { "up" } } }))
+    };
+    Ok(nvue.revisions.running()?.entries(&["interface"]).map(link).collect())
+}
+
+/// The table of a VRF's neighbors, with a row for each address family.
+fn neighbors(nvue: &Nvue, vrf: &str) -> Result<Answer> {
+    let widths = [24, 10, 11, 12];
+    let mut text = String::new();
+    for session in sessions(nvue.revisions.dir())?.iter().filter(|session| session.vrf == vrf) {
+        if text.is_empty() {
+            row(&mut text, &["Neighbor", "AS", "State", "Afi-Safi"], &widths);
+            row(&mut text, &widths.map(|width| "-".repeat(width)).each_ref().map(String::as_str), &widths);
+        }
+        let mut families = FAMILIES.iter().filter(|(name, ..)| session.families.contains(name)).map(|it| it.1);
+        let (remote_as, state) = (session.remote_as.to_string(), session.state.to_lowercase());
+        row(&mut text, &[&session.peer, &remote_as, &state, families.next().unwrap_or_default()], &widths);
+        families.for_each(|family| row(&mut text, &["", "", "", family], &widths));
+    }
+    Ok(Answer::says(if text.is_empty() { "No Data\n".to_owned() } else { text }))
 }
 
 /// `nv show PATH`: the running configuration, and a few other objects.
