@@ -17,6 +17,13 @@ network:
   route_servers: [10.180.61.5, 10.180.61.11]  # none: top-of-rack switches carry EVPN
   deny_prefixes: []               # prefixes that tenants can never reach
   site_fabric_prefixes: [10.180.0.0/16, 10.20.0.0/14]  # blocked between VPCs; bridged VPCs must be within them
+  # What hosts may reach although it is in one of those; no override and no security group opens more. Without a protocol,
+  # ports are those of TCP and UDP. List all that the discovery image needs.
+  services:
+    - {name: boot, address: 10.180.61.80}
+    - {name: controller, address: 10.180.61.2, protocol: tcp, ports: 1079}
+    - {name: dns, address: 10.180.61.53, ports: 53}
+    - {name: ntp, address: 10.180.61.123, protocol: udp, ports: 123}
   anycast_site_prefixes: []
   vpc_isolation: mutual           # or open
   virtualization: etv             # default for VPCs: etv or fnn

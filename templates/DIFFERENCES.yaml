@@ -1,5 +1,6 @@
 # Where the rendered files differ from those of NICo on purpose. `pairs` names the pairs of response and tree that show a
-# difference, with the lines that only one of the two trees has; everything else in all pairs is equal. The pairs are in
+# difference, with the lines that only one of the two trees has; everything else in all pairs is equal, except for the
+# walls: access lists, blackhole routes and ports that are down. The pairs are in
 # `nvue/` of the reference fixtures, outside this repository (see tests/fixtures/README.md). With them, a test checks this
 # list in both directions.
 
@@ -29,12 +30,39 @@
     NICo renders no access list on that admin network, so its quarantine changes nothing. On the tenant network its list
     of denied prefixes, which comes before the quarantine, permits the VPC's own prefixes.
 
+- what: >
+    Access lists have other names and rules. The walls come first and are for each port; no override and no security group
+    opens them, and IPv6 has them on ETV too. The test compares the lists by what they do with packets.
+  why: >
+    In NICo a group or override that permits a packet ends the evaluation before the isolation list, so it opens other
+    tenants. On ETV its list of denied prefixes permits the VPC before the overrides are evaluated.
+
+- what: Each port of ETV has its own security group, or none.
+  why: NICo merges the groups of all ports and attaches them to every port.
+
+- what: Each VRF of FNN has blackhole routes for the site's fabric, and keeps its access lists.
+  why: The reference pairs have only the lists; newer releases of NICo have only the routes.
+
+- what: The ports of a quarantined host are down.
+  why: Access lists do not stop ARP, with which it could become the gateway of its neighbours.
+
+- what: A host on the admin network cannot send VXLAN.
+  why: A DPU would take it for traffic of any VPC.
+
+- what: A stateful group tracks all that it permits, also over IPv6; neighbour discovery passes any group.
+  why: NICo tracks only TCP and UDP over IPv4 to certain ports, and denies the other replies.
+
+- what: A range of more than 16 ports is one rule.
+  why: NICo writes a rule for each port, and so refuses 1024-65535.
+
+- what: NVUE's API listens on localhost unless the agent uses it.
+  why: NICo has it listen on every address, a tenant's gateway among them, and then filters that port.
+
 - what: Rule numbers never collide, for any number of prefixes, ports and security groups.
   why: >
     NICo numbers permits of a port from ten times its position, so an eleventh prefix takes a number of the next port; two
-    security groups of an ETV host are both numbered from 2000. Here numbers rise. Where a port has more than ten
-    prefixes in a list, each prefix is permitted once for all ports, from the first port's number on. A list that is full
-    is an error that names it.
+    security groups of an ETV host are both numbered from 2000. Here numbers rise. A list that is full is an error that
+    names it.
 
 - what: Security groups are numbered by their id.
   why: NICo numbers them in an order that can change with every pass, and so applies an unchanged configuration again.
@@ -45,7 +73,7 @@
 - what: The secondary DPU of the admin network has no route to the host, and announces none.
   why: In ETV NICo sets a static route through a VLAN interface that the secondary DPU does not have.
 
-- what: Prefixes of peer VPCs are those of all ports (of the VPC, in FNN), each once; lists exist only for the family that has prefixes, and only those are attached.
+- what: Prefixes of peer VPCs are those of each port; lists exist only for the family that has prefixes, and only those are attached.
   why: NICo takes the first port's prefixes only, and attaches an IPv4 list that it does not define if there are only IPv6 prefixes.
 
 - what: The virtualization types 3 and 4 (FNN_CLASSIC, FNN_L3) are FNN in every respect.
@@ -111,22 +139,3 @@
   why: >
     The controller sends sets in any order. NICo keeps the order of the response, so the same set in another order is
     another configuration, and is applied.
-  pairs:
-    admin_fnn_primary:
-      ours:
-        - 1 set acl p0010_vpc_60001_isolation_ipv4 rule 1000 match ip dest-ip = 172.16.205.0/24
-        - 1 set acl p0010_vpc_60001_isolation_ipv4 rule 1001 match ip dest-ip = 192.168.4.128/26
-        - 1 set acl p0010_vpc_60001_isolation_ipv4 rule 1002 match ip dest-ip = 192.168.98.0/24
-      theirs:
-        - 1 set acl p0010_vpc_60001_isolation_ipv4 rule 1000 match ip dest-ip = 192.168.4.128/26
-        - 1 set acl p0010_vpc_60001_isolation_ipv4 rule 1001 match ip dest-ip = 192.168.98.0/24
-        - 1 set acl p0010_vpc_60001_isolation_ipv4 rule 1002 match ip dest-ip = 172.16.205.0/24
-    docs_example_etv:
-      ours:
-        - 1 set acl p0010_vpc_isolation_ipv4 rule 1000 match ip dest-ip = 172.16.205.0/24
-        - 1 set acl p0010_vpc_isolation_ipv4 rule 1001 match ip dest-ip = 192.168.4.128/26
-        - 1 set acl p0010_vpc_isolation_ipv4 rule 1002 match ip dest-ip = 192.168.98.0/24
-      theirs:
-        - 1 set acl p0010_vpc_isolation_ipv4 rule 1000 match ip dest-ip = 192.168.4.128/26
-        - 1 set acl p0010_vpc_isolation_ipv4 rule 1001 match ip dest-ip = 192.168.98.0/24
-        - 1 set acl p0010_vpc_isolation_ipv4 rule 1002 match ip dest-ip = 172.16.205.0/24

@@ -81,20 +81,16 @@ pub(crate) async fn sleep(time: Duration) {
     }
 }
 
+pub(crate) async fn fetch(
+    request: Request<ManagedHostNetworkConfigRequest>,
+) -> Answer<ManagedHostNetworkConfigResponse> {
+    called(|answer| Call::Fetch(request, answer)).await
+}
+
 /// A client whose calls go to the simulation, if there is one.
 pub(crate) struct Client<'a>(pub(crate) &'a mut ForgeClient<Channel>);
 
 impl Client<'_> {
-    pub(crate) async fn get_managed_host_network_config(
-        self,
-        request: Request<ManagedHostNetworkConfigRequest>,
-    ) -> Answer<ManagedHostNetworkConfigResponse> {
-        match is_on() {
-            true => called(|answer| Call::Fetch(request, answer)).await,
-            false => self.0.get_managed_host_network_config(request).await,
-        }
-    }
-
     pub(crate) async fn record_dpu_network_status(self, report: DpuNetworkStatus) -> Answer<()> {
         match is_on() {
             true => called(|answer| Call::Report(Box::new(report), answer)).await,

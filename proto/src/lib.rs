@@ -6,8 +6,12 @@
 
 #[cfg(feature = "messages")]
 mod convert;
+#[cfg(feature = "messages")]
+mod unknown_fields;
 
 pub use types::{ConfigVersion, ConfigVersionError, MachineId, MachineIdError, MachineKind};
+#[cfg(feature = "messages")]
+pub use unknown_fields::{NetworkConfigCodec, UNSUPPORTED_FIELDS};
 
 /// Ids shared by all messages.
 #[cfg(feature = "messages")]
@@ -92,6 +96,11 @@ pub const RUNNING_INSTANCE_VERSION: &str = "running-instance-network-version";
 /// came with it. The deployed protocol has no such key; without it, every response is complete.
 #[cfg(feature = "messages")]
 pub const CONFIG_TAG: &str = "config-tag";
+
+/// Metadata of [`forge::ManagedHostNetworkConfigRequest`], with any value: the agent carries out [`forge::SiteWalls`].
+/// Other agents get the walls as overrides.
+#[cfg(feature = "messages")]
+pub const READS_WALLS: &str = "reads-walls";
 
 /// Begin of the `dpu_agent_version` of this product's agent. It isolates the host of a DPU that the site does not know;
 /// NICo's agent does not.

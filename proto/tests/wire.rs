@@ -9,7 +9,14 @@ const TABLE: &str = include_str!("wire.tsv");
 /// Packages that others speak, too. `site` is this product's own.
 const DEPLOYED: [&str; 4] = ["forge", "common", "health", "machine_discovery"];
 /// What this product adds to them, in the table's notation.
-const ADDED: [&str; 7] = [
+const ADDED: [&str; 14] = [
+    "field forge.ManagedHostNetworkConfigResponse 10000 walls forge.SiteWalls optional",
+    "field forge.ManagedHostNetworkConfigResponse 10001 unknown_fields string repeated",
+    "field forge.FlatInterfaceConfig 10000 source_check bool implicit",
+    "message forge.SiteWalls",
+    "field forge.SiteWalls 1 infrastructure string repeated",
+    "field forge.SiteWalls 2 services forge.ResolvedNetworkSecurityGroupRule repeated",
+    "field forge.SiteWalls 3 around_admin_network bool implicit",
     "field forge.InstanceNetworkStatus 10000 other_interfaces forge.InstanceInterfaceStatus repeated",
     "field forge.InstanceInterfaceStatus 10000 state forge.InterfaceState optional",
     "value forge.InterfaceState 0 INTERFACE_STATE_UNSPECIFIED",
@@ -18,12 +25,20 @@ const ADDED: [&str; 7] = [
     "value forge.InterfaceState 3 INTERFACE_STATE_CHANGING",
     "value forge.InterfaceState 4 INTERFACE_STATE_REMOVING",
 ];
+/// What newer releases of the deployed protocol have added. Names and numbers are known; the types are inferred from the
+/// code that uses them.
+const NEWER: [&str; 4] = [
+    "field forge.ManagedHostNetworkConfigResponse 22 ntp_servers string repeated",
+    "field forge.ManagedHostNetworkConfigResponse 23 vpc_peer_vnis_authoritative bool implicit",
+    "field forge.ManagedHostNetworkConfigResponse 24 site_fabric_null_routes common.StringList optional",
+    "field forge.ManagedHostNetworkConfigResponse 25 dhcpv6_server_preference uint32 optional",
+];
 
 #[test]
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
     let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
-    let spoken: BTreeSet<String> = deployed.chain(ADDED.map(str::to_owned)).collect();
+    let spoken: BTreeSet<String> = deployed.chain(ADDED.into_iter().chain(NEWER).map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();
     let unknown: Vec<_> = ours.difference(&spoken).collect();
     assert!(
@@ -55,8 +70,11 @@ fn fields_left_out_keep_their_numbers_and_names_free() {
 fn added_fields_are_far_from_the_deployed_numbers() {
     let number = |row: Vec<&str>| matches!(row[0], "field" | "absent").then(|| row[2].parse::<u32>().unwrap());
     assert_eq!(rows().filter_map(number).find(|number| *number >= 1000), None);
-    let added = ADDED.map(|line| line.split(' ').collect());
-    assert_eq!(added.into_iter().filter_map(number).find(|number| *number < 10_000), None);
+    let to_deployed = ADDED.into_iter().filter(|line| !line.starts_with("field forge.SiteWalls "));
+    assert_eq!(
+        to_deployed.map(|line| line.split(' ').collect()).filter_map(number).find(|number| *number < 10_000),
+        None
+    );
 }
 
 fn rows() -> impl Iterator<Item = Vec<&'static str>> {

@@ -203,9 +203,9 @@ async fn a_configuration_that_cuts_a_dpu_off_is_taken_back() -> Result<()> {
         let (host, prefixes) = ready_host(site).await?;
         let dpu = host.primary()?;
         let before = site.host_side(dpu)?;
-        // Only a tenant's configuration has access lists.
+        // Only a tenant's configuration has this list.
         let mut scenario = Scenario::default();
-        scenario.bgp.cut_while = Some(vec!["acl".into()]);
+        scenario.bgp.cut_while = Some(vec!["acl".into(), "drop_dhcp_flood_over_overlay".into()]);
         site.dpu(dpu)?.set_scenario(&scenario)?;
         let instance = site.create_instance(&host, "web", &prefixes[..1]).await?;
         until("the failure to be reported", SECS, async || {

@@ -192,3 +192,44 @@ async fn dpus_with_expired_certificates_come_back_by_themselves() -> Result<()> 
     })
     .await
 }
+
+#[tokio::test]
+async fn reach_says_who_may_reach_whom_and_by_which_rule() -> Result<()> {
+    on_site(SitePlan::new(3, 1), async |site| {
+        let file = site.directory().join("db.yaml");
+        let rule = "{id: postgres, direction: ingress, action: permit, protocol: tcp, destination_ports: 5432}";
+        fs::write(&file, format!("rules: [{rule}]"))?;
+        site.must(&format!("security-group put db --tenant acme --file {}", file.display()))?;
+        site.must("vpc create blue --tenant acme --prefix 10.20.0.0/24")?;
+        site.must("vpc create red --tenant rival --prefix 10.20.1.0/24 --no-source-check")?;
+        let instances = ["web --vpc blue", "db --vpc blue --security-group db", "other --vpc red"];
+        for (host, instance) in site.plan.hosts.iter().zip(instances) {
+            site.dpus_ready(host, SECS).await?;
+            site.must(&format!("instance create --host {} --name {instance}", host.name))?;
+        }
+        for host in &site.plan.hosts {
+            site.reaches(host, "Assigned/Ready", SECS).await?;
+        }
+        let says = |question: &str, parts: &[&str]| {
+            let (_, said) = site.sitectl(&format!("instance reach {question}"))?;
+            ensure!(parts.iter().all(|part| said.contains(part)), "{question}: {said}");
+            Ok(())
+        };
+        let by_group = "rule `postgres` of security group `db` of tenant `acme` permits it to host-2";
+        says("web db --port tcp/5432", &["permitted: tcp from 10.20.0.2", by_group, "but replies are denied"])?;
+        says("web 10.20.0.3 --port 22/TCP", &["denied: ", "no rule of security group `db`"])?;
+        says("web other", &["denied: icmp", "of `site_fabric_prefixes`"])?;
+        says("web 10.20.0.1 --port udp/4789", &["denied: ", "is the DPU"])?;
+        says("web 192.0.2.1 --output json", &["\"permitted\": true", "\"layer\": \"walls\""])?;
+        says("web db --ipv6", &["has no IPv6 interface"])?;
+        says("web db --port tcp", &["expected tcp/PORT"])?;
+        says("web nobody", &["no instance has the id or name `nobody`"])?;
+        let forged = "other 192.0.2.1 --source 10.20.0.2";
+        says(forged, &["permitted: "])?;
+        site.must("vpc source-check red on")?;
+        says(forged, &["denied: ", "VPC `red` checks source addresses"])?;
+        site.must("vpc peer blue red")?;
+        says("web other", &["permitted: ", "VPC `blue` is peered with VPC `red`"])
+    })
+    .await
+}

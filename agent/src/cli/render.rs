@@ -183,9 +183,28 @@ fn read(path: &Path) -> anyhow::Result<NetworkConfig> {
     };
     let name = if path.as_os_str() == "-" { "standard input".into() } else { path.display().to_string() };
     let text = text.with_context(|| format!("cannot read {name}"))?;
-    let response: ManagedHostNetworkConfigResponse =
+    let mut response: ManagedHostNetworkConfigResponse =
         serde_json::from_str(&text).with_context(|| format!("{name} is not a response"))?;
+    response.unknown_fields.extend(unsupported(&serde_json::from_str(&text)?).map(str::to_owned));
     NetworkConfig::try_from(&response).with_context(|| format!("{name} cannot be rendered"))
+}
+
+/// A field of a response's JSON that asks for something that the agent does not carry out.
+fn unsupported(value: &serde_json::Value) -> Option<&str> {
+    use serde_json::Value;
+    let asks = |value: &Value| match value {
+        Value::Null | Value::Bool(false) => false,
+        Value::Array(items) => !items.is_empty(),
+        other => other != "",
+    };
+    match value {
+        Value::Array(items) => items.iter().find_map(unsupported),
+        Value::Object(fields) => fields.iter().find_map(|(name, value)| {
+            let is_unsupported = proto::UNSUPPORTED_FIELDS.contains(&name.as_str()) && asks(value);
+            is_unsupported.then_some(name.as_str()).or_else(|| unsupported(value))
+        }),
+        _ => None,
+    }
 }
 
 /// Writes a file that only its owner reads.

@@ -46,7 +46,7 @@ pub(super) struct ConnectionSettings {
 }
 
 struct Connection {
-    client: ForgeClient<Channel>,
+    channel: Channel,
     /// The certificate files that it was made with, and when each was written.
     certificates: Vec<(PathBuf, Option<SystemTime>)>,
 }
@@ -94,12 +94,17 @@ impl Controller {
         }
     }
 
-    /// A client on the current channel, or on a new one if there is none or certificates have changed.
+    /// A client on the current channel.
     pub(super) fn client(&mut self) -> Result<ForgeClient<Channel>, ConnectFault> {
+        Ok(ForgeClient::new(self.channel()?).max_decoding_message_size(self.settings.message_limit()))
+    }
+
+    /// The current channel, or a new one if there is none or certificates have changed.
+    pub(super) fn channel(&mut self) -> Result<Channel, ConnectFault> {
         if let Some(connection) = &self.connection
             && connection.certificates.iter().all(|(path, seen)| modified(path) == *seen)
         {
-            return Ok(connection.client.clone());
+            return Ok(connection.channel.clone());
         }
         if let Some(own) = &self.own
             && let Err(error) = own.finish()
@@ -107,13 +112,13 @@ impl Controller {
             tracing::warn!("an interrupted renewal of this DPU's certificate cannot be completed: {error}");
         }
         match self.settings.connect() {
-            Ok(connection) => Ok(self.connection.insert(connection).client.clone()),
+            Ok(connection) => Ok(self.connection.insert(connection).channel.clone()),
             // A renewal in progress leaves a half-written pair: the working channel stays until the files are good again.
             Err(fault) => match &mut self.connection {
                 Some(connection) => {
                     tracing::warn!("the new certificates are not usable, the old ones stay: {fault}");
                     connection.certificates.iter_mut().for_each(|(path, seen)| *seen = modified(path));
-                    Ok(connection.client.clone())
+                    Ok(connection.channel.clone())
                 }
                 None => Err(fault),
             },
@@ -161,11 +166,20 @@ impl ConnectionSettings {
             (Some(cert), Some(key)) => Some(Identity::from_pem(read(cert)?, read(key)?)),
             _ => None,
         };
-        Ok(Connection { client: self.client(identity)?, certificates })
+        Ok(Connection { channel: self.channel(identity)?, certificates })
     }
 
     /// A client with or without a client certificate. It connects when it is first used.
     pub(super) fn client(&self, identity: Option<Identity>) -> Result<ForgeClient<Channel>, ConnectFault> {
+        Ok(ForgeClient::new(self.channel(identity)?).max_decoding_message_size(self.message_limit()))
+    }
+
+    /// The size of the largest response, in bytes.
+    pub(super) fn message_limit(&self) -> usize {
+        usize::from(self.rpc.max_message_mib) * 1024 * 1024
+    }
+
+    fn channel(&self, identity: Option<Identity>) -> Result<Channel, ConnectFault> {
         let uri = self.address().to_owned();
         let secured = uri.starts_with("https://");
         let fault = |error: tonic::transport::Error| ConnectFault::Endpoint { uri: uri.clone(), reason: chain(&error) };
@@ -180,13 +194,12 @@ impl ConnectionSettings {
         if secured {
             endpoint = endpoint.tls_config(self.tls(identity)?).map_err(fault)?;
         }
-        let limit = usize::from(self.rpc.max_message_mib) * 1024 * 1024;
         let (vrf, time) = (self.rpc.vrf.clone(), self.rpc.connect_timeout);
         let connector = tower::service_fn(move |uri| {
             let stream = dial(uri, vrf.clone(), time);
             async move { stream.await.map(TokioIo::new) }
         });
-        Ok(ForgeClient::new(endpoint.connect_with_connector_lazy(connector)).max_decoding_message_size(limit))
+        Ok(endpoint.connect_with_connector_lazy(connector))
     }
 
     fn tls(&self, identity: Option<Identity>) -> Result<ClientTlsConfig, ConnectFault> {

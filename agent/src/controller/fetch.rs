@@ -4,10 +4,16 @@
 use std::num::NonZeroU32;
 
 use proto::{
-    MachineId,
+    MachineId, NetworkConfigCodec,
     forge::{ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse},
 };
-use tonic::{Code, Request, metadata::MetadataMap};
+use tonic::{
+    Code, Request, Status,
+    client::Grpc,
+    codegen::http::uri::PathAndQuery,
+    metadata::{MetadataMap, MetadataValue},
+    transport::Channel,
+};
 
 use super::connection::{Controller, bounded, describe, may_be_transport};
 use crate::state::{Marker, Versions};
@@ -44,13 +50,12 @@ impl Controller {
             if let Some((tag, _)) = &self.tagged {
                 request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
             }
-            let mut client = match self.client() {
-                Ok(client) => client,
+            request.metadata_mut().insert(proto::READS_WALLS, MetadataValue::from_static("1"));
+            let client = match self.channel() {
+                Ok(channel) => Grpc::new(channel).max_decoding_message_size(self.settings.message_limit()),
                 Err(fault) => return Response::Failed(Failure { reason: fault.to_string(), reachable: false }),
             };
-            #[cfg(feature = "simulated")]
-            let client = crate::simulated::Client(&mut client);
-            let status = match bounded(self.call_limit(), client.get_managed_host_network_config(request)).await {
+            let status = match bounded(self.call_limit(), network_config(client, request)).await {
                 Ok(response) => return Response::Config(self.config_of(response)),
                 Err(status) if status.code() == Code::NotFound => return Response::NotFound,
                 Err(status) => status,
@@ -81,6 +86,19 @@ impl Controller {
         self.tagged = tag.map(|tag| (tag, config.clone()));
         config
     }
+}
+
+/// `GetManagedHostNetworkConfig`, with the names of the fields that this agent does not know.
+async fn network_config(
+    mut client: Grpc<Channel>,
+    request: Request<ManagedHostNetworkConfigRequest>,
+) -> Result<tonic::Response<ManagedHostNetworkConfigResponse>, Status> {
+    #[cfg(feature = "simulated")]
+    if crate::simulated::is_on() {
+        return crate::simulated::fetch(request).await;
+    }
+    client.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;
+    client.unary(request, PathAndQuery::from_static(NetworkConfigCodec::PATH), NetworkConfigCodec).await
 }
 
 fn add_versions(metadata: &mut MetadataMap, runs: &Versions) {

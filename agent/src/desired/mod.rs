@@ -144,7 +144,7 @@ impl Desired {
         self.intent = Some(intent);
     }
 
-    /// The files for an intent, or its error. Both, if the operator's templates cannot render an isolated DPU and the
+    /// The files for an intent, or its error. Both, if the operator's templates cannot cut off the host and the
     /// built-in ones were used.
     fn files(&self, intent: &Intent) -> (Option<RenderedFiles>, Option<String>) {
         let rendered = match &self.templates {
@@ -156,7 +156,7 @@ impl Desired {
         };
         match rendered {
             Ok(files) => (Some(files), None),
-            Err(reason) if intent.is_isolated() => {
+            Err(reason) if cuts_off_host(intent) => {
                 tracing::error!("the host is cut off with the built-in templates, since the operator's fail: {reason}");
                 let embedded = Templates::embedded().map_err(|fault| fault.to_string());
                 let files = embedded.and_then(|templates| self.render(intent, &templates));
@@ -212,6 +212,12 @@ impl Desired {
             _ => text.to_owned(),
         }
     }
+}
+
+/// Whether the host is to be isolated or quarantined.
+fn cuts_off_host(intent: &Intent) -> bool {
+    let managed = intent.last().and_then(|response| response.managed_host_config.as_ref());
+    intent.is_isolated() || managed.is_some_and(|managed| managed.quarantine_state.is_some())
 }
 
 /// The operator's templates, or why they cannot be used, and their guard.

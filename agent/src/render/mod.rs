@@ -14,6 +14,7 @@ mod marks;
 mod names;
 mod nvue;
 mod policy;
+mod proof;
 mod statements;
 mod templates;
 
@@ -23,5 +24,6 @@ pub use environment::{
     DhcpServer, DhcpServerError, DhcpSettings, Environment, HbnVersion, HbnVersionError, MetadataInterface,
 };
 pub use files::{ConfigFile, Dhcp, DhcpFiles, Expectations, RenderError, RenderedFiles, TenantPeer, files, isolated};
+pub use nvue::NvueFile;
 pub(crate) use policy::policy;
 pub use templates::{TemplateError, Templates};

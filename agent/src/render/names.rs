@@ -17,3 +17,8 @@ pub(super) fn port_name(port: &Port, environment: &Environment) -> String {
 pub(super) fn svi_name(vlan: u32) -> String {
     format!("vlan{vlan}")
 }
+
+/// Name of the VRF of a routed port's VPC.
+pub(super) fn vrf_name(port: &Port) -> String {
+    format!("vpc_{}", port.vpc_vni.unwrap_or_default())
+}

@@ -155,14 +155,14 @@ fn responses_that_mean_something_else_are_refused_by_name() {
 fn unused_fields_hold_up_no_quarantine_and_no_admin_network() {
     let broken = |name| {
         let mut broken = response(name);
-        let too_many = broken.network_security_policy_overrides[0].rule.as_mut().unwrap();
-        (too_many.dst_port_start, too_many.dst_port_end) = (Some(1), Some(65_535));
+        let too_many = (0..3000).map(|number| format!("10.0.{}.{}", number / 250, number % 250));
+        broken.network_security_policy_overrides[0].src_prefixes = too_many.collect();
         let group = broken.tenant_interfaces[1].network_security_group.as_mut().unwrap();
         group.rules[0].rule.as_mut().unwrap().protocol = 77;
         broken
     };
     for (name, list) in [
-        ("etv_tenant_group", "p0005_security_group_ipv4_in"),
+        ("etv_tenant_group", "p0005_0_security_group_ipv4_host_egress"),
         ("fnn_tenant_group", "p0005_0_security_group_ipv4_host_egress"),
     ] {
         let mut quarantined = broken(name);
@@ -172,7 +172,7 @@ fn unused_fields_hold_up_no_quarantine_and_no_admin_network() {
         quarantined.managed_host_config.as_mut().unwrap().quarantine_state =
             Some(ManagedHostQuarantineState::default());
         let acls = settings(&quarantined)["acl"].clone();
-        let first = &acls["p0004_security_policy_override_ipv4_host_egress"]["rule"]["2000"];
+        let first = &acls["p0004_security_policy_override_ipv4_host_egress"]["rule"]["65535"];
         assert!(first["action"]["deny"].is_mapping());
         assert_eq!(names(&acls[list]["rule"]), ["65535"]);
     }
@@ -188,10 +188,10 @@ fn unused_fields_hold_up_no_quarantine_and_no_admin_network() {
     );
     admin.deny_prefixes = Vec::new();
     admin.network_virtualization_type = Some(5);
-    assert_eq!(refusal(&admin), "network_security_policy_overrides expand to 131070 ACL rules, more than 10000");
+    assert_eq!(refusal(&admin), "network_security_policy_overrides expand to 12000 ACL rules, more than 10000");
     admin.network_security_policy_overrides = Vec::new();
     admin.admin_interface = response("fnn_admin").admin_interface;
-    assert!(settings(&admin)["acl"]["p0005_0_security_group_ipv4_host_egress"].is_mapping());
+    assert_eq!(names(&settings(&admin)["acl"]), ["dhcp_flood_prevention", "p0002_0_walls_ipv4"]);
 
     let mut tenant = response("etv_tenant");
     tenant.admin_interface.get_or_insert_default().gateway = String::new();
@@ -251,4 +251,28 @@ fn a_password_is_in_the_file_and_nowhere_else() {
     assert!(!format!("{config:?}{files:?}").contains("s3cret"));
     response.bgp_leaf_session_password = Some("s3cret\n".into());
     assert_eq!(refusal(&response), "bgp_leaf_session_password has a control character");
+}
+
+#[test]
+fn a_field_that_is_not_carried_out_refuses_all_but_a_quarantine() {
+    let mut response = response("fnn_tenant");
+    response.unknown_fields = vec!["service_interfaces (field 121)".into()];
+    assert_eq!(refusal(&response), "service_interfaces (field 121) is set, and this agent does not carry it out");
+    response.managed_host_config.as_mut().unwrap().quarantine_state = Some(ManagedHostQuarantineState::default());
+    assert!(settings(&response)["interface"]["pf0hpf_if"]["link"]["state"]["down"].is_mapping());
+}
+
+#[test]
+fn blackholes_are_those_that_the_controller_lists_or_else_the_fabric() {
+    let mut response = response("fnn_tenant");
+    response.site_fabric_prefixes = ["10.50.0.0/16", "10.51.0.0/16", "2001:db8::/32"].map(str::to_owned).into();
+    let vrf = format!("vpc_{}", response.tenant_interfaces[0].vpc_vni);
+    for (listed, expected) in [
+        (None, &["10.50.0.0/15", "2001:db8::/32"][..]),
+        (Some(vec!["172.16.0.0/12".to_owned()]), &["172.16.0.0/12"]),
+        (Some(Vec::new()), &[]),
+    ] {
+        response.site_fabric_null_routes = listed.map(|items| proto::common::StringList { items });
+        assert_eq!(names(&settings(&response)["vrf"][&vrf]["router"]["static"]), expected);
+    }
 }

@@ -365,3 +365,22 @@ fn a_name_without_a_domain_and_a_link_without_a_broadcast_address_have_no_such_o
         assert!(text.contains("\"db\"") && !text.contains("domain-name") && !text.contains("broadcast"), "{text}");
     }
 }
+
+#[test]
+fn the_options_of_the_response_win_over_the_settings() {
+    let mut response = response("fnn_dual_stack");
+    response.ntp_servers = ["192.0.2.123", "2001:db8::123"].map(String::from).into();
+    response.dhcpv6_server_preference = Some(0);
+    for server in [DhcpServer::Kea, DhcpServer::Dhcpd, DhcpServer::Nico] {
+        let text = served(&response, server).config;
+        assert!(text.contains("192.0.2.123") && !text.contains("10.1.1.2") && !text.contains("::123"), "{text}");
+    }
+    let mut environment = environment(DhcpServer::Kea, &[]);
+    environment.dhcp.ipv6 = true;
+    let kea: Value = serde_json::from_str(&rendered(&response, &environment).files().unwrap().beside[0].text).unwrap();
+    let options = json!([
+        { "name": "sntp-servers", "data": "2001:db8::123" },
+        { "name": "preference", "data": "0", "always-send": true },
+    ]);
+    assert_eq!(kea["Dhcp6"]["option-data"], options);
+}

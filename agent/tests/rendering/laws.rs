@@ -1,12 +1,12 @@
 //! What holds for every response: generated ones, with everything that can be in them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use agent::{
     lint,
     render::{self, Dhcp, DhcpServer, DhcpSettings, Environment, NetworkConfig, RenderedFiles},
 };
-use ipnet::Ipv4Net;
+use ipnet::IpNet;
 use proptest::prelude::*;
 use proto::forge::{
     FlatInterfaceConfig, FlatInterfaceNetworkSecurityGroupConfig, ManagedHostNetworkConfig,
@@ -14,6 +14,7 @@ use proto::forge::{
     PrefixFilterPolicyEntry, ResolvedNetworkSecurityGroupRule, RoutingProfile,
 };
 use serde_yaml::Value;
+use testbed::{AccessLists, Probe};
 
 use super::{
     generated::{placed, response},
@@ -70,9 +71,8 @@ fn misread_by_yaml_1_1(plain: &str) -> bool {
 }
 
 /// Goes through the rules that traffic meets on one side of a port, lists in the order of their names and rules in that of
-/// their numbers, up to the one that denies everything. No permit may come before it, not for any protocol: what a host
-/// still needs of its DPU is not there either, as ARP is no IP and DHCP's requests are answered before these lists.
-fn until_all_is_denied(lists: &Value, port: &Value, attached: &str, family: &str, any: &str) -> Result<(), String> {
+/// their numbers, up to the one that denies everything. No permit may come before it, not for any protocol.
+fn until_all_is_denied(lists: &Value, port: &Value, attached: &str, family: &str) -> Result<(), String> {
     let mut names = names(port);
     names.retain(|name| port[*name][attached].is_mapping() && lists[*name]["type"] == family);
     names.sort_unstable();
@@ -83,9 +83,7 @@ fn until_all_is_denied(lists: &Value, port: &Value, attached: &str, family: &str
             if !rule["action"]["deny"].is_mapping() {
                 return Err(format!("rule {number:?} of {name} permits"));
             }
-            let matched: Value =
-                serde_yaml::from_str(&format!("{{ip: {{source-ip: '{any}', dest-ip: '{any}'}}}}")).unwrap();
-            if rule["match"] == matched {
+            if rule.get("match").is_none() {
                 return Ok(());
             }
         }
@@ -146,18 +144,18 @@ proptest! {
     }
 
     #[test]
-    fn every_rule_of_every_list_is_there_once(response in response()) {
-        let document: Value = serde_yaml::from_str(&rendered(&response, DhcpServer::None).nvue).unwrap();
-        let acls = &document[1]["set"]["acl"];
-        // Of what is denied, nothing is lost to another rule's number, in whichever list it is.
-        let admin_etv = response.use_admin_network && !matches!(response.network_virtualization_type, Some(3..=5));
-        if !admin_etv {
-            let denied: BTreeSet<_> = acls["p0000_deny_prefixes_ipv4"]["rule"].as_mapping().into_iter().flatten()
-                .filter(|(_, rule)| rule["action"]["deny"].is_mapping())
-                .filter_map(|(_, rule)| rule["match"]["ip"]["dest-ip"].as_str()?.parse().ok()).collect();
-            let expected: BTreeSet<Ipv4Net> =
-                response.deny_prefixes.iter().filter_map(|prefix| prefix.parse().ok()).map(|net: Ipv4Net| net.trunc()).collect();
-            prop_assert_eq!(denied, expected);
+    fn denied_prefixes_are_closed_on_every_port_whatever_else_is_permitted(mut response in response()) {
+        response.use_admin_network = false;
+        let lists = AccessLists::of(&rendered(&response, DhcpServer::None).nvue);
+        let is_routed = matches!(response.network_virtualization_type, Some(3..=5));
+        let nets = |texts: &[String]| texts.iter().map(|text| text.parse().unwrap()).collect::<Vec<IpNet>>();
+        for port in &response.tenant_interfaces {
+            let name = if port.function_type == 0 { "pf0hpf_if".into() } else { format!("pf0vf{}_if", port.virtual_function_id()) };
+            for to in nets(&response.deny_prefixes).iter().flat_map(|net| [net.network(), net.broadcast()]) {
+                let is_own = !is_routed && nets(&port.vpc_prefixes).iter().any(|own| own.contains(&to));
+                let probe = Probe::tcp(if to.is_ipv4() { &port.ip } else { "2001:db8::1" }, &to.to_string(), 80);
+                prop_assert!(is_own || !lists.sends(&name, probe), "{} on {}", to, name);
+            }
         }
     }
 
@@ -177,9 +175,10 @@ proptest! {
                 continue;
             }
             ports += 1;
-            for (family, any) in [("ipv4", "0.0.0.0/0"), ("ipv6", "::/0")] {
+            prop_assert!(port["link"]["state"]["down"].is_mapping());
+            for family in ["ipv4", "ipv6"] {
                 for attached in ["inbound", "outbound"] {
-                    let verdict = until_all_is_denied(&set["acl"], &port["acl"], attached, family, any);
+                    let verdict = until_all_is_denied(&set["acl"], &port["acl"], attached, family);
                     prop_assert_eq!(verdict, Ok(()), "{:?} {} {}", name, attached, family);
                 }
             }
@@ -303,10 +302,10 @@ fn with_sixteen_ports(kind: i32, port: impl Fn(u32) -> FlatInterfaceConfig) -> M
     }
 }
 
-/// Prefixes of a port: its own ones, or the same on each port.
+/// Prefixes of the fabric that have no neighbor among them: a port's own ones, or the same on each port.
 fn prefixes(own: bool, position: u32, count: u32) -> Vec<String> {
-    let first = 100 + if own { position } else { 0 };
-    (0..count).map(|number| format!("{first}.{}.{}.0/24", number / 250, number % 250)).collect()
+    let second = 100 + if own { position } else { 0 };
+    (0..count).map(|number| format!("10.{second}.{}.{}/30", number / 16, number % 16 * 16)).collect()
 }
 
 #[test]
@@ -317,33 +316,32 @@ fn sixteen_thousand_prefixes_are_permitted_in_bounded_size() {
             ..Default::default()
         });
         let text = rendered(&response, DhcpServer::None).nvue;
-        let (permits, most_kib) = if own { (16_000, 2300) } else { (1000, 200) };
+        let (lists, most_kib) = if own { (16, 2300) } else { (1, 200) };
         assert!(text.len() < most_kib << 10, "{} bytes", text.len());
-        let list = if kind == 0 { "p0010_vpc_isolation_ipv4" } else { "p0010_vpc_90000_isolation_ipv4" };
         let document: Value = serde_yaml::from_str(&text).unwrap();
-        let rules = document[1]["set"]["acl"][list]["rule"].as_mapping().unwrap();
-        let last = rules.iter().last().unwrap();
-        assert_eq!(rules.len(), permits + 1);
-        assert_eq!(last.0.as_str(), Some((permits + 10).to_string().as_str()));
-        assert_eq!(last.1["match"]["ip"]["dest-ip"].as_str(), Some("10.0.0.0/8"));
-        assert!(last.1["action"]["deny"].is_mapping());
+        for list in 0..lists {
+            let rules = document[1]["set"]["acl"][format!("p0002_{list}_walls_ipv4")]["rule"].as_mapping().unwrap();
+            let (_, last) = rules.iter().last().unwrap();
+            assert_eq!(rules.len(), 1001);
+            assert_eq!(last["match"]["ip"]["dest-ip"].as_str(), Some("10.0.0.0/8"));
+            assert!(last["action"]["deny"].is_mapping());
+        }
     }
 }
 
 #[test]
 fn too_many_rules_are_refused_by_the_largest_field() {
-    let group = |position: u32, ports: u32| {
+    let group = |position: u32, rules: u32| {
         let attributes = NetworkSecurityGroupRuleAttributes {
             direction: 2,
             protocol: 3,
             action: 2,
             dst_port_start: Some(1),
-            dst_port_end: Some(ports),
+            dst_port_end: Some(10),
             ..Default::default()
         };
-        let any = || vec!["0.0.0.0/0".to_owned()];
-        let rule =
-            ResolvedNetworkSecurityGroupRule { rule: Some(attributes), src_prefixes: any(), dst_prefixes: any() };
+        let (src_prefixes, dst_prefixes) = (vec!["0.0.0.0/0".to_owned()], prefixes(false, 0, rules / 10));
+        let rule = ResolvedNetworkSecurityGroupRule { rule: Some(attributes), src_prefixes, dst_prefixes };
         FlatInterfaceNetworkSecurityGroupConfig { id: position.to_string(), rules: vec![rule], ..Default::default() }
     };
     for kind in [0, 5] {
@@ -354,7 +352,10 @@ fn too_many_rules_are_refused_by_the_largest_field() {
         let refusal = |response: &_| NetworkConfig::try_from(response).unwrap_err().to_string();
         assert_eq!(
             refusal(&groups),
-            "tenant_interfaces[].network_security_group.rules come to 144000 of 144001 rules in access and prefix lists, more than 35000"
+            format!(
+                "tenant_interfaces[].network_security_group.rules come to 144000 of {} rules in access and prefix lists, more than 35000",
+                144_001 + kind / 5
+            )
         );
         // A quarantine is not held up by them.
         groups.managed_host_config.as_mut().unwrap().quarantine_state = Some(ManagedHostQuarantineState::default());
@@ -364,8 +365,11 @@ fn too_many_rules_are_refused_by_the_largest_field() {
             vpc_prefixes: prefixes(true, position, 2500),
             ..Default::default()
         });
-        let fault =
-            "tenant_interfaces[].vpc_prefixes come to 40000 of 40001 rules in access and prefix lists, more than 35000";
+        // A routed VPC also has a blackhole route.
+        let rules = 16 * (2501 + kind / 5);
+        let fault = format!(
+            "tenant_interfaces[].vpc_prefixes come to {rules} rules in access and prefix lists, more than 35000"
+        );
         assert_eq!(refusal(&prefixes), fault);
     }
     let mut announced = with_sixteen_ports(5, |_| FlatInterfaceConfig::default());
@@ -373,10 +377,10 @@ fn too_many_rules_are_refused_by_the_largest_field() {
     let refusal = |response: &_| NetworkConfig::try_from(response).unwrap_err().to_string();
     assert_eq!(
         refusal(&announced),
-        "anycast_site_prefixes come to 40000 of 40001 rules in access and prefix lists, more than 35000"
+        "anycast_site_prefixes come to 40000 of 40002 rules in access and prefix lists, more than 35000"
     );
     let entries = prefixes(false, 0, 2500).into_iter().map(|prefix| PrefixFilterPolicyEntry { prefix });
     announced.anycast_site_prefixes.clear();
     announced.routing_profile.as_mut().unwrap().allowed_anycast_prefixes = entries.collect();
-    assert!(refusal(&announced).starts_with("tenant_interfaces[].vpc_routing_profile come to 40000 of 40001 rules"));
+    assert!(refusal(&announced).starts_with("tenant_interfaces[].vpc_routing_profile come to 40000 of 40002 rules"));
 }

@@ -5,8 +5,9 @@ use proto::forge::{
     NetworkSecurityGroupRuleAttributes, ResolvedNetworkSecurityGroupRule,
 };
 use serde_yaml::Value;
+use testbed::{AccessLists, Probe};
 
-use super::responses::{names, response, settings};
+use super::responses::{files, names, response, settings};
 
 /// Number, action and destination of each rule of a list.
 fn rules(settings: &Value, list: &str) -> Vec<(u32, &'static str, String)> {
@@ -40,7 +41,7 @@ fn group(id: &str, rules: Vec<ResolvedNetworkSecurityGroupRule>) -> Option<FlatI
 #[test]
 fn a_quarantined_host_on_the_admin_network_of_etv_is_blocked() {
     let mut response = response("etv_admin");
-    assert!(settings(&response).get("acl").is_none());
+    assert_eq!(names(&settings(&response)["acl"]), ["p0002_0_walls_ipv4"]);
     response.managed_host_config.as_mut().unwrap().quarantine_state = Some(ManagedHostQuarantineState::default());
     let settings = settings(&response);
     let lists = [
@@ -51,47 +52,44 @@ fn a_quarantined_host_on_the_admin_network_of_etv_is_blocked() {
     ];
     assert_eq!(names(&settings["acl"]), lists);
     assert_eq!(names(&settings["interface"]["pf0hpf_if"]["acl"]), lists);
-    assert_eq!(rules(&settings, lists[0]), [(2000, "deny", "0.0.0.0/0".into())]);
-    assert_eq!(rules(&settings, lists[3]), [(2000, "deny", "::/0".into())]);
+    assert_eq!(rules(&settings, lists[0]), [(65535, "deny", String::new())]);
+    assert_eq!(rules(&settings, lists[3]), [(65535, "deny", String::new())]);
 }
 
 #[test]
 fn a_quarantined_etv_tenant_has_no_permit_before_its_list() {
     let mut response = response("etv_tenant");
-    let list = "p0000_deny_prefixes_ipv4";
-    let denies = [(1001, "deny", "192.0.2.0/24".to_owned()), (1002, "deny", "198.51.100.0/24".to_owned())];
-    assert_eq!(rules(&settings(&response), list)[4..], denies);
+    assert!(files(&response).nvue.contains("p0002"));
     response.managed_host_config.as_mut().unwrap().quarantine_state = Some(ManagedHostQuarantineState::default());
-    assert_eq!(rules(&settings(&response), list), denies);
+    let settings = settings(&response);
+    for list in names(&settings["acl"]) {
+        assert!(rules(&settings, list).iter().all(|(_, action, _)| *action == "deny"), "{list}");
+    }
 }
 
 #[test]
-fn an_eleventh_prefix_takes_no_number_of_the_next_port() {
+fn walls_only_deny_if_a_list_follows_them_and_are_shared_by_equal_ports() {
     let mut response = response("etv_tenant");
-    let many = |from: u8, to: u8| (from..to).map(|number| format!("10.9.{number}.0/24")).collect::<Vec<_>>();
-    response.tenant_interfaces[0].vpc_prefixes = many(0, 10);
-    response.tenant_interfaces[1].vpc_prefixes = many(8, 12);
-    let numbers = |response: &ManagedHostNetworkConfigResponse| {
-        let settings = settings(response);
-        let numbers = |list| rules(&settings, list).iter().map(|rule| rule.0).collect::<Vec<_>>();
-        (numbers("p0010_vpc_isolation_ipv4"), numbers("p0000_deny_prefixes_ipv4"))
-    };
-    let in_blocks: Vec<u32> = (10..24).chain([1000]).collect();
-    assert_eq!(numbers(&response).0, in_blocks);
-    // One more, and each prefix is permitted once.
-    response.tenant_interfaces[0].vpc_prefixes = many(0, 11);
-    let once: Vec<u32> = (10..22).chain([1000]).collect();
-    assert_eq!(numbers(&response).0, once);
-    assert_eq!(numbers(&response).1, (10..22).chain([1001, 1002]).collect::<Vec<u32>>());
-    // So many that denies move on too.
-    let mut all = Vec::new();
-    for high in 0..5 {
-        all.extend((0..250).map(|low| format!("10.{}.{low}.0/24", 100 + high)));
+    response.deny_prefixes.clear();
+    for port in &mut response.tenant_interfaces {
+        (port.vpc_prefixes, port.vpc_peer_prefixes) = (vec!["10.50.32.0/19".into()], Vec::new());
     }
-    response.tenant_interfaces[0].vpc_prefixes = all;
-    response.tenant_interfaces[1].vpc_prefixes = Vec::new();
-    assert_eq!(numbers(&response).0, (10..=1260).collect::<Vec<u32>>());
-    assert_eq!(numbers(&response).1, (10..=1261).collect::<Vec<u32>>());
+    let walls = |response: &ManagedHostNetworkConfigResponse, variant| {
+        let rules = rules(&settings(response), &format!("p0002_{variant}_walls_ipv4"));
+        rules.into_iter().map(|(number, action, prefix)| format!("{number} {action} {prefix}")).collect::<Vec<_>>()
+    };
+    let (denies, shorter) = (
+        ["1 deny 10.50.0.0/19", "2 deny 10.50.64.0/18", "3 deny 10.50.128.0/17"],
+        ["1 permit 10.50.32.0/19", "2 deny 10.50.0.0/16"],
+    );
+    response.network_security_policy_overrides = vec![deny(1, "1.0.0.0/8")];
+    assert_eq!(walls(&response, 0), denies);
+    response.network_security_policy_overrides.clear();
+    assert_eq!(walls(&response, 0), shorter);
+    assert_eq!(names(&settings(&response)["acl"]), ["drop_dhcp_flood_over_overlay", "p0002_0_walls_ipv4"]);
+    response.tenant_interfaces[1].network_security_group = group("a", Vec::new());
+    assert_eq!(walls(&response, 0), shorter);
+    assert_eq!(walls(&response, 1), denies);
 }
 
 #[test]
@@ -116,21 +114,24 @@ fn the_rules_of_127_ports_stay_below_the_final_rule() {
 }
 
 #[test]
-fn two_groups_of_an_etv_host_are_one_list_by_priority() {
+fn two_groups_of_an_etv_host_are_two_lists_by_priority() {
     let mut response = response("etv_tenant");
     response.tenant_interfaces[0].network_security_group =
         group("b", vec![deny(20, "2.0.0.0/8"), deny(10, "1.0.0.0/8")]);
     response.tenant_interfaces[1].network_security_group = group("a", vec![deny(15, "3.0.0.0/8")]);
-    let list = "p0005_security_group_ipv4_in";
+    let list = "p0005_1_security_group_ipv4_host_egress";
     let expected = [
         (2000, "deny", "1.0.0.0/8".to_owned()),
-        (2001, "deny", "3.0.0.0/8".to_owned()),
-        (2002, "deny", "2.0.0.0/8".to_owned()),
+        (2001, "deny", "2.0.0.0/8".to_owned()),
         (65535, "deny", String::new()),
     ];
-    assert_eq!(rules(&settings(&response), list), expected);
-    response.tenant_interfaces.swap(0, 1);
-    assert_eq!(rules(&settings(&response), list), expected);
+    for _ in 0..2 {
+        let settings = settings(&response);
+        assert_eq!(rules(&settings, list), expected);
+        let has = ["pf0vf0_if", "pf0hpf_if"].map(|port| settings["interface"][port]["acl"].get(list).is_some());
+        assert_eq!(has, [true, false]);
+        response.tenant_interfaces.swap(0, 1);
+    }
 }
 
 #[test]
@@ -160,32 +161,25 @@ fn one_group_with_different_rules_on_two_ports_is_two_groups() {
 }
 
 #[test]
-fn peers_of_all_ports_count_and_only_known_lists_attach() {
+fn peers_of_either_family_are_open_on_their_own_port() {
     let mut response = response("fnn_tenant");
-    let vpc_vni = response.tenant_interfaces[0].vpc_vni;
-    response.tenant_interfaces[1].vpc_vni = vpc_vni;
+    response.site_fabric_prefixes = vec!["10.0.0.0/8".into(), "2001::/16".into()];
     response.tenant_interfaces[0].vpc_peer_prefixes = Vec::new();
     response.tenant_interfaces[1].vpc_peer_prefixes =
         vec!["2001:db8::/32".into(), "10.1.0.0/16".into(), "10.1.0.0/16".into()];
-    let settings = settings(&response);
-    let list = format!("p0009_vpc_{vpc_vni}_peer_egress_from_host");
-    assert_eq!(rules(&settings, &list), [(1, "permit", "10.1.0.0/16".into())]);
-    assert_eq!(rules(&settings, &format!("{list}_ipv6")), [(1, "permit", "2001:db8::/32".into())]);
-    for port in ["pf0vf0_if", "pf0hpf_if"] {
-        assert!(settings["interface"][port]["acl"][&list]["inbound"].is_mapping());
+    let lists = AccessLists::of(&files(&response).nvue);
+    for probe in [Probe::tcp("10.50.2.2", "10.1.0.1", 80), Probe::tcp("2001:db9::2", "2001:db8::1", 80)] {
+        assert_eq!(["pf0vf0_if", "pf0hpf_if"].map(|port| lists.sends(port, probe)), [false, true]);
     }
-    response.tenant_interfaces[1].vpc_peer_prefixes = vec!["2001:db8::/32".into()];
-    let settings = self::settings(&response);
-    assert!(settings["acl"].get(&list).is_none());
-    assert!(settings["interface"]["pf0vf0_if"]["acl"].get(&list).is_none());
 }
 
 #[test]
 fn a_network_that_is_there_twice_is_one_rule_without_host_bits() {
     let mut response = response("etv_tenant");
+    response.site_fabric_prefixes.clear();
     response.deny_prefixes = ["192.0.2.7/24", "192.0.2.0/24", "192.0.2.0/24", "198.51.100.1"].map(str::to_owned).into();
-    let denies: Vec<_> = rules(&settings(&response), "p0000_deny_prefixes_ipv4").split_off(4);
-    assert_eq!(denies, [(1001, "deny", "192.0.2.0/24".into()), (1002, "deny", "198.51.100.1".into())]);
+    let denies = rules(&settings(&response), "p0002_0_walls_ipv4");
+    assert_eq!(denies, [(1, "deny", "192.0.2.0/24".into()), (2, "deny", "198.51.100.1/32".into())]);
 }
 
 #[test]

@@ -11,4 +11,5 @@ mod ipv6;
 mod laws;
 mod lists;
 mod pairs;
+mod proof;
 mod responses;

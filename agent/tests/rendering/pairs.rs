@@ -1,11 +1,18 @@
 //! Rendered NVUE trees against the pairs of response and tree in the reference fixtures.
 
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    net::IpAddr,
+    path::PathBuf,
+};
 
 use agent::render::{self, DhcpServer, DhcpSettings, Environment, MetadataInterface, NetworkConfig, Templates};
+use ipnet::IpNet;
 use proto::forge::ManagedHostNetworkConfigResponse;
 use serde::Deserialize;
 use serde_yaml::Value;
+use testbed::{AccessLists, Probe};
 
 /// Path to a leaf, `/` between names, and its scalar as a string; `{}` for an empty map.
 type Leaves = BTreeMap<String, String>;
@@ -94,10 +101,68 @@ fn rendered(name: &str, dpu: Dpu) -> String {
         uplinks: Some(dpu.uplinks),
         metadata_interface: dpu.metadata_interface.map_or(MetadataInterface::Absent, MetadataInterface::Named),
         dhcp: DhcpSettings { server: DhcpServer::None, ..Default::default() },
+        nvue_rest: true,
         ..Default::default()
     };
     let templates = Templates::embedded().unwrap();
     render::files(&config, &environment, &templates).unwrap_or_else(|error| panic!("{name}: {error}")).nvue
+}
+
+/// Whether a leaf is a part of access lists, which are compared by their effect, or of walls that NICo lacks.
+fn is_of_walls(path: &str, all: &Leaves) -> bool {
+    let route = path.strip_suffix(" address-family").unwrap_or(path);
+    let is_blackhole = all.contains_key(&format!("{route} distance 250 via blackhole type"));
+    path.contains(" acl ") || path.ends_with("link state down") || path.contains(" via blackhole ") || is_blackhole
+}
+
+/// Packets that the two files treat differently, other than for a reason in the list of differences. The packets are
+/// between the ends of all prefixes that either file names.
+fn list_differences(response: &ManagedHostNetworkConfigResponse, ours: &str, theirs: &str) -> Vec<String> {
+    let named = [ours, theirs].map(leaves).into_iter().flatten().filter(|(path, _)| path.ends_with("-ip"));
+    let prefixes = named.filter_map(|(_, prefix)| prefix.parse::<IpNet>().ok());
+    let addresses: BTreeSet<IpAddr> = prefixes.flat_map(|net| [net.network(), net.broadcast()]).collect();
+    let ports: BTreeSet<u16> =
+        leaves(theirs).keys().filter_map(|path| path.split_once("-port ")?.1.parse().ok()).collect();
+    let has = |prefixes: &[String], to: IpAddr| prefixes.iter().any(|net| net.parse::<IpNet>().unwrap().contains(&to));
+    let (ours, theirs, mut faults) = (AccessLists::of(ours), AccessLists::of(theirs), Vec::new());
+    let admin = response.admin_interface.iter().filter(|_| response.use_admin_network && response.is_primary_dpu);
+    let tenant = response.tenant_interfaces.iter().filter(|_| !response.use_admin_network);
+    let is_bridged = response.network_virtualization_type.is_none_or(|kind| kind < 3);
+    let merges_groups = is_bridged && tenant.clone().any(|port| port.network_security_group.is_some());
+    for port in admin.chain(tenant) {
+        let name = match port.function_type {
+            0 => "pf0hpf_if".to_owned(),
+            _ => format!("pf0vf{}_if", port.virtual_function_id()),
+        };
+        if merges_groups && port.network_security_group.is_none() {
+            continue;
+        }
+        for (&source, &destination) in addresses.iter().flat_map(|one| addresses.iter().map(move |other| (one, other)))
+        {
+            let is_walled =
+                has(&response.deny_prefixes, destination) || has(&response.site_fabric_prefixes, destination);
+            let ports = ports.iter().copied().chain([9]).filter(|_| source.is_ipv4() == destination.is_ipv4());
+            for (protocol, number) in ports.flat_map(|number| [("tcp", number), ("udp", number)]) {
+                let probe = Probe {
+                    source,
+                    destination,
+                    protocol,
+                    source_port: number,
+                    destination_port: number,
+                    established: false,
+                };
+                let sent = (ours.sends(&name, probe), theirs.sends(&name, probe));
+                let is_own = has(&port.vpc_prefixes, destination) || has(&port.vpc_peer_prefixes, destination);
+                let is_closed_hole = sent == (false, true) && is_walled && (!is_own || is_bridged);
+                if (sent.0 != sent.1 && !is_closed_hole) || ours.receives(&name, probe) != theirs.receives(&name, probe)
+                {
+                    faults.push(format!("{name}: {probe:?}: {sent:?}"));
+                }
+            }
+        }
+    }
+    faults.truncate(3);
+    faults
 }
 
 #[test]
@@ -109,8 +174,13 @@ fn needs_fixtures_every_pair_renders_as_expected_but_for_listed_differences() {
     assert!(differences.iter().all(|difference| !difference.what.is_empty() && !difference.why.is_empty()));
     let mut faults = Vec::new();
     for Pair { name, environment } in pairs {
-        let ours = leaves(&rendered(&name, environment));
-        let theirs = leaves(&fixture(&format!("{name}.expected.yaml")));
+        let (ours, theirs) = (rendered(&name, environment), fixture(&format!("{name}.expected.yaml")));
+        faults
+            .extend(list_differences(&response(&name), &ours, &theirs).iter().map(|fault| format!("{name}: {fault}")));
+        let [ours, theirs] = [ours, theirs].map(|text| {
+            let all = leaves(&text);
+            all.clone().into_iter().filter(|(path, _)| !is_of_walls(path, &all)).collect::<Leaves>()
+        });
         let line = |(path, value): (&String, &String)| format!("{path} = {value}");
         let (ours, theirs): (Vec<_>, Vec<_>) = (ours.iter().map(line).collect(), theirs.iter().map(line).collect());
         let edits = || differences.iter().filter_map(|difference| difference.pairs.get(&name));

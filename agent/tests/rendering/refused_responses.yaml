@@ -64,8 +64,18 @@
   change: { /network_security_policy_overrides/0/rule/dst_port_end: 22 }
   fault: network_security_policy_overrides[0] (no-telnet).rule.dst_port_start is 23-22, not a range of ports
 - of: etv_tenant
-  change: { /network_security_policy_overrides/0/rule/dst_port_end: 65535 }
-  fault: network_security_policy_overrides expand to 131026 ACL rules, more than 10000
+  change:
+    /network_security_policy_overrides/0/rule/src_port_end: 5015
+    /network_security_policy_overrides/0/rule/dst_port_end: 38
+    /network_security_policy_overrides/0/src_prefixes: [1.0.0.1, 1.0.0.2, 1.0.0.3, 1.0.0.4, 1.0.0.5]
+    /network_security_policy_overrides/0/dst_prefixes: [2.0.0.1, 2.0.0.2, 2.0.0.3, 2.0.0.4, 2.0.0.5, 2.0.0.6, 2.0.0.7, 2.0.0.8]
+  fault: network_security_policy_overrides expand to 10240 ACL rules, more than 10000
+- of: fnn_dual_stack
+  change: { /tenant_interfaces/0/ipv6_interface_config: {ip: "2001:db8:7::1", interface_prefix: "2001:db8:7::1/128"} }
+  fault: tenant_interfaces[0].ipv6_interface_config.interface_prefix is 2001:db8:7::1/128, which is the host's own and has no address for the DPU
+- of: fnn_dual_stack
+  change: { /tenant_interfaces/0/ipv6_interface_config: {interface_prefix: "2001:db8:7::/64"} }
+  fault: tenant_interfaces[0].ipv6_interface_config.interface_prefix is 2001:db8:7::/64, which is the host's own and has no address for the DPU
 - of: fnn_tenant
   change: { /tenant_interfaces/0/svi_ip: null }
   fault: tenant_interfaces[0].svi_ip is missing on a layer 2 port of an FNN network

@@ -86,7 +86,15 @@ pub fn desired_interfaces(
     faults.extend(mixed_dpus(&desired, vpcs));
     faults.extend(shared_vlans(&desired, vpcs));
     faults.extend(without_ipv4(&desired, vpcs, host));
+    let boots = |one: &DesiredInterface| (one.dpu_position, one.function) == (0, PortFunction::Physical);
+    let is_valid = faults.is_empty() && !desired.is_empty() && dpus.contains(&0);
+    let cannot_boot = is_valid && !desired.iter().any(|(_, one)| boots(one));
     let of_all = [
+        (
+            cannot_boot,
+            "interfaces",
+            "must include the physical interface of the primary DPU, over which the host boots",
+        ),
         (config.auto, "auto", "is for hosts without DPUs"),
         (config.interfaces.is_empty() && !config.auto, "interfaces", "must name at least one interface"),
         (!dpus.contains(&0), "interfaces", "have nobody to carry them: the host has no primary DPU"),

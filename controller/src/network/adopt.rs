@@ -141,6 +141,7 @@ fn misfits_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
         for net in segment.nets() {
             let bridge = site.intercept.iter().map(|one| (one.bridge_prefix, "traffic_intercept.bridge_prefix"));
             let own = prefixes(site).into_iter().map(|(_, prefix, what)| (prefix, what)).chain(bridge);
+            let own = own.chain(site.services.iter().flatten().filter_map(|one| Some((one.destination?, "services"))));
             for (prefix, what) in own.filter(|(prefix, _)| overlap(prefix, &net)) {
                 misfits.push(format!("{what}: {prefix} overlaps with {net} of VPC `{name}`"));
             }

@@ -4,14 +4,15 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use proto::{common, forge};
+use traffic::Addresses;
 
 use super::{
     DesiredService, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork, desired_services, host_sides,
     link::Attachment,
-    security::{group_of, wire_rule},
+    security::{PortGroup, SiteImage, wire_rule},
 };
 use crate::store::{
-    Dpu, Host, Instance, InstanceInterface, PortFunction, SecurityGroup, Virtualization, Vpc, VpcPrefix,
+    Dpu, Host, Instance, InstanceInterface, PortFunction, Request, SecurityGroup, Virtualization, Vpc, VpcPrefix,
 };
 
 /// Input for one DPU's configuration.
@@ -33,13 +34,16 @@ pub struct DesiredInput<'a> {
     pub intercept_vtep: Option<IpAddr>,
     /// The host's instance, if it has one.
     pub instance: Option<&'a Instance>,
+    /// The host's open requests.
+    pub requests: &'a [Request],
     /// The instance's VPCs and their peers, or more.
     pub vpcs: &'a [&'a Vpc],
     /// The security groups of both, or more.
     pub groups: &'a [&'a SecurityGroup],
 }
 
-/// A DPU's desired configuration. A DPU without an interface of the instance stays on the admin network.
+/// A DPU's desired configuration. A DPU without an interface of the instance stays on the admin network, where only the
+/// primary one has a port for the host. That port is closed while the host runs the tenant's system.
 #[must_use]
 pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfigResponse {
     let DesiredInput { site, host, dpu, .. } = input;
@@ -47,14 +51,20 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
         let mut interfaces = instance.interfaces.iter().filter(|one| one.dpu_position == dpu.position).peekable();
         interfaces.peek().is_some().then(|| (instance, interfaces.collect::<Vec<_>>()))
     });
+    let runs_tenant = input
+        .instance
+        .is_some_and(|instance| !host.use_admin_network && SiteImage::of(instance, input.requests).is_none());
+    let closed = (runs_tenant && tenant.is_none() && dpu.primary())
+        .then(|| Some("the instance has no interface on the primary DPU".to_owned()));
+    let quarantine = host.quarantine.as_ref().map(|quarantine| quarantine.reason.clone()).or(closed);
     let mut response = forge::ManagedHostNetworkConfigResponse {
         asn: site.asn,
         dhcp_servers: texts(&site.dhcp_servers),
         managed_host_config: Some(forge::ManagedHostNetworkConfig {
             loopback_ip: input.loopback.to_string(),
-            quarantine_state: host.quarantine.as_ref().map(|quarantine| forge::ManagedHostQuarantineState {
+            quarantine_state: quarantine.map(|reason| forge::ManagedHostQuarantineState {
                 mode: forge::ManagedHostQuarantineMode::BlockAllTraffic as i32,
-                reason: quarantine.reason.clone(),
+                reason,
             }),
         }),
         managed_host_config_version: host.desired_network_version.to_string(),
@@ -83,6 +93,8 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
             .zip(input.intercept_vtep)
             .map(|(all, vtep)| all.on_the_wire(vtep)),
         network_security_policy_overrides: site.policy_overrides.iter().map(wire_rule).collect(),
+        vpc_peer_vnis_authoritative: true,
+        walls: Some(site.wire_walls()),
         ..Default::default()
     };
     let mut virtualization = site.virtualization;
@@ -114,6 +126,9 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
     response.network_virtualization_type = Some(wire_virtualization(virtualization));
     if let (Virtualization::Fnn, Some(routed)) = (virtualization, &site.routed) {
         add_routing(&mut response, routed, input.asn);
+        let services = site.open_services().filter_map(|service| service.destination);
+        let closed = Addresses::from_iter(site.closed_fabric().iter().copied()).without(services);
+        response.site_fabric_null_routes = Some(common::StringList { items: texts(&closed.prefixes()) });
     }
     response
 }
@@ -171,6 +186,7 @@ fn admin_interface(input: &DesiredInput<'_>) -> forge::FlatInterfaceConfig {
         svi_ip: routed.and(admin.svi).map(|svi| with_length(svi, admin.prefix)),
         vpc_routing_profile: routed.map(|routed| wire_profile(&routed.profile)),
         mtu: site.mtu,
+        source_check: true,
         ..Default::default()
     }
 }
@@ -196,6 +212,7 @@ fn tenant_interface(
         svi_ip: side.svi.map(|svi| svi.to_string()),
     });
     let peers: Vec<&Vpc> = input.vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
+    let group = PortGroup::of(input.site, instance, vpc, input.groups, SiteImage::of(instance, input.requests));
     Some(forge::FlatInterfaceConfig {
         function_type: function_type as i32,
         virtual_function_id: interface.function.virtual_function(),
@@ -225,7 +242,8 @@ fn tenant_interface(
         ipv6_interface_config: ipv6,
         is_l2_segment: Attachment::of(vpc, segment) != Attachment::Link,
         mtu: input.site.mtu,
-        network_security_group: group_of(instance, vpc, input.groups),
+        network_security_group: group.as_ref().map(PortGroup::on_the_wire),
+        source_check: vpc.source_check,
         internal_uuid: Some(common::Uuid { value: interface.internal_uuid.to_string() }),
     })
 }

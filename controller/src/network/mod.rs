@@ -1,6 +1,6 @@
 //! Networks: allocates addresses and numbers, manages VPCs, and computes each DPU's desired configuration.
 //!
-//! [`desired`] is pure: rows in, the agent's configuration out. The rest allocates in the caller's transaction, so that
+//! [`desired`] is pure: rows in, the agent's configuration out. So is [`reach()`], which says who may reach whom. The rest allocates in the caller's transaction, so that
 //! nothing stays allocated if the request fails.
 
 mod addresses;
@@ -13,14 +13,17 @@ mod dpu_addresses;
 mod extension_services;
 mod intercept;
 mod link;
+mod older_agents;
 mod pool_use;
 mod pools;
+mod reach;
 mod security;
 mod security_rules;
 mod segments;
 mod settings;
 mod vpc;
 mod vpc_holders;
+mod walls;
 
 pub use addresses::AddressError;
 pub(crate) use addresses::{is_host_address, overlap};
@@ -33,14 +36,16 @@ pub use dpu_addresses::give_dpu_addresses;
 pub(crate) use extension_services::{DesiredService, desired_services};
 pub use intercept::TrafficIntercept;
 pub(crate) use link::{changing_links, host_sides};
+pub(crate) use older_agents::close_walls_by_overrides;
 pub(crate) use pool_use::{PoolUse, capacities, pool_uses};
 pub use pools::PoolError;
+pub use reach::{Destination, HostPort, Layer, Verdict, reach, reach_back};
 pub use security::{
     SecurityGroupError, attach_security_group, check_security_group, delete_security_group, put_security_group,
 };
-pub(crate) use security_rules::parse_rules;
+pub(crate) use security_rules::{parse_rule, parse_rules};
 pub(crate) use segments::{create_segment, delete_segment};
 pub(crate) use settings::EXPOSED;
 pub use settings::{AdminSegment, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};
 pub(crate) use vpc::OPERATOR;
-pub use vpc::{VpcError, create_vpc, delete_vpc, peer_vpcs};
+pub use vpc::{VpcError, create_vpc, delete_vpc, peer_vpcs, set_source_check};

@@ -2,13 +2,14 @@
 //! its VPCs.
 
 use proto::forge;
+use traffic::Ports;
 
-use super::vpc::renew_networks;
+use super::{SiteNetwork, vpc::renew_networks};
 use crate::{
     Timestamp,
     store::{
-        Instance, SecurityGroup, SecurityRule, StoreError, TrafficAction, TrafficDirection, TrafficProtocol, Tx, Used,
-        Vpc,
+        Instance, Request, RequestKind, SecurityGroup, SecurityRule, StoreError, TrafficAction, TrafficDirection,
+        TrafficProtocol, Tx, Used, Vpc,
     },
 };
 
@@ -36,32 +37,77 @@ pub enum SecurityGroupError {
     Store(#[from] StoreError),
 }
 
-/// The group of an instance's interface in a VPC, as its DPU gets it.
-pub(super) fn group_of(
-    instance: &Instance,
-    vpc: &Vpc,
-    groups: &[&SecurityGroup],
-) -> Option<forge::FlatInterfaceNetworkSecurityGroupConfig> {
-    let (name, source) = match instance.own_group() {
-        Some(own) => (own, forge::NetworkSecurityGroupSource::NsgSourceInstance),
-        None => (vpc.security_group.as_deref()?, forge::NetworkSecurityGroupSource::NsgSourceVpc),
-    };
-    let group = groups.iter().find(|group| group.name == name)?;
-    Some(forge::FlatInterfaceNetworkSecurityGroupConfig {
-        id: group.name.clone(),
-        version: group.version.to_string(),
-        source: source as i32,
-        rules: group.rules.iter().map(wire_rule).collect(),
-        stateful_egress: group.stateful_egress,
-    })
+/// Why a tenant's host has to boot the site's discovery image, which it does on the tenant's network.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SiteImage {
+    Release,
+    Reprovisioning,
+}
+
+impl SiteImage {
+    pub(super) fn of(instance: &Instance, requests: &[Request]) -> Option<Self> {
+        let is_approved = |request: &Request| {
+            matches!(request.kind, RequestKind::HostReprovision | RequestKind::DpuReprovision)
+                && request.argument("approved") == Some("true")
+        };
+        let released = instance.deletion_requested_at.map(|_| Self::Release);
+        released.or_else(|| requests.iter().any(is_approved).then_some(Self::Reprovisioning))
+    }
+}
+
+/// The security group of an instance's interface.
+#[derive(Debug)]
+pub(super) struct PortGroup<'a> {
+    pub(super) group: &'a SecurityGroup,
+    source: forge::NetworkSecurityGroupSource,
+    /// Rules before the group's own, which let the discovery image reach the site's services.
+    pub(super) for_site_image: Vec<SecurityRule>,
+}
+
+impl<'a> PortGroup<'a> {
+    /// The group of an interface in a VPC. A site that lists no services cannot say what its image needs, so a release
+    /// lifts the group.
+    pub(super) fn of(
+        site: &SiteNetwork,
+        instance: &Instance,
+        vpc: &Vpc,
+        groups: &[&'a SecurityGroup],
+        image: Option<SiteImage>,
+    ) -> Option<Self> {
+        if image == Some(SiteImage::Release) && site.services.as_ref().is_none_or(Vec::is_empty) {
+            return None;
+        }
+        let (name, source) = match instance.own_group() {
+            Some(own) => (own, forge::NetworkSecurityGroupSource::NsgSourceInstance),
+            None => (vpc.security_group.as_deref()?, forge::NetworkSecurityGroupSource::NsgSourceVpc),
+        };
+        let both_ways = |service: &SecurityRule| {
+            let (id, packets) = (&service.id, service.packets());
+            [(TrafficDirection::Egress, packets), (TrafficDirection::Ingress, packets.reversed())]
+                .map(|(direction, packets)| SecurityRule::of(id.clone(), direction, TrafficAction::Permit, packets))
+        };
+        let for_site_image = site.open_services().filter(|_| image.is_some()).flat_map(both_ways).collect();
+        Some(Self { group: groups.iter().find(|group| group.name == name)?, source, for_site_image })
+    }
+
+    /// As the interface's DPU gets it.
+    pub(super) fn on_the_wire(&self) -> forge::FlatInterfaceNetworkSecurityGroupConfig {
+        forge::FlatInterfaceNetworkSecurityGroupConfig {
+            id: self.group.name.clone(),
+            version: self.group.version.to_string(),
+            source: self.source as i32,
+            rules: self.for_site_image.iter().chain(&self.group.rules).map(wire_rule).collect(),
+            stateful_egress: self.group.stateful_egress,
+        }
+    }
 }
 
 pub(super) fn wire_rule(rule: &SecurityRule) -> forge::ResolvedNetworkSecurityGroupRule {
     let anywhere = if rule.ipv6 { "::/0" } else { "0.0.0.0/0" };
     let text = |net: Option<ipnet::IpNet>| net.map_or_else(|| anywhere.to_owned(), |net| net.to_string());
     let (source, destination) = (text(rule.source), text(rule.destination));
-    let first = |ports: Option<(u16, u16)>| ports.map(|(first, _)| first.into());
-    let last = |ports: Option<(u16, u16)>| ports.map(|(_, last)| last.into());
+    let first = |ports| Ports::from(ports).range().map(|(first, _)| first.into());
+    let last = |ports| Ports::from(ports).range().map(|(_, last)| last.into());
     use forge::network_security_group_rule_attributes::{DestinationNet, SourceNet};
     forge::ResolvedNetworkSecurityGroupRule {
         rule: Some(forge::NetworkSecurityGroupRuleAttributes {

@@ -6,6 +6,7 @@ use ipnet::IpNet;
 use proto::site;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use traffic::Ports;
 
 use crate::store::{SecurityRule, TrafficProtocol};
 
@@ -45,7 +46,7 @@ pub(crate) fn parse_rules(list: &str, rules: Vec<site::SecurityRule>) -> Result<
     if let Some(twice) = rules.iter().find(|rule| !ids.insert(&rule.id)) {
         return Err(of_list(format!("two have the id `{}`", twice.id)));
     }
-    let count = |ports: Option<(u16, u16)>| ports.map_or(1, |(first, last)| u64::from(last - first) + 1);
+    let count = |ports: Option<(u16, u16)>| Ports::from(ports).parts().len() as u64;
     let expanded: u64 = rules.iter().map(|rule| count(rule.source_ports) * count(rule.destination_ports)).sum();
     if expanded > MAX_EXPANDED {
         return Err(of_list(format!("become {expanded} rules of a DPU, more than {MAX_EXPANDED}")));
@@ -53,7 +54,8 @@ pub(crate) fn parse_rules(list: &str, rules: Vec<site::SecurityRule>) -> Result<
     Ok(rules)
 }
 
-fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<SecurityRule, RuleFault> {
+/// A rule, which has the name `at` in errors and this place in its list.
+pub(crate) fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<SecurityRule, RuleFault> {
     let wrong = |field: &str, text: &str, why: &str| {
         RuleFault::new(format!("{at}.{field}"), format_args!("`{}` {why}", text.escape_default()))
     };

@@ -27,7 +27,8 @@ pub(crate) async fn create_segment(
     if vpc.prefixes.iter().any(|other| other.name.as_deref() == Some(name)) {
         return Err(StoreError::taken("segment name", name).into());
     }
-    let (id, vni) = (VpcPrefixId::random(), next_number(tx, NumberPool::Vni, &site.vnis, &[]).await?);
+    let vni = next_number(tx, NumberPool::Vni, &site.vnis, &site.route_target_numbers()).await?;
+    let id = VpcPrefixId::random();
     let segment = VpcPrefix { id, prefix, ipv6, vni, vlan: None, name: Some(name.to_owned()), deleted: false };
     check_free(tx, site, vpc.virtualization, &segment.nets().collect::<Vec<_>>()).await?;
     let attachment = Attachment::of(vpc, &segment);

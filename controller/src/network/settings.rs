@@ -51,6 +51,9 @@ pub struct SiteNetwork {
     // Left out if there are none, so that settings from before keep their digest.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub policy_overrides: Vec<SecurityRule>,
+    /// Rules that permit what hosts may reach behind the site's walls; `None` if the site file has no list of them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub services: Option<Vec<SecurityRule>>,
     /// Settings for a gateway on each DPU; `None` if the site has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub intercept: Option<TrafficIntercept>,

@@ -106,7 +106,7 @@ pub async fn create_vpc(
         return Err(VpcError::NotRouted(name.to_owned()));
     }
     check_free(tx, site, virtualization, prefixes).await?;
-    let mut vnis = Vec::new();
+    let mut vnis = site.route_target_numbers();
     let vni = next_number(tx, NumberPool::Vni, &site.vnis, &vnis).await?;
     vnis.push(vni);
     let mut segments: Vec<VpcPrefix> = Vec::new();
@@ -138,6 +138,7 @@ pub async fn create_vpc(
         prefixes: segments,
         security_group: None,
         routing_profile: None,
+        source_check: true,
         peers: Vec::new(),
         created_at: now,
     };
@@ -167,6 +168,20 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
     instances.retain(|instance| instance.interfaces.iter().any(|has| [one.id, other.id].contains(&has.vpc)));
     let cause = if peered { "VPCs were peered" } else { "a peering of VPCs ended" };
     Ok(renew_networks(tx, now, instances, cause).await?)
+}
+
+/// Turns a VPC's check of source addresses on or off. The networks of its instances get new versions.
+///
+/// # Errors
+/// If the database fails.
+pub async fn set_source_check(tx: &mut Tx, vpc: &Vpc, is_on: bool, now: Timestamp) -> Result<(), StoreError> {
+    if vpc.source_check == is_on {
+        return Ok(());
+    }
+    tx.set_vpc_source_check(vpc.id, is_on).await?;
+    let mut instances = tx.instances_using(Used::Vpc(vpc.id)).await?;
+    instances.retain(|instance| instance.interfaces.iter().any(|has| has.vpc == vpc.id));
+    renew_networks(tx, now, instances, "its VPC's check of source addresses was changed").await
 }
 
 /// Who changes networks of the site, in the history of instances.
@@ -236,6 +251,9 @@ fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError
         taken.extend(site.routed.iter().map(|routed| (routed.vrf_loopbacks, "the loopbacks within VPCs")));
         let of_intercept = site.intercept.iter().flat_map(|intercept| [intercept.vteps, intercept.bridge_prefix]);
         taken.extend(of_intercept.map(|net| (net, "the addresses for traffic interception")));
+        taken.extend(site.route_servers.iter().map(|server| (IpNet::from(*server), "a route server")));
+        let services = site.services.iter().flatten().filter_map(|service| service.destination);
+        taken.extend(services.map(|net| (net, "a service of the site")));
         if let Some((_, with)) = taken.iter().find(|(other, _)| overlap(other, prefix)) {
             return Err(VpcError::Overlap { prefix: *prefix, with: (*with).to_owned() });
         }

@@ -51,6 +51,8 @@ pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
         Some(file) => format!("{} describes {} hosts", shown(config.site_file.as_deref()), file.hosts.len()),
         None => "there is none".to_owned(),
     });
+    let warnings = file.iter().flatten().flat_map(SiteFile::warnings);
+    found.extend(warnings.map(|warning| ("site_file", Checked::Warning(warning))));
     let inspected = database(config, file.as_ref().and_then(Option::as_ref)).await;
     let inspected = keep(&mut found, "database", inspected, |inspected| describe(config, inspected.as_ref()));
     let active = inspected.flatten().and_then(|inspected| inspected.active_pack);

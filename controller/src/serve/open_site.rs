@@ -13,7 +13,7 @@ use crate::{
     Catalogue, Config, DirtyHosts, RulePacks, RuleSettings, SiteFile, SpecFault, Timestamp, add_hosts, check_hosts,
     inventory::{check_dpus_in_time, give_missing_addresses},
     network::{EXPOSED, SiteNetwork, adopt_settings},
-    store::{LeaderLock, Networks, Patience, Replica, Store},
+    store::{LeaderLock, Networks, Patience, Replica, Store, Virtualization},
 };
 
 /// An open site, which only this process changes.
@@ -147,6 +147,7 @@ pub(super) async fn import_site_file(
         warn_of_exposed_vpcs(site, &store.cached().await?.networks());
     }
     if let Some(file) = site_file {
+        file.warnings().iter().for_each(|warning| warn!("{warning}"));
         let rules = packs.rules().current();
         let refuse = |faults: Vec<SpecFault>| {
             ServeError::Hosts(faults.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
@@ -180,7 +181,15 @@ pub(super) async fn import_site_file(
 
 /// They are from an earlier release or from other settings. Refusing to start would not isolate them either.
 fn warn_of_exposed_vpcs(site: &SiteNetwork, networks: &Networks) {
+    let common = site.routed.as_ref().and_then(|routed| routed.common_internal);
     for vpc in networks.vpcs() {
+        if vpc.virtualization == Virtualization::Fnn && common.is_some_and(|target| target.vni == vpc.vni) {
+            let name = &vpc.name;
+            warn!("VPC `{name}` imports the routes of all routed VPCs: `common_internal_route_target` has its VNI");
+        }
+        for prefix in site.leaked_in_the_open(vpc) {
+            warn!("prefix {prefix} of VPC `{}` is leaked to the underlay, and {EXPOSED}", vpc.name);
+        }
         for exposed in vpc.live_prefixes().filter(|one| site.exposes(vpc.virtualization, one.prefix)) {
             warn!("prefix {} of VPC `{}`: {EXPOSED}", exposed.prefix, vpc.name);
         }

@@ -7,6 +7,7 @@ mod hosts;
 mod intercept;
 mod network;
 mod section;
+mod services;
 mod single;
 mod written;
 
@@ -52,6 +53,11 @@ impl SiteFile {
             Ok(text) => Self::parse(&file, &text),
             Err(error) => Err(SiteFileError { file, faults: vec![(0, format!("cannot be read: {error}"))] }),
         }
+    }
+
+    /// Settings that are valid, but leave open what should be closed, or the reverse.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.network.as_ref().map(|network| network.wall_warnings(&self.hosts)).unwrap_or_default()
     }
 
     /// Reads the text of a site file; `file` is its name in errors.

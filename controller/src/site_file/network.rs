@@ -8,6 +8,7 @@ use proto::site;
 use super::{
     intercept,
     section::Section,
+    services,
     single::{BootUrl, Domain, ipv4_prefix, range, within},
 };
 use crate::{
@@ -62,6 +63,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         "mtu",
         "fnn",
         "policy_overrides",
+        "services",
         "traffic_intercept",
     ]);
     let asn = within(section, "asn", section.required("asn"), ASNS);
@@ -97,6 +99,13 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
     let own = [loopbacks, admin.as_ref().map(|admin| admin.prefix), routed.as_ref().map(|routed| routed.vrf_loopbacks)];
     let taken = own.into_iter().flatten().chain(route_servers.iter().copied().map(IpNet::from)).collect();
     let intercept = section.section("traffic_intercept").and_then(|section| intercept::read(&section, taken));
+    let pools = [
+        ("loopback_prefix", loopbacks),
+        ("admin.prefix", admin.as_ref().map(|admin| admin.prefix)),
+        ("traffic_intercept.vtep_prefix", intercept.as_ref().map(|intercept| intercept.vteps)),
+    ];
+    let pools: Vec<_> = pools.into_iter().filter_map(|(key, prefix)| Some((key, prefix?))).collect();
+    let services = services::read(section, &pools);
     Some(SiteNetwork {
         asn: asn?,
         datacenter_asn,
@@ -117,6 +126,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         mtu,
         routed,
         policy_overrides,
+        services,
         intercept,
     })
 }

@@ -3,6 +3,7 @@
 use ipnet::IpNet;
 use proto::ConfigVersion;
 use serde::{Deserialize, Serialize};
+use traffic::{Match, Protocol};
 
 use super::{
     Result, StoreError, Tx,
@@ -52,6 +53,52 @@ pub struct SecurityRule {
     /// First and last port.
     pub destination_ports: Option<(u16, u16)>,
 }
+
+impl SecurityRule {
+    /// A rule for these packets, with the first priority.
+    pub(crate) fn of(id: String, direction: TrafficDirection, action: TrafficAction, packets: Match) -> Self {
+        let prefix = |prefix: IpNet| Some(prefix).filter(|prefix| prefix.prefix_len() > 0);
+        let protocol = PROTOCOLS.iter().find(|(_, number)| packets.protocol == Some(*number));
+        Self {
+            id,
+            direction,
+            action,
+            protocol: protocol.map_or(TrafficProtocol::Any, |(protocol, _)| *protocol),
+            priority: 0,
+            ipv6: packets.is_ipv6(),
+            source: prefix(packets.source),
+            destination: prefix(packets.destination),
+            source_ports: packets.source_ports.range(),
+            destination_ports: packets.destination_ports.range(),
+        }
+    }
+
+    /// The packets that it applies to.
+    pub(crate) fn packets(&self) -> Match {
+        let anywhere = traffic::any_address(self.ipv6);
+        Match {
+            source: self.source.unwrap_or(anywhere),
+            destination: self.destination.unwrap_or(anywhere),
+            protocol: PROTOCOLS.iter().find(|(protocol, _)| *protocol == self.protocol).map(|(_, number)| *number),
+            source_ports: self.source_ports.into(),
+            destination_ports: self.destination_ports.into(),
+        }
+    }
+
+    /// The rules of a list for one direction, in the order in which they are tried.
+    pub(crate) fn in_order(rules: &[Self], direction: TrafficDirection) -> impl Iterator<Item = &Self> {
+        let mut rules: Vec<_> = rules.iter().filter(|rule| rule.direction == direction).collect();
+        rules.sort_by_key(|rule| rule.priority);
+        rules.into_iter()
+    }
+}
+
+const PROTOCOLS: [(TrafficProtocol, Protocol); 4] = [
+    (TrafficProtocol::Icmp, Protocol::ICMP),
+    (TrafficProtocol::Icmp6, Protocol::ICMP6),
+    (TrafficProtocol::Udp, Protocol::UDP),
+    (TrafficProtocol::Tcp, Protocol::TCP),
+];
 
 /// Direction of traffic, seen from the host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

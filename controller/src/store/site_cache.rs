@@ -236,6 +236,11 @@ impl SiteCache {
         self.read().instances.get(&id).cloned()
     }
 
+    /// The host whose instance holds an address.
+    pub(crate) fn holder_of(&self, address: IpAddr) -> Option<Arc<HostRecord>> {
+        self.host(&self.host_of_instance(self.address(address)?.owner.parse().ok()?)?)
+    }
+
     /// The records of the hosts whose instances use something, and perhaps of others.
     pub(super) fn hosts_using(&self, used: Used<'_>) -> Vec<Arc<HostRecord>> {
         let known = self.read();

@@ -38,6 +38,8 @@ pub struct Vpc {
     pub security_group: Option<String>,
     /// Name of its routing profile, if not the site's default.
     pub routing_profile: Option<String>,
+    /// Whether its hosts may send only from its prefixes and from those that they may announce.
+    pub source_check: bool,
     /// Peers: hosts of both VPCs can reach each other.
     pub peers: Vec<VpcId>,
     /// When it was created.
@@ -119,12 +121,15 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Taken`] if its name, a prefix or a number is taken.
     pub async fn add_vpc(&mut self, vpc: &Vpc) -> Result<()> {
-        sqlx::query("INSERT INTO vpcs (id, name, tenant, virtualization, created_at) VALUES ($1, $2, $3, $4, $5)")
+        let insert = "INSERT INTO vpcs (id, name, tenant, virtualization, created_at, source_check) \
+                      VALUES ($1, $2, $3, $4, $5, $6)";
+        sqlx::query(insert)
             .bind(vpc.id.to_string())
             .bind(&vpc.name)
             .bind(&vpc.tenant)
             .bind(vpc.virtualization.to_string())
             .bind(micros(vpc.created_at))
+            .bind(i64::from(vpc.source_check))
             .execute(self.changing_vpc(vpc.id))
             .await
             .map_err(taken_or_failed("VPC name", &vpc.name, "adding a VPC"))?;
@@ -140,6 +145,13 @@ impl Tx {
         let query =
             sqlx::query("UPDATE vpcs SET routing_profile = $1 WHERE id = $2").bind(profile).bind(vpc.to_string());
         query.execute(self.changing_vpc(vpc)).await.map(drop).map_err(failed("setting a routing profile"))
+    }
+
+    /// Turns a VPC's check of source addresses on or off.
+    pub(crate) async fn set_vpc_source_check(&mut self, vpc: VpcId, is_on: bool) -> Result<()> {
+        let query = sqlx::query("UPDATE vpcs SET source_check = $1 WHERE id = $2");
+        let query = query.bind(i64::from(is_on)).bind(vpc.to_string());
+        query.execute(self.changing_vpc(vpc)).await.map(drop).map_err(failed("setting a VPC's source check"))
     }
 
     /// All VPCs by name.
@@ -358,6 +370,7 @@ fn read_vpc(row: &Row<'_>) -> Result<Vpc> {
         prefixes: Vec::new(),
         security_group: row.text_if_any("security_group")?,
         routing_profile: row.text_if_any("routing_profile")?,
+        source_check: row.int("source_check")? != 0,
         peers: Vec::new(),
         created_at: row.timestamp("created_at")?,
     })

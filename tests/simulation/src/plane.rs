@@ -14,7 +14,7 @@ pub(crate) struct Plane {
     pub(crate) text: String,
     pub(crate) loopback: Option<IpAddr>,
     pub(crate) asn: Option<u32>,
-    /// Ports of the host that lead anywhere.
+    /// Ports of the host that lead anywhere, or would without its quarantine.
     pub(crate) ports: Vec<Port>,
 }
 
@@ -32,15 +32,20 @@ pub(crate) struct Port {
     exports: BTreeSet<String>,
     from_host: Filter,
     to_host: Filter,
+    is_down: bool,
 }
 
-/// Rules about the other end of any IPv4 traffic, and whether they permit it. The first that fits decides.
+/// Rules about any IPv4 traffic from a prefix to a prefix, and whether they permit it. The first that fits decides.
 #[derive(Debug)]
-struct Filter(Vec<(IpNet, bool)>);
+struct Filter(Vec<(IpNet, IpNet, bool)>);
 
 fn keys<'t>(tree: &'t Tree, path: &[&str]) -> Vec<&'t str> {
     let names = |map: &'t Tree| map.entries(&[]).map(|(key, _)| key).collect();
     tree.at(path).map(names).unwrap_or_default()
+}
+
+fn is_down(port: &Tree) -> bool {
+    port.at(&["link", "state", "down"]).is_some()
 }
 
 fn address_of(text: &str) -> Option<IpAddr> {
@@ -49,7 +54,7 @@ fn address_of(text: &str) -> Option<IpAddr> {
 
 impl Filter {
     /// Lists count in the order of their names.
-    fn of(tree: &Tree, port: &Tree, direction: &str, other_end: &str) -> Result<Self> {
+    fn of(tree: &Tree, port: &Tree, direction: &str) -> Result<Self> {
         let mut rules = Vec::new();
         for (list, _) in port.entries(&["acl"]).filter(|(_, attached)| attached.at(&[direction]).is_some()) {
             let list = tree.at(&["acl", list]).with_context(|| format!("there is no list {list}"))?;
@@ -57,20 +62,23 @@ impl Filter {
             numbered.sort_by_key(|(number, _)| number.parse::<u32>().ok());
             for (_, rule) in numbered {
                 if list.text(&["type"]) == Some("ipv4") && rule.at(&["match", "ip", "protocol"]).is_none() {
-                    let net = rule.text(&["match", "ip", other_end]).unwrap_or("0.0.0.0/0").parse()?;
-                    rules.push((net, rule.at(&["action", "permit"]).is_some()));
+                    let net = |end| rule.text(&["match", "ip", end]).unwrap_or("0.0.0.0/0").parse();
+                    rules.push((net("source-ip")?, net("dest-ip")?, rule.at(&["action", "permit"]).is_some()));
                 }
             }
         }
         Ok(Self(rules))
     }
 
-    fn permits(&self, other: IpAddr) -> bool {
-        self.0.iter().find(|(net, _)| net.contains(&other)).is_none_or(|(_, permits)| *permits)
+    fn permits(&self, from: IpAddr, to: IpAddr) -> bool {
+        let fitting =
+            self.0.iter().find(|(source, destination, _)| source.contains(&from) && destination.contains(&to));
+        fitting.is_none_or(|(.., permits)| *permits)
     }
 
     fn permits_nothing(&self) -> bool {
-        self.0.iter().take_while(|(_, permits)| !permits).any(|(net, _)| net.prefix_len() == 0)
+        let mut denies = self.0.iter().take_while(|(.., permits)| !permits);
+        denies.any(|(source, destination, _)| source.prefix_len() + destination.prefix_len() == 0)
     }
 }
 
@@ -97,8 +105,9 @@ impl Port {
             vrf_loopback: keys(vrf, &["loopback", "ip", "address"]).into_iter().find_map(address_of),
             imports: targets("route-import", "from-evpn"),
             exports: targets("route-export", "to-evpn"),
-            from_host: Filter::of(tree, port, "inbound", "dest-ip").ok()?,
-            to_host: Filter::of(tree, port, "outbound", "source-ip").ok()?,
+            from_host: Filter::of(tree, port, "inbound").ok()?,
+            to_host: Filter::of(tree, port, "outbound").ok()?,
+            is_down: is_down(port),
         })
     }
 
@@ -106,22 +115,26 @@ impl Port {
     pub(crate) fn reaches(&self, other: &Self) -> bool {
         let is_routed = !self.imports.is_disjoint(&other.exports);
         self.vnis.iter().any(|vni| other.vnis.contains(vni))
-            || is_routed && self.from_host.permits(other.address) && other.to_host.permits(self.address)
+            || is_routed
+                && [&self.from_host, &other.to_host].iter().all(|filter| filter.permits(self.address, other.address))
     }
 
     fn is_blocked(&self) -> bool {
-        self.from_host.permits_nothing() && self.to_host.permits_nothing()
+        self.is_down && self.from_host.permits_nothing() && self.to_host.permits_nothing()
     }
 }
 
 impl Plane {
     pub(crate) fn read(text: String) -> Result<Self> {
         let tree = Tree::parse(&text)?;
+        let quarantined = tree.entries(&["interface"]).filter(|(_, port)| is_down(port) && port.at(&["acl"]).is_some());
+        let mut names = HostSide::of(&tree).open_ports;
+        names.extend(quarantined.map(|(name, _)| name.to_owned()));
         let port = |name: &String| Port::of(&tree, name).with_context(|| format!("{name} is incomplete in\n{text}"));
         Ok(Self {
             loopback: keys(&tree, &["interface", "lo", "ip", "address"]).into_iter().find_map(address_of),
             asn: tree.text(&["router", "bgp", "autonomous-system"]).and_then(|asn| asn.parse().ok()),
-            ports: HostSide::of(&tree).open_ports.iter().map(port).collect::<Result<_>>()?,
+            ports: names.iter().map(port).collect::<Result<_>>()?,
             text,
         })
     }

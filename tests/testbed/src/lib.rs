@@ -7,6 +7,7 @@
 //! [`check_rooms`] checks the order of imports in a crate. [`check_no_password_in`] searches files for passwords, and a
 //! [`TestDir`] its own. [`reference_fixture`] reads test data of other projects.
 
+mod access_lists;
 mod changes;
 mod dpu;
 mod fixtures;
@@ -24,6 +25,7 @@ mod site;
 mod traces;
 mod wait;
 
+pub use access_lists::{AccessLists, Probe};
 pub use changes::changed;
 pub use dpu::{
     Answer, BgpScenario, ContainerScenario, DHCP_PROGRAM, DPU_DIR, Daemon, DpuDir, Effect, Fault, HANGS, HostSide,

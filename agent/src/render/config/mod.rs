@@ -11,6 +11,7 @@ mod scope;
 mod security;
 mod size;
 mod versions;
+mod walls;
 
 use std::{
     collections::BTreeSet,
@@ -29,8 +30,11 @@ pub(crate) use intercept::Intercept;
 pub(crate) use port::{Function, Port};
 pub(crate) use prefix::Prefix;
 pub(crate) use routing::{RouteTarget, Routing, RoutingProfile};
-pub(crate) use security::{Action, Direction, Protocol, SecurityGroup, SecurityRule};
+pub(crate) use security::{Action, Direction, SecurityGroup, SecurityRule};
+pub(crate) use size::MAX_RULES;
 pub use versions::Acknowledgement;
+use walls::SiteWalls;
+pub(crate) use walls::Walls;
 
 /// A complete, valid configuration of one DPU.
 #[derive(Debug, Clone)]
@@ -47,6 +51,7 @@ pub struct NetworkConfig {
     pub(crate) anycast_site_prefixes: Vec<Prefix>,
     /// VPCs are isolated from the site's fabric.
     pub(crate) isolation: bool,
+    pub(crate) site: SiteWalls,
     pub(crate) stateful_acls: bool,
     pub(crate) quarantined: bool,
     pub(crate) overrides: Vec<SecurityRule>,
@@ -55,6 +60,9 @@ pub struct NetworkConfig {
     pub(crate) intercept: Intercept,
     pub(crate) routing: Routing,
     pub(crate) host_interface_id: Option<String>,
+    /// NTP servers for the host, which replace those of the agent's settings.
+    pub(crate) ntp_servers: Vec<IpAddr>,
+    pub(crate) dhcpv6_preference: Option<u8>,
     pub(crate) min_links: usize,
     pub(crate) acknowledge: Acknowledgement,
 }
@@ -149,9 +157,19 @@ impl TryFrom<&ManagedHostNetworkConfigResponse> for NetworkConfig {
 
     fn try_from(message: &ManagedHostNetworkConfigResponse) -> Result<Self, Self::Error> {
         let scope = Scope::of(message)?;
+        if let Some(field) = message.unknown_fields.first().filter(|_| !scope.quarantined) {
+            return Err(fault(field, "is set, and this agent does not carry it out"));
+        }
         let Interfaces { ports, admin, security_groups } = Interfaces::parse(message, scope)?;
         let list = |field: &str, texts: &[String]| networks(field, texts.iter().map(String::as_str));
-        let config = Self {
+        let ntp_servers = message.ntp_servers.iter().filter(|_| !scope.quarantined).enumerate();
+        let ntp_servers =
+            ntp_servers.map(|(at, text)| field::parse(format_args!("ntp_servers[{at}]"), text, "an IP address"));
+        let preference = |number: u32| {
+            u8::try_from(number)
+                .map_err(|_| fault("dhcpv6_server_preference", format_args!("is {number}, not 0 to 255")))
+        };
+        let mut config = Self {
             underlay: underlay(message, scope.virtualization)?,
             network: scope.network,
             virtualization: scope.virtualization,
@@ -161,6 +179,7 @@ impl TryFrom<&ManagedHostNetworkConfigResponse> for NetworkConfig {
             site_fabric_prefixes: list("site_fabric_prefixes", scope.listed(&message.site_fabric_prefixes))?,
             anycast_site_prefixes: list("anycast_site_prefixes", &message.anycast_site_prefixes)?,
             isolation: isolation(message.vpc_isolation_behavior)?,
+            site: SiteWalls::parse(message, scope)?,
             stateful_acls: message.stateful_acls_enabled,
             quarantined: scope.quarantined,
             overrides: security::rules(
@@ -177,10 +196,14 @@ impl TryFrom<&ManagedHostNetworkConfigResponse> for NetworkConfig {
                 Some(id) => option_text("host_interface_id", id)?,
                 None => None,
             },
+            ntp_servers: ntp_servers.collect::<Result<_, _>>()?,
+            dhcpv6_preference: message.dhcpv6_server_preference.map(preference).transpose()?,
             min_links: usize::try_from(message.min_dpu_functioning_links.unwrap_or(2)).unwrap_or(usize::MAX),
             acknowledge: Acknowledgement::parse(message)?,
         };
         config.check_ports()?;
+        let walls: Vec<Walls> = config.ports.iter().map(|port| config.walls_of(port)).collect();
+        config.ports.iter_mut().zip(walls).for_each(|(port, walls)| port.walls = walls);
         config.check_size()?;
         Ok(config)
     }

@@ -8,7 +8,7 @@ use std::{
 use proto::forge::{FlatInterfaceConfig, InterfaceFunctionType};
 
 use super::{
-    ConfigError, Prefix, RoutingProfile,
+    ConfigError, Prefix, RoutingProfile, Walls,
     field::{fault, host_name, networks, number_some, option_text, parse_some},
     routing,
     scope::Scope,
@@ -50,6 +50,9 @@ pub(crate) struct Port {
     pub(crate) own_anycast: Option<Vec<Prefix>>,
     /// Index of its security group in the configuration.
     pub(crate) security_group: Option<usize>,
+    pub(super) source_check: bool,
+    /// Filled in once the whole response is read.
+    pub(crate) walls: Walls,
 }
 
 /// The IPv6 side of a port.
@@ -145,6 +148,8 @@ impl Port {
                 })
                 .transpose()?,
             security_group: None,
+            source_check: message.source_check,
+            walls: Walls::default(),
         })
     }
 

@@ -7,7 +7,7 @@ use std::{
     net::IpAddr,
 };
 
-use super::{ConfigError, Network, NetworkConfig, Port, Virtualization, field::fault};
+use super::{ConfigError, Network, NetworkConfig, Port, Prefix, Virtualization, field::fault};
 
 impl Port {
     fn fault(&self, field: &str, what: impl fmt::Display) -> ConfigError {
@@ -36,6 +36,18 @@ impl NetworkConfig {
     fn check_fields(&self, port: &Port) -> Result<(), ConfigError> {
         let need = |there: bool, field: &str, why: &str| if there { Ok(()) } else { Err(port.fault(field, why)) };
         need(!self.is_bridged(port) || port.vlan.is_some(), "vlan_id", "is missing on a bridged port")?;
+        // Newer releases of NICo put the host's own prefix here, and the DPU's address in a field that is not read.
+        let is_hosts = |gateway: &Prefix| {
+            let net = gateway.net();
+            let host = port.addresses().find(IpAddr::is_ipv6);
+            net.prefix_len() == 128
+                || host
+                    .map_or(net.prefix_len() < 127 && net.addr() == gateway.address(), |host| host == gateway.address())
+        };
+        if let Some(gateway) = port.ipv6.as_ref().and_then(|ipv6| ipv6.gateway.as_ref()).filter(|one| is_hosts(one)) {
+            let what = format_args!("is {gateway}, which is the host's own and has no address for the DPU");
+            return Err(port.fault("ipv6_interface_config.interface_prefix", what));
+        }
         if self.is_fnn() {
             need(port.vpc_vni.is_some(), "vpc_vni", "is missing on an FNN network")?;
             need(!port.layer2 || port.vni.is_some(), "vni", "is missing on a layer 2 port")?;

@@ -11,6 +11,8 @@ pub(super) struct Scope {
     pub(super) network: Network,
     pub(super) virtualization: Virtualization,
     pub(super) quarantined: bool,
+    /// The site's walls are around its admin network, too.
+    walled_admin: bool,
 }
 
 impl Scope {
@@ -25,6 +27,7 @@ impl Scope {
             network,
             virtualization: virtualization(message.network_virtualization_type)?,
             quarantined: managed.is_some_and(|managed| managed.quarantine_state.is_some()),
+            walled_admin: message.walls.as_ref().is_some_and(|walls| walls.around_admin_network),
         })
     }
 
@@ -32,19 +35,19 @@ impl Scope {
         self.virtualization == Virtualization::Fnn
     }
 
-    /// The admin network of ETV has access lists only for a quarantine.
-    fn has_access_lists(self) -> bool {
+    /// Whether the host is in a VPC, as it is on the admin network of FNN.
+    fn is_in_vpc(self) -> bool {
         self.is_fnn() || !self.network.is_admin()
     }
 
-    /// Prefixes that are used in access lists only.
+    /// Prefixes that are used only for the walls.
     pub(super) fn listed(self, prefixes: &[String]) -> &[String] {
-        if self.has_access_lists() { prefixes } else { &[] }
+        if (self.is_in_vpc() || self.walled_admin) && !self.quarantined { prefixes } else { &[] }
     }
 
     /// The site's overrides, unless a quarantine replaces them.
     pub(super) fn overrides(self, rules: &[ResolvedNetworkSecurityGroupRule]) -> &[ResolvedNetworkSecurityGroupRule] {
-        if self.has_access_lists() && !self.quarantined { rules } else { &[] }
+        if self.is_in_vpc() && !self.quarantined { rules } else { &[] }
     }
 
     /// Whether security groups have any effect: on the admin network they are not attached, and a quarantine denies

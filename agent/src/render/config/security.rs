@@ -7,6 +7,7 @@ use proto::forge::{
     NetworkSecurityGroupRuleDirection as WireDirection, NetworkSecurityGroupRuleProtocol as WireProtocol,
     ResolvedNetworkSecurityGroupRule,
 };
+use traffic::{Match, Ports, Protocol};
 
 use super::{
     ConfigError, Prefix,
@@ -28,30 +29,18 @@ pub(crate) enum Direction {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Protocol {
-    Any,
-    Icmp,
-    Udp,
-    Tcp,
-    Icmp6,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Action {
     Deny,
     Permit,
 }
 
-/// The first and the last port; each port becomes an ACL rule. None: any port.
-pub(crate) type PortRange = Option<(u16, u16)>;
-
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SecurityRule {
     pub(crate) direction: Direction,
     pub(crate) ipv6: bool,
-    pub(crate) source_ports: PortRange,
-    pub(crate) destination_ports: PortRange,
-    pub(crate) protocol: Protocol,
+    source_ports: Ports,
+    destination_ports: Ports,
+    protocol: Option<Protocol>,
     pub(crate) action: Action,
     pub(crate) priority: u32,
     /// Prefixes of the rule's address family.
@@ -61,10 +50,35 @@ pub(crate) struct SecurityRule {
 }
 
 impl SecurityRule {
+    /// The packets that it applies to, by protocol and pair of prefixes.
+    pub(crate) fn matches(&self) -> Vec<Match> {
+        let Self { source_ports, destination_ports, .. } = *self;
+        let mut matches = Vec::new();
+        for protocol in self.protocols() {
+            for source in self.sources.iter().map(Prefix::net) {
+                for destination in self.destinations.iter().map(Prefix::net) {
+                    matches.push(Match { source, destination, protocol, source_ports, destination_ports });
+                }
+            }
+        }
+        matches
+    }
+
+    /// Ports without a protocol are those of TCP and UDP.
+    fn protocols(&self) -> Vec<Option<Protocol>> {
+        match self.protocol {
+            None if [self.source_ports, self.destination_ports] != [Ports::ANY; 2] => {
+                vec![Some(Protocol::TCP), Some(Protocol::UDP)]
+            }
+            protocol => vec![protocol],
+        }
+    }
+
     pub(super) fn expanded(&self) -> u64 {
-        let ports = |ports: PortRange| ports.map_or(1, |(first, last)| u64::from(last - first) + 1);
+        let ports = |ports: Ports| ports.parts().len() as u64;
         (self.sources.len() as u64)
             .saturating_mul(self.destinations.len() as u64)
+            .saturating_mul(self.protocols().len() as u64)
             .saturating_mul(ports(self.source_ports))
             .saturating_mul(ports(self.destination_ports))
     }
@@ -81,15 +95,25 @@ impl SecurityRule {
         let unknown = |field: &str, number: i32| {
             fault(format_args!("{at}.rule.{field}"), format_args!("is {number}, which has no meaning"))
         };
-        let range = |field: &str, first: Option<u32>, last: Option<u32>| match (first, last) {
-            (Some(first), Some(last)) => match (u16::try_from(first), u16::try_from(last)) {
-                (Ok(first), Ok(last)) if first <= last => Ok(Some((first, last))),
+        let protocol = match WireProtocol::try_from(rule.protocol) {
+            Ok(WireProtocol::NsgRuleProtoAny) => None,
+            Ok(WireProtocol::NsgRuleProtoIcmp) => Some(Protocol::ICMP),
+            Ok(WireProtocol::NsgRuleProtoUdp) => Some(Protocol::UDP),
+            Ok(WireProtocol::NsgRuleProtoTcp) => Some(Protocol::TCP),
+            Ok(WireProtocol::NsgRuleProtoIcmp6) => Some(Protocol::ICMP6),
+            _ => return Err(unknown("protocol", rule.protocol)),
+        };
+        let range = |field: &str, first: Option<u32>, last: Option<u32>| {
+            let Some((first, last)) = first.zip(last) else { return Ok(Ports::ANY) };
+            match (u16::try_from(first), u16::try_from(last)) {
+                (Ok(first), Ok(last)) if first <= last => {
+                    Ok(if protocol.is_none_or(Protocol::has_ports) { Ports::new(first, last) } else { Ports::ANY })
+                }
                 _ => Err(fault(
                     format_args!("{at}.rule.{field}"),
                     format_args!("is {first}-{last}, not a range of ports"),
                 )),
-            },
-            _ => Ok(None),
+            }
         };
         // A packet of one family never matches a prefix of the other, so those are left out.
         let of_family = |field: &str, texts: &[String]| {
@@ -106,14 +130,7 @@ impl SecurityRule {
             ipv6: rule.ipv6,
             source_ports: range("src_port_start", rule.src_port_start, rule.src_port_end)?,
             destination_ports: range("dst_port_start", rule.dst_port_start, rule.dst_port_end)?,
-            protocol: match WireProtocol::try_from(rule.protocol) {
-                Ok(WireProtocol::NsgRuleProtoAny) => Protocol::Any,
-                Ok(WireProtocol::NsgRuleProtoIcmp) => Protocol::Icmp,
-                Ok(WireProtocol::NsgRuleProtoUdp) => Protocol::Udp,
-                Ok(WireProtocol::NsgRuleProtoTcp) => Protocol::Tcp,
-                Ok(WireProtocol::NsgRuleProtoIcmp6) => Protocol::Icmp6,
-                _ => return Err(unknown("protocol", rule.protocol)),
-            },
+            protocol,
             action: match WireAction::try_from(rule.action) {
                 Ok(WireAction::NsgRuleActionDeny) => Action::Deny,
                 Ok(WireAction::NsgRuleActionPermit) => Action::Permit,

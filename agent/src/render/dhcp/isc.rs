@@ -4,8 +4,8 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use serde::Serialize;
 
-use super::{Ipv6Network, networks::DhcpNetwork};
-use crate::render::{ConfigFile, DhcpFiles, DhcpServer, Environment, RenderError, Templates};
+use super::{Ipv6Network, networks::DhcpNetwork, options::SiteOptions};
+use crate::render::{ConfigFile, DhcpFiles, DhcpServer, Environment, NetworkConfig, RenderError, Templates};
 
 #[derive(Serialize)]
 struct IscContext<'a> {
@@ -14,6 +14,8 @@ struct IscContext<'a> {
     ipv6_networks: &'a [Ipv6Network],
     ipv6_nameservers: &'a [Ipv6Addr],
     ntp_servers: &'a [Ipv4Addr],
+    ipv6_ntp_servers: &'a [Ipv6Addr],
+    dhcpv6_preference: Option<u8>,
     provisioning_server: Option<Ipv4Addr>,
     kea_hooks: Option<&'a str>,
     kea_leases: Option<&'a str>,
@@ -24,18 +26,22 @@ struct IscContext<'a> {
 
 /// The configuration files; without networks, the server answers nobody.
 pub(super) fn render(
+    config: Option<&NetworkConfig>,
     networks: &[DhcpNetwork],
     ipv6_networks: &[Ipv6Network],
     environment: &Environment,
     templates: &Templates,
 ) -> Result<DhcpFiles, RenderError> {
     let settings = &environment.dhcp;
+    let options = SiteOptions::of(config, environment);
     let context = IscContext {
         networks,
         nameservers: &settings.nameservers,
         ipv6_networks,
         ipv6_nameservers: &settings.ipv6_nameservers,
-        ntp_servers: &settings.ntp_servers,
+        ntp_servers: &options.ntp_servers,
+        ipv6_ntp_servers: &options.ipv6_ntp_servers,
+        dhcpv6_preference: options.dhcpv6_preference,
         provisioning_server: settings.provisioning_server,
         kea_hooks: settings.kea_hooks.as_deref(),
         kea_leases: settings.kea_leases.as_deref(),

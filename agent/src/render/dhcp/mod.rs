@@ -4,6 +4,7 @@ mod ipv6;
 mod isc;
 mod networks;
 mod nico;
+mod options;
 
 use super::{Dhcp, DhcpServer, Environment, NetworkConfig, RenderError, Templates};
 pub(super) use ipv6::{Ipv6Network, ipv6_networks};
@@ -23,9 +24,11 @@ pub(super) fn render(
     let files = match environment.dhcp.server {
         DhcpServer::None => return Ok(Dhcp::Unmanaged),
         DhcpServer::Nico => nico::render(config, environment, templates)?,
-        DhcpServer::Kea | DhcpServer::Dhcpd if !config.serves_dhcp() => isc::render(&[], &[], environment, templates)?,
+        DhcpServer::Kea | DhcpServer::Dhcpd if !config.serves_dhcp() => {
+            isc::render(None, &[], &[], environment, templates)?
+        }
         DhcpServer::Kea | DhcpServer::Dhcpd => {
-            isc::render(&networks::networks(config, environment)?, &ipv6, environment, templates)?
+            isc::render(Some(config), &networks::networks(config, environment)?, &ipv6, environment, templates)?
         }
     };
     Ok(if config.serves_dhcp() { Dhcp::Serve(files) } else { Dhcp::Stop(files) })
@@ -36,6 +39,6 @@ pub(super) fn stopped(environment: &Environment, templates: &Templates) -> Resul
     match environment.dhcp.server {
         DhcpServer::None => Ok(Dhcp::Unmanaged),
         DhcpServer::Nico => Ok(Dhcp::Stop(nico::stopped())),
-        DhcpServer::Kea | DhcpServer::Dhcpd => Ok(Dhcp::Stop(isc::render(&[], &[], environment, templates)?)),
+        DhcpServer::Kea | DhcpServer::Dhcpd => Ok(Dhcp::Stop(isc::render(None, &[], &[], environment, templates)?)),
     }
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use serde::Serialize;
 
-use super::networks;
+use super::{networks, options::SiteOptions};
 use crate::render::{
     ConfigFile, DhcpFiles, Environment, NetworkConfig, RenderError, Templates,
     config::{Port, Prefix},
@@ -46,13 +46,14 @@ pub(super) fn render(
     let missing = |what: &str| RenderError::Dhcp(format!("{what} is missing: NICo's DHCP server needs it"));
     // A secondary DPU gets the same files as the primary one, but does not run the server.
     let ports = if config.serves_dhcp() { &config.ports[..] } else { config.admin.as_slice() };
+    let options = SiteOptions::of(Some(config), environment);
     let context = NicoContext {
         serve: config.serves_dhcp(),
         hosts: hosts(config, environment, ports)?,
         host_interface_id: config.host_interface_id.as_deref().ok_or_else(|| missing("host_interface_id"))?,
         loopback: config.underlay.loopback.to_string(),
         nameservers: &settings.nameservers,
-        ntp_servers: &settings.ntp_servers,
+        ntp_servers: &options.ntp_servers,
         provisioning_server: settings.provisioning_server.ok_or_else(|| missing("the provisioning server"))?,
         lease_secs: settings.lease.as_secs(),
         renew_secs: settings.renew.as_secs(),

@@ -1,33 +1,23 @@
-//! Access lists: prefixes and security rules become numbered rules.
-
-use std::collections::BTreeSet;
+//! Access lists as the templates get them: numbered rules.
 
 use serde::Serialize;
+use traffic::{Match, NEIGHBOR_DISCOVERY, Ports, Protocol};
 
 use super::numbers::Numbers;
-use crate::render::{
-    RenderError,
-    config::{Action, Direction, Prefix, Protocol, SecurityGroup, SecurityRule},
-};
+use crate::render::{RenderError, config::Action};
 
-/// First numbers of the denies of prefixes, and of the security rules.
-const DENIES_FROM: u32 = 1000;
-const SECURITY_FROM: u32 = 2000;
-/// The catch-all at the end of a list.
+/// The number of the rule that ends a list, if it has one that matches everything.
 const CATCH_ALL: u32 = 65535;
-const LAST: u32 = CATCH_ALL - 1;
-/// How many permits a port can have before they reach the next port's numbers.
-const PORT_BLOCK: usize = 10;
 
 /// One access list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Acl {
     pub(super) name: String,
-    pub(super) family: &'static str,
+    family: &'static str,
     pub(super) rules: Vec<AclRule>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct AclRule {
     number: u32,
     action: &'static str,
@@ -35,10 +25,48 @@ pub(super) struct AclRule {
     conntrack: &'static [&'static str],
     protocol: Option<&'static str>,
     source: Option<String>,
-    source_port: Option<u16>,
+    source_port: Option<AclPorts>,
     destination: Option<String>,
-    destination_port: Option<u16>,
+    destination_port: Option<AclPorts>,
+    icmpv6_type: Option<&'static str>,
 }
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+enum AclPorts {
+    One(u16),
+    Range(String),
+}
+
+impl AclPorts {
+    fn of(ports: Ports) -> Option<Self> {
+        let (first, last) = ports.range()?;
+        Some(if first == last { Self::One(first) } else { Self::Range(format!("{first}:{last}")) })
+    }
+}
+
+/// What a rule does with the packets that it matches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Effect {
+    Deny,
+    Permit,
+    /// Permits them, and tracks their connections.
+    Track,
+    /// Permits those that belong to a tracked connection.
+    PermitReplies,
+}
+
+impl From<Action> for Effect {
+    fn from(action: Action) -> Self {
+        match action {
+            Action::Deny => Self::Deny,
+            Action::Permit => Self::Permit,
+        }
+    }
+}
+
+/// A rule before it has a number.
+pub(super) type Rule = (Match, Effect);
 
 /// A protocol family, with the names that lists and NVUE give it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,262 +85,75 @@ impl IpFamily {
         }
     }
 
-    pub(super) fn has(self, prefix: &Prefix) -> bool {
-        prefix.is_v4() == (self == Self::V4)
+    pub(super) fn is_ipv6(self) -> bool {
+        self == Self::V6
+    }
+
+    /// All its packets.
+    pub(super) fn everything(self) -> Match {
+        Match::to(traffic::any_address(self.is_ipv6()))
     }
 }
 
-/// The permits of a port: the number they start at, and what they permit.
-pub(super) type PortPermits<'a> = (u32, Vec<&'a Prefix>);
-
-/// Permits the ports' own prefixes, then denies others; none if nothing is denied.
-///
-/// `denies_after` shifts the numbers of the denies, for lists that share their numbers with another.
-pub(super) fn to_prefixes(
-    name: String,
-    family: IpFamily,
-    permits: &[PortPermits<'_>],
-    denies: &[Prefix],
-    denies_after: usize,
-) -> Result<Option<Acl>, RenderError> {
-    let denies: Vec<_> = denies.iter().filter(|prefix| family.has(prefix)).collect();
-    if denies.is_empty() {
-        return Ok(None);
-    }
-    let mut numbers = Numbers::new(&name, 1, LAST);
-    let mut rules = Vec::new();
-    for (from, prefix) in in_blocks(family, permits) {
-        rules.push(AclRule {
-            number: numbers.from(from).take()?,
-            action: "permit",
-            destination: Some(prefix.to_string()),
-            ..Default::default()
+impl AclRule {
+    fn new(number: u32, packets: Match, effect: Effect) -> Self {
+        let prefix = |prefix: ipnet::IpNet| (prefix.prefix_len() > 0).then(|| prefix.to_string());
+        let discovery = NEIGHBOR_DISCOVERY.iter().find(|(kind, _)| {
+            packets.protocol == Some(Protocol::ICMP6) && packets.destination_ports == Ports::new(*kind, *kind)
         });
-    }
-    numbers.from(DENIES_FROM.saturating_add(u32::try_from(denies_after).unwrap_or(u32::MAX)));
-    for prefix in denies {
-        rules.push(AclRule {
-            number: numbers.take()?,
-            action: "deny",
-            destination: Some(prefix.to_string()),
-            ..Default::default()
-        });
-    }
-    Ok(Some(Acl { name, family: family.name(), rules }))
-}
-
-/// Each permit with its preferred number. If a port has more prefixes than its block has numbers, there are no blocks,
-/// and each prefix is permitted once for all ports: real VPCs have hundreds, the same on each port.
-fn in_blocks<'a>(family: IpFamily, permits: &'a [PortPermits<'a>]) -> Vec<(u32, &'a Prefix)> {
-    let of_family = |(from, prefixes): &'a PortPermits<'a>| {
-        let from = *from;
-        prefixes.iter().copied().filter(move |prefix| family.has(prefix)).map(move |prefix| (from, prefix))
-    };
-    if permits.iter().all(|port| of_family(port).count() <= PORT_BLOCK) {
-        return permits.iter().flat_map(of_family).collect();
-    }
-    let mut seen = BTreeSet::new();
-    let first = permits.first().map_or(1, |(from, _)| *from);
-    permits
-        .iter()
-        .flat_map(of_family)
-        .filter(|(_, prefix)| seen.insert(prefix.net()))
-        .map(|(_, p)| (first, p))
-        .collect()
-}
-
-/// Whether a list matches peers as source or as destination.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Peer {
-    Destination,
-    Source,
-}
-
-/// Permits traffic to or from the distinct prefixes of peers; none if there are none of the family.
-pub(super) fn peers<'a>(
-    name: String,
-    family: IpFamily,
-    peer: Peer,
-    prefixes: impl IntoIterator<Item = &'a Prefix>,
-) -> Result<Option<Acl>, RenderError> {
-    let mut seen = BTreeSet::new();
-    let mut numbers = Numbers::new(&name, 1, LAST);
-    let mut rules = Vec::new();
-    for prefix in prefixes.into_iter().filter(|prefix| family.has(prefix)) {
-        if seen.insert(prefix.net()) {
-            let (source, destination) = match peer {
-                Peer::Source => (Some(prefix.to_string()), None),
-                Peer::Destination => (None, Some(prefix.to_string())),
-            };
-            let number = numbers.take()?;
-            rules.push(AclRule { number, action: "permit", source, destination, ..Default::default() });
+        Self {
+            number,
+            action: if effect == Effect::Deny { "deny" } else { "permit" },
+            in_software: false,
+            conntrack: match effect {
+                Effect::Deny | Effect::Permit => &[],
+                Effect::Track => &["new", "established"],
+                Effect::PermitReplies => &["established"],
+            },
+            protocol: packets.protocol.and_then(Protocol::name),
+            source: prefix(packets.source),
+            source_port: AclPorts::of(packets.source_ports),
+            destination: prefix(packets.destination),
+            destination_port: AclPorts::of(packets.destination_ports).filter(|_| discovery.is_none()),
+            icmpv6_type: discovery.map(|(_, name)| *name),
         }
     }
-    Ok((!rules.is_empty()).then_some(Acl { name, family: family.name(), rules }))
 }
 
-/// Blocks a host's DHCP requests on the overlay, as the DPU answers them itself.
-pub(super) fn no_dhcp_flood(name: &str) -> Acl {
-    let rule = AclRule {
-        number: 10,
-        action: "deny",
-        in_software: true,
-        protocol: Some("udp"),
-        source_port: Some(68),
-        destination: Some("255.255.255.255".into()),
-        destination_port: Some(67),
-        ..Default::default()
-    };
-    Acl { name: name.into(), family: IpFamily::V4.name(), rules: vec![rule] }
-}
-
-/// The same for DHCPv6, even if this DPU does not serve it: another one would answer with its own host's address.
-pub(super) fn no_dhcpv6_flood() -> Acl {
-    let rule = AclRule {
-        number: 10,
-        action: "deny",
-        in_software: true,
-        protocol: Some("udp"),
-        destination: Some("ff02::1:2".into()),
-        destination_port: Some(547),
-        ..Default::default()
-    };
-    Acl { name: "dhcpv6_flood_prevention".into(), family: IpFamily::V6.name(), rules: vec![rule] }
-}
-
-/// Denies everything, in both directions and families, for a quarantined host.
-pub(super) fn quarantine(name: impl Fn(Direction, IpFamily) -> String) -> Result<Vec<(Direction, Acl)>, RenderError> {
-    each_side(|direction, family| {
-        let any = match family {
-            IpFamily::V4 => "0.0.0.0/0",
-            IpFamily::V6 => "::/0",
-        };
-        let rule = AclRule {
-            number: SECURITY_FROM,
-            action: "deny",
-            source: Some(any.into()),
-            destination: Some(any.into()),
-            ..Default::default()
-        };
-        Ok(Some(Acl { name: name(direction, family), family: family.name(), rules: vec![rule] }))
-    })
-}
-
-/// The site's own rules, which come before those of tenants; other traffic continues to the tenants' rules.
-pub(super) fn overrides(
-    rules: &[SecurityRule],
-    name: impl Fn(Direction, IpFamily) -> String,
-) -> Result<Vec<(Direction, Acl)>, RenderError> {
-    each_side(|direction, family| {
-        let name = name(direction, family);
-        let rules = expand(&name, rules.iter().map(|rule| (rule, false)), direction, family, LAST)?;
-        Ok((!rules.is_empty()).then_some(Acl { name, family: family.name(), rules }))
-    })
-}
-
-/// The rules of security groups, with everything else denied. `stateful` is the site's switch.
-pub(super) fn security(
-    groups: &[&SecurityGroup],
-    stateful: bool,
-    name: impl Fn(Direction, IpFamily) -> String,
-) -> Result<Vec<(Direction, Acl)>, RenderError> {
-    let answers = stateful && groups.iter().any(|group| group.stateful_egress);
-    each_side(|direction, family| {
-        let name = name(direction, family);
-        let all = groups
-            .iter()
-            .flat_map(|group| group.rules.iter().map(move |rule| (rule, stateful && group.stateful_egress)));
-        let mut rules = expand(&name, all, direction, family, LAST - 3)?;
-        if answers && (direction, family) == (Direction::Ingress, IpFamily::V4) {
-            for (number, protocol) in [(LAST - 2, "tcp"), (LAST - 1, "udp"), (LAST, "icmp")] {
-                rules.push(AclRule {
-                    number,
-                    action: "permit",
-                    protocol: Some(protocol),
-                    conntrack: &["established"],
-                    ..Default::default()
-                });
+impl Acl {
+    /// A list of the rules that are of a family, numbered from `first`; none if there is no such rule.
+    pub(super) fn new(name: String, family: IpFamily, first: u32, rules: &[Rule]) -> Result<Option<Self>, RenderError> {
+        let mut numbers = Numbers::new(&name, first, CATCH_ALL);
+        let mut numbered = Vec::new();
+        let mut rules = rules.iter().filter(|(packets, _)| packets.is_ipv6() == family.is_ipv6()).peekable();
+        while let Some((packets, effect)) = rules.next() {
+            if rules.peek().is_none() && (*packets, *effect) == (family.everything(), Effect::Deny) {
+                numbers.from(CATCH_ALL);
             }
-        }
-        rules.push(AclRule { number: CATCH_ALL, action: "deny", ..Default::default() });
-        Ok(Some(Acl { name, family: family.name(), rules }))
-    })
-}
-
-/// One list per direction and family, where there is one.
-fn each_side(
-    mut list: impl FnMut(Direction, IpFamily) -> Result<Option<Acl>, RenderError>,
-) -> Result<Vec<(Direction, Acl)>, RenderError> {
-    let mut lists = Vec::new();
-    for direction in [Direction::Egress, Direction::Ingress] {
-        for family in IpFamily::BOTH {
-            lists.extend(list(direction, family)?.map(|acl| (direction, acl)));
-        }
-    }
-    Ok(lists)
-}
-
-/// Each rule becomes one rule per pair of prefixes and pair of ports, by priority.
-fn expand<'a>(
-    list: &str,
-    rules: impl IntoIterator<Item = (&'a SecurityRule, bool)>,
-    direction: Direction,
-    family: IpFamily,
-    last: u32,
-) -> Result<Vec<AclRule>, RenderError> {
-    let applies = |rule: &SecurityRule| rule.direction == direction && rule.ipv6 == (family == IpFamily::V6);
-    let mut rules: Vec<_> = rules.into_iter().filter(|(rule, _)| applies(rule)).collect();
-    rules.sort_by_key(|(rule, _)| rule.priority);
-    let mut numbers = Numbers::new(list, SECURITY_FROM, last);
-    let mut expanded = Vec::new();
-    for (rule, stateful) in rules {
-        for source in &rule.sources {
-            for destination in &rule.destinations {
-                for source_port in ports(rule.source_ports) {
-                    for destination_port in ports(rule.destination_ports) {
-                        expanded.push(AclRule {
-                            number: numbers.take()?,
-                            action: match rule.action {
-                                Action::Deny => "deny",
-                                Action::Permit => "permit",
-                            },
-                            in_software: false,
-                            conntrack: conntrack(rule, stateful),
-                            protocol: protocol(rule.protocol),
-                            source: Some(source.to_string()),
-                            source_port,
-                            destination: Some(destination.to_string()),
-                            destination_port,
-                        });
-                    }
+            for source_ports in packets.source_ports.parts() {
+                for destination_ports in packets.destination_ports.parts() {
+                    let packets = Match { source_ports, destination_ports, ..*packets };
+                    numbered.push(AclRule::new(numbers.take()?, packets, *effect));
                 }
             }
         }
+        Ok((!numbered.is_empty()).then_some(Self { name, family: family.name(), rules: numbered }))
     }
-    Ok(expanded)
-}
 
-/// The ports of a range, or a single rule without ports.
-fn ports(range: Option<(u16, u16)>) -> impl Iterator<Item = Option<u16>> {
-    let one = range.is_none().then_some(None);
-    let (first, last) = range.unwrap_or((1, 0));
-    one.into_iter().chain((first..=last).map(Some))
-}
-
-/// Connections that a host opens are tracked, so that the replies are permitted.
-fn conntrack(rule: &SecurityRule, stateful: bool) -> &'static [&'static str] {
-    let tracked = matches!(rule.protocol, Protocol::Tcp | Protocol::Udp)
-        && rule.destination_ports.is_some()
-        && rule.source_ports.is_none();
-    if stateful && tracked && rule.direction == Direction::Egress && !rule.ipv6 { &["new", "established"] } else { &[] }
-}
-
-fn protocol(protocol: Protocol) -> Option<&'static str> {
-    match protocol {
-        Protocol::Any => None,
-        Protocol::Icmp => Some("icmp"),
-        Protocol::Udp => Some("udp"),
-        Protocol::Tcp => Some("tcp"),
-        Protocol::Icmp6 => Some("icmpv6"),
+    /// Blocks a host's DHCP requests on the overlay: the server of another DPU would answer with its own host's address.
+    pub(super) fn no_dhcp_flood(name: &str, family: IpFamily) -> Self {
+        let (destination, source_port, destination_port) = match family {
+            IpFamily::V4 => ("255.255.255.255", Some(68), 67),
+            IpFamily::V6 => ("ff02::1:2", None, 547),
+        };
+        let rule = AclRule {
+            in_software: true,
+            protocol: Protocol::UDP.name(),
+            source_port: source_port.map(AclPorts::One),
+            destination: Some(destination.into()),
+            destination_port: Some(AclPorts::One(destination_port)),
+            ..AclRule::new(10, family.everything(), Effect::Deny)
+        };
+        Self { name: name.into(), family: family.name(), rules: vec![rule] }
     }
 }

@@ -3,18 +3,10 @@
 use serde::Serialize;
 
 use super::{
-    Base, METADATA_ADDRESS, Metadata, PrefixRule,
-    acl::{self, Acl, IpFamily, Peer, PortPermits},
-    base, gateways,
-    numbers::Numbers,
-    port_index, port_name, prefix_rules,
-    security::{self, Attached},
-    svi_name, text,
+    Base, METADATA_ADDRESS, Metadata, PrefixRule, acl::Acl, base, gateways, lists::Lists, numbers::Numbers, port_index,
+    port_name, prefix_rules, prove, svi_name, text,
 };
-use crate::render::{
-    Environment, NetworkConfig, RenderError, Templates,
-    config::{Direction, Network},
-};
+use crate::render::{Environment, NetworkConfig, RenderError, Templates, config::Network};
 
 #[derive(Serialize)]
 struct Etv<'a> {
@@ -55,20 +47,16 @@ pub(super) fn render(
     let tenant = config.network == Network::Tenant;
     let metadata = environment.metadata_interface();
     let metadata = metadata.map(|interface| Metadata { interface, address: METADATA_ADDRESS, vrf: None });
-    let lists = lists(config)?;
+    let Lists { acls, attached, .. } = Lists::of(config)?;
     let mut kept = Numbers::new("FORGE_TO_UNDERLAY", 1, 65534);
     let mut kept_interfaces = Vec::new();
     let mut ports = Vec::new();
-    for (position, port) in config.ports.iter().enumerate() {
+    for ((position, port), attached) in config.ports.iter().enumerate().zip(attached) {
         // A parsed ETV port always has a VLAN.
         let vlan = port.vlan.unwrap_or_default();
         let svi = svi_name(vlan);
         let number = kept.from(port_index(position)).take()?;
         kept_interfaces.push(KeptInterface { number, interface: svi.clone() });
-        let mut attached = Attached::default();
-        for (direction, acl) in &lists {
-            attached.add(*direction, acl);
-        }
         ports.push(EtvPort {
             name: port_name(port, environment),
             vlan,
@@ -90,50 +78,7 @@ pub(super) fn render(
         anycast: prefix_rules("dpu_from_instance", &config.anycast_site_prefixes, true, 1000, false)?,
         kept_interfaces,
         after_kept_interfaces: kept.from(1000).take()?,
-        acls: lists.into_iter().map(|(_, acl)| acl).collect(),
+        acls,
     };
-    text(templates, "nvue/etv.nv.j2", context)
-}
-
-/// All lists; each is attached to every port.
-fn lists(config: &NetworkConfig) -> Result<Vec<(Direction, Acl)>, RenderError> {
-    if config.network.is_admin() {
-        // The admin network belongs to the site and needs no lists, except for a quarantined host.
-        return if config.quarantined { security::overrides(config) } else { Ok(Vec::new()) };
-    }
-    let mut lists = Vec::new();
-    let mut from_host = |acl: Option<Acl>| lists.extend(acl.map(|acl| (Direction::Egress, acl)));
-    // Security groups define what is permitted, and a quarantine permits nothing. This list is evaluated before theirs,
-    // so it must not permit the VPC's own prefixes then.
-    let own_networks: Vec<PortPermits<'_>> = if config.security_groups.is_empty() && !config.quarantined {
-        let ports = config.ports.iter().enumerate();
-        ports.map(|(position, port)| (port_index(position), port.vpc_prefixes.iter().collect())).collect()
-    } else {
-        Vec::new()
-    };
-    from_host(acl::to_prefixes(
-        "p0000_deny_prefixes_ipv4".into(),
-        IpFamily::V4,
-        &own_networks,
-        &config.deny_prefixes,
-        config.site_fabric_prefixes.len(),
-    )?);
-    from_host(Some(acl::no_dhcp_flood("drop_dhcp_flood_over_overlay")));
-    from_host(config.ports.iter().any(|port| port.ipv6.is_some()).then(acl::no_dhcpv6_flood));
-    if config.isolation && config.security_groups.is_empty() {
-        from_host(acl::to_prefixes(
-            "p0010_vpc_isolation_ipv4".into(),
-            IpFamily::V4,
-            &own_networks,
-            &config.site_fabric_prefixes,
-            0,
-        )?);
-    }
-    let peers = || config.ports.iter().flat_map(|port| &port.peer_prefixes);
-    from_host(acl::peers("p0009_vpc_peer_egress_from_host".into(), IpFamily::V4, Peer::Destination, peers())?);
-    let to_host = acl::peers("p0009_vpc_peer_ingress_to_host".into(), IpFamily::V4, Peer::Source, peers())?;
-    lists.extend(to_host.map(|acl| (Direction::Ingress, acl)));
-    lists.extend(security::overrides(config)?);
-    lists.extend(security::merged(config)?);
-    Ok(lists)
+    text(templates, "nvue/etv.nv.j2", context, &|root| prove(root, config, environment))
 }

@@ -6,14 +6,16 @@ use serde::Serialize;
 
 use super::{
     Base, METADATA_ADDRESS, Metadata, PrefixRule,
-    acl::{self, Acl, IpFamily, Peer, PortPermits},
-    base, gateways, ipv4_gateway, port_index, port_name, prefix_rules,
-    security::{self, Attached},
-    svi_name, text,
+    acl::Acl,
+    base, gateways, ipv4_gateway,
+    lists::{Attached, Lists},
+    port_index, port_name, prefix_rules, prove, svi_name, text,
 };
 use crate::render::{
     Environment, NetworkConfig, RenderError, Templates,
-    config::{Direction, Function, Network, Port, Prefix, RouteTarget, RoutingProfile},
+    config::{Function, Network, Port, Prefix, RouteTarget, RoutingProfile},
+    names::vrf_name,
+    proof::AllowedVrf,
 };
 
 #[derive(Serialize)]
@@ -52,6 +54,7 @@ struct Vrf {
     vni: u32,
     loopback: Option<String>,
     routes: Vec<Route>,
+    blackholes: Vec<Blackhole>,
     leaks: Vec<PrefixRule>,
     leaks_ipv6: Vec<PrefixRule>,
     peers: Vec<HostPeer>,
@@ -63,6 +66,12 @@ struct Vrf {
 struct Route {
     prefix: String,
     interface: String,
+}
+
+#[derive(Serialize)]
+struct Blackhole {
+    prefix: String,
+    family: &'static str,
 }
 
 #[derive(Serialize)]
@@ -91,41 +100,23 @@ pub(super) fn render(
         address: METADATA_ADDRESS,
         vrf: Some(vrf_name(port)),
     });
-    let mut acls = shared_lists(config)?;
-    let mut ports = Vec::new();
-    for (position, port) in config.ports.iter().enumerate() {
-        let mut attached = Attached::default();
-        for list in acls.iter().filter(|list| list.on(port)) {
-            attached.add(list.direction, &list.acl);
-        }
-        ports.push(port_view(config, environment, position, port, attached)?);
-    }
-    for vpc in &vpcs {
-        for list in vpc_lists(config, vpc)? {
-            for (position, _) in &vpc.ports {
-                if let Some(port) = ports.get_mut(*position) {
-                    match list.direction {
-                        Direction::Egress => port.inbound.push(list.acl.name.clone()),
-                        Direction::Ingress => port.outbound.push(list.acl.name.clone()),
-                    }
-                }
-            }
-            acls.push(list);
-        }
-    }
+    let Lists { acls, attached, .. } = Lists::of(config)?;
+    let ports = config.ports.iter().enumerate().zip(attached);
+    let ports = ports.map(|((position, port), attached)| port_view(config, environment, position, port, attached));
     let leaked = config.ports.iter().filter(|port| config.profile_of(port).is_some_and(|known| known.leak_host_routes));
     let context = Fnn {
         base: base(config, environment, metadata)?,
-        ports,
+        ports: ports.collect::<Result<_, _>>()?,
         vrfs: vpcs.iter().map(|vpc| vrf(config, vpc)).collect::<Result<_, _>>()?,
         leaked_gateways: leaked.filter_map(ipv4_gateway).collect(),
-        acls: acls.into_iter().map(|list| list.acl).collect(),
+        acls,
     };
-    text(templates, "nvue/fnn.nv.j2", context)
+    text(templates, "nvue/fnn.nv.j2", context, &|root| prove(root, config, environment))
 }
 
-fn vrf_name(port: &Port) -> String {
-    format!("vpc_{}", port.vpc_vni.unwrap_or_default())
+/// What the site has given the VRF of each VPC.
+pub(super) fn allowed_vrfs(config: &NetworkConfig) -> Vec<AllowedVrf> {
+    vpcs(config).iter().map(|vpc| allowed_vrf(config, vpc)).collect()
 }
 
 fn policy_name(position: usize, port: &Port) -> String {
@@ -188,24 +179,13 @@ fn gateway_mac(vni: u32) -> String {
     pairs.collect::<Vec<_>>().join(":")
 }
 
-/// The prefixes that a host may announce on a port: those that its VPC allows, or the port's own subset. IPv4 falls
-/// back to the site's anycast prefixes if the VPC has none.
+/// The prefixes that a host may announce on a port, numbered.
 fn accepted(config: &NetworkConfig, port: &Port, policy: &str, v4: bool) -> Result<Vec<PrefixRule>, RenderError> {
-    let allowed = config.profile_of(port).map_or(&[][..], |profile| &profile.anycast);
-    if v4 && !allowed.iter().any(Prefix::is_v4) {
-        return prefix_rules(policy, &config.anycast_site_prefixes, true, 1000, false);
-    }
-    match &port.own_anycast {
-        Some(own) => {
-            let within = own.iter().filter(|prefix| allowed.iter().any(|allowed| allowed.contains(prefix)));
-            prefix_rules(policy, within, v4, 1, false)
-        }
-        None => prefix_rules(policy, allowed, v4, 1, false),
-    }
+    let first = if v4 && config.announces_site_prefixes(port) { 1000 } else { 1 };
+    prefix_rules(policy, config.announced(port, v4), v4, first, false)
 }
 
-fn vrf(config: &NetworkConfig, vpc: &Vpc<'_>) -> Result<Vrf, RenderError> {
-    let admin = config.network != Network::Tenant;
+fn allowed_vrf(config: &NetworkConfig, vpc: &Vpc<'_>) -> AllowedVrf {
     let own = RouteTarget { asn: config.routing.datacenter_asn, number: vpc.vni };
     let peers = vpc.ports.iter().flat_map(|(_, port)| &port.peer_vnis);
     let peers = peers.map(|vni| RouteTarget { asn: config.routing.datacenter_asn, number: *vni });
@@ -215,15 +195,32 @@ fn vrf(config: &NetworkConfig, vpc: &Vpc<'_>) -> Result<Vrf, RenderError> {
         .chain(peers)
         .chain(vpc.profile.imports.clone())
         .chain(config.routing.additional_imports.iter().copied());
+    AllowedVrf {
+        name: vpc.name.clone(),
+        vni: config.routing.site_global_vpc_vni.unwrap_or(vpc.vni),
+        exports: exports.map(|target| target.to_string()).collect(),
+        imports: imports.map(|target| target.to_string()).collect(),
+    }
+}
+
+fn vrf(config: &NetworkConfig, vpc: &Vpc<'_>) -> Result<Vrf, RenderError> {
+    let admin = config.network != Network::Tenant;
+    let AllowedVrf { name, vni, imports, exports } = allowed_vrf(config, vpc);
     let routes = vpc.ports.iter().filter(|_| admin).filter_map(|(_, port)| {
         let (route, vlan) = (port.route.as_ref()?, port.vlan?);
         Some(Route { prefix: route.cidr(None), interface: svi_name(vlan) })
     });
+    let ports: Vec<&Port> = vpc.ports.iter().map(|(_, port)| *port).collect();
+    let blackhole = |prefix: ipnet::IpNet| {
+        let family = if prefix.addr().is_ipv4() { "ipv4-unicast" } else { "ipv6-unicast" };
+        Blackhole { prefix: prefix.to_string(), family }
+    };
     Ok(Vrf {
-        name: vpc.name.clone(),
-        vni: config.routing.site_global_vpc_vni.unwrap_or(vpc.vni),
+        name,
+        vni,
         loopback: vpc.ports.iter().find_map(|(_, port)| port.vrf_loopback).map(|loopback| loopback.to_string()),
         routes: routes.collect(),
+        blackholes: config.blackholes(&ports).into_iter().map(blackhole).collect(),
         leaks: leaks(vpc, true)?,
         leaks_ipv6: leaks(vpc, false)?,
         peers: vpc
@@ -234,8 +231,8 @@ fn vrf(config: &NetworkConfig, vpc: &Vpc<'_>) -> Result<Vrf, RenderError> {
                 port.addresses().map(move |address| HostPeer { address: address.to_string(), policy: policy.clone() })
             })
             .collect(),
-        exports: exports.map(|target| target.to_string()).collect(),
-        imports: imports.map(|target| target.to_string()).collect(),
+        exports,
+        imports,
     })
 }
 
@@ -247,78 +244,6 @@ fn leaks(vpc: &Vpc<'_>, v4: bool) -> Result<Vec<PrefixRule>, RenderError> {
         rules.push(PrefixRule { number: 65534, prefix: prefix.into(), exact: true });
     }
     Ok(rules)
-}
-
-/// A list and the ports that it is attached to.
-struct List {
-    direction: Direction,
-    acl: Acl,
-    on: On,
-}
-
-enum On {
-    Every,
-    Layer2,
-    /// Ports of this security group.
-    Group(usize),
-    /// Ports of one VPC, which the caller attaches.
-    Vpc,
-}
-
-impl List {
-    fn on(&self, port: &Port) -> bool {
-        match self.on {
-            On::Every => true,
-            On::Layer2 => port.layer2,
-            On::Group(number) => port.security_group == Some(number),
-            On::Vpc => false,
-        }
-    }
-}
-
-/// The lists that do not belong to a VPC.
-fn shared_lists(config: &NetworkConfig) -> Result<Vec<List>, RenderError> {
-    let flood = acl::no_dhcp_flood("dhcp_flood_prevention");
-    let mut lists = vec![List { direction: Direction::Egress, acl: flood, on: On::Layer2 }];
-    if config.ports.iter().any(|port| port.layer2 && port.ipv6.is_some()) {
-        lists.push(List { direction: Direction::Egress, acl: acl::no_dhcpv6_flood(), on: On::Layer2 });
-    }
-    for family in IpFamily::BOTH {
-        let name = format!("p0000_deny_prefixes_{}", family.name());
-        let offset = config.site_fabric_prefixes.len();
-        let denies = acl::to_prefixes(name, family, &[], &config.deny_prefixes, offset)?;
-        lists.extend(denies.map(|acl| List { direction: Direction::Egress, acl, on: On::Every }));
-    }
-    let overrides = security::overrides(config)?;
-    lists.extend(overrides.into_iter().map(|(direction, acl)| List { direction, acl, on: On::Every }));
-    for (number, group) in config.security_groups.iter().enumerate() {
-        let group = security::group(config, number, group)?;
-        lists.extend(group.into_iter().map(|(direction, acl)| List { direction, acl, on: On::Group(number) }));
-    }
-    Ok(lists)
-}
-
-/// The lists of one VPC.
-fn vpc_lists(config: &NetworkConfig, vpc: &Vpc<'_>) -> Result<Vec<List>, RenderError> {
-    let permits: Vec<PortPermits<'_>> =
-        vpc.ports.iter().map(|(position, port)| (port_index(*position), port.vpc_prefixes.iter().collect())).collect();
-    let mut lists = Vec::new();
-    let mut add = |direction, acl: Option<Acl>| lists.extend(acl.map(|acl| List { direction, acl, on: On::Vpc }));
-    for family in IpFamily::BOTH {
-        let suffix = match family {
-            IpFamily::V4 => "",
-            IpFamily::V6 => "_ipv6",
-        };
-        let name = |what: &str| format!("p0009_{}_peer_{what}{suffix}", vpc.name);
-        let peers = || vpc.ports.iter().flat_map(|(_, port)| &port.peer_prefixes);
-        add(Direction::Egress, acl::peers(name("egress_from_host"), family, Peer::Destination, peers())?);
-        add(Direction::Ingress, acl::peers(name("ingress_to_host"), family, Peer::Source, peers())?);
-        if config.isolation {
-            let name = format!("p0010_{}_isolation_{}", vpc.name, family.name());
-            add(Direction::Egress, acl::to_prefixes(name, family, &permits, &config.site_fabric_prefixes, 0)?);
-        }
-    }
-    Ok(lists)
 }
 
 #[cfg(test)]

@@ -3,12 +3,13 @@
 use serde::Serialize;
 
 use super::text;
-use crate::render::{Environment, RenderError, Templates, Underlay};
+use crate::render::{Environment, RenderError, Templates, Underlay, proof};
 
 #[derive(Serialize)]
 struct Isolated<'a> {
     uplinks: Vec<String>,
     ports: Vec<String>,
+    nvue_rest: bool,
     underlay: Option<UnderlayView<'a>>,
 }
 
@@ -30,6 +31,7 @@ pub(crate) fn isolated(
         uplinks: environment.uplinks(),
         // Virtual functions are left out: without bridge, VRF and address none of them reaches anything.
         ports: vec![environment.physical_port()],
+        nvue_rest: environment.nvue_rest,
         underlay: underlay.map(|known| UnderlayView {
             asn: known.asn,
             loopback: known.loopback.to_string(),
@@ -37,5 +39,5 @@ pub(crate) fn isolated(
             default_route_only: known.default_route_only,
         }),
     };
-    text(templates, "nvue/isolated.nv.j2", context)
+    text(templates, "nvue/isolated.nv.j2", context, &proof::isolated)
 }

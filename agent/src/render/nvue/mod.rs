@@ -4,6 +4,7 @@ mod acl;
 mod etv;
 mod fnn;
 mod isolated;
+mod lists;
 mod numbers;
 mod security;
 
@@ -17,15 +18,15 @@ use super::{
     dhcp::{Ipv6Network, ipv6_networks},
     marks::TemplateLine,
     names::{port_name, svi_name},
-    statements,
+    proof, statements,
 };
-use crate::lint::{self, Fault, Node};
+use crate::lint::{self, Fault, LintError, Node};
 
 pub(super) use isolated::isolated;
 
 /// The address of the metadata service's gateway, on HBN's side of the link to it.
 const METADATA_ADDRESS: &str = "169.254.169.253/30";
-/// Each port has ten rule numbers, so that a rule's number shows its port.
+/// Each port has ten numbers in route maps, so that a rule's number shows its port.
 const PORT_STEP: usize = 10;
 
 /// NVUE's file for a configuration.
@@ -40,9 +41,40 @@ pub(super) fn render(
     }
 }
 
+fn prove(root: &Node, config: &NetworkConfig, environment: &Environment) -> Result<(), String> {
+    let vrfs = if config.virtualization == Virtualization::Fnn { fnn::allowed_vrfs(config) } else { Vec::new() };
+    proof::configured(root, config, environment, &vrfs)
+}
+
+/// The settings of a file for `nv config replace`.
+pub struct NvueFile(Node);
+
+impl NvueFile {
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// What the lint finds in it.
+    pub fn read(text: &str) -> Result<Self, LintError> {
+        lint::read(text).map(Self)
+    }
+
+    /// Proves that the file keeps the walls of a configuration, as the rendering does with every file.
+    ///
+    /// # Errors
+    /// What would pass.
+    pub fn prove_walls(&self, config: &NetworkConfig, environment: &Environment) -> Result<(), String> {
+        prove(&self.0, config, environment)
+    }
+}
+
 /// Renders a template to statements, and those to NVUE's YAML, which must parse back to the same settings and pass the
-/// lint.
-fn text(templates: &Templates, template: &str, context: impl Serialize) -> Result<String, RenderError> {
+/// lint and the proof of the walls.
+fn text(
+    templates: &Templates,
+    template: &str,
+    context: impl Serialize,
+    prove: &dyn Fn(&Node) -> Result<(), String>,
+) -> Result<String, RenderError> {
     let statements = templates.render(template, context)?;
     let root = statements::read(&statements).map_err(|error| {
         let fault = error.to_string();
@@ -52,7 +84,10 @@ fn text(templates: &Templates, template: &str, context: impl Serialize) -> Resul
     // The tree of a large configuration takes much of the agent's memory, so there is only one at a time.
     drop(root);
     match lint::read(&text) {
-        Ok(read) if fingerprint(&read) == meant => Ok(text),
+        Ok(read) if fingerprint(&read) == meant => {
+            prove(&read).map_err(|hole| located(template, None, format!("breaks the site's walls: {hole}")))?;
+            Ok(text)
+        }
         Ok(_) => Err(RenderError::ReadsOtherwise { template: template.into() }),
         Err(error) => {
             let shown = error.faults.iter().take(lint::SHOWN);
@@ -95,6 +130,8 @@ struct Base<'a> {
     intercept: InterceptView,
     route_servers: Vec<String>,
     evpn_on_uplinks: bool,
+    nvue_rest: bool,
+    quarantined: bool,
     stateful_acls: bool,
     password: Option<&'a str>,
     tenant_asn: String,
@@ -160,6 +197,8 @@ fn base<'a>(
         },
         route_servers: route_servers.iter().map(ToString::to_string).collect(),
         evpn_on_uplinks: route_servers.is_empty(),
+        nvue_rest: environment.nvue_rest,
+        quarantined: config.quarantined,
         stateful_acls: config.stateful_acls && config.security_groups.iter().any(|group| group.stateful_egress),
         password: password.as_ref().map(|password| password.reveal()),
         ipv6_networks: ipv6_networks(config, environment)?,

@@ -1,65 +1,72 @@
-//! The access lists of a configuration that do not belong to its VPCs: overrides and security groups.
+//! The rules that narrow what the walls leave open: the site's overrides, and security groups.
 
-use super::acl::{self, Acl, IpFamily};
+use traffic::{Match, NEIGHBOR_DISCOVERY, Ports, Protocol};
+
+use super::acl::{Effect, IpFamily, Rule};
 use crate::render::{
-    NetworkConfig, RenderError,
-    config::{Direction, SecurityGroup},
+    NetworkConfig,
+    config::{Direction, Port, SecurityGroup, SecurityRule},
 };
 
-/// Access lists with the direction in which they are attached to a port.
-pub(super) type Sided = Vec<(Direction, Acl)>;
-
-/// The site's overrides; a quarantine replaces them.
-pub(super) fn overrides(config: &NetworkConfig) -> Result<Sided, RenderError> {
-    let name = |direction, family: IpFamily| {
-        let side = match direction {
-            Direction::Egress => "egress",
-            Direction::Ingress => "ingress",
-        };
-        format!("p0004_security_policy_override_{}_host_{side}", family.name())
-    };
-    if config.quarantined { acl::quarantine(name) } else { acl::overrides(&config.overrides, name) }
+/// The site's overrides; a quarantine replaces them. What they do not match continues to the port's group.
+pub(super) fn overrides(config: &NetworkConfig, direction: Direction) -> Vec<Rule> {
+    if config.quarantined { deny_all().collect() } else { by_priority(&config.overrides, direction) }
 }
 
-/// The tenant's groups merged into one, for a host whose networks share one VRF.
-pub(super) fn merged(config: &NetworkConfig) -> Result<Sided, RenderError> {
-    let groups: Vec<&SecurityGroup> = config.security_groups.iter().collect();
-    if groups.is_empty() {
-        return Ok(Vec::new());
-    }
-    acl::security(&groups, config.stateful_acls, |direction, family| {
-        let side = match direction {
-            Direction::Egress => "in",
-            Direction::Ingress => "out",
-        };
-        format!("p0005_security_group_{}_{side}", family.name())
-    })
-}
-
-/// The lists of one of the tenant's groups.
-pub(super) fn group(config: &NetworkConfig, number: usize, group: &SecurityGroup) -> Result<Sided, RenderError> {
-    acl::security(&[group], config.stateful_acls, |direction, family| {
-        let side = match direction {
-            Direction::Egress => "egress",
-            Direction::Ingress => "ingress",
-        };
-        format!("p0005_{number}_security_group_{}_host_{side}", family.name())
-    })
-}
-
-/// Names of the lists attached to a port, by direction.
-#[derive(Default)]
-pub(super) struct Attached {
-    pub(super) inbound: Vec<String>,
-    pub(super) outbound: Vec<String>,
-}
-
-impl Attached {
-    /// Inbound lists apply to traffic that the host sends.
-    pub(super) fn add(&mut self, direction: Direction, acl: &Acl) {
+/// The rules of a security group, with everything else denied.
+pub(super) fn group(config: &NetworkConfig, group: &SecurityGroup, direction: Direction) -> Vec<Rule> {
+    let mut rules = by_priority(&group.rules, direction);
+    if config.stateful_acls && group.stateful_egress {
         match direction {
-            Direction::Egress => self.inbound.push(acl.name.clone()),
-            Direction::Ingress => self.outbound.push(acl.name.clone()),
+            Direction::Egress => rules = rules.into_iter().flat_map(tracking).collect(),
+            Direction::Ingress => {
+                let sends_ipv6 = group.rules.iter().any(|rule| rule.ipv6 && rule.direction == Direction::Egress);
+                let families = IpFamily::BOTH.into_iter().filter(|family| sends_ipv6 || !family.is_ipv6());
+                let replies = families.flat_map(|family| tracked(family.everything()));
+                rules.extend(replies.map(|packets| (packets, Effect::PermitReplies)));
+            }
         }
     }
+    rules.extend(deny_all());
+    rules
+}
+
+/// Permits what a port with IPv6 needs to find its neighbors, in either direction.
+pub(super) fn neighbor_discovery(port: &Port) -> Vec<Rule> {
+    let Some(ipv6) = &port.ipv6 else { return Vec::new() };
+    let on_link = traffic::link_scope().into_iter().chain(ipv6.gateway.as_ref().map(|gateway| gateway.net()));
+    let to = |prefix| {
+        NEIGHBOR_DISCOVERY.map(|(kind, _)| {
+            let (protocol, destination_ports) = (Some(Protocol::ICMP6), Ports::new(kind, kind));
+            (Match { protocol, destination_ports, ..Match::to(prefix) }, Effect::Permit)
+        })
+    };
+    on_link.flat_map(to).collect()
+}
+
+fn deny_all() -> impl Iterator<Item = Rule> {
+    IpFamily::BOTH.into_iter().map(|family| (family.everything(), Effect::Deny))
+}
+
+/// One rule for each pair of prefixes.
+fn by_priority(rules: &[SecurityRule], direction: Direction) -> Vec<Rule> {
+    let mut rules: Vec<_> = rules.iter().filter(|rule| rule.direction == direction).collect();
+    rules.sort_by_key(|rule| rule.priority);
+    rules.into_iter().flat_map(|rule| rule.matches().into_iter().map(|packets| (packets, rule.action.into()))).collect()
+}
+
+/// A rule of a stateful group. HBN tracks a connection only if the rule that permits it says so, and names its protocol.
+fn tracking((packets, effect): Rule) -> Vec<Rule> {
+    if effect == Effect::Deny {
+        return vec![(packets, effect)];
+    }
+    let others = packets.protocol.is_none().then_some((packets, effect));
+    tracked(packets).map(|packets| (packets, Effect::Track)).chain(others).collect()
+}
+
+/// The same packets, by the protocols whose connections can be tracked.
+fn tracked(packets: Match) -> impl Iterator<Item = Match> {
+    let all = [Protocol::TCP, Protocol::UDP, Protocol::icmp(packets.is_ipv6())];
+    let protocols = packets.protocol.map_or_else(|| all.to_vec(), |protocol| vec![protocol]);
+    protocols.into_iter().map(move |protocol| Match { protocol: Some(protocol), ..packets })
 }

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     Timestamp,
     access::Caller,
-    network::{DesiredInput, desired_config},
+    network::{DesiredInput, close_walls_by_overrides, desired_config},
     store::{Store, StoreError},
 };
 
@@ -65,16 +65,24 @@ impl ForgeService {
             asn: numbers.asn,
             intercept_vtep: numbers.intercept_vtep,
             instance,
+            requests: &record.requests,
             vpcs: &vpcs,
             groups: &groups,
         };
-        let encode = || desired_config(input).encode_to_vec();
+        let reads_walls = metadata.contains_key(proto::READS_WALLS);
+        let encode = || {
+            let mut config = desired_config(input);
+            if !reads_walls {
+                close_walls_by_overrides(site, &mut config);
+            }
+            config.encode_to_vec()
+        };
         let mut response = Response::new(match metadata.get(proto::CONFIG_TAG) {
-            None => cache.answers.get(&id, revisions, encode),
+            None if !reads_walls => cache.answers.get(&id, revisions, encode),
             // An agent that names what it has needs each answer only once.
-            Some(known) => {
+            known => {
                 cache.answers.remove(&id);
-                if *known == tag { Bytes::new() } else { encode().into() }
+                if known.is_some_and(|known| *known == tag) { Bytes::new() } else { encode().into() }
             }
         });
         let tag = tag.try_into().map_err(|_| Status::internal("the tag of a configuration is no text"))?;

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     Timestamp,
     access::Caller,
-    store::{Event, EventKind},
+    store::{Event, EventKind, Host},
 };
 
 impl ForgeService {
@@ -36,6 +36,7 @@ impl ForgeService {
             description("issue.details", &issue.details)?;
         }
         let now = Timestamp::now();
+        let cache = self.store.cached().await.map_err(from_store)?;
         let mut tx = self.store.write().await.map_err(from_store)?;
         let mut instance = known_instance(&mut tx, id).await?;
         let record = tx.host_record(&instance.host).await.map_err(from_store)?;
@@ -48,6 +49,14 @@ impl ForgeService {
             tx.store_instance(&instance, instance.config_version, instance.desired_instance_version)
                 .await
                 .map_err(from_store)?;
+            // A security group now lets the discovery image through, which changes what the DPUs have to run.
+            let has_group = !cache.networks().of(&instance).1.is_empty();
+            if has_group {
+                let Host { id, desired_network_version, use_admin_network, quarantine, .. } = &record.host;
+                tx.set_host_network(id, *desired_network_version, *use_admin_network, quarantine.as_ref(), now)
+                    .await
+                    .map_err(from_store)?;
+            }
             tx.note_instance(&instance, "release requested", &caller.to_string(), now).await.map_err(from_store)?;
         }
         if let Some(issue) = request.issue {

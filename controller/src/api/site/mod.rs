@@ -20,6 +20,7 @@ mod labels;
 mod page;
 mod page_login;
 mod racks;
+mod reach;
 mod replay;
 mod reports;
 mod requests;
@@ -265,6 +266,14 @@ impl Site for SiteService {
 
     async fn peer_vpcs(&self, request: Request<site::PeerVpcsRequest>) -> SiteResult<()> {
         self.peer(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn set_vpc_source_check(&self, request: Request<site::SetVpcSourceCheckRequest>) -> SiteResult<()> {
+        self.check_sources(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn explain_reach(&self, request: Request<site::ReachRequest>) -> SiteResult<site::Reach> {
+        self.reach(request.into_inner()).await.map(Response::new)
     }
 
     async fn put_security_group(&self, request: Request<site::SecurityGroup>) -> SiteResult<site::SecurityGroup> {

@@ -10,7 +10,9 @@ use super::{
 };
 use crate::{
     Timestamp,
-    network::{SiteNetwork, VpcError, create_segment, create_vpc, delete_segment, delete_vpc, peer_vpcs},
+    network::{
+        SiteNetwork, VpcError, create_segment, create_vpc, delete_segment, delete_vpc, peer_vpcs, set_source_check,
+    },
     store::{Networks, Tx, Virtualization, Vpc, VpcPrefix},
 };
 
@@ -42,6 +44,10 @@ impl SiteService {
             }
             tx.set_routing_profile(vpc.id, &request.routing_profile).await.map_err(from_store)?;
         }
+        if request.no_source_check {
+            tx.set_vpc_source_check(vpc.id, false).await.map_err(from_store)?;
+            vpc.source_check = false;
+        }
         tx.describe(format!("created VPC {}", vpc.name));
         tx.commit().await.map_err(from_store)?;
         Ok(view(vpc, &Networks::default()))
@@ -62,6 +68,15 @@ impl SiteService {
         peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await.map_err(from_vpc)?;
         let did = if request.end { "ended the peering of" } else { "peered" };
         tx.describe(format!("{did} VPCs {} and {}", one.name, other.name));
+        self.commit_for_tenants(tx).await
+    }
+
+    pub(super) async fn check_sources(&self, request: site::SetVpcSourceCheckRequest) -> Result<(), Status> {
+        let mut tx = self.store.write().await.map_err(from_store)?;
+        let vpc = &known(&mut tx, &request.vpc).await?;
+        set_source_check(&mut tx, vpc, request.source_check, Timestamp::now()).await.map_err(from_store)?;
+        let state = if request.source_check { "on" } else { "off" };
+        tx.describe(format!("turned the source check of VPC {} {state}", vpc.name));
         self.commit_for_tenants(tx).await
     }
 
@@ -111,7 +126,7 @@ impl SiteService {
         Ok(site::DeleteSegmentResponse { held: held.unwrap_or_default() })
     }
 
-    fn settings(&self) -> Result<&SiteNetwork, Status> {
+    pub(super) fn settings(&self) -> Result<&SiteNetwork, Status> {
         self.network.as_deref().ok_or_else(|| {
             Status::failed_precondition("the site has no network settings: give a site file with `network`")
         })
@@ -155,6 +170,7 @@ fn view(vpc: Vpc, all: &Networks) -> site::Vpc {
         vni: vpc.vni,
         virtualization: vpc.virtualization.to_string(),
         peers,
+        source_check: vpc.source_check,
         security_group: vpc.security_group.unwrap_or_default(),
         routing_profile: vpc.routing_profile.unwrap_or_default(),
         segments: vpc.prefixes.iter().filter(|prefix| prefix.name.is_some()).map(segment_view).collect(),

@@ -2,6 +2,7 @@
 
 mod interface;
 mod network;
+mod reach;
 mod view;
 
 use std::{
@@ -82,6 +83,8 @@ pub(crate) enum InstanceCommand {
         /// Id or name of the instance, or the name of its host; the id if the instance is gone
         instance: String,
     },
+    /// Whether an instance may reach another one or an address, and by which rule of whom
+    Reach(reach::ReachArgs),
     /// Every instance
     List,
 }
@@ -171,6 +174,7 @@ pub(crate) async fn run(
             let found = find(&mut controller, &instance).await?;
             wait(&mut controller, found, wanted, timeout, format).await
         }
+        InstanceCommand::Reach(reach) => reach.run(&mut controller, format).await,
         InstanceCommand::History { instance } => {
             let instance_id = match uuid::Uuid::try_parse(&instance) {
                 Ok(_) => instance,

@@ -1,6 +1,8 @@
 //! `sitectl vpc`.
 
-use proto::site::{CreateVpcRequest, DeleteVpcRequest, ListVpcsRequest, PeerVpcsRequest, Vpc};
+use proto::site::{
+    CreateVpcRequest, DeleteVpcRequest, ListVpcsRequest, PeerVpcsRequest, SetVpcSourceCheckRequest, Vpc,
+};
 
 use crate::{
     connect::Controller,
@@ -26,6 +28,9 @@ pub(crate) enum VpcCommand {
         /// For a routed VPC: one of `fnn.routing_profiles` in the site file
         #[arg(long, default_value = "")]
         routing_profile: String,
+        /// Lets its hosts send from any address, as routers do
+        #[arg(long)]
+        no_source_check: bool,
     },
     /// Every VPC with its VNI and prefixes
     List,
@@ -39,6 +44,14 @@ pub(crate) enum VpcCommand {
         #[arg(long)]
         end: bool,
     },
+    /// Whether the hosts of a VPC may send only from its prefixes and from those that they may announce
+    SourceCheck {
+        /// Id or name
+        vpc: String,
+        /// `off` lets them send from any address, as routers do
+        #[arg(value_parser = ["on", "off"])]
+        state: String,
+    },
     /// Deletes a VPC that no instance uses
     Delete {
         /// Id or name
@@ -50,9 +63,15 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
     let failure = controller.failure();
     let site = &mut controller.site;
     match command {
-        VpcCommand::Create { name, tenant, prefixes, virtualization, routing_profile } => {
-            let request =
-                CreateVpcRequest { name, tenant_organization_id: tenant, prefixes, virtualization, routing_profile };
+        VpcCommand::Create { name, tenant, prefixes, virtualization, routing_profile, no_source_check } => {
+            let request = CreateVpcRequest {
+                name,
+                tenant_organization_id: tenant,
+                prefixes,
+                virtualization,
+                routing_profile,
+                no_source_check,
+            };
             let vpc = site.create_vpc(request).await.map_err(failure)?.into_inner();
             format.answer(&vpc, |vpc| list(std::slice::from_ref(vpc)))
         }
@@ -64,6 +83,12 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
             let said = if end { "are no longer peered" } else { "are peered" };
             let text = format!("{vpc} and {peer} {said}; this takes effect once the DPUs have applied it");
             site.peer_vpcs(PeerVpcsRequest { vpc, peer, end }).await.map_err(failure)?;
+            format.answer(&serde_json::json!({}), |_| text)
+        }
+        VpcCommand::SourceCheck { vpc, state } => {
+            let text = format!("the source check of {vpc} is {state}; this takes effect once the DPUs have applied it");
+            let request = SetVpcSourceCheckRequest { vpc, source_check: state == "on" };
+            site.set_vpc_source_check(request).await.map_err(failure)?;
             format.answer(&serde_json::json!({}), |_| text)
         }
         VpcCommand::Delete { vpc } => {
@@ -87,10 +112,11 @@ fn list(vpcs: &[Vpc]) -> String {
             prefixes,
             vpc.peers.join(" "),
             vpc.id.clone(),
+            if vpc.source_check { "on" } else { "off" }.to_owned(),
         ]
     };
     table(
-        ["VPC", "TENANT", "VNI", "VIRTUALIZATION", "PROFILE", "PREFIXES", "PEERS", "ID"],
+        ["VPC", "TENANT", "VNI", "VIRTUALIZATION", "PROFILE", "PREFIXES", "PEERS", "ID", "SOURCE-CHECK"],
         vpcs.iter().map(row).collect(),
         "no VPCs",
     )

@@ -117,3 +117,31 @@ async fn a_first_start_that_fails_leaves_no_database() {
         assert_eq!(files(dir.path()), before, "{why}");
     }
 }
+
+#[test]
+fn settings_that_open_bmcs_or_close_the_boot_server_are_warned_of() {
+    let dir = testbed::test_dir();
+    config(dir.path(), "");
+    let warnings = || {
+        let (code, said) = controller(dir.path(), &["check-config", "--new-site"]);
+        assert_eq!(code, 0, "{said}");
+        said.lines().filter_map(|line| line.strip_prefix("warning  site_file: ").map(str::to_owned)).collect::<Vec<_>>()
+    };
+    assert_eq!(warnings(), [""; 0]);
+    let site = dir.path().join("site.yaml");
+    let added = "  boot_url: http://10.180.61.80/boot.efi\n  policy_overrides: \
+        [{id: lab, direction: egress, action: permit, protocol: any, destination: 10.9.0.0/16}]\n  domain:";
+    edit(&site, "  domain:", added);
+    edit(&site, "http://127.0.0.1:1'", "http://172.16.0.9'");
+    let found = warnings();
+    let expected = [
+        "tenants can reach the BMC at 172.16.0.9",
+        "`{name: boot, address: 10.180.61.80}`",
+        "`lab` does not open 10.9.",
+    ];
+    assert!(found.len() == 3 && found.iter().zip(expected).all(|(line, part)| line.contains(part)), "{found:?}");
+    let mended = "  deny_prefixes: [172.16.0.0/24]\n  \
+        services: [{name: boot, address: 10.180.61.80}, {name: lab, address: 10.9.0.0/16}]\n  domain:";
+    edit(&site, "  domain:", mended);
+    assert_eq!(warnings(), [""; 0]);
+}

@@ -94,6 +94,9 @@ fn check(example: &Example, response: &str) {
     ours.remote_id.clone_from(&documented.remote_id);
     ours.deprecated_deny_prefixes.clone_from(&documented.deprecated_deny_prefixes);
     ours.dpu_network_pinger_type.clone_from(&documented.dpu_network_pinger_type);
+    // The example is older than these.
+    (ours.walls, ours.vpc_peer_vnis_authoritative) = (None, false);
+    ours.admin_interface.as_mut().unwrap().source_check = false;
     assert_eq!(ours, documented);
 }
 
@@ -135,6 +138,7 @@ fn made(example: &Example, documented: &ManagedHostNetworkConfigResponse) -> Man
         intercept_vtep: None,
         instance: Some(&instance),
         groups: &[],
+        requests: &[],
         vpcs: &[&vpc],
     })
 }
@@ -166,6 +170,7 @@ fn documented_site(example: &Example) -> SiteNetwork {
         domain: "example.com".into(),
         mtu: None,
         routed: None,
+        services: None,
         policy_overrides: Vec::new(),
         intercept: None,
     }
@@ -189,6 +194,7 @@ fn documented_vpc(example: &Example) -> Vpc {
         }],
         security_group: None,
         routing_profile: None,
+        source_check: false,
         peers: vec![],
         created_at: Timestamp::default(),
     }

@@ -51,7 +51,15 @@ async fn an_instance_without_a_dpu_that_it_needs_is_not_applied(database: &Datab
 
 async fn an_instance_is_not_applied_without_a_primary_dpu(database: &Database) {
     let (site, vpc) = ready_site(database).await;
-    let id = site.allocate(allocation(1, vec![interface_at(&vpc.prefixes[0], 1)])).await.unwrap().id.unwrap();
+    let on_both = [0, 1].map(|place| interface_at(&vpc.prefixes[0], place));
+    let id = site.allocate(allocation(1, on_both.into())).await.unwrap().id.unwrap();
+    // Stored instances may be on the second DPU alone.
+    site.write(async |tx| {
+        let mut instance = tx.instances().await.unwrap().remove(0);
+        instance.interfaces.remove(0);
+        tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await.unwrap();
+    })
+    .await;
     site.use_admin_network(&host(1), false).await;
     site.acknowledge_all(1).await;
     assert_eq!(site.instance(&id).await.status.unwrap().configs_synced(), SyncState::Synced);

@@ -37,9 +37,11 @@ async fn wishes_that_no_dpu_would_serve_are_refused() {
         ("config.network_security_group_id", json!("web")),
         ("config.tenant.hostname", json!("web-7")),
     ];
-    let only_virtual = allocation(1, vec![for_virtual(0, interface(&vpc.prefixes[0]))]);
+    let ipv6 = site.vpc("ipv6", &["2001:db8::/64"]).await;
+    let ipv4_only_virtual =
+        allocation(1, vec![interface(&ipv6.prefixes[0]), for_virtual(0, interface(&vpc.prefixes[0]))]);
     for (plain, lost, needs) in [
-        (only_virtual, &wishes[..3], "a physical interface with IPv4"),
+        (ipv4_only_virtual, &wishes[..3], "a physical interface with IPv4"),
         (with(&allocation_without_dpus(3), wishes[1].0, &wishes[1].1), &wishes[2..], "a host with DPUs"),
     ] {
         for (field, value) in lost {

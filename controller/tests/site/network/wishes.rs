@@ -194,6 +194,14 @@ async fn no_wish_is_lost() {
     let mut n = 1;
     for (wish, answer) in &wishes {
         let (field, _) = &wish[wish.len() - 1];
+        let make_wish = |request: &mut Value| {
+            wish.iter().for_each(|(field, value)| set(request, field, value));
+            // These move the interface, and a host still needs one to boot from.
+            if field.ends_with(".virtual_function_id") || field.ends_with(".device_instance") {
+                let interfaces = request["config"]["network"]["interfaces"].as_array_mut().unwrap();
+                interfaces.push(json!(crate::support::interface_at(&blue.prefixes[1], 0)));
+            }
+        };
         // First in a new instance, then as a change of one.
         for update in [false, true] {
             if update && !field.contains('.') {
@@ -209,7 +217,7 @@ async fn no_wish_is_lost() {
                     if_version_match: None,
                 };
                 let mut request = json!(request);
-                wish.iter().for_each(|(field, value)| set(&mut request, field, value));
+                make_wish(&mut request);
                 let request = serde_json::from_value(request).unwrap();
                 n += 1;
                 forge.update_instance_config(Request::new(request)).await
@@ -219,7 +227,7 @@ async fn no_wish_is_lost() {
                     site.put_report(&host(n), "operator", HealthReportApplyMode::Merge, alerts).await.unwrap();
                 }
                 let mut request = json!(plain);
-                wish.iter().for_each(|(field, value)| set(&mut request, field, value));
+                make_wish(&mut request);
                 forge.allocate_instance(Request::new(serde_json::from_value(request).unwrap())).await
             };
             match (answer, result.map(tonic::Response::into_inner)) {

@@ -1,0 +1,53 @@
+//! Proves that a rendered NVUE configuration keeps the site's walls, whichever templates it came from.
+//!
+//! The proof reads the tree that `nv` would get. It is exact over prefixes and ports. Where it does not understand a
+//! rule, it assumes the worse: such a deny stops nothing, and such a permit passes all that it might.
+
+mod lists;
+mod region;
+mod topology;
+
+use super::{Environment, NetworkConfig, names::port_name};
+use crate::lint::Node;
+
+pub(super) use topology::AllowedVrf;
+
+/// Checks a configuration's rendering. The error says what would pass.
+pub(super) fn configured(
+    root: &Node,
+    config: &NetworkConfig,
+    environment: &Environment,
+    vrfs: &[AllowedVrf],
+) -> Result<(), String> {
+    if config.quarantined {
+        return topology::other_ports_are_closed(root, &[], "its host is quarantined");
+    }
+    let names: Vec<String> = config.ports.iter().map(|port| port_name(port, environment)).collect();
+    topology::other_ports_are_closed(root, &names, "the site has not configured it")?;
+    let mut proven = Vec::new();
+    for (port, name) in config.ports.iter().zip(&names) {
+        let svi = topology::port_is_in_its_network(root, config, port, name)?;
+        // The ports of a VPC mostly have the same walls and lists.
+        let claim = (&port.walls, lists::attached(root, name, svi.as_deref()));
+        if !proven.contains(&claim) {
+            lists::keep_walls(root, &claim.1, port, &config.site.services)
+                .map_err(|hole| format!("on {name}, {hole}"))?;
+            proven.push(claim);
+        }
+    }
+    vrfs.iter().try_for_each(|vrf| topology::vrf_has_only_its_routes(root, vrf))
+}
+
+/// Checks the rendering for a DPU that the site does not know.
+pub(super) fn isolated(root: &Node) -> Result<(), String> {
+    topology::other_ports_are_closed(root, &[], "its host is isolated")
+}
+
+/// The names and values below a path.
+fn below<'a>(node: &'a Node, path: &[&str]) -> impl Iterator<Item = (&'a str, &'a Node)> + use<'a> {
+    node.get(path.iter().copied()).into_iter().flat_map(Node::entries)
+}
+
+fn value<'a>(node: &'a Node, path: &[&str]) -> Option<&'a str> {
+    node.get(path.iter().copied())?.value()
+}

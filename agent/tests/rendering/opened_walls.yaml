@@ -1,0 +1,139 @@
+# Changes of the shipped templates, and what the proof of the walls says to them. See proof.rs for the site.
+
+- {what: the shipped ones, on: etv}
+- {what: the shipped ones, on: fnn}
+- {what: the shipped ones, on: quarantined}
+- {what: the shipped ones, on: isolated}
+
+- what: no list is attached
+  on: etv
+  replace: ["{{ name }} inbound", ""]
+  refused: "on pf0hpf_if, the end of the lists passes a packet to a closed destination: tcp from 10.20.0.3 port 49152 to 10.23.0.80 port 82"
+- what: the lists are for the DPU's own ports
+  on: fnn
+  replace: ["{{ name }} inbound", "{{ name }} inbound control-plane"]
+  refused: the end of the lists passes
+- what: the lists of IPv6 are left out
+  on: fnn
+  replace: ["{% for name in port.inbound %}", "{% for name in port.inbound if name[-4:] != 'ipv6' %}"]
+  refused: "to 2001:db8::1 port 22"
+- what: the source check is left out
+  on: etv
+  replace: ["{% for name in port.inbound %}", "{% for name in port.inbound if name[:5] != 'p0000' %}"]
+  refused: passes a source address that is not the host's
+- what: a service is open on every port
+  on: etv
+  replace: ["{% if rule.destination_port is not none %}", "{% if false %}"]
+  refused: "rule 1 of list `p0001_0_services_ipv4` passes a packet to a closed destination: tcp from 10.20.0.3 port 49152 to 10.23.0.80 port 82"
+- what: the walls hold only for packets on their last hop
+  on: etv
+  replace: ["{% if rule.destination %}", "{% if rule.destination and rule.action == 'deny' %}rule {{ rule.number }} match ip ttl = 1\n{% endif %}\n{% if rule.destination %}"]
+  refused: passes a packet to a closed destination
+
+- what: one address and port of another tenant, before the walls
+  on: etv
+  add: |
+    [acl a_first]
+    type = ipv4
+    rule 7 action permit
+    rule 7 match ip source-ip = 10.20.0.0/24
+    rule 7 match ip dest-ip = 10.22.9.17
+    rule 7 match ip protocol = udp
+    rule 7 match ip dest-port 4711
+    []
+    interface pf0hpf_if acl a_first inbound
+  refused: "rule 7 of list `a_first` passes a packet to a closed destination: udp from 10.20.0.3 port 49152 to 10.22.9.17 port 4711"
+- what: the admin network, by a list on the SVI
+  on: etv
+  add: |
+    acl a_first type = ipv4
+    acl a_first rule 1 action permit
+    acl a_first rule 1 match ip dest-ip = 10.180.60.0/23
+    interface vlan100 acl a_first inbound
+  refused: to 10.180.60.1 port 22
+- what: a permit of everything, after the walls
+  on: etv
+  add: |
+    acl z_last type = ipv4
+    acl z_last rule 1 action permit
+    interface pf0hpf_if acl z_last inbound
+- what: a permit before the walls, of which earlier denies leave nothing that is closed
+  on: fnn
+  add: |
+    [acl a_first]
+    type = ipv4
+    rule 1 action log
+    rule 2 action deny
+    rule 2 match ip protocol = tcp
+    rule 2 match ip dest-port 0:1023
+    rule 3 action deny
+    rule 3 match ip protocol = tcp
+    rule 3 match ip dest-ip = 10.22.0.0/16
+    rule 3 match ip dest-port 1024:65535
+    rule 4 action permit
+    rule 4 match ip protocol = tcp
+    rule 4 match ip source-ip = 10.20.0.0/24
+    rule 4 match ip dest-ip = 10.22.0.0/24
+    []
+    interface pf0hpf_if acl a_first inbound
+- what: the same with one port between the denies
+  on: fnn
+  add: |
+    [acl a_first]
+    type = ipv4
+    rule 2 action deny
+    rule 2 match ip protocol = tcp
+    rule 2 match ip dest-port 0:1023
+    rule 3 action deny
+    rule 3 match ip protocol = tcp
+    rule 3 match ip dest-port 1025:65535
+    rule 4 action permit
+    rule 4 match ip protocol = tcp
+    rule 4 match ip source-ip = 10.20.0.0/24
+    rule 4 match ip dest-ip = 10.22.0.0/24
+    []
+    interface pf0hpf_if acl a_first inbound
+  refused: to 10.22.0.1 port 1024
+- what: packets are mirrored after the walls
+  on: etv
+  add: |
+    acl z_last type = ipv4
+    acl z_last rule 1 action erspan dest-ip = 10.22.0.2
+    interface pf0hpf_if acl z_last inbound
+  refused: has the action `erspan`
+
+- what: the port is in another VLAN
+  on: etv
+  replace: ["br_default access = {{ port.vlan }}", "br_default access = 16"]
+  refused: pf0hpf_if is in VLAN 16
+- what: its VLAN has another tenant's VNI
+  on: etv
+  replace: ["vni {{ port.vni }}", "vni 10003"]
+  refused: pf0hpf_if is in VNI 10003
+- what: a further port is bridged
+  on: etv
+  add: interface pf0vf3_if bridge domain br_default access = 100
+  refused: pf0vf3_if is up and in a network although the site has not configured it
+- what: a routed port is in the underlay
+  on: fnn
+  replace: ["ip vrf = {{ port.vrf }}", ""]
+  refused: pf0hpf_if is in VRF default instead of vpc_10000
+- what: another VPC's routes are imported
+  on: fnn
+  add: vrf vpc_10000 router bgp route-import from-evpn route-target 64512:10002
+  refused: VRF vpc_10000 imports route target 64512:10002
+- what: a description and a route of the DPU itself
+  on: fnn
+  add: |
+    interface pf0hpf_if description = tenant
+    vrf default router static 192.0.2.0/24 address-family = ipv4-unicast
+    vrf default router static 192.0.2.0/24 via p0_if type = interface
+
+- what: a quarantined port stays up
+  on: quarantined
+  replace: ["{% if quarantined %}", "{% if false %}"]
+  refused: "although its host is quarantined: an ARP request would pass"
+- what: an isolated host gets an address
+  on: isolated
+  add: interface pf0vf0_if ip address 10.180.60.1/24
+  refused: pf0vf0_if is up and in a network although its host is isolated

@@ -1,0 +1,95 @@
+//! `ExplainReach`: whether an instance may reach another one or an address, and by which rule of whom.
+
+use std::{net::IpAddr, sync::Arc};
+
+use proto::site;
+use tonic::Status;
+use traffic::{Packet, Protocol};
+
+use super::{
+    SiteService,
+    answer::{from_store, invalid},
+};
+use crate::{
+    InstanceId,
+    network::{Destination, HostPort, Verdict, reach, reach_back},
+    store::{HostRecord, SiteCache},
+};
+
+/// The first port that clients choose for themselves.
+const CLIENT_PORT: u16 = 49152;
+
+impl SiteService {
+    pub(super) async fn reach(&self, request: site::ReachRequest) -> Result<site::Reach, Status> {
+        let (settings, cache) = (self.settings()?, self.store.cached().await.map_err(from_store)?);
+        let source = optional_address("source", &request.source)?;
+        let sender = host_of(&cache, "instance_id", &request.instance_id)?;
+        let address = request.destination.parse::<IpAddr>().ok();
+        let receiver = match address {
+            Some(address) => cache.holder_of(address),
+            None => Some(host_of(&cache, "destination", &request.destination)?),
+        };
+        let ipv6 = address.or(source).map_or(request.ipv6, |address| address.is_ipv6());
+        if source.is_some_and(|source| source.is_ipv6() != ipv6) || (request.ipv6 && !ipv6) {
+            return Err(invalid("destination", "source and destination have to be both IPv4 or both IPv6"));
+        }
+        let (protocol, source_port, destination_port) = transport(&request, ipv6)?;
+
+        let networks = cache.networks();
+        let [senders, receivers] = [Some(&sender), receiver.as_ref()].map(|record| {
+            let Some((record, instance)) = record.and_then(|one| Some((one, one.instance.as_ref()?))) else {
+                return Vec::new();
+            };
+            let (vpcs, groups) = networks.of(instance);
+            HostPort::all_of(settings, record, &vpcs, &groups)
+        });
+        let lacks = |record: &HostRecord| {
+            let family = if ipv6 { "IPv6" } else { "IPv4" };
+            Status::failed_precondition(format!("the instance on {} has no {family} interface", record.host.name))
+        };
+        let destinations = address.into_iter().chain(receivers.iter().filter_map(|to| to.address(ipv6)));
+        let destinations: Vec<IpAddr> = destinations.take(if address.is_some() { 1 } else { usize::MAX }).collect();
+        // Of several interfaces, the one with the source address, else the first two that share a VPC or a peering.
+        let own = senders.iter().filter_map(|from| Some((from, from.address(ipv6)?)));
+        let pairs = own.flat_map(|(from, own)| destinations.iter().map(move |to| (from, own, *to)));
+        let chosen = pairs.min_by_key(|(from, own, to)| (Some(*own) != source, !from.is_near(*to)));
+        let Some((from, own, destination)) = chosen else {
+            return Err(lacks(receiver.as_ref().filter(|_| destinations.is_empty()).unwrap_or(&sender)));
+        };
+        let to = Destination::of(destination, &receivers, networks.vpcs());
+        let packet = Packet { source: source.unwrap_or(own), destination, protocol, source_port, destination_port };
+        let Verdict { permitted, layer, reason } = reach(from, to, &packet);
+        let back = permitted.then(|| reach_back(from, to, &packet));
+        Ok(site::Reach {
+            permitted,
+            layer: layer.as_str().to_owned(),
+            reason,
+            packet: packet.to_string(),
+            replies_permitted: back.as_ref().is_some_and(|back| back.permitted),
+            replies_reason: back.map(|back| back.reason).unwrap_or_default(),
+        })
+    }
+}
+
+fn optional_address(field: &str, text: &str) -> Result<Option<IpAddr>, Status> {
+    let parsed = Some(text).filter(|text| !text.is_empty()).map(str::parse).transpose();
+    parsed.map_err(|_| invalid(field, "is not an IP address"))
+}
+
+fn host_of(cache: &SiteCache, field: &str, instance: &str) -> Result<Arc<HostRecord>, Status> {
+    let id: InstanceId = instance.parse().map_err(|error| invalid(field, error))?;
+    let record = cache.host_of_instance(id).and_then(|host| cache.host(&host));
+    record.ok_or_else(|| Status::not_found(format!("there is no instance {id}")))
+}
+
+/// The protocol and the two ports of the packet that a request asks about.
+fn transport(request: &site::ReachRequest, ipv6: bool) -> Result<(Protocol, u16, u16), Status> {
+    match (request.protocol.as_str(), u16::try_from(request.port)) {
+        ("icmp", Ok(0)) => Ok((Protocol::icmp(ipv6), 0, 0)),
+        ("icmp", _) => Err(invalid("port", "ICMP has no ports")),
+        ("tcp", Ok(port @ 1..)) => Ok((Protocol::TCP, CLIENT_PORT, port)),
+        ("udp", Ok(port @ 1..)) => Ok((Protocol::UDP, CLIENT_PORT, port)),
+        ("tcp" | "udp", _) => Err(invalid("port", "must be 1 to 65535")),
+        _ => Err(invalid("protocol", "must be tcp, udp or icmp")),
+    }
+}

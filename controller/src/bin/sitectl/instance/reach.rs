@@ -1,0 +1,69 @@
+//! `sitectl instance reach`.
+
+use std::net::IpAddr;
+
+use proto::site::{Reach, ReachRequest};
+
+use super::find;
+use crate::{connect::Controller, failure::Failure, output::Format};
+
+const EXAMPLES: &str = "\
+Examples:
+  sitectl instance reach web db --port tcp/5432
+  sitectl instance reach web 192.0.2.53 --port udp/53
+
+The answer is for the desired configuration; `instance show` says whether the DPUs have applied it.";
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct ReachArgs {
+    /// Id or name of the instance that sends, or the name of its host
+    from: String,
+    /// The same for the one that receives, or an IP address
+    to: String,
+    /// `tcp/PORT`, `udp/PORT` or `icmp`
+    #[arg(long, value_name = "PROTOCOL/PORT", default_value = "icmp", value_parser = port)]
+    port: (String, u16),
+    /// Between the instances' IPv6 addresses
+    #[arg(long)]
+    ipv6: bool,
+    /// Source address: that of one of several interfaces, or any other
+    #[arg(long, value_name = "ADDRESS")]
+    source: Option<IpAddr>,
+}
+
+fn port(text: &str) -> Result<(String, u16), &'static str> {
+    let text = text.trim().to_lowercase();
+    let with_port = |protocol: &str, port: &str| {
+        Some((protocol.to_owned(), port.parse().ok().filter(|port| *port > 0 && ["tcp", "udp"].contains(&protocol))?))
+    };
+    let parsed = match text.split_once('/') {
+        Some((one, other)) => with_port(one, other).or_else(|| with_port(other, one)),
+        None => (text == "icmp").then(|| (text.clone(), 0)),
+    };
+    parsed.ok_or("expected tcp/PORT, udp/PORT or icmp, with a port from 1 to 65535")
+}
+
+impl ReachArgs {
+    pub(super) async fn run(self, controller: &mut Controller, format: Format) -> Result<String, Failure> {
+        let instance_id = find(controller, &self.from).await?.id.unwrap_or_default().value;
+        let destination = match self.to.parse::<IpAddr>() {
+            Ok(_) => self.to,
+            Err(_) => find(controller, &self.to).await?.id.unwrap_or_default().value,
+        };
+        let (protocol, port) = self.port;
+        let source = self.source.map(|source| source.to_string()).unwrap_or_default();
+        let request = ReachRequest { instance_id, destination, protocol, port: port.into(), ipv6: self.ipv6, source };
+        let failure = controller.failure();
+        format.answer(&controller.site.explain_reach(request).await.map_err(failure)?.into_inner(), text)
+    }
+}
+
+fn text(reach: &Reach) -> String {
+    let word = |permitted| if permitted { "permitted" } else { "denied" };
+    let mut text = format!("{}: {}\nbecause {}", word(reach.permitted), reach.packet, reach.reason);
+    if reach.permitted && !reach.replies_permitted {
+        text += &format!("\nbut replies are denied, because {}", reach.replies_reason);
+    }
+    text
+}
