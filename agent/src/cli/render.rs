@@ -73,6 +73,8 @@ pub(crate) struct Render {
 enum Only {
     Nvue,
     Dhcp,
+    /// The policy file for `cl-acltool`, which is the same for every response.
+    Policy,
 }
 
 impl Render {
@@ -84,7 +86,13 @@ impl Render {
             return Ok(ExitCode::SUCCESS);
         }
         let environment = self.environment(settings);
-        let files = self.render(&environment, settings)?;
+        let templates = self.templates(settings)?;
+        if self.only == Some(Only::Policy) {
+            let text = render::policy(settings.map_or(&[], |settings| &settings.metadata.listen), &templates)?;
+            self.print(&[(Only::Policy, "", &text)]).context("cannot print the file")?;
+            return Ok(ExitCode::SUCCESS);
+        }
+        let files = self.render(&environment, &templates)?;
         let files = named(&files, environment.dhcp.server);
         match &self.out {
             Some(dir) => {
@@ -120,9 +128,9 @@ impl Render {
         }
     }
 
-    fn render(&self, environment: &Environment, settings: Option<&Settings>) -> anyhow::Result<RenderedFiles> {
+    fn templates(&self, settings: Option<&Settings>) -> anyhow::Result<Templates> {
         let dir = self.templates.as_ref().or(settings.and_then(|settings| settings.templates.dir.as_ref()));
-        let templates = match dir {
+        Ok(match dir {
             Some(dir) => {
                 let templates = Templates::from_dir(dir)?;
                 for (file, name) in templates.names_not_given() {
@@ -132,11 +140,14 @@ impl Render {
                 templates
             }
             None => Templates::embedded()?,
-        };
+        })
+    }
+
+    fn render(&self, environment: &Environment, templates: &Templates) -> anyhow::Result<RenderedFiles> {
         let config = self.response.as_deref().map(read).transpose()?;
         let files = match (self.isolated, &config) {
-            (false, Some(config)) => render::files(config, environment, &templates)?,
-            (true, config) => render::isolated(environment, config.as_ref().map(NetworkConfig::underlay), &templates)?,
+            (false, Some(config)) => render::files(config, environment, templates)?,
+            (true, config) => render::isolated(environment, config.as_ref().map(NetworkConfig::underlay), templates)?,
             (false, None) => bail!("no response is given"),
         };
         Ok(files)

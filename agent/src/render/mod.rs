@@ -25,5 +25,5 @@ pub use environment::{
 };
 pub use files::{ConfigFile, Dhcp, DhcpFiles, Expectations, RenderError, RenderedFiles, TenantPeer, files, isolated};
 pub use nvue::NvueFile;
-pub(crate) use policy::policy;
+pub use policy::policy;
 pub use templates::{TemplateError, Templates};

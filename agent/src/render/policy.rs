@@ -19,7 +19,10 @@ struct Listener {
 }
 
 /// The text for `cl-acltool`, for an agent that serves metadata at these addresses.
-pub(crate) fn policy(metadata: &[SocketAddrV4], templates: &Templates) -> Result<String, TemplateError> {
+///
+/// # Errors
+/// If its template fails.
+pub fn policy(metadata: &[SocketAddrV4], templates: &Templates) -> Result<String, TemplateError> {
     let listener =
         |at: &SocketAddrV4| Listener { address: Some(*at.ip()).filter(|ip| !ip.is_unspecified()), port: at.port() };
     let context = PolicyContext { metadata_listeners: metadata.iter().map(listener).collect() };

@@ -277,3 +277,9 @@ fn a_configuration_says_what_no_option_says() {
     assert!(text.contains("p9_if:") && !text.contains("p8_if"), "{text}");
     assert!(text.contains("domain-name-servers 192.0.2.54;"), "{text}");
 }
+
+#[test]
+fn only_policy_is_the_file_for_the_dpus_own_ports() {
+    let text = printed(&["--isolated", "--only", "policy"]);
+    assert!(text.contains("[iptables]\n") && text.contains("-A INPUT -i vlan+ -j DROP\n"), "{text}");
+}

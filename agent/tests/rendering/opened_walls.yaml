@@ -122,6 +122,85 @@
   on: fnn
   add: vrf vpc_10000 router bgp route-import from-evpn route-target 64512:10002
   refused: VRF vpc_10000 imports route target 64512:10002
+- what: the whole default VRF is imported
+  on: fnn
+  add: vrf vpc_10000 router bgp address-family ipv4-unicast route-import from-vrf list default
+  refused: VRF vpc_10000 imports any route of the default VRF
+- what: the default route is imported although the profile has no leaks
+  on: fnn
+  add: |
+    router policy prefix-list L rule 1 action = permit
+    router policy prefix-list L rule 1 match 0.0.0.0/0
+    router policy route-map M rule 1 action permit
+    router policy route-map M rule 1 match type = ipv4
+    router policy route-map M rule 1 match ip-prefix-list = L
+    [vrf vpc_10000 router bgp address-family ipv4-unicast route-import from-vrf]
+    list default
+    route-map = M
+  refused: VRF vpc_10000 imports routes in 0.0.0.0/0 of the default VRF
+- what: another VRF imports the VPC's routes
+  on: fnn
+  add: vrf other router bgp address-family ipv4-unicast route-import from-vrf list vpc_10000
+  refused: imports the routes of VRF vpc_10000
+- what: a route of the VPC leads to an uplink
+  on: fnn
+  add: |
+    vrf vpc_10000 router static 10.70.0.0/16 address-family = ipv4-unicast
+    vrf vpc_10000 router static 10.70.0.0/16 via p0_if type = interface
+  refused: VRF vpc_10000 has a route to 10.70.0.0/16 through VRF default
+- what: a route of the underlay leads to the host
+  on: fnn
+  add: |
+    vrf default router static 10.20.0.0/24 address-family = ipv4-unicast
+    vrf default router static 10.20.0.0/24 via pf0hpf_if type = interface
+  refused: VRF default has a route to 10.20.0.0/24 through VRF vpc_10000
+- what: the VPC has a session with the switch
+  on: fnn
+  add: |
+    vrf vpc_10000 router bgp neighbor p0_if type = unnumbered
+    vrf vpc_10000 router bgp neighbor p0_if remote-as = external
+  refused: has a BGP session on p0_if
+- what: the host may announce anything
+  on: fnn
+  replace: ["{{ let_in(11, type, list, 65101) }}\nrule 65535 action deny", "{{ let_in(11, type, list, 65101) }}\nrule 65535 action permit"]
+  refused: the host at 10.20.0.3 can announce any route
+- what: the host may announce another tenant's addresses
+  on: etv
+  add: |
+    router policy prefix-list dpu_from_instance rule 5 action = permit
+    router policy prefix-list dpu_from_instance rule 5 match 10.22.0.0/16 min-prefix-len = 32
+  refused: the host at 10.20.0.3 can announce routes in 10.22.0.0/16
+- what: the host has an EVPN session
+  on: etv
+  add: vrf default router bgp peer-group tenant address-family l2vpn-evpn enable = on
+  refused: the host at 10.20.0.3 has an EVPN session
+- what: an uplink is in the host's VLAN
+  on: etv
+  add: interface p0_if bridge domain br_default access = 100
+  refused: p0_if is in the host's VLAN 100
+- what: an uplink carries all VLANs
+  on: etv
+  add: interface p0_if bridge domain br_default
+  refused: p0_if is in the host's VLAN 100
+- what: an uplink is in the VPC's VRF
+  on: fnn
+  add: interface p0_if ip vrf = vpc_10000
+  refused: p0_if is in VRF vpc_10000
+- what: the segment imports another one's route target
+  on: etv
+  add: evpn vni 10001 route-target import 64512:10003
+  refused: VNI 10001 has route target 64512:10003
+- what: broadcasts go to a further VTEP
+  on: etv
+  add: bridge domain br_default vlan 100 vni 10001 flooding head-end-replication 10.180.62.99
+  refused: broadcasts are flooded to 10.180.62.99
+- what: a list of MAC addresses permits everything first
+  on: etv
+  add: |
+    acl a_first type = mac
+    acl a_first rule 1 action permit
+    interface pf0hpf_if acl a_first inbound
+  refused: passes frames whatever their IP addresses are
 - what: a description and a route of the DPU itself
   on: fnn
   add: |

@@ -79,10 +79,11 @@ impl SiteNetwork {
         let bmcs = machines.flatten().filter_map(|bmc| address_in(&bmc.url)).filter(|bmc| !bmc.is_loopback());
         let mut open = bmcs.filter(|bmc| !self.is_behind_walls(*bmc) || self.is_service(*bmc));
         if let Some(first) = open.next() {
+            let more = Some(open.count()).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
             warnings.push(format!(
-                "tenants can reach the BMC at {first} and {} more: `network.deny_prefixes` has to contain them, and \
-                 `network.services` must not",
-                open.count()
+                "tenants can reach the BMC at {first}{}: `network.deny_prefixes` has to contain all BMCs, and \
+                 `network.services` none",
+                more.unwrap_or_default()
             ));
         }
         let boot_server = self.boot_url.as_deref().and_then(address_in);

@@ -102,10 +102,11 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
     let pools = [
         ("loopback_prefix", loopbacks),
         ("admin.prefix", admin.as_ref().map(|admin| admin.prefix)),
+        ("fnn.vrf_loopback_prefix", routed.as_ref().map(|routed| routed.vrf_loopbacks)),
         ("traffic_intercept.vtep_prefix", intercept.as_ref().map(|intercept| intercept.vteps)),
     ];
     let pools: Vec<_> = pools.into_iter().filter_map(|(key, prefix)| Some((key, prefix?))).collect();
-    let services = services::read(section, &pools);
+    let services = services::read(section, &pools, &route_servers);
     Some(SiteNetwork {
         asn: asn?,
         datacenter_asn,

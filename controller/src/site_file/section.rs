@@ -95,6 +95,11 @@ impl<'a> Section<'a> {
         self.get(key).is_some()
     }
 
+    /// Whether a key's value is a text of nothing but blanks.
+    pub(super) fn is_empty_text(&self, key: &str) -> bool {
+        self.get(key).and_then(Node::as_scalar).is_some_and(|scalar| scalar.as_str().trim().is_empty())
+    }
+
     fn get(&self, key: &str) -> Option<&'a Node> {
         let (_, node) = self.node.iter().find(|(name, _)| name.as_str() == key)?;
         let empty =

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use proto::site;
+use traffic::{Packet, Protocol};
 
 use super::section::Section;
 use crate::{
@@ -14,15 +15,33 @@ use crate::{
 const LIST: &str = "services";
 /// Each becomes rules on every port of every DPU.
 const MAX_SERVICES: usize = 64;
+const BGP: u16 = 179;
 
 /// The services as rules that permit them; `None` if the key is absent. Errors are recorded. `pools` are the prefixes
 /// whose addresses the site gives to hosts and DPUs, with their keys.
-pub(super) fn read(network: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<SecurityRule>> {
+pub(super) fn read(
+    network: &Section<'_>,
+    pools: &[(&str, IpNet)],
+    route_servers: &[IpAddr],
+) -> Option<Vec<SecurityRule>> {
     let listed = network.sections(LIST);
     if listed.len() > MAX_SERVICES {
         network.fault(LIST, format_args!("has {} entries, more than {MAX_SERVICES}", listed.len()));
     }
-    network.has(LIST).then(|| listed.iter().filter_map(|one| service(one, pools)).flatten().collect())
+    let checked = |section| {
+        let rules = service(section, pools)?;
+        if let Some(server) = route_servers.iter().find(|server| rules.iter().any(|rule| opens_bgp(rule, **server))) {
+            section.fault("ports", format_args!("must leave out BGP (TCP {BGP}) of the route server {server}"));
+        }
+        Some(rules)
+    };
+    network.has(LIST).then(|| listed.iter().filter_map(checked).flatten().collect())
+}
+
+fn opens_bgp(service: &SecurityRule, at: IpAddr) -> bool {
+    let session =
+        Packet { source: at, destination: at, protocol: Protocol::TCP, source_port: 0, destination_port: BGP };
+    service.packets().contains(&session)
 }
 
 fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<SecurityRule>> {
@@ -32,10 +51,22 @@ fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<Securit
         section.fault("address", format_args!("`{}` is neither an IP address nor a prefix", address.escape_default()));
         return None;
     };
-    if let Some((key, pool)) = pools.iter().find(|(_, pool)| overlap(pool, &prefix)) {
+    if prefix != prefix.trunc() {
+        let (one, all) = (prefix.addr(), prefix.trunc());
+        section
+            .fault("address", format_args!("{address} has host bits: write {one} for one address, or {all} for all"));
+    } else if prefix.prefix_len() == 0 {
+        section.fault("address", format_args!("{address} would open all of the site's walls"));
+    } else if let Some((key, pool)) = pools.iter().find(|(_, pool)| overlap(pool, &prefix)) {
         section.fault("address", format_args!("{address} overlaps with {key} {pool}, which no tenant may reach"));
     }
     let ports: String = section.value("ports").unwrap_or_default();
+    // E.g. from a variable that was not set.
+    let is_empty = |key: &&str| !section.has(key) || section.is_empty_text(key);
+    if let Some(key) = section.keys().filter(|key| ["protocol", "ports"].contains(key)).find(is_empty) {
+        section.fault(key, "is empty: leave the key out to open all");
+        return None;
+    }
     let protocols = match section.value::<String>("protocol") {
         Some(protocol) => vec![protocol],
         None if ports.is_empty() => vec!["any".to_owned()],
@@ -58,7 +89,9 @@ fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<Securit
             ".destination_ports" => "ports",
             _ => "protocol",
         };
-        parse_rule("", 0, rule).map_err(|error| section.fault(key(&error.field), error.fault)).ok()
+        let hint = |key| if key == "ports" { "; write one port or a range, such as 80 or 80-90" } else { "" };
+        let record = |key, fault| section.fault(key, format_args!("{fault}{}", hint(key)));
+        parse_rule("", 0, rule).map_err(|error| record(key(&error.field), error.fault)).ok()
     };
     protocols.into_iter().map(rule).collect()
 }

@@ -200,12 +200,14 @@ fn allowed_vrf(config: &NetworkConfig, vpc: &Vpc<'_>) -> AllowedVrf {
         vni: config.routing.site_global_vpc_vni.unwrap_or(vpc.vni),
         exports: exports.map(|target| target.to_string()).collect(),
         imports: imports.map(|target| target.to_string()).collect(),
+        leaks: vpc.profile.accepted_leaks.iter().map(Prefix::net).collect(),
+        leaks_default_route: vpc.profile.leak_default_route,
     }
 }
 
 fn vrf(config: &NetworkConfig, vpc: &Vpc<'_>) -> Result<Vrf, RenderError> {
     let admin = config.network != Network::Tenant;
-    let AllowedVrf { name, vni, imports, exports } = allowed_vrf(config, vpc);
+    let AllowedVrf { name, vni, imports, exports, .. } = allowed_vrf(config, vpc);
     let routes = vpc.ports.iter().filter(|_| admin).filter_map(|(_, port)| {
         let (route, vlan) = (port.route.as_ref()?, port.vlan?);
         Some(Route { prefix: route.cidr(None), interface: svi_name(vlan) })

@@ -40,6 +40,13 @@ pub(super) fn attached<'a>(root: &'a Node, port: &str, svi: Option<&str>) -> Vec
 
 /// Checks the lists of a port. The error has a packet that would pass.
 pub(super) fn keep_walls(root: &Node, lists: &[Attached<'_>], port: &Port, services: &[Match]) -> Result<(), String> {
+    for list in lists.iter().filter(|list| !matches!(value(root, &["acl", list.name, "type"]), Some("ipv4" | "ipv6"))) {
+        let mut rules = below(root, &["acl", list.name, "rule"]);
+        let passes = |rule| below(rule, &["action"]).any(|(action, _)| !["deny", "log"].contains(&action));
+        if let Some((number, _)) = rules.find(|(_, rule)| passes(rule)) {
+            return Err(format!("rule {number} of list `{}` passes frames whatever their IP addresses are", list.name));
+        }
+    }
     for (ipv6, family) in [(false, "ipv4"), (true, "ipv6")] {
         let mut search = Search::new(port, services, ipv6);
         for list in lists.iter().filter(|list| value(root, &["acl", list.name, "type"]) == Some(family)) {

@@ -5,12 +5,13 @@
 
 mod lists;
 mod region;
+mod routes;
 mod topology;
 
 use super::{Environment, NetworkConfig, names::port_name};
 use crate::lint::Node;
 
-pub(super) use topology::AllowedVrf;
+pub(super) use routes::AllowedVrf;
 
 /// Checks a configuration's rendering. The error says what would pass.
 pub(super) fn configured(
@@ -24,7 +25,7 @@ pub(super) fn configured(
     }
     let names: Vec<String> = config.ports.iter().map(|port| port_name(port, environment)).collect();
     topology::other_ports_are_closed(root, &names, "the site has not configured it")?;
-    let mut proven = Vec::new();
+    let (mut proven, mut svis) = (Vec::new(), Vec::new());
     for (port, name) in config.ports.iter().zip(&names) {
         let svi = topology::port_is_in_its_network(root, config, port, name)?;
         // The ports of a VPC mostly have the same walls and lists.
@@ -34,8 +35,20 @@ pub(super) fn configured(
                 .map_err(|hole| format!("on {name}, {hole}"))?;
             proven.push(claim);
         }
+        svis.push(svi);
     }
-    vrfs.iter().try_for_each(|vrf| topology::vrf_has_only_its_routes(root, vrf))
+    let metadata = environment.metadata_interface();
+    let mut members = Vec::from_iter(metadata.as_deref().map(|name| (name, None)));
+    for ((port, name), svi) in config.ports.iter().zip(&names).zip(&svis) {
+        let vlan = port.vlan.filter(|_| svi.is_some());
+        members.extend([Some(name), svi.as_ref()].into_iter().flatten().map(|name| (name.as_str(), vlan)));
+    }
+    let vrf_names: Vec<&str> = vrfs.iter().map(|vrf| vrf.name.as_str()).collect();
+    topology::networks_have_no_other_members(root, &members, &vrf_names)?;
+    topology::segments_have_no_other_peers(root)?;
+    vrfs.iter().try_for_each(|vrf| routes::vrf_has_only_its_routes(root, vrf))?;
+    routes::nothing_crosses_vrfs(root, vrfs)?;
+    routes::hosts_announce_only_their_prefixes(root, config)
 }
 
 /// Checks the rendering for a DPU that the site does not know.

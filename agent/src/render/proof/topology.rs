@@ -1,4 +1,4 @@
-//! Proves that each port of the host is in its own network or in none, and that VRFs exchange no further routes.
+//! Proves that each port of the host is in its own network or in none, and that nothing else is in that network.
 
 use super::{below, value};
 use crate::{
@@ -9,14 +9,6 @@ use crate::{
         names::{svi_name, vrf_name},
     },
 };
-
-/// What the VRF of a routed VPC may have.
-pub(crate) struct AllowedVrf {
-    pub(crate) name: String,
-    pub(crate) vni: u32,
-    pub(crate) imports: Vec<String>,
-    pub(crate) exports: Vec<String>,
-}
 
 /// Whether an interface, or a list or range of them, is a function of the host.
 fn faces_host(name: &str) -> bool {
@@ -37,8 +29,7 @@ pub(super) fn other_ports_are_closed(root: &Node, configured: &[String], why: &s
         if name.contains([',', '-']) && ["acl", "bridge", "ip", "link"].iter().any(|key| has(&[key])) {
             return Err(format!("`{name}` sets up several ports of the host at once: name each by itself"));
         }
-        let is_down = has(&["link", "state", "down"]) && !has(&["link", "state", "up"]);
-        if !is_down && (has(&["bridge"]) || has(&["ip"])) {
+        if !is_down(interface) && (has(&["bridge"]) || has(&["ip"])) {
             return Err(format!("{name} is up and in a network although {why}: an ARP request would pass"));
         }
     }
@@ -74,6 +65,11 @@ pub(super) fn port_is_in_its_network(
         is_bridged = true;
     }
     let svi = vlan.filter(|_| is_bridged).map(svi_name);
+    if let Some(other) = svi.as_deref().and_then(|svi| value(root, &["interface", svi, "vlan"]))
+        && vlan.is_some_and(|own| own.to_string() != other)
+    {
+        return Err(format!("the gateway of {name} is in VLAN {other}"));
+    }
     let gateway = svi.as_deref().unwrap_or(name);
     let own = if routed { vrf_name(port) } else { "default".into() };
     match root.get(["interface", gateway, "ip"]).map(|ip| value(ip, &["vrf"]).unwrap_or("default")) {
@@ -93,32 +89,62 @@ fn lists(vlans: &str, vlan: &str) -> bool {
     })
 }
 
-/// Checks that a VRF has no VNI, route target or leak that the site has not given it.
-pub(super) fn vrf_has_only_its_routes(root: &Node, allowed: &AllowedVrf) -> Result<(), String> {
-    let name = &allowed.name;
-    let Some(vrf) = root.get(["vrf", name]) else { return Ok(()) };
-    let only = |node: &Node, path: &[&str], what: &str, is_allowed: &dyn Fn(&str) -> bool| match below(node, path)
-        .find(|(key, _)| !is_allowed(key))
-    {
-        Some((key, _)) => Err(format!("VRF {name} {what} {key}, which the site has not given it")),
-        None => Ok(()),
-    };
-    only(vrf, &["evpn", "vni"], "has VNI", &|vni| vni == allowed.vni.to_string())?;
-    for (path, what, targets) in [
-        (["router", "bgp", "route-import", "from-evpn", "route-target"], "imports route target", &allowed.imports),
-        (["router", "bgp", "route-export", "to-evpn", "route-target"], "exports to route target", &allowed.exports),
-    ] {
-        only(vrf, &path, what, &|target| target == "auto" || targets.iter().any(|given| given == target))?;
-    }
-    for (_, family) in below(vrf, &["router", "bgp", "address-family"]) {
-        only(family, &["route-import", "from-vrf", "list"], "imports the routes of VRF", &|other| other == "default")?;
-    }
-    for (prefix, route) in below(vrf, &["router", "static"]) {
-        let by_distance = below(route, &["distance"]).flat_map(|(_, paths)| below(paths, &["via"]));
-        let mut leads_to = below(route, &["via"]).chain(by_distance).filter_map(|(_, via)| value(via, &["vrf"]));
-        if let Some(other) = leads_to.find(|other| ![name, "auto"].contains(other)) {
-            return Err(format!("VRF {name} has a route to {prefix} through VRF {other}"));
+/// Checks that a port's VLAN and VRF have no further members. `members` are the interfaces that the site has configured,
+/// each with the VLAN that it is in, if any.
+pub(super) fn networks_have_no_other_members(
+    root: &Node,
+    members: &[(&str, Option<u32>)],
+    vrfs: &[&str],
+) -> Result<(), String> {
+    let vlans: Vec<String> = members.iter().filter_map(|(_, vlan)| vlan.map(|vlan| vlan.to_string())).collect();
+    for (name, interface) in below(root, &["interface"]) {
+        let own = members.iter().find(|(member, _)| *member == name);
+        let is_foreign = |vlan: &&String| own.and_then(|(_, own)| *own).is_none_or(|own| own.to_string() != **vlan);
+        let is_in = |vlan: &&String| {
+            let carries = |settings: &Node| match (value(settings, &["access"]), settings.get(["vlan"])) {
+                (None, None) => true,
+                (access, trunk) => {
+                    let mut tagged = trunk.into_iter().flat_map(Node::entries).map(|(vlans, _)| vlans);
+                    [access, value(settings, &["untagged"])].contains(&Some(vlan.as_str()))
+                        || tagged.any(|vlans| vlans == "all" || lists(vlans, vlan))
+                }
+            };
+            value(interface, &["vlan"]) == Some(vlan.as_str())
+                || below(interface, &["bridge", "domain"]).any(|(_, settings)| carries(settings))
+        };
+        if own.is_none() && is_down(interface) {
+            continue;
+        }
+        if let Some(vlan) = vlans.iter().filter(is_foreign).find(is_in) {
+            return Err(format!("{name} is in the host's VLAN {vlan}: an ARP request would pass"));
+        }
+        if let Some(vrf) = value(interface, &["ip", "vrf"]).filter(|vrf| own.is_none() && vrfs.contains(vrf)) {
+            return Err(format!("{name} is in VRF {vrf}, in which the site has not put it"));
         }
     }
     Ok(())
+}
+
+/// Checks that segments find their other DPUs by EVPN alone, with the route targets that follow from their VNIs.
+pub(super) fn segments_have_no_other_peers(root: &Node) -> Result<(), String> {
+    for (vni, settings) in below(root, &["evpn", "vni"]) {
+        let mut targets = below(settings, &["route-target"]).flat_map(|(_, targets)| targets.entries());
+        if let Some((target, _)) = targets.find(|(target, _)| *target != "auto") {
+            return Err(format!("VNI {vni} has route target {target}, which the site has not given it"));
+        }
+    }
+    let vlans = below(root, &["bridge", "domain"]).flat_map(|(_, domain)| below(domain, &["vlan"]));
+    let vnis = vlans.flat_map(|(_, vlan)| below(vlan, &["vni"])).map(|(_, vni)| vni);
+    for tunnel in vnis.chain(root.get(["nve", "vxlan"])) {
+        let peer =
+            below(tunnel, &["flooding", "head-end-replication"]).map(|(peer, _)| peer).find(|peer| *peer != "evpn");
+        if let Some(to) = peer.or(value(tunnel, &["flooding", "multicast-group"])) {
+            return Err(format!("broadcasts are flooded to {to}, which the site has not named"));
+        }
+    }
+    Ok(())
+}
+
+fn is_down(interface: &Node) -> bool {
+    interface.get(["link", "state", "down"]).is_some() && interface.get(["link", "state", "up"]).is_none()
 }

@@ -1,6 +1,9 @@
 //! `ExplainReach`: whether an instance may reach another one or an address, and by which rule of whom.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    sync::Arc,
+};
 
 use proto::site;
 use tonic::Status;
@@ -25,6 +28,11 @@ impl SiteService {
         let source = optional_address("source", &request.source)?;
         let sender = host_of(&cache, "instance_id", &request.instance_id)?;
         let address = request.destination.parse::<IpAddr>().ok();
+        let is_special =
+            |to: IpAddr| to.is_loopback() || to.is_unspecified() || to.is_multicast() || to == Ipv4Addr::BROADCAST;
+        if address.is_some_and(is_special) {
+            return Err(invalid("destination", "must be a unicast address outside the host"));
+        }
         let receiver = match address {
             Some(address) => cache.holder_of(address),
             None => Some(host_of(&cache, "destination", &request.destination)?),

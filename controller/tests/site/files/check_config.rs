@@ -145,3 +145,26 @@ fn settings_that_open_bmcs_or_close_the_boot_server_are_warned_of() {
     edit(&site, "  domain:", mended);
     assert_eq!(warnings(), [""; 0]);
 }
+
+#[test]
+fn a_service_that_opens_more_than_it_seems_to_is_refused() {
+    let dir = testbed::test_dir();
+    config(dir.path(), "");
+    let site = dir.path().join("site.yaml");
+    let text = std::fs::read_to_string(&site).unwrap();
+    let without_servers: Vec<_> = text.lines().filter(|line| !line.starts_with("  route_servers:")).collect();
+    for (service, fault) in [
+        ("address: 10.9.0.53, ports: ''", "ports: is empty"),
+        ("address: 10.9.0.53, ports: ~", "ports: is empty"),
+        ("address: 10.9.0.53, protocol: ~", "protocol: is empty"),
+        ("address: 10.9.0.53, ports: '80,443'", "such as 80 or 80-90"),
+        ("address: 10.9.0.53/24", "write 10.9.0.53 for one address, or 10.9.0.0/24 for all"),
+        ("address: '::/0'", "would open all of the site's walls"),
+        ("address: 10.9.0.5, ports: 100-200", "must leave out BGP (TCP 179) of the route server 10.9.0.5"),
+    ] {
+        let added = format!("  route_servers: [10.9.0.5]\n  services: [{{name: dns, {service}}}]\n  domain:");
+        std::fs::write(&site, without_servers.join("\n").replace("  domain:", &added)).unwrap();
+        let (code, said) = controller(dir.path(), &["check-config", "--new-site"]);
+        assert!(code != 0 && said.contains(fault), "{service}: {said}");
+    }
+}
