@@ -4,7 +4,10 @@ tests:
 - name: a healthy site raises nothing
   interval: 1m
   input_series:
-  - {series: 'up{job="site-controller"}', values: 1x90}
+  - {series: 'site_controller_active{job="site-controller",instance="a"}', values: 1x90}
+  - {series: 'site_controller_active{job="site-controller",instance="b"}', values: 0x90}
+  - {series: site_controller_dpus_held, values: 0x90}
+  - {series: site_controller_certificate_expires_in_seconds, values: 2000000x90}
   - {series: site_controller_database_writable, values: 1x90}
   - {series: site_controller_site_paused, values: 0x90}
   - {series: 'site_controller_task_last_run_timestamp_seconds{task="hosts"}', values: 0+60x90}
@@ -22,7 +25,10 @@ tests:
 - name: each trouble raises its alert
   interval: 1m
   input_series:
-  - {series: 'up{job="site-controller"}', values: 0x90}
+  # Only a standby is left.
+  - {series: 'site_controller_active{job="site-controller",instance="b"}', values: 0x90}
+  - {series: site_controller_dpus_held, values: 1x90}
+  - {series: site_controller_certificate_expires_in_seconds, values: 86400x90}
   - {series: site_controller_database_writable, values: 0x90}
   - {series: site_controller_site_paused, values: 1x90}
   - {series: 'site_controller_task_last_run_timestamp_seconds{task="hosts"}', values: 0x90}
@@ -44,6 +50,8 @@ tests:
     - {labels: '{alertname="SiteControllerTaskHangs"}', value: 1}
     - {labels: '{alertname="SiteControllerMemoryDiffered"}', value: 1}
     - {labels: '{alertname="DpusSilent"}', value: 1}
+    - {labels: '{alertname="DpusAhead"}', value: 1}
+    - {labels: '{alertname="SiteControllerCertificateExpires"}', value: 1}
     - {labels: '{alertname="DpuCertificateExpires"}', value: 1}
     - {labels: '{alertname="HostsAboveTimeLimit"}', value: 1}
     - {labels: '{alertname="HostsWithheld"}', value: 1}

@@ -3,11 +3,11 @@ groups:
 - name: site-controller
   rules:
   - alert: SiteControllerDown
-    expr: absent(up{job="site-controller"} == 1)
+    expr: absent(site_controller_active{job="site-controller"} == 1)
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: No site controller responds
+      summary: No site controller is active
       description: DPUs keep their configuration, but nothing changes any more. See the controller's log.
   - alert: SiteControllerDatabaseNotWritable
     expr: site_controller_database_writable == 0
@@ -41,6 +41,20 @@ groups:
     annotations:
       summary: "{{ $value }} DPUs do not report"
       description: "`sitectl dpu status` shows the time of each last report."
+  - alert: DpusAhead
+    expr: site_controller_dpus_held > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $value }} DPUs run a version that the site never assigned"
+      description: The database may be older than the site. `sitectl dpu status` shows the DPUs as NeverGivenVersion.
+  - alert: SiteControllerCertificateExpires
+    expr: site_controller_certificate_expires_in_seconds < 14 * 86400
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: The controller's own certificate expires soon, or has expired
+      description: No DPU connects after that. See `sitectl pki renew`.
   - alert: DpuCertificateExpires
     expr: site_controller_dpu_certificate_expires_in_seconds < 3 * 86400
     for: 1h

@@ -21,7 +21,7 @@ use x509_cert::{
     der::{Decode as _, Encode as _, EncodePem as _, Reader as _, SliceReader, asn1::UintRef, pem::LineEnding},
 };
 
-use super::{Caller, Clients, leaf_certificate};
+use super::{Caller, Clients, RefusedCertificates, leaf_certificate};
 use crate::listen::certificate::Names;
 use crate::{IssuerFiles, Timestamp};
 
@@ -76,6 +76,8 @@ pub(crate) enum RenewalRefusal {
     Strange(String),
     #[error("the certificate ended more than {0} days ago: it can only be replaced by hand")]
     TooLate(u16),
+    #[error("the certificate of {0} is revoked in `access.refused`")]
+    Revoked(MachineId),
     #[error("its key is too weak: RSA of {0} bits, at least {MIN_RSA_BITS} are needed")]
     WeakKey(usize),
     #[error("{0} certificates were made for this machine within ten minutes: wait a while")]
@@ -102,6 +104,7 @@ pub(crate) struct Issuer {
     end: Duration,
     verifier: Arc<dyn ClientCertVerifier>,
     clients: Clients,
+    refused: Option<Arc<RefusedCertificates>>,
     valid: Duration,
     late_days: u16,
     /// Times of each machine's recent certificates.
@@ -141,12 +144,25 @@ impl Issuer {
             end: end.unwrap_or_default(),
             verifier: verifier.map_err(wrong(client_ca))?,
             clients,
+            refused: None,
             valid: DAY * u32::from(files.valid_days),
             late_days: files.late_days,
             given: Mutex::default(),
         };
         issuer.try_out(&files.cert)?;
         Ok(issuer)
+    }
+
+    /// Makes it refuse revoked certificates and machines.
+    pub(crate) fn refusing(self, refused: Option<Arc<RefusedCertificates>>) -> Self {
+        Self { refused, ..self }
+    }
+
+    fn check_revocation(&self, machine: &MachineId, names: &Names) -> Result<(), RenewalRefusal> {
+        match &self.refused {
+            Some(refused) if refused.has(names) => Err(RenewalRefusal::Revoked(machine.clone())),
+            _ => Ok(()),
+        }
     }
 
     /// A certificate with a new key, for a machine that has authenticated itself.
@@ -170,6 +186,7 @@ impl Issuer {
             return Err(RenewalRefusal::TooLate(self.late_days));
         }
         let machine = self.owner(&CertificateDer::from(former), now_since.min(end))?;
+        self.check_revocation(&machine, &Names::of(former))?;
         if let Some(bits) = rsa_bits(certificate.subject_public_key_info()).filter(|bits| *bits < MIN_RSA_BITS) {
             return Err(RenewalRefusal::WeakKey(bits));
         }
@@ -209,6 +226,9 @@ impl Issuer {
 
     fn sign(&self, machine: &MachineId, key: &impl PublicKeyData, now: Timestamp) -> Result<String, RenewalRefusal> {
         let uri = self.clients.uri(machine).ok_or_else(|| RenewalRefusal::Signing("machines have no URI".into()))?;
+        // The serial number is yet to be drawn, and this one is in no list.
+        let (uris, common_name, serial) = (vec![uri.clone()], machine.to_string(), "-".to_owned());
+        self.check_revocation(machine, &Names { uris, common_name, serial, ..Names::default() })?;
         // No certificate outlasts the authority, so that warnings about expiring certificates come in time.
         let end = now.after(self.valid).since_epoch().min(self.end);
         let end = Timestamp::default().after(end);

@@ -15,7 +15,7 @@ use tracing::{Instrument as _, info, info_span};
 use uuid::Uuid;
 
 use super::{
-    Caller, Clients, RefusedCertificates, refuse,
+    Admission, Caller, Clients, RefusedCertificates, refuse,
     share::{InFlight, Shares},
 };
 use crate::{
@@ -43,10 +43,10 @@ pub(crate) struct Gatekeeper {
 
 impl Gatekeeper {
     /// With `clients`, certificates determine the roles; without, everybody may do everything.
-    pub(crate) fn new(clients: Option<Clients>, refused: Option<RefusedCertificates>) -> Self {
+    pub(crate) fn new(clients: Option<Clients>, refused: Option<Arc<RefusedCertificates>>) -> Self {
         Self {
             clients: clients.map(Arc::new),
-            refused: refused.map(Arc::new),
+            refused,
             shares: Shares::default(),
             refusals: Arc::default(),
             requires_reasons: false,
@@ -85,6 +85,16 @@ impl Gatekeeper {
     /// Whether a service may do the work of an action. Without certificates, anybody may.
     pub(crate) fn is_served(&self, action: &str) -> bool {
         self.clients.as_ref().is_none_or(|clients| clients.has_service_for(action))
+    }
+
+    /// A warning for each line of `access.refused` that revokes nothing.
+    pub(crate) fn invalid_revocations(&self) -> Vec<String> {
+        self.refused.as_ref().map(|refused| refused.invalid_lines()).unwrap_or_default()
+    }
+
+    /// Why a client that was admitted no longer is.
+    pub(super) fn refusal(&self, peer: &PeerInfo) -> Option<Status> {
+        self.known(self.clients.as_deref()?, Some(peer)).err()
     }
 
     fn known(&self, clients: &Clients, peer: Option<&PeerInfo>) -> Result<Caller, Status> {
@@ -193,6 +203,10 @@ where
                 let is_host = matches!(&caller, Caller::Machine(id) if id.kind() != MachineKind::Dpu);
                 let needs_reason = self.gatekeeper.requires_reasons && caller != Caller::Tenant;
                 let author = author_of(&caller, peer.as_ref(), &request).map(|one| Author { needs_reason, ..one });
+                // Machines have no streams, and make most calls.
+                if !matches!(caller, Caller::Machine(_)) {
+                    request.extensions_mut().insert(Admission(peer.map(|peer| (self.gatekeeper.clone(), peer))));
+                }
                 request.extensions_mut().insert(caller);
                 let held = WithPermit { answer: self.inner.call(request), _place: place };
                 if let Some(author) = author {

@@ -8,6 +8,7 @@
 //! This module also renews machines' certificates. TLS refuses expired ones, so their owners connect without a
 //! certificate, send the expired one in the call, and get a new one for the same key.
 
+mod admission;
 mod caller;
 mod clients;
 mod issuer;
@@ -18,6 +19,7 @@ mod refusal;
 mod refused;
 mod share;
 
+pub(crate) use admission::Admission;
 pub(crate) use caller::Caller;
 pub use clients::AccessFault;
 pub(crate) use clients::Clients;

@@ -185,7 +185,7 @@ pub struct Access {
     pub observers: Vec<String>,
     /// Services that take work orders: by the name in their certificate, the actions that each may do, e.g. `dpf.*`.
     pub services: BTreeMap<String, Vec<String>>,
-    /// File of revoked certificates, one per line: a serial number in hexadecimal, a URI, or `OU=NAME`.
+    /// File of revoked certificates, one per line: a serial number in hexadecimal, a URI, `OU=NAME` or `CN=NAME`.
     pub refused: Option<PathBuf>,
 }
 

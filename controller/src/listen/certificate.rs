@@ -70,6 +70,7 @@ impl Names {
     pub(crate) fn any_of(&self, refused: &BTreeSet<String>) -> bool {
         let units = self.units.iter().map(|unit| format!("OU={unit}"));
         refused.contains(&self.serial)
+            || refused.contains(&format!("CN={}", self.common_name))
             || self.uris.iter().any(|uri| refused.contains(uri))
             || units.into_iter().any(|unit| refused.contains(&unit))
     }

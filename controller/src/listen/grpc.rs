@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tonic::{Status, body::Body, codegen::http};
 use tower::{Service, ServiceExt as _};
 
-use super::stream::Connection;
+use super::{long_errors::with_short_error, stream::Connection};
 
 /// Limit for concurrent calls on one connection.
 const MAX_STREAMS: u32 = 256;
@@ -44,7 +44,11 @@ where
                 limit.map_or(LONGEST_CALL, |limit| limit.min(LONGEST_CALL)),
                 service.clone().oneshot(request),
             );
-            async { answer.await.unwrap_or_else(|_| Ok(Status::cancelled("the call has taken too long").into_http())) }
+            async {
+                let answer =
+                    answer.await.unwrap_or_else(|_| Ok(Status::cancelled("the call has taken too long").into_http()));
+                answer.map(with_short_error)
+            }
         });
         // Not within an async block, which would have room for it twice.
         tokio::spawn(open.watch(http.serve_connection(TokioIo::new(connection), service)));

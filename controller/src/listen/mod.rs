@@ -8,6 +8,7 @@
 mod browsers;
 pub(crate) mod certificate;
 mod grpc;
+mod long_errors;
 mod named_refusals;
 mod pending;
 mod rated;

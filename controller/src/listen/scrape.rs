@@ -1,10 +1,10 @@
-//! Connections for metrics, with limits for their number and duration.
+//! Connections for metrics, with a time limit. One beyond the limit for their number closes the oldest.
 
 use std::{
+    collections::VecDeque,
     io,
     net::SocketAddr,
     pin::Pin,
-    sync::Arc,
     task::{Context, Poll},
     time::Duration,
 };
@@ -13,8 +13,8 @@ use axum::serve::Listener;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpListener, TcpStream},
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Sleep, sleep},
+    sync::oneshot,
+    time::{Timeout, sleep, timeout},
 };
 
 /// Limits for concurrent connections, and for the duration of one.
@@ -25,19 +25,27 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A listener whose connections have a time limit.
 pub(crate) struct Scrapers {
     listener: TcpListener,
-    places: Arc<Semaphore>,
+    /// Oldest first. Dropping one ends its connection.
+    open: VecDeque<oneshot::Sender<()>>,
 }
 
 /// A connection with a time limit.
 pub(crate) struct Scrape {
     stream: TcpStream,
-    end: Pin<Box<Sleep>>,
-    _place: Option<OwnedSemaphorePermit>,
+    /// `None` once it has ended.
+    end: Option<Pin<Box<Timeout<oneshot::Receiver<()>>>>>,
+}
+
+impl Scrape {
+    fn check_end(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+        self.end.take_if(|end| end.as_mut().poll(context).is_ready());
+        self.end.as_ref().map(drop).ok_or_else(|| io::ErrorKind::TimedOut.into())
+    }
 }
 
 impl Scrapers {
     pub(crate) fn new(listener: TcpListener) -> Self {
-        Self { listener, places: Arc::new(Semaphore::new(MOST)) }
+        Self { listener, open: VecDeque::new() }
     }
 }
 
@@ -46,11 +54,16 @@ impl Listener for Scrapers {
     type Addr = SocketAddr;
 
     async fn accept(&mut self) -> (Scrape, SocketAddr) {
-        let place = Arc::clone(&self.places).acquire_owned().await.ok();
         loop {
             match self.listener.accept().await {
                 Ok((stream, address)) => {
-                    return (Scrape { stream, end: Box::pin(sleep(LONGEST)), _place: place }, address);
+                    self.open.retain(|open| !open.is_closed());
+                    if self.open.len() >= MOST {
+                        self.open.pop_front();
+                    }
+                    let (open, closed) = oneshot::channel();
+                    self.open.push_back(open);
+                    return (Scrape { stream, end: Some(Box::pin(timeout(LONGEST, closed))) }, address);
                 }
                 Err(error) => {
                     tracing::debug!(%error, "a connection for metrics cannot be accepted");
@@ -71,15 +84,14 @@ impl AsyncRead for Scrape {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.end.as_mut().poll(context).is_ready() {
-            return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
-        }
+        self.check_end(context)?;
         Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }
 
 impl AsyncWrite for Scrape {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.check_end(context)?;
         Pin::new(&mut self.stream).poll_write(context, bytes)
     }
 

@@ -34,7 +34,15 @@ pub(crate) struct TlsFiles {
     /// Clients may connect without a certificate, as a machine's may have expired. The gatekeeper then allows only its
     /// renewal.
     optional: bool,
-    current: ArcSwap<ServerConfig>,
+    current: ArcSwap<Loaded>,
+}
+
+/// The last valid content of the files.
+#[derive(Debug)]
+struct Loaded {
+    config: Arc<ServerConfig>,
+    /// When the first certificate of the server's chain expires.
+    end: Option<Timestamp>,
 }
 
 /// Modification times of the files.
@@ -65,7 +73,12 @@ impl TlsFiles {
 
     /// The last valid configuration.
     pub(super) fn current(&self) -> Arc<ServerConfig> {
-        self.current.load_full()
+        Arc::clone(&self.current.load().config)
+    }
+
+    /// When the certificate in use, or one of its chain, expires.
+    pub(crate) fn certificate_end(&self) -> Option<Timestamp> {
+        self.current.load().end
     }
 
     /// Reloads the files if one has changed since `known`, and returns their modification times. Open connections are
@@ -94,8 +107,9 @@ impl TlsFiles {
     }
 }
 
-fn read(files: &Tls, optional: bool) -> Result<ServerConfig, TlsFault> {
+fn read(files: &Tls, optional: bool) -> Result<Loaded, TlsFault> {
     let chain = certificates(&files.cert)?;
+    let end = chain.iter().filter_map(|one| Names::of(one).end).min().map(|end| Timestamp::default().after(end));
     let key = pem(&files.key)?;
     let key = PrivateKeyDer::from_pem_slice(&key).map_err(|error| fault(&files.key, &error))?;
     let provider = Arc::new(ring::default_provider());
@@ -122,7 +136,7 @@ fn read(files: &Tls, optional: bool) -> Result<ServerConfig, TlsFault> {
         error => fault(&files.key, &error),
     })?;
     config.alpn_protocols = vec![b"h2".to_vec()];
-    Ok(config)
+    Ok(Loaded { config: Arc::new(config), end })
 }
 
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsFault> {

@@ -69,40 +69,58 @@ pub(crate) async fn as_open_metrics(mut response: Response) -> Response {
     response
 }
 
-/// Current metrics in the text format of OpenMetrics.
-pub(crate) async fn render(sources: &Sources) -> Result<String> {
-    let Sources { store, network, rules, counters, calls, runs } = sources;
-    let now = Timestamp::now();
-    let stats = store.stats(now.before(UP)).await?;
+/// Current metrics in the text format of OpenMetrics. A standby has no `sources`.
+pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Timestamp>) -> Result<String> {
     let mut registry = Registry::with_prefix(PREFIX);
     let build = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
     registry.register("build", "Version of the controller", build);
-    certificates(&mut registry, &stats, now);
-    if let Some(network) = network {
-        let capacities = capacities(network, &store.cached().await?.networks());
-        pools(&mut registry, &capacities, &stats);
+    let active = sources.is_some_and(|sources| sources.store.lead().is_held());
+    registry.register("active", "1 for the controller that serves the site, 0 for a standby", gauge(active.into()));
+    if let Some(end) = certificate_end {
+        let help = "Seconds until the controller's own certificate ends, below 0 once it has expired";
+        let end = i64::try_from(end.since_epoch().as_secs()).unwrap_or(i64::MAX);
+        registry.register("certificate_expires_in_seconds", help, seconds_until(end, Timestamp::now()));
     }
-    let due = store.cached().await?.networks().due_renewals();
-    registry.register("instance_renewals_due", "New versions that instances have yet to get", gauge(due as u64));
-    site(&mut registry, stats);
-    active_rules(&mut registry, rules);
-    reconciler(&mut registry, counters);
-    database(&mut registry, store);
-    calls.register(&mut registry);
-    runs.register(&mut registry);
+    if let Some(sources) = sources {
+        open_site(&mut registry, sources).await?;
+    }
     let mut text = String::new();
     // Writing to a string does not fail.
     let _ = encode(&mut text, &registry);
     Ok(text)
 }
 
+async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
+    let Sources { store, network, rules, counters, calls, runs } = sources;
+    let now = Timestamp::now();
+    let stats = store.stats(now.before(UP)).await?;
+    certificates(registry, &stats, now);
+    if let Some(network) = network {
+        let capacities = capacities(network, &store.cached().await?.networks());
+        pools(registry, &capacities, &stats);
+    }
+    let due = store.cached().await?.networks().due_renewals();
+    registry.register("instance_renewals_due", "New versions that instances have yet to get", gauge(due as u64));
+    site(registry, stats);
+    active_rules(registry, rules);
+    reconciler(registry, counters);
+    database(registry, store);
+    calls.register(registry);
+    runs.register(registry);
+    Ok(())
+}
+
+fn seconds_until(end: i64, now: Timestamp) -> Gauge {
+    let left = Gauge::default();
+    left.set(end.saturating_sub(i64::try_from(now.micros() / 1_000_000).unwrap_or(i64::MAX)));
+    left
+}
+
 /// Negative for an expired certificate, whose DPU can no longer report.
 fn certificates(registry: &mut Registry, stats: &SiteStats, now: Timestamp) {
     let Some(end) = stats.first_certificate_end else { return };
-    let left = Gauge::<i64>::default();
-    left.set(end.saturating_sub(i64::try_from(now.micros() / 1_000_000).unwrap_or(i64::MAX)));
     let help = "Seconds until the first of the DPUs' certificates ends, below 0 once it has expired";
-    registry.register("dpu_certificate_expires_in_seconds", help, left);
+    registry.register("dpu_certificate_expires_in_seconds", help, seconds_until(end, now));
 }
 
 fn site(registry: &mut Registry, stats: SiteStats) {

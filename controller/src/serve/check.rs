@@ -37,6 +37,8 @@ pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
     let mut found: Vec<_> = addresses(config).map(|(key, address)| (key, listening(address))).collect();
     found.extend(config.address_file.as_deref().map(|file| ("address_file", has_directory(file).into())));
     let gatekeeper = keep(&mut found, "clients", clients(config), |(_, who)| who.clone());
+    let invalid = gatekeeper.iter().flat_map(|(gatekeeper, _)| gatekeeper.invalid_revocations());
+    found.extend(invalid.map(|warning| ("access.refused", Checked::Warning(warning))));
     let bmc = redfish(config, Lead::default()).map(|_| match &config.bmc.ca {
         Some(_) => "certificates of BMCs are checked".to_owned(),
         None => "certificates of BMCs are not checked".to_owned(),

@@ -15,8 +15,9 @@ use crate::{
 pub(super) fn open(config: &Config) -> Result<(Gatekeeper, Option<Arc<Issuer>>), ServeError> {
     let clients = clients(config)?;
     super::web_page::check(config)?;
-    let issuer = issuer(config, clients.as_ref())?.map(Arc::new);
-    Ok((Gatekeeper::new(clients, refused_certificates(config)?).requiring_reasons(config.require_reason), issuer))
+    let (issuer, refused) = (issuer(config, clients.as_ref())?, refused_certificates(config)?.map(Arc::new));
+    let issuer = issuer.map(|issuer| Arc::new(issuer.refusing(refused.clone())));
+    Ok((Gatekeeper::new(clients, refused).requiring_reasons(config.require_reason), issuer))
 }
 
 /// Clients' roles; `None` if clients need no certificates.

@@ -2,6 +2,7 @@
 
 mod check;
 mod error;
+mod health;
 mod identities;
 mod missing_services;
 mod new_site;
@@ -14,7 +15,7 @@ mod web_page;
 use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
 
 use bmc::Gate;
-use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
+use proto::site::site_server::SiteServer;
 use sd_notify::NotifyState;
 use tokio::net::TcpListener;
 use tonic::service::Routes;
@@ -66,8 +67,8 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     let opening = open_site::open(&config);
     let (site, listener) = if config.standby {
         let (first, listener) = standby::listen_twice(&config).await?;
-        start_metrics(&mut tasks, &config, &open_sources).await?;
-        standby::set_active(&health, false).await;
+        start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?;
+        health::set_serving(&health, false).await;
         notify_ready("standby");
         let health_only = Routes::new(health_service.clone());
         match standby::until_open(opening, first, tls.clone(), health_only, &stop).await? {
@@ -98,7 +99,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     open_sources.get_or_init(|| Sources { store: store.clone(), network, rules, counters, calls: calls.clone(), runs });
     // Not before the site is open: the controller that this one waited for may have had the address.
     if !config.standby {
-        start_metrics(&mut tasks, &config, &open_sources).await?;
+        start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?;
     }
 
     let admission = gatekeeper.clone();
@@ -118,7 +119,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     if let Some(page) = page {
         page.start(&mut tasks, PageSources::new(&config, operator.clone(), forge.clone(), store.clone(), packs));
     }
-    standby::set_active(&health, true).await;
+    health::set_serving(&health, true).await;
     let routes = Routes::new(health_service)
         .add_service(reflection()?)
         .add_service(ForgeWire::new(forge))
@@ -185,11 +186,12 @@ async fn start_metrics(
     tasks: &mut Tasks,
     config: &Config,
     sources: &metrics_page::OpenSources,
+    tls: Option<Arc<TlsFiles>>,
 ) -> Result<(), ServeError> {
     let Some(wanted) = config.metrics_listen else { return Ok(()) };
     let listener = listen(wanted).await?;
     info!(address = %local(&listener, wanted)?, "metrics are served");
-    tasks.start("metrics", |heartbeat| metrics_page::run(listener, Arc::clone(sources), heartbeat));
+    tasks.start("metrics", |heartbeat| metrics_page::run(listener, Arc::clone(sources), tls, heartbeat));
     Ok(())
 }
 
@@ -268,8 +270,7 @@ fn stop_signal(stop: impl Future<Output = ()> + Send + 'static, health: HealthRe
     tokio::spawn(async move {
         stop.await;
         info!("stopping");
-        health.set_not_serving::<ForgeServer<ForgeService>>().await;
-        health.set_not_serving::<SiteServer<SiteService>>().await;
+        health::set_serving(&health, false).await;
         let _ = stopping.send(true);
     });
     signal

@@ -2,16 +2,14 @@
 
 use std::{future::Future, io, sync::Arc, time::Duration};
 
-use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
 use tokio::{net::TcpListener, sync::oneshot};
 use tonic::service::Routes;
-use tonic_health::{ServingStatus, server::HealthReporter};
 use tower::Layer as _;
 use tracing::info;
 
 use super::{ServeError, listen, only_leader::OnlyLeader, tasks::Stop};
 use crate::{
-    Config, ForgeService, SiteService,
+    Config,
     config::without_passwords,
     listen::{TlsFiles, accept, is_of_this_machine, serve_grpc},
     store::Lead,
@@ -46,20 +44,6 @@ pub(super) async fn until_open<T>(
         serving.abort();
     }
     Ok(Some(site))
-}
-
-/// Tells the health service's clients whether this controller is the active one.
-pub(super) async fn set_active(health: &HealthReporter, active: bool) {
-    let status = if active { ServingStatus::Serving } else { ServingStatus::NotServing };
-    // The empty name stands for the whole server.
-    health.set_service_status("", status).await;
-    if active {
-        health.set_serving::<ForgeServer<ForgeService>>().await;
-        health.set_serving::<SiteServer<SiteService>>().await;
-    } else {
-        health.set_not_serving::<ForgeServer<ForgeService>>().await;
-        health.set_not_serving::<SiteServer<SiteService>>().await;
-    }
 }
 
 /// Refuses a database that controllers cannot share.

@@ -59,6 +59,7 @@ async fn metrics_tell_hosts_calls_and_rules() {
     let text = page.text().await.unwrap();
     for line in [
         "site_controller_hosts_per_state{state=\"Ready\"} 1",
+        "site_controller_active 1",
         "site_controller_dpus 2",
         "site_controller_addresses_held{pool=\"loopback\"} 2",
         "site_controller_pool_capacity{pool=\"loopback\",family=\"ipv4\"} 254",
@@ -87,7 +88,8 @@ async fn metrics_tell_hosts_calls_and_rules() {
         for name in names {
             let name = ["_total", "_bucket"].iter().find_map(|end| name.strip_suffix(end)).unwrap_or(name);
             // There are none of these now, so their metrics are absent.
-            let absent = ["site_controller_hosts_above_sla", "site_controller_work_orders_open"].contains(&name);
+            let absent = ["hosts_above_sla", "work_orders_open", "certificate_expires_in_seconds"];
+            let absent = absent.contains(&name.trim_start_matches("site_controller_"));
             assert!(absent || text.contains(&format!("# TYPE {name} ")), "{file}: no metric is called {name}");
         }
     }
@@ -268,4 +270,30 @@ async fn a_superseded_agent_can_keep_tenants_off_its_host() {
     daemon.stop().await;
     let fault = Config::parse("site.toml", "[superseded_agents]\n'1.0' = 'May'").unwrap_err().to_string();
     assert!(fault.ends_with("superseded_agents.\"1.0\": `May` is no date like 2026-01-31"), "{fault}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn silent_connections_make_room_for_a_scrape_which_has_the_own_certificate() {
+    use tokio::{io::AsyncReadExt as _, net::TcpStream};
+
+    use crate::support::{Signer, write_tls};
+
+    let dir = testbed::test_dir();
+    let mut config = config(dir.path(), write_tls(dir.path(), &Signer::new("site-ca")));
+    let free = testbed::reserved_address().unwrap();
+    config.metrics_listen = Some(free);
+    let daemon = start(dir.path(), config).await;
+    let mut silent = Vec::new();
+    for _ in 0..70 {
+        silent.push(TcpStream::connect(free).await.unwrap());
+    }
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let text = reqwest::get(format!("http://{free}/metrics")).await.unwrap().text().await.unwrap();
+    let left = text.lines().find_map(|line| line.strip_prefix("site_controller_certificate_expires_in_seconds "));
+    assert!(left.unwrap().parse::<i64>().unwrap() > 86_400, "{text}");
+    // The oldest was closed for the others, and not by the time limit, which would have closed this one too.
+    assert_eq!(silent[0].read(&mut [0]).await.unwrap_or_default(), 0);
+    let open = tokio::time::timeout(Duration::from_millis(200), silent[30].read(&mut [0])).await;
+    assert!(open.is_err(), "{open:?}");
+    daemon.stop().await;
 }

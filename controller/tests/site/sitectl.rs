@@ -211,7 +211,7 @@ async fn no_text_of_others_reaches_a_terminal_raw() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
         command.env("SITECTL_CONTROLLER", url).env("NO_COLOR", "1");
         command.args("health insert host-1 --probe SkuValidation --classification PreventAllocations".split(' '));
-        command.args(["--target", "a\u{1b}b", "--message", hostile, "--tenant-message", hostile]);
+        command.args(["--target", "a\u{1b}b\nhost-9  Ready", "--message", hostile, "--tenant-message", hostile]);
         command
     };
     let url = site.url.clone();

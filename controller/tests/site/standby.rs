@@ -111,6 +111,9 @@ async fn needs_postgres_a_standby_replaces_a_killed_controller() {
         assert_eq!(status(service).await.as_str_name(), "NOT_SERVING", "{service}");
     }
     assert_eq!((active.probes().await, standby.probes().await), ([200, 200], [200, 503]));
+    let metrics =
+        reqwest::get(format!("http://{}/metrics", standby.metrics)).await.unwrap().error_for_status().unwrap();
+    assert!(metrics.text().await.unwrap().contains("\nsite_controller_active 0\n"));
     let wanted = active.wants().await.unwrap();
     assert_eq!(lists_hosts([&standby, &active]).await, Some(0));
     // The site has grown since the standby was started.

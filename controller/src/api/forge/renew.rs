@@ -2,7 +2,7 @@
 
 use proto::{MachineId, forge};
 use tonic::{Status, metadata::MetadataMap};
-use tracing::info;
+use tracing::{info, warn};
 
 use super::{ForgeService, answer::from_store};
 use crate::{
@@ -25,7 +25,7 @@ impl ForgeService {
             (Caller::Machine(machine), _) => (machine.clone(), issuer.with_new_key(machine, now).map_err(refused)?),
             (Caller::Nobody, Some(former)) => {
                 let former = former.to_bytes().map_err(|_| Status::invalid_argument("the certificate is no base64"))?;
-                issuer.with_same_key(&former, now).map_err(refused)?
+                issuer.with_same_key(&former, now).inspect_err(|refusal| self.log_revoked(refusal)).map_err(refused)?
             }
             _ => return Err(Status::permission_denied(format!("{caller} has no machine's certificate to renew"))),
         };
@@ -34,6 +34,15 @@ impl ForgeService {
         let how = if issued.private_key.is_some() { "with a new key" } else { "for its existing key" };
         info!(%machine, how, "a certificate was renewed");
         Ok(forge::MachineCertificateResult { machine_certificate: Some(to_wire(issued)) })
+    }
+
+    /// Anybody can cause this line, so its rate is limited.
+    fn log_revoked(&self, refusal: &RenewalRefusal) {
+        if let RenewalRefusal::Revoked(machine) = refusal
+            && let Some(times) = self.refusals.now()
+        {
+            warn!(%machine, times, "a revoked certificate was not renewed");
+        }
     }
 
     /// Refuses unknown DPUs. Never with `NOT_FOUND`, which makes a DPU isolate its host.
@@ -57,7 +66,9 @@ pub(super) fn to_wire(issued: Issued) -> forge::MachineCertificate {
 pub(super) fn refused(refusal: RenewalRefusal) -> Status {
     match refusal {
         RenewalRefusal::Unreadable(_) => Status::invalid_argument(refusal.to_string()),
-        RenewalRefusal::Strange(_) | RenewalRefusal::TooLate(_) => Status::permission_denied(refusal.to_string()),
+        RenewalRefusal::Strange(_) | RenewalRefusal::TooLate(_) | RenewalRefusal::Revoked(_) => {
+            Status::permission_denied(refusal.to_string())
+        }
         RenewalRefusal::WeakKey(_) => Status::invalid_argument(refusal.to_string()),
         RenewalRefusal::TooOften(_) => Status::resource_exhausted(refusal.to_string()),
         RenewalRefusal::Signing(_) => Status::internal(refusal.to_string()),

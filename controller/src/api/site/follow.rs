@@ -7,10 +7,10 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-use super::{SiteService, answer::from_store, work};
+use super::{SiteService, answer::from_store, host_watch::LAST_MESSAGE, work};
 use crate::{
     Timestamp,
-    access::Caller,
+    access::{Admission, Caller},
     ids::WorkOrderId,
     store::{StoreError, WorkOrder, WorkResult},
 };
@@ -24,14 +24,19 @@ const UNREAD: usize = 16;
 /// Longest time between two reads of the orders, even without a change.
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
-/// Limit for a stream, as permissions are checked only when it begins.
+/// Limit for a stream, so that a forgotten one frees its place.
 const LONGEST_STREAM: Duration = Duration::from_secs(3_600);
 
 /// What a client of `FollowWork` reads.
 pub(super) type WorkStream = tonic::codegen::BoxStream<site::WorkOrder>;
 
 impl SiteService {
-    pub(super) async fn follow(&self, caller: Caller, wanted: site::ListWorkRequest) -> Result<WorkStream, Status> {
+    pub(super) async fn follow(
+        &self,
+        caller: Caller,
+        admission: Admission,
+        wanted: site::ListWorkRequest,
+    ) -> Result<WorkStream, Status> {
         let place = Arc::clone(&self.followers).try_acquire_owned();
         let place = place.map_err(|_| {
             Status::resource_exhausted(format!("{MAX_FOLLOWERS} clients follow work orders: wait for one to end"))
@@ -42,12 +47,13 @@ impl SiteService {
         let mut stop = self.stop.clone();
         let subscriber = Subscriber { service: self.clone(), caller, wanted, sent: BTreeMap::new(), sender };
         tokio::spawn(async move {
-            let _place = place;
+            let (_place, sender) = (place, subscriber.sender.clone());
             tokio::select! {
                 () = subscriber.run() => {}
+                refusal = admission.lost() => drop(sender.send_timeout(Err(refusal), LAST_MESSAGE).await),
                 () = tokio::time::sleep(LONGEST_STREAM) => {}
                 // If the sender is gone, this never ends the stream.
-                Ok(_) = stop.wait_for(|stopped| *stopped) => {}
+                true = async { stop.wait_for(|stopped| *stopped).await.is_ok() } => {}
             }
         });
         Ok(Box::pin(ReceiverStream::new(receiver)))

@@ -18,7 +18,10 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use super::{SiteService, answer::from_store, host_filter::HostFilter};
-use crate::store::{HostRecord, SiteCache};
+use crate::{
+    access::Admission,
+    store::{HostRecord, SiteCache},
+};
 
 /// Limit for open streams.
 pub(super) const MAX_WATCHERS: usize = 16;
@@ -31,14 +34,21 @@ const IN_TURN: usize = 1_000;
 /// Hosts in one message.
 const BATCH: usize = 1_000;
 
-/// Limit for a stream, as permissions are checked only when it begins.
+/// How long a client that is refused has to read why.
+pub(super) const LAST_MESSAGE: Duration = Duration::from_secs(10);
+
+/// Limit for a stream, so that a forgotten one frees its place.
 const LONGEST_STREAM: Duration = Duration::from_secs(3_600);
 
 /// What a client of `WatchHosts` reads.
 pub(super) type HostStream = tonic::codegen::BoxStream<site::HostChanges>;
 
 impl SiteService {
-    pub(super) fn stream_hosts(&self, request: &site::ListHostsRequest) -> Result<HostStream, Status> {
+    pub(super) fn stream_hosts(
+        &self,
+        request: &site::ListHostsRequest,
+        admission: Admission,
+    ) -> Result<HostStream, Status> {
         let filter = self.host_filter(request)?;
         let place = Arc::clone(&self.watchers).try_acquire_owned().map_err(|_| {
             Status::resource_exhausted(format!("{MAX_WATCHERS} clients watch hosts: wait for one to end"))
@@ -50,6 +60,7 @@ impl SiteService {
             let (_place, sender) = (place, watcher.sender.clone());
             tokio::select! {
                 Err(fault) = watcher.run() => drop(sender.send_timeout(Err(fault), PAUSE).await),
+                refusal = admission.lost() => drop(sender.send_timeout(Err(refusal), LAST_MESSAGE).await),
                 () = sender.closed() => {}
                 () = tokio::time::sleep(LONGEST_STREAM) => {}
                 // If the sender is gone, this never ends the stream.

@@ -49,7 +49,7 @@ use tonic::{Request, Response, Status, async_trait};
 
 use crate::{
     BmcQuery, DirtyHosts, Judge,
-    access::Caller,
+    access::{Admission, Caller},
     listen::{PeerInfo, Rated},
     network::SiteNetwork,
     rule_packs::{DecisionLog, RulePacks},
@@ -161,7 +161,7 @@ impl Site for SiteService {
     }
 
     async fn watch_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<HostStream> {
-        self.stream_hosts(request.get_ref()).map(Response::new)
+        self.stream_hosts(request.get_ref(), Admission::of(&request)).map(Response::new)
     }
 
     async fn list_deleted_hosts(&self, _: Request<()>) -> SiteResult<site::DeletedHosts> {
@@ -206,7 +206,7 @@ impl Site for SiteService {
     }
 
     async fn follow_work(&self, request: Request<site::ListWorkRequest>) -> SiteResult<WorkStream> {
-        self.follow(Caller::of(&request), request.into_inner()).await.map(Response::new)
+        self.follow(Caller::of(&request), Admission::of(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn get_work(&self, request: Request<site::WorkRef>) -> SiteResult<site::WorkOrder> {

@@ -97,7 +97,7 @@ fn fact(fact: &FactSeen) -> String {
 }
 
 fn facts(seen: &[FactSeen]) -> String {
-    seen.iter().map(|seen| format!("  {}", fact(seen))).collect::<Vec<_>>().join("\n")
+    seen.iter().map(|seen| format!("  {}", one_line(&fact(seen)))).collect::<Vec<_>>().join("\n")
 }
 
 /// One alert in two lines: its probe and place, then its message and effect.
@@ -109,13 +109,9 @@ pub(crate) fn alerts(alerts: &[Alert], now: SystemTime) -> String {
             "" => String::new(),
             since => format!(" since {} ({})", clock(since), ago(since, now)),
         };
-        let message =
-            if alert.message.is_empty() { String::new() } else { format!("\n    {}", one_line(&alert.message)) };
-        let does = match alert.classifications.join(", ") {
-            none if none.is_empty() => String::new(),
-            some => format!("\n    {some}"),
-        };
-        format!("  {}{target} on {place}{since}, reported by {}{message}{does}", alert.probe, alert.source)
+        let head = format!("  {}{target} on {place}{since}, reported by {}", alert.probe, alert.source);
+        let lines = [&head, &alert.message, &alert.classifications.join(", ")].map(|line| one_line(line));
+        Vec::from_iter(lines.into_iter().filter(|line| !line.is_empty())).join("\n    ")
     };
     format!("alerts\n{}", alerts.iter().map(line).collect::<Vec<_>>().join("\n"))
 }

@@ -3,16 +3,15 @@
 
 use std::time::Duration;
 
-use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
 use tonic_health::server::HealthReporter;
 use tracing::{error, info};
 
-use super::super::ServeError;
-use crate::{ForgeService, SiteService, metrics::Heartbeat, store::Store};
+use super::super::{ServeError, health::set_serving};
+use crate::{metrics::Heartbeat, store::Store};
 
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Both services are SERVING while the database can be written.
+/// All services are SERVING while the database can be written.
 ///
 /// # Errors
 /// [`StoreError::Gone`](crate::store::StoreError::Gone), which needs a restart.
@@ -31,12 +30,9 @@ pub(in crate::serve) async fn run(
         }
         if writable {
             info!("the database can be written again");
-            health.set_serving::<ForgeServer<ForgeService>>().await;
-            health.set_serving::<SiteServer<SiteService>>().await;
         } else {
             error!("the database cannot be written: the health service reports NOT_SERVING until it can");
-            health.set_not_serving::<ForgeServer<ForgeService>>().await;
-            health.set_not_serving::<SiteServer<SiteService>>().await;
         }
+        set_serving(&health, writable).await;
     }
 }

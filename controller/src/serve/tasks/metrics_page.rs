@@ -15,7 +15,7 @@ use tracing::error;
 
 use super::super::ServeError;
 use crate::{
-    listen::Scrapers,
+    listen::{Scrapers, TlsFiles},
     metrics::{self, Heartbeat, Sources},
 };
 
@@ -28,14 +28,15 @@ const STANDBY: &str = "this controller is a standby\n";
 pub(in crate::serve) async fn run(
     listener: TcpListener,
     sources: OpenSources,
+    tls: Option<Arc<TlsFiles>>,
     heartbeat: Heartbeat,
 ) -> Result<(), ServeError> {
     let heartbeat = Arc::new(heartbeat);
     let scrape = move |State(sources): State<OpenSources>| {
         heartbeat.beat();
+        let certificate_end = tls.as_deref().and_then(TlsFiles::certificate_end);
         async move {
-            let Some(sources) = sources.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STANDBY.to_owned()) };
-            match metrics::render(sources).await {
+            match metrics::render(sources.get(), certificate_end).await {
                 Ok(text) => (StatusCode::OK, text),
                 Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()),
             }

@@ -4,5 +4,6 @@ mod crowd;
 mod enrolment;
 mod pki;
 mod renewal;
+mod revocation;
 mod roles;
 mod services;

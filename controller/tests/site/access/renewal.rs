@@ -17,7 +17,7 @@ impl Guarded {
     }
 
     /// Asks on a connection without a certificate, showing one.
-    async fn renew_shown(&self, shown: &[u8]) -> Result<forge::MachineCertificate, Status> {
+    pub(super) async fn renew_shown(&self, shown: &[u8]) -> Result<forge::MachineCertificate, Status> {
         let mut request = request();
         request.metadata_mut().insert_bin(proto::FORMER_CERTIFICATE, MetadataValue::from_bytes(shown));
         self.ask(None, request).await
@@ -37,7 +37,7 @@ fn request() -> Request<forge::MachineCertificateRenewRequest> {
     Request::new(forge::MachineCertificateRenewRequest::default())
 }
 
-fn der(pem: &str) -> CertificateDer<'static> {
+pub(super) fn der(pem: &str) -> CertificateDer<'static> {
     CertificateDer::from_pem_slice(pem.as_bytes()).unwrap()
 }
 

@@ -64,7 +64,7 @@ async fn report(address: &str) -> Result<(), Status> {
 /// Waits until both services' health is as wanted.
 async fn health_becomes(daemon: &Daemon, wanted: i32) {
     let channel = daemon.channel().await;
-    for service in ["forge.Forge", "site.Site"] {
+    for service in ["", "forge.Forge", "site.Site"] {
         eventually(&format!("health of {service} to be {wanted}"), async || {
             let check = HealthCheckRequest { service: service.into() };
             HealthClient::new(channel.clone()).check(check).await.unwrap().into_inner().status == wanted
