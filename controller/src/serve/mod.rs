@@ -10,6 +10,7 @@ mod only_leader;
 mod open_site;
 mod standby;
 mod tasks;
+mod upgrade;
 mod web_page;
 
 use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};

@@ -94,6 +94,7 @@ async fn read_file_and_database(config: &Config) -> Result<(Option<SiteFile>, (S
     }
     let file = read_site_file(config).await?;
     new_site::refuse_missing(&config.database, file.as_ref(), config.new_site)?;
+    super::upgrade::prepare(config).await?;
     Ok((file, database.await?))
 }
 

@@ -11,6 +11,8 @@ use crate::config::without_passwords;
 #[derive(Debug)]
 pub(crate) struct Inspected {
     pub(crate) hosts: u64,
+    /// Migrations that it has.
+    pub(crate) schema: usize,
     /// Migrations of this release that it lacks.
     pub(crate) migrations_due: usize,
     /// The rules that were active last.
@@ -63,6 +65,7 @@ async fn read(connection: &mut AnyConnection) -> std::result::Result<Option<Insp
     let pack = sqlx::query(last_used).fetch_optional(&mut *connection).await?;
     Ok(Some(Inspected {
         hosts: Row(&hosts).number("hosts")?,
+        schema: applied.len(),
         migrations_due: MIGRATOR.iter().count().saturating_sub(applied.len()),
         active_pack: pack.map(|row| StoredPack::read(&Row(&row))).transpose()?,
     }))

@@ -263,7 +263,7 @@ impl LeaderLock {
 /// Locks the database's file itself: a separate lock file could be removed and created again by a second controller.
 /// The file is opened once and closed only at the end, because each close releases SQLite's locks on it in this
 /// process.
-async fn lock_file(path: &Path, started: Instant, shown: &str) -> Result<File> {
+pub(super) async fn lock_file(path: &Path, started: Instant, shown: &str) -> Result<File> {
     let fault = |error: std::io::Error| StoreError::Failed {
         doing: "locking the database for this controller",
         fault: format!("{}: {error}", path.display()),

@@ -9,6 +9,7 @@ mod acts;
 mod addresses;
 mod backup;
 mod batch;
+mod before_migration;
 mod canaries;
 mod commit_group;
 mod connections;

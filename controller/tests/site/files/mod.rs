@@ -5,3 +5,4 @@ mod check_config;
 mod examples;
 mod one_address;
 mod site_file;
+mod upgrade;
