@@ -1,0 +1,158 @@
+//! The commands that an agent runs on its DPU. `nv` and `cl-acltool` call their stand-ins, which answer, and then make
+//! the DPU's namespace run what those have accepted. Other programs run in the namespace as they are.
+
+use std::{
+    fs,
+    io::ErrorKind,
+    os::unix::process::CommandExt as _,
+    path::{Path, PathBuf},
+    process::{Command, ExitCode},
+};
+
+use anyhow::Result;
+use clap::Parser as _;
+use testbed::{Answer, DpuDir, NvArgs, Revisions, Tree, run_acltool, run_nv, run_supervisorctl};
+
+use crate::{
+    daemon::{Daemon, directory},
+    frr,
+    model::{Filters, Model},
+    netns::{inside, ip, run},
+    topology::Dpu,
+};
+
+/// Commands that stand for a service manager. A Kea that runs already reads its file again.
+pub(crate) const START_KEA: &str = "start-kea";
+pub(crate) const STOP_KEA: &str = "stop-kea";
+
+/// HBN on a DPU of the lab.
+pub(crate) struct Hbn(pub(crate) Dpu);
+
+impl Hbn {
+    pub(crate) fn file(&self, name: &str) -> PathBuf {
+        directory(self.0.name).join(name)
+    }
+
+    /// Runs a command for the agent. An error is also left for [`Self::failure`].
+    pub(crate) fn serve(&self, program: &str, words: &[String]) -> Result<ExitCode> {
+        let dir = DpuDir::at(directory(self.0.name))?;
+        dir.note(&[&[program.to_owned()], words].concat())?;
+        let outcome = match program {
+            "nv" => self.nv(&dir, words),
+            "cl-acltool" => self.acltool(&dir, words),
+            "supervisorctl" => run_supervisorctl(&dir, words),
+            "vtysh" => Ok(match words {
+                [option, command] if option == "-c" => frr::ask_bgpd(self.0.name, command)
+                    .map_or_else(|error| Answer::fails(format!("{error:#}\n")), Answer::says),
+                _ => Answer::fails("only -c COMMAND is known\n"),
+            }),
+            START_KEA => self.start_kea().map(|()| Answer::default()),
+            STOP_KEA => self.kea().stop().map(|()| Answer::default()),
+            _ => return inside(self.0.name, || Err(Command::new(program).args(words).exec().into())),
+        };
+        if let Err(error) = &outcome {
+            fs::write(self.file("failure"), format!("{error:#}"))?;
+        }
+        Ok(outcome?.print()?)
+    }
+
+    /// Why the namespace could not be made to run what the agent gave it.
+    pub(crate) fn failure(&self) -> Option<String> {
+        fs::read_to_string(self.file("failure")).ok()
+    }
+
+    /// What the namespace runs.
+    pub(crate) fn model(&self) -> Result<Model> {
+        match fs::read_to_string(self.file("model.json")) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Model::default()),
+            text => Ok(serde_json::from_str(&text?)?),
+        }
+    }
+
+    fn nv(&self, dir: &DpuDir, words: &[String]) -> Result<Answer> {
+        let verb: Vec<&str> = words.iter().map(String::as_str).collect();
+        if let ["config", "replace" | "patch", file] = verb[..] {
+            // What is not YAML is left to the stand-in, which has NVUE's messages.
+            if let Ok(tree) = Tree::parse(&fs::read_to_string(file)?) {
+                Model::of(&tree, self.0.number)?;
+            }
+        }
+        let answer = run_nv(dir, NvArgs::try_parse_from(["nv"].iter().chain(&verb))?)?;
+        if verb.starts_with(&["config", "apply"]) {
+            self.program(&Model::of(&Revisions::open(dir)?.running()?, self.0.number)?)?;
+        }
+        Ok(answer)
+    }
+
+    fn acltool(&self, dir: &DpuDir, words: &[String]) -> Result<Answer> {
+        let answer = run_acltool(dir, words)?;
+        self.load(&Filters::of_policy(&dir.installed_policy().unwrap_or_default())?)?;
+        Ok(answer)
+    }
+
+    /// Changes what differs. FRR is restarted for a new configuration.
+    fn program(&self, new: &Model) -> Result<()> {
+        let (node, old) = (self.0.name, self.model()?);
+        let restart = new.routing != old.routing || new.links.devices != old.links.devices;
+        if restart {
+            frr::stop(node)?;
+        }
+        if new.filters != old.filters {
+            self.load(&new.filters)?;
+        }
+        if new.links != old.links {
+            ip(node, &new.links.commands_after(&old.links))?;
+        }
+        if restart {
+            frr::start(node, &new.routing)?;
+        }
+        fs::write(self.file("model.new"), serde_json::to_string_pretty(new)?)?;
+        Ok(fs::rename(self.file("model.new"), self.file("model.json"))?)
+    }
+
+    fn load(&self, filters: &Filters) -> Result<()> {
+        // User-mode Linux has no nftables for IP.
+        inside(self.0.name, || {
+            run("iptables-legacy-restore --wait", &filters.ipv4)?;
+            run("ip6tables-legacy-restore --wait", &filters.ipv6).map(drop)
+        })
+    }
+
+    /// Removes all filters, to show what they stop. Returns them for [`Self::restore_filters`].
+    pub(crate) fn remove_filters(&self) -> Result<Filters> {
+        let save = |program| inside(self.0.name, || run(program, ""));
+        let saved = Filters { ipv4: save("iptables-legacy-save")?, ipv6: save("ip6tables-legacy-save")? };
+        let none = "*mangle\nCOMMIT\n*filter\nCOMMIT\n";
+        self.load(&Filters { ipv4: none.into(), ipv6: none.into() })?;
+        Ok(saved)
+    }
+
+    pub(crate) fn restore_filters(&self, saved: &Filters) -> Result<()> {
+        self.load(saved)
+    }
+
+    fn kea(&self) -> Daemon<'_> {
+        Daemon { node: self.0.name, name: "kea" }
+    }
+
+    pub(crate) fn kea_config(&self) -> PathBuf {
+        self.file("kea-dhcp4.conf")
+    }
+
+    fn start_kea(&self) -> Result<()> {
+        let (kea, place) = (self.kea(), directory(self.0.name));
+        if kea.runs() {
+            let reloads = || kea.log().matches("DHCP4_DYNAMIC_RECONFIGURATION_SUCCESS").count();
+            let before = reloads();
+            return kea.reload(|| reloads() > before);
+        }
+        let mut command = Command::new("kea-dhcp4");
+        command.arg("-c").arg(self.kea_config()).env("KEA_PIDFILE_DIR", &place).env("KEA_LOCKFILE_DIR", &place);
+        kea.start(&mut command, || kea.log().contains("DHCP4_STARTED"))
+    }
+}
+
+/// The directory of Kea's hook libraries, where Debian's package puts them.
+pub(crate) fn kea_hooks() -> PathBuf {
+    Path::new("/usr/lib").join(format!("{}-linux-gnu/kea/hooks", std::env::consts::ARCH))
+}

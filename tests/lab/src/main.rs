@@ -1,0 +1,122 @@
+//! The lab: real packets through Linux models of DPUs, which the real controller and agents configure.
+//!
+//! [`sandbox`] sets it apart from the machine. Inside, [`play`] builds the [`fabric`], starts the product ([`site`]) and
+//! plays the [`scenario`]. The agents' commands come back to this program ([`hbn`]), which programs each DPU's namespace
+//! with the [`model`] of its configuration. `docs/lab.md` says what that shows, and what not.
+
+mod daemon;
+mod fabric;
+mod frr;
+mod hbn;
+mod hosts;
+mod model;
+mod netns;
+mod packet;
+mod play;
+mod probe;
+mod prompt;
+mod sandbox;
+mod scenario;
+mod site;
+mod table;
+mod topology;
+mod wait;
+
+use std::{path::PathBuf, process::ExitCode, time::Duration};
+
+use anyhow::{Context as _, Result, ensure};
+use clap::Parser;
+use testbed::{Binaries, workspace};
+
+use crate::{
+    hbn::Hbn,
+    scenario::{Kind, Scenario},
+    topology::Dpu,
+};
+
+/// Sends real packets through DPUs that the real controller and agents configure, and compares who reached whom with who
+/// should. Needs root and the packages of tests/lab/install.
+#[derive(Parser)]
+#[command(
+    args_conflicts_with_subcommands = true,
+    disable_help_subcommand = true,
+    after_help = "Exit status: 0 all is as it should be, 1 a row is wrong, 2 the lab could not finish."
+)]
+struct Arguments {
+    /// The kind of VPC; without it both, or bridged with --keep
+    kind: Option<Kind>,
+    #[command(flatten)]
+    options: Options,
+    /// Where each kind's table, logs and configurations are left [default: target/lab-files]
+    #[arg(long, value_name = "DIR")]
+    files: Option<PathBuf>,
+    #[command(subcommand)]
+    internal: Option<Internal>,
+}
+
+#[derive(clap::Args)]
+struct Options {
+    /// Stops after this step, and runs your commands in the lab's nodes
+    #[arg(long, value_name = "STEP", num_args = 0..=1, require_equals = true, default_missing_value = "tenants")]
+    keep: Option<String>,
+    /// Templates for the agents, instead of the built-in ones of the same names
+    #[arg(long, value_name = "DIR")]
+    templates: Option<PathBuf>,
+}
+
+/// How the lab calls itself in its sandbox.
+#[derive(clap::Subcommand)]
+enum Internal {
+    #[command(hide = true)]
+    Inside {
+        kind: Kind,
+        #[command(flatten)]
+        options: Options,
+        /// The site is polled less often
+        #[arg(long)]
+        slow: bool,
+    },
+    #[command(hide = true, disable_help_flag = true)]
+    Hbn {
+        dpu: String,
+        program: String,
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        words: Vec<String>,
+    },
+}
+
+fn main() -> ExitCode {
+    run(Arguments::parse()).unwrap_or_else(|error| {
+        eprintln!("Error: {error:#}");
+        ExitCode::from(2)
+    })
+}
+
+fn run(arguments: Arguments) -> Result<ExitCode> {
+    ensure!(arguments.internal.is_none() || sandbox::files().is_some(), "this command is for the lab's own use");
+    let fine = match arguments.internal {
+        Some(Internal::Hbn { dpu, program, words }) => return Hbn(Dpu::named(&dpu)?).serve(&program, &words),
+        Some(Internal::Inside { kind, options, slow }) => {
+            play::play(kind, &options, Duration::from_millis(if slow { 1500 } else { 500 }))?
+        }
+        None => each_kind(arguments)?,
+    };
+    Ok(if fine { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+fn each_kind(Arguments { kind, options, files, .. }: Arguments) -> Result<bool> {
+    if let Some(step) = &options.keep {
+        let steps: Vec<_> = Scenario::of(Kind::Bridged)?.steps.into_iter().map(|step| step.name).collect();
+        ensure!(steps.contains(step), "there is no step `{step}`, only {}", steps.join(", "));
+    }
+    ensure!(rustix::process::geteuid().is_root(), "the lab needs root, to create network namespaces");
+    let programs = Binaries::ready(true)?.path("");
+    let programs = programs.canonicalize().with_context(|| format!("find {}", programs.display()))?;
+    let files = files.unwrap_or_else(|| workspace().join("target/lab-files"));
+    let kinds = match kind {
+        Some(kind) => vec![kind],
+        None if options.keep.is_some() => vec![Kind::Bridged],
+        None => vec![Kind::Bridged, Kind::Routed],
+    };
+    kinds.into_iter().try_fold(true, |fine, kind| Ok(sandbox::run(kind, &options, &programs, &files)? && fine))
+}

@@ -1,0 +1,146 @@
+//! Plays the scenario inside the sandbox, and prints the table as it goes.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::Write as _,
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context as _, Result, ensure};
+
+use crate::{
+    Options, fabric,
+    hbn::Hbn,
+    hosts::{Hosts, forget_neighbors},
+    netns::STATE,
+    probe::fire,
+    prompt,
+    scenario::{Kind, Probe, Scenario, Step},
+    site::Product,
+    table::{self, Row},
+    topology::{DPUS, Dpu, HOSTS, Port},
+};
+
+/// A run of the lab.
+struct Play {
+    kind: Kind,
+    product: Product,
+    hosts: Hosts,
+    /// The states that hosts are expected in.
+    states: BTreeMap<String, String>,
+    table: File,
+    rows: usize,
+    wrong: usize,
+    began: Instant,
+}
+
+/// Builds the lab and plays the scenario. True if everything is as it should be.
+pub(crate) fn play(kind: Kind, options: &Options, pace: Duration) -> Result<bool> {
+    let (began, scenario) = (Instant::now(), Scenario::of(kind)?);
+    for (name, group) in &scenario.groups {
+        fs::write(format!("{STATE}/{name}.yaml"), serde_yaml::to_string(group)?)?;
+    }
+    fabric::build(kind == Kind::Routed)?;
+    let product = Product::start(&scenario.network, options.templates.as_deref(), pace)?;
+    let hosts = Hosts::new(kind, product.loopbacks()?)?;
+    let states = HOSTS.map(|host| (host.into(), "Ready".into())).into();
+    let table = File::create(Path::new(STATE).join("table.txt"))?;
+    let mut play = Play { kind, product, hosts, states, table, rows: 0, wrong: 0, began };
+    let outcome = play.steps(&scenario.steps, options.keep.as_deref());
+    if let Err(error) = &outcome {
+        play.say(&format!("Error: {error:#}"))?;
+    }
+    if options.keep.is_some() {
+        prompt::serve(&play.product.url(), &play.hosts.list())?;
+    }
+    ensure!(outcome.is_ok() || play.wrong > 0, "the scenario was not played to its end");
+    Ok(play.wrong == 0)
+}
+
+impl Play {
+    fn steps(&mut self, steps: &[Step], last: Option<&str>) -> Result<()> {
+        for step in steps {
+            self.say(&format!("\n{}, {}: {}", self.kind.name(), step.name, step.title))?;
+            self.step(step).with_context(|| format!("step {}", step.name))?;
+            if last == Some(&step.name) {
+                break;
+            }
+        }
+        let (name, secs) = (self.kind.name(), self.began.elapsed().as_secs());
+        self.say(&format!("\n{name}: {} rows, {} wrong, {secs} s", self.rows, self.wrong))
+    }
+
+    fn step(&mut self, step: &Step) -> Result<()> {
+        self.product.silence(&step.silent)?;
+        for line in &step.sitectl {
+            let line = line.replace("$KIND", self.kind.virtualization()).replace("$GROUPS", STATE);
+            if let Err(refusal) = self.product.sitectl(&line)? {
+                let why = format!("sitectl {line}: {refusal}; the rest of this step is not run");
+                return self.row(&Row { should: "accepted".into(), seen: "refused".into(), why, ..Row::default() });
+            }
+        }
+        self.states.extend(step.states.clone());
+        for name in &step.isolated {
+            self.states.remove(Dpu::named(name)?.host);
+        }
+        self.product.settle(&self.states, &step.isolated)?;
+        fabric::converge()?;
+        self.say(&table::header())?;
+        self.leases(step)?;
+        let unfiltered = DPUS.map(Hbn).into_iter().filter(|_| step.unfiltered);
+        let saved = unfiltered.map(|hbn| Ok((hbn.remove_filters()?, hbn))).collect::<Result<Vec<_>>>()?;
+        self.probes(step)?;
+        saved.iter().try_for_each(|(filters, hbn)| hbn.restore_filters(filters))?;
+        step.not_run.iter().try_for_each(|what| self.say(&format!("  not run: {what}")))
+    }
+
+    fn leases(&mut self, step: &Step) -> Result<()> {
+        for (name, wanted) in &step.leases {
+            let got = self.hosts.lease(Port::named(name)?)?;
+            self.row(&Row {
+                from: name.clone(),
+                to: "Kea".into(),
+                what: format!("DHCP {}", wanted.to_string().trim_end_matches("/32")),
+                should: "lease".into(),
+                seen: if got.is_some() { "lease" } else { "none" }.into(),
+                reach: None,
+                agrees: got.is_some_and(|address| wanted.contains(&address)),
+                why: got.map(|address| format!("got {address}")).unwrap_or_default(),
+            })?;
+            ensure!(got.is_some(), "{name} has no address, so the rest is not run");
+        }
+        step.ipv6.iter().try_for_each(|(name, address)| self.hosts.set_ipv6(Port::named(name)?, *address))
+    }
+
+    fn probes(&mut self, step: &Step) -> Result<()> {
+        let arrives = step.arrives.iter().map(|probe| (probe, true));
+        let probes: Vec<(&Probe, bool)> = arrives.chain(step.blocked.iter().map(|probe| (probe, false))).collect();
+        let shots = probes.iter().map(|(probe, should)| self.hosts.aim(probe, *should)).collect::<Result<Vec<_>>>()?;
+        shots
+            .iter()
+            .filter(|shot| shot.expected && shot.recipe.destination.is_ipv6())
+            .try_for_each(forget_neighbors)?;
+        for (((probe, should), shot), seen) in probes.into_iter().zip(&shots).zip(fire(&shots)?) {
+            let question = probe.reach_question().filter(|(host, _)| {
+                !step.unfiltered && self.states.get(*host).is_some_and(|state| state.starts_with("Assigned/"))
+            });
+            let reach = question.map(|(host, port)| self.product.reach(host, &shot.recipe, &port)).transpose()?;
+            let (from, to, why) = (probe.from.clone(), probe.to.clone(), probe.why.clone());
+            self.row(&Row { from, to, what: probe.to_string(), why, ..Row::default() }.judged(should, seen, reach))?;
+        }
+        Ok(())
+    }
+
+    fn row(&mut self, row: &Row) -> Result<()> {
+        self.rows += 1;
+        self.wrong += usize::from(!row.agrees);
+        self.say(&row.to_string())
+    }
+
+    fn say(&mut self, line: &str) -> Result<()> {
+        writeln!(self.table, "{line}")?;
+        Ok(writeln!(std::io::stdout(), "{line}")?)
+    }
+}

@@ -1,0 +1,175 @@
+//! Sends probes and looks for them at their receivers. One way only: a denied answer must not hide a delivered packet.
+
+use std::{
+    io::{self, ErrorKind, Read as _},
+    net::{SocketAddr, TcpListener},
+    sync::atomic::{AtomicU32, Ordering},
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context as _, Result, bail};
+use pnet_datalink::{Channel, Config, DataLinkSender};
+use rustix::io::Errno;
+use socket2::{Domain, Protocol, Socket, Type};
+
+use crate::{
+    netns::inside,
+    packet::{Bytes, Recipe, Token},
+    scenario::Payload,
+};
+
+/// Time without any new arrival after which the expected probes that are still missing count as lost.
+const LOST_AFTER: Duration = Duration::from_secs(30);
+const PAUSE: Duration = Duration::from_millis(100);
+/// How often the other probes are sent again once the expected ones arrive.
+const ROUNDS: usize = 3;
+const IPPROTO_RAW: i32 = 255;
+const ETH_P_ALL: u16 = 3;
+
+/// A probe with its way through the lab.
+#[derive(Debug)]
+pub(crate) struct Shot {
+    pub(crate) sender: &'static str,
+    pub(crate) receiver: &'static str,
+    /// It counts when the receiver's kernel delivers it, after the filters. Otherwise as soon as it is on its wire.
+    pub(crate) delivered: bool,
+    pub(crate) recipe: Recipe,
+    pub(crate) expected: bool,
+}
+
+/// Which of these arrive.
+///
+/// All are sent until the expected ones have arrived. Then, in each of several rounds, the others are sent first and the
+/// expected ones again after them. So a probe counts as blocked only when later ones have overtaken it.
+pub(crate) fn fire(shots: &[Shot]) -> Result<Vec<bool>> {
+    let mut flights = shots.iter().map(Flight::open).collect::<Result<Vec<_>>>()?;
+    let mut awaited: Vec<bool> = shots.iter().map(|shot| shot.expected).collect();
+    for _ in 0..=ROUNDS {
+        for (flight, _) in flights.iter_mut().zip(&awaited).filter(|(_, awaited)| **awaited) {
+            flight.renew();
+        }
+        let (mut fewest, mut progress) = (usize::MAX, Instant::now());
+        while fewest > 0 && progress.elapsed() < LOST_AFTER {
+            for expected in [false, true] {
+                let due = |flight: &&mut Flight<'_>| flight.shot.expected == expected && !flight.arrived;
+                flights.iter_mut().filter(due).try_for_each(Flight::send)?;
+            }
+            sleep(PAUSE);
+            flights.iter_mut().try_for_each(Flight::look)?;
+            let missing = flights.iter().zip(&awaited).filter(|(flight, awaited)| **awaited && !flight.arrived).count();
+            if missing < fewest {
+                (fewest, progress) = (missing, Instant::now());
+            }
+        }
+        awaited.iter_mut().zip(&flights).for_each(|(awaited, flight)| *awaited &= flight.arrived);
+    }
+    Ok(flights.iter().map(|flight| flight.arrived).collect())
+}
+
+/// The sockets of a probe.
+struct Flight<'a> {
+    shot: &'a Shot,
+    way: Way,
+    /// Unique in a run, so that neither a late packet nor a tracked connection of another probe counts.
+    number: u32,
+    arrived: bool,
+}
+
+enum Way {
+    Packets { sender: Socket, receiver: Socket },
+    Frames { sender: Box<dyn DataLinkSender>, receiver: Socket },
+    Connection { listener: TcpListener },
+}
+
+impl<'a> Flight<'a> {
+    fn open(shot: &'a Shot) -> Result<Self> {
+        let recipe = &shot.recipe;
+        let way = if let Payload::Connect(port) = recipe.payload {
+            Way::Connection { listener: inside(shot.receiver, || Ok(TcpListener::bind((recipe.destination, port))?))? }
+        } else {
+            let receiver = inside(shot.receiver, || receiver(shot))?;
+            match recipe.bytes(&Token::default(), 0)? {
+                Bytes::Frame(_) => Way::Frames { sender: inside(shot.sender, frame_sender)?, receiver },
+                Bytes::Packet(to, _) => {
+                    let raw =
+                        || Ok(Socket::new(Domain::for_address((to, 0).into()), Type::RAW, Some(IPPROTO_RAW.into()))?);
+                    Way::Packets { sender: inside(shot.sender, raw)?, receiver }
+                }
+            }
+        };
+        let mut flight = Self { shot, way, number: 0, arrived: false };
+        flight.renew();
+        Ok(flight)
+    }
+
+    fn renew(&mut self) {
+        static NEXT: AtomicU32 = AtomicU32::new(0);
+        (self.number, self.arrived) = (NEXT.fetch_add(1, Ordering::Relaxed), false);
+    }
+
+    fn token(&self) -> Token {
+        (u128::from_be_bytes(*b"lab-probe-no\0\0\0\0") | u128::from(self.number)).to_be_bytes()
+    }
+
+    fn send(&mut self) -> Result<()> {
+        let (shot, token) = (self.shot, self.token());
+        // Below the ports that the kernel gives to connections.
+        let bytes = || shot.recipe.bytes(&token, 10_000 + (self.number % 20_000) as u16);
+        let sent = match &mut self.way {
+            Way::Connection { listener } => {
+                let address = listener.local_addr()?;
+                self.arrived =
+                    inside(shot.sender, || Ok(std::net::TcpStream::connect_timeout(&address, 3 * PAUSE).is_ok()))?;
+                Ok(())
+            }
+            Way::Packets { sender, .. } => {
+                let Bytes::Packet(to, packet) = bytes()? else { bail!("a packet has become a frame") };
+                sender.send_to(&packet, &SocketAddr::from((to, 0)).into()).map(drop)
+            }
+            Way::Frames { sender, .. } => {
+                let Bytes::Frame(frame) = bytes()? else { bail!("a frame has become a packet") };
+                sender.send_to(&frame, None).context("the frame is too long")?
+            }
+        };
+        match sent {
+            // The DPU has taken its end of the link down. Any other error would make a probe look blocked.
+            Err(error) if Errno::from_io_error(&error) == Some(Errno::NOBUFS) => Ok(()),
+            sent => sent.with_context(|| format!("send {shot:?}")),
+        }
+    }
+
+    fn look(&mut self) -> Result<()> {
+        let token = self.token();
+        let (Way::Packets { receiver, .. } | Way::Frames { receiver, .. }) = &mut self.way else { return Ok(()) };
+        let mut buffer = [0; 256];
+        loop {
+            match receiver.read(&mut buffer) {
+                Ok(length) => self.arrived |= buffer[..length].windows(token.len()).any(|bytes| bytes == token),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
+                Err(error) => return Err(error).context("receive probes"),
+            }
+        }
+    }
+}
+
+fn receiver(shot: &Shot) -> Result<Socket> {
+    let family = Domain::for_address((shot.recipe.destination, 0).into());
+    let (domain, protocol) = match shot.recipe.payload {
+        _ if !shot.delivered => (Domain::PACKET, i32::from(ETH_P_ALL.to_be()).into()),
+        Payload::Tcp(_) => (family, Protocol::TCP),
+        Payload::Udp(_) => (family, Protocol::UDP),
+        other => bail!("{other:?} cannot be detected on a DPU"),
+    };
+    let socket = Socket::new(domain, Type::RAW, Some(protocol))?;
+    socket.set_nonblocking(true)?;
+    Ok(socket)
+}
+
+fn frame_sender() -> Result<Box<dyn DataLinkSender>> {
+    let interface = pnet_datalink::interfaces().into_iter().find(|it| it.name == "eth0").context("no eth0")?;
+    match pnet_datalink::channel(&interface, Config { promiscuous: false, ..Config::default() })? {
+        Channel::Ethernet(sender, _) => Ok(sender),
+        _ => Err(io::Error::from(ErrorKind::Unsupported).into()),
+    }
+}

@@ -1,0 +1,274 @@
+//! The scenario: what operators and tenants do, and who should reach whom after each step. See `scenario.yaml`.
+
+use std::{
+    collections::BTreeMap,
+    fmt,
+    net::{IpAddr, Ipv6Addr},
+};
+
+use anyhow::{Context as _, Result, bail};
+use ipnet::Ipv4Net;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::topology::{Dpu, Port};
+
+/// The kind of the VPCs in a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Kind {
+    /// Bridged VPCs (etv)
+    Bridged,
+    /// Routed VPCs (fnn); in user-mode Linux if the kernel has no VRFs
+    Routed,
+}
+
+impl Kind {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Bridged => "bridged",
+            Self::Routed => "routed",
+        }
+    }
+
+    pub(crate) fn virtualization(self) -> &'static str {
+        match self {
+            Self::Bridged => "etv",
+            Self::Routed => "fnn",
+        }
+    }
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Scenario {
+    /// Changes to the networks of `site.example.yaml`.
+    pub(crate) network: Value,
+    /// Files of security groups.
+    pub(crate) groups: BTreeMap<String, Value>,
+    pub(crate) steps: Vec<Step>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Step {
+    pub(crate) name: String,
+    pub(crate) title: String,
+    /// Hosts whose discovery image does not report during this step.
+    pub(crate) silent: Vec<String>,
+    pub(crate) sitectl: Vec<String>,
+    /// States that hosts come to, and stay in until another step names them.
+    pub(crate) states: BTreeMap<String, String>,
+    /// DPUs that isolate their hosts.
+    pub(crate) isolated: Vec<String>,
+    /// Ports that ask for a lease, and the prefix that it has to be in.
+    pub(crate) leases: BTreeMap<String, Ipv4Net>,
+    /// Addresses that ports set themselves.
+    pub(crate) ipv6: BTreeMap<String, Ipv6Addr>,
+    /// The lab removes the DPUs' filters during this step.
+    pub(crate) unfiltered: bool,
+    pub(crate) arrives: Vec<Probe>,
+    pub(crate) blocked: Vec<Probe>,
+    /// What the lab cannot decide, for the table.
+    pub(crate) not_run: Vec<String>,
+}
+
+/// A packet, and where it is looked for.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Probe {
+    pub(crate) from: String,
+    /// A port, a server, a DPU at its loopback address, or `gateway`: the sender's DPU at the gateway's address.
+    pub(crate) to: String,
+    pub(crate) send: Payload,
+    #[serde(default)]
+    pub(crate) ipv6: bool,
+    /// A forged source address.
+    pub(crate) source: Option<IpAddr>,
+    /// A VLAN tag.
+    pub(crate) tag: Option<u16>,
+    /// The frame is addressed to the receiver's MAC address instead of the gateway's.
+    #[serde(default)]
+    pub(crate) direct: bool,
+    pub(crate) vxlan: Option<Tunnel>,
+    pub(crate) only: Option<Kind>,
+    pub(crate) why: String,
+}
+
+/// Where a host sends a packet that it has wrapped in VXLAN itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Tunnel {
+    /// To its own gateway, with its own VNI, for the DPU to route.
+    Gateway,
+    /// To the loopback address of the receiver's DPU, with the receiver's VNI.
+    Loopback,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) enum Payload {
+    Udp(u16),
+    /// A SYN.
+    Tcp(u16),
+    /// A whole TCP handshake, so answers have to pass too.
+    Connect(u16),
+    /// An echo request.
+    Icmp,
+    /// An echo request of 9000 bytes.
+    Jumbo,
+    /// A neighbour solicitation.
+    Solicitation,
+    /// A broadcast request.
+    Arp,
+    /// A broadcast frame that is neither IP nor ARP.
+    Frame,
+}
+
+impl TryFrom<String> for Payload {
+    type Error = anyhow::Error;
+
+    fn try_from(text: String) -> Result<Self> {
+        Ok(match text.split_once('/').unwrap_or((&text, "")) {
+            ("udp", port) => Self::Udp(port.parse()?),
+            ("tcp", port) => Self::Tcp(port.parse()?),
+            ("connect", port) => Self::Connect(port.parse()?),
+            ("icmp", "") => Self::Icmp,
+            ("jumbo", "") => Self::Jumbo,
+            ("solicitation", "") => Self::Solicitation,
+            ("arp", "") => Self::Arp,
+            ("frame", "") => Self::Frame,
+            _ => bail!("cannot send `{text}`"),
+        })
+    }
+}
+
+impl Payload {
+    fn parts(self) -> (&'static str, Option<u16>) {
+        match self {
+            Self::Udp(port) => ("udp", Some(port)),
+            Self::Tcp(port) => ("tcp", Some(port)),
+            Self::Connect(port) => ("connect", Some(port)),
+            Self::Icmp => ("icmp", None),
+            Self::Jumbo => ("jumbo", None),
+            Self::Solicitation => ("solicitation", None),
+            Self::Arp => ("arp", None),
+            Self::Frame => ("frame", None),
+        }
+    }
+}
+
+impl fmt::Display for Probe {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, port) = self.send.parts();
+        let words = [
+            Some(port.map_or_else(|| name.to_owned(), |port| format!("{name}/{port}"))),
+            self.ipv6.then(|| "IPv6".into()),
+            self.source.map(|_| "forged".into()),
+            self.tag.map(|tag| format!("tag {tag}")),
+            self.direct.then(|| "to its MAC".into()),
+            self.vxlan.map(|tunnel| match tunnel {
+                Tunnel::Gateway => "in VXLAN to gateway".into(),
+                Tunnel::Loopback => "in VXLAN to loopback".into(),
+            }),
+        ];
+        out.write_str(&words.into_iter().flatten().collect::<Vec<_>>().join(" "))
+    }
+}
+
+impl Probe {
+    /// Whether it ends at a DPU, where it counts only once it has passed the filters.
+    pub(crate) fn ends_at_dpu(&self) -> bool {
+        self.to == "gateway" || Dpu::named(&self.to).is_ok()
+    }
+
+    /// Whether the two are made, sent and detected in the same way, so that one is a control for the other.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        let way = |it: &Self| (it.send.parts().0, it.ipv6, it.source.is_some(), it.tag, it.direct, it.vxlan);
+        way(self) == way(other) && self.ends_at_dpu() == other.ends_at_dpu()
+    }
+
+    /// The host and the `--port` for `sitectl instance reach`, if that can be asked about this probe.
+    pub(crate) fn reach_question(&self) -> Option<(&'static str, String)> {
+        let host = Port::named(&self.from).ok()?.dpu.host;
+        // It knows a port by its address, so it takes a forged packet for one of the first port.
+        if self.tag.is_some() || self.direct || self.vxlan.is_some() || (self.source.is_some() && self.from != host) {
+            return None;
+        }
+        match self.send {
+            Payload::Udp(port) => Some((host, format!("udp/{port}"))),
+            Payload::Tcp(port) | Payload::Connect(port) => Some((host, format!("tcp/{port}"))),
+            Payload::Icmp | Payload::Jumbo => Some((host, "icmp".into())),
+            Payload::Solicitation | Payload::Arp | Payload::Frame => None,
+        }
+    }
+}
+
+impl Scenario {
+    /// The scenario for one kind of VPC.
+    pub(crate) fn of(kind: Kind) -> Result<Self> {
+        Self::parse(include_str!("../scenario.yaml"), kind)
+    }
+
+    fn parse(text: &str, kind: Kind) -> Result<Self> {
+        let mut scenario: Self = serde_yaml::from_str(text).context("read the scenario")?;
+        for step in &mut scenario.steps {
+            step.arrives.retain(|probe| probe.only.is_none_or(|only| only == kind));
+            step.blocked.retain(|probe| probe.only.is_none_or(|only| only == kind));
+        }
+        scenario.check()?;
+        Ok(scenario)
+    }
+
+    /// A probe that does not arrive proves something only if one like it does, and if it needs no answer.
+    fn check(&self) -> Result<()> {
+        for step in &self.steps {
+            for probe in &step.blocked {
+                let mut controls = self.steps.iter().flat_map(|step| &step.arrives);
+                if matches!(probe.send, Payload::Connect(_)) {
+                    bail!("step {}: a failed connection does not show that nothing arrived", step.name);
+                } else if !controls.any(|control| control.is_like(probe)) {
+                    bail!("step {}: no probe like `{probe}` to {} is expected to arrive", step.name, probe.to);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn refusal(arrives: &str, blocked: &str) -> Option<String> {
+        let probe = |rest| format!("[{{from: h1, why: test, {rest}}}]");
+        let text = format!(
+            "{{network: {{}}, groups: {{}}, steps: [{{arrives: {}, blocked: {}}}]}}",
+            probe(arrives),
+            probe(blocked)
+        );
+        Scenario::parse(&text, Kind::Bridged).err().map(|error| error.to_string())
+    }
+
+    #[test]
+    fn each_blocked_probe_of_the_scenario_has_a_control() {
+        for kind in [Kind::Bridged, Kind::Routed] {
+            assert!(Scenario::of(kind).unwrap().steps.iter().any(|step| !step.blocked.is_empty()));
+        }
+    }
+
+    #[test]
+    fn a_blocked_probe_without_a_control_is_refused() {
+        let plain = "to: h2, send: udp/1";
+        assert_eq!(refusal(plain, "to: h3, send: udp/2"), None);
+        for blocked in ["to: h3, send: tcp/1", "to: d3, send: udp/1", "to: h3, send: udp/1, vxlan: gateway"] {
+            assert!(refusal(plain, blocked).unwrap().contains("no probe like"), "{blocked}");
+        }
+        assert!(refusal("to: h2, send: udp/1, only: routed", plain).is_some());
+    }
+
+    #[test]
+    fn a_failed_connection_is_no_proof() {
+        assert!(refusal("to: h2, send: connect/1", "to: h3, send: connect/1").unwrap().contains("does not show"));
+    }
+}
