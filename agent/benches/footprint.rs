@@ -142,6 +142,10 @@ impl RunningAgent {
             vtysh = ["sh", "-c", "cat {place}/bgp.json"]
             nvue_file = "{place}/nvue.yaml"
             confirm_secs = 0
+            acltool = ["true"]
+            policy_dir = "{place}"
+            ip = ["sh", "-c", "echo []"]
+            representor_ip = []
             [dhcp]
             config_file = "{place}/kea.conf"
             nameservers = ["192.0.2.53"]

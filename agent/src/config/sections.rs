@@ -96,7 +96,7 @@ pub struct HbnSection {
     pub supervisorctl: CommandPrefix,
     /// How to run `bridge` in HBN; with `ip` it shows the host's MAC addresses. Empty: they are not reported.
     pub bridge: CommandPrefix,
-    /// How to run `ip` in HBN, see `bridge`.
+    /// How to run `ip` in HBN, see `bridge`. Empty: the probe `dhcp_ports` runs it as `nv` is run.
     pub ip: CommandPrefix,
     /// How to run `ip` outside HBN, to set the representors of the host's functions up; empty: they are left alone.
     pub representor_ip: CommandPrefix,

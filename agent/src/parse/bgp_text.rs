@@ -5,7 +5,7 @@ use nom::{
     branch::alt,
     bytes::complete::{tag, take, take_till, take_till1, take_until, take_while1},
     character::complete::{char, space1, u32 as number32, u64 as number64},
-    combinator::{all_consuming, fail, opt, rest, value, verify},
+    combinator::{fail, opt, rest, value, verify},
     sequence::{delimited, preceded, terminated},
 };
 
@@ -336,12 +336,10 @@ fn values(input: &str, most: usize) -> Result<(&str, (usize, [&str; 2])), RowFau
 /// `*host(name)`: the name, the host name, and whether the session is dynamic.
 fn named(cell: &str) -> (&str, Option<&str>, bool) {
     let (cell, dynamic) = cell.strip_prefix('*').map_or((cell, false), |cell| (cell, true));
-    let parts: IResult<&str, (&str, &str)> =
-        all_consuming((take_till1(|c| c == '('), delimited(char('('), take_till1(|c| c == ')'), char(')'))))
-            .parse(cell);
-    match parts {
-        Ok((_, (host, name))) => (name, Some(host), dynamic),
-        Err(_) => (cell, None, dynamic),
+    // A host name may have parentheses itself: Linux calls a host without one `(none)`.
+    match cell.strip_suffix(')').and_then(|cell| cell.rsplit_once('(')) {
+        Some((host, name)) if !host.is_empty() && !name.is_empty() => (name, Some(host), dynamic),
+        _ => (cell, None, dynamic),
     }
 }
 

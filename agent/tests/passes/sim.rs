@@ -127,12 +127,18 @@ impl Dpu {
 
     /// Somebody runs `nv` on the DPU, and nothing fails.
     pub(crate) fn nv(&self, line: &str) {
+        let answer = self.try_nv(line);
+        assert_eq!(answer.code, 0, "{line}: {answer:?}");
+    }
+
+    /// The same for a command that NVUE may refuse.
+    pub(crate) fn try_nv(&self, line: &str) -> testbed::Answer {
         let scenario = self.dir.scenario().unwrap();
         self.dir.set_scenario(&Scenario::default()).unwrap();
         let line = self.placed(line);
         let answer = run_nv(&self.dir, NvArgs::parse_from(line.split(' '))).unwrap();
-        assert_eq!(answer.code, 0, "{line}: {answer:?}");
         self.fails(scenario);
+        answer
     }
 
     pub(crate) fn write(&self, name: &str, text: &str) {

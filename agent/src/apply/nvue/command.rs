@@ -89,7 +89,7 @@ impl<'a> NvCommand<'a> {
         if offer != Offer::Done(NvueDone::Unchanged) {
             return Ok(offer);
         }
-        if revision.is_none() && !differs {
+        if !differs && (revision.is_none() || runs.is_none()) {
             self.check_replace(text).await?;
         }
         self.detach().await;
@@ -131,7 +131,7 @@ impl<'a> NvCommand<'a> {
         }
     }
 
-    /// Where NVUE names no revision, only a difference shows that `replace` does anything: another text must give one.
+    /// Where NVUE shows no revision, only a difference shows that `replace` does anything: another text must give one.
     async fn check_replace(&self, text: &str) -> Result<(), NvueFault> {
         StagedFile::write(self.hbn.nvue_file_here(), &with_description(text)?)?;
         let replaced = self.replace_once().await;

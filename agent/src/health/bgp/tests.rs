@@ -270,6 +270,14 @@ fn the_text_names_the_sessions_that_json_counts() {
 }
 
 #[test]
+fn a_peer_without_a_host_name_is_known_by_its_interface() {
+    let text = "Neighbor V AS MsgRcvd MsgSent TblVer InQ OutQ Up/Down State/PfxRcd PfxSnt\n\
+        (none)(p0_if) 4 64496 900 901 9 0 0 01:15:00 1 3\ntor(b)(p1_if) 4 64497 900 901 9 0 0 01:15:00 1 3\n";
+    let uplinks = expected(&[], &[]).uplinks;
+    assert_eq!(established(&BgpReading::Summary(bgp_text(text).unwrap()), &uplinks).len(), 2);
+}
+
+#[test]
 fn real_frr_is_healthy_while_up_and_in_alert_while_not() {
     let servers = &["10.217.0.1"][..];
     for (name, outcome) in [

@@ -87,7 +87,7 @@ async fn play(story: &Story) -> Vec<String> {
     let anything = Seen::default();
     let (mut faults, mut next_in) = (Vec::new(), Duration::ZERO);
     for (number, step) in (1..).zip(&story.steps) {
-        if scene.prepare(step) {
+        if scene.prepare(step, imposed.is_some()) {
             agent = scene.dpu.agent();
         }
         if step.hurried {
@@ -121,7 +121,8 @@ async fn play(story: &Story) -> Vec<String> {
             faults.extend(found.into_iter().map(|it| format!("step {number}, pass {count}: {it}")));
         }
     }
-    if imposed.is_some() && story.start != "nothing" {
+    // A scenario that starts from nothing, or changes the settings, may be about an agent that cannot work.
+    if imposed.is_some() && story.start != "nothing" && story.steps.iter().all(|step| step.settings.is_none()) {
         faults.extend(scene.recovers(agent).await);
     }
     faults
@@ -131,6 +132,8 @@ impl Scene {
     /// What is seen otherwise if a new configuration is not reported soon after all faults have ended.
     async fn recovers(&mut self, mut agent: Agent) -> Vec<String> {
         self.dpu.fails(testbed::Scenario::default());
+        // Time passes: a trial that nobody could end expires.
+        self.dpu.try_nv("nv config apply --confirm-no");
         self.answer(&Answer::Plain("V9".into()));
         let (expected, mut found) = (Seen { reported: Some("V9".into()), ..Seen::default() }, Vec::new());
         for _ in 0..4 {
@@ -145,8 +148,9 @@ impl Scene {
         found
     }
 
-    /// Does what happens before a pass. True if a new agent is to take over.
-    fn prepare(&mut self, step: &Step) -> bool {
+    /// Does what happens before a pass. True if a new agent is to take over. With `imposed` answers, somebody's
+    /// command or an aged file may not fit what the agent has done.
+    fn prepare(&mut self, step: &Step, imposed: bool) -> bool {
         step.controller.iter().for_each(|answer| self.answer(answer));
         let mut scenario = self.dpu.dir.scenario().unwrap();
         if let Some(dpu) = &step.dpu {
@@ -165,8 +169,10 @@ impl Scene {
                 None => self.dpu.remove(name),
             }
         }
-        step.somebody.iter().for_each(|command| self.dpu.nv(command));
-        for (name, secs) in &step.aged {
+        step.somebody
+            .iter()
+            .for_each(|command| if imposed { drop(self.dpu.try_nv(command)) } else { self.dpu.nv(command) });
+        for (name, secs) in step.aged.iter().filter(|(name, _)| !imposed || self.dpu.dir.join(name).exists()) {
             let file = fs::File::options().write(true).open(self.dpu.dir.join(name)).unwrap();
             file.set_modified(SystemTime::now() - Duration::from_secs(*secs)).unwrap();
         }

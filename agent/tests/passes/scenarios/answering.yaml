@@ -99,10 +99,13 @@
       then: { reported: V3, ran: { --confirm-yes: 1 } }
 
 - scenario: where no revision is named, a replacement that does nothing proves nothing
+  cases:
+    - it is silent: { says: "" }
+      it names one that cannot be looked at: { says: "created [rev_id: 77]" }
   answers: *least
   steps:
     - controller: V2
-      faults: [{ on: replace, exit: 0 }]
+      faults: [{ on: replace, says: $says, exit: 0 }]
       passes: 2
       then: { reported: V1, error: no revision was opened }
 
