@@ -24,7 +24,7 @@ groups:
       summary: The site is paused, because its database was restored
       description: "`sitectl resume --dry-run` shows the DPUs that have not confirmed the restored state."
   - alert: SiteControllerTaskHangs
-    expr: time() - site_controller_task_last_run_timestamp_seconds{task=~"hosts|database|memory"} > 900
+    expr: time() - site_controller_task_last_run_timestamp_seconds{task=~"hosts|database|memory|logins"} > 900
     labels: {severity: critical}
     annotations:
       summary: The controller's background task {{ $labels.task }} has not run for {{ $value | humanizeDuration }}

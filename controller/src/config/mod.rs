@@ -64,6 +64,10 @@ pub struct Config {
     /// set.
     #[serde(skip)]
     pub replace_rules: bool,
+    /// Go on although the login file lacks passwords that the controller has changed. Only an option, because in a file
+    /// it would stay set.
+    #[serde(skip)]
+    pub accept_lost_logins: bool,
     /// The site is new, so its database may be empty. Only an option, because in a file it would stay set.
     #[serde(skip)]
     pub new_site: bool,
@@ -156,6 +160,7 @@ impl Default for Config {
             rules: None,
             rules_changed_share: default_rules_changed_share(),
             replace_rules: false,
+            accept_lost_logins: false,
             new_site: false,
             time_zone: None,
             require_reason: false,

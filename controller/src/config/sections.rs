@@ -42,7 +42,8 @@ pub struct BmcAccess {
     /// The same for new UEFI passwords.
     pub new_uefi_password_command: Vec<String>,
     /// File in which the controller stores users and passwords of BMCs. By default, it is next to the SQLite database,
-    /// or next to the configuration for other databases.
+    /// or next to the configuration for other databases. Once the controller has changed a password, it does not start
+    /// without this file.
     pub login_file: Option<PathBuf>,
 }
 

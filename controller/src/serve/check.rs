@@ -3,8 +3,11 @@
 use std::{fs, io, net::SocketAddr, path::Path, sync::Arc};
 
 use rules::RuleSet;
+use rustix::fs::{Access, access};
 
-use super::{NewSiteError, ServeError, identities, missing_services, new_site, open_site, redfish, standby};
+use super::{
+    NewSiteError, ServeError, check_logins, identities, missing_services, new_site, open_site, redfish, standby,
+};
 use crate::{
     Config, DirtyHosts, RulePacks, SiteFile,
     access::Gatekeeper,
@@ -57,6 +60,8 @@ pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
     found.extend(warnings.map(|warning| ("site_file", Checked::Warning(warning))));
     let inspected = database(config, file.as_ref().and_then(Option::as_ref)).await;
     let inspected = keep(&mut found, "database", inspected, |inspected| describe(config, inspected.as_ref()));
+    let generation = inspected.iter().flatten().map(|inspected| inspected.login_generation).next();
+    found.extend(check_logins::check(config, generation).into_iter().map(|checked| ("login_file", checked)));
     let active = inspected.flatten().and_then(|inspected| inspected.active_pack);
     let rules = RulePacks::check(active, &open_site::rule_settings(config)).map_err(ServeError::Rules);
     let rules = keep(&mut found, "rules", rules, |rules| format!("{:.12} loads", rules.hash()));
@@ -119,11 +124,13 @@ fn cannot_listen(address: SocketAddr, error: &io::Error) -> ServeError {
     ServeError::Listen { address, fault: error.to_string() }
 }
 
-/// Whether the directory exists in which a file is to be created.
+/// Whether this user can create a file: its directory exists and is writable.
 fn has_directory(file: &Path) -> Result<String, ServeError> {
     let directory = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let fault = |error: io::Error| ServeError::File { path: shown(Some(directory)), fault: error.to_string() };
-    fs::read_dir(directory).map(|_| shown(Some(file))).map_err(fault)
+    fs::read_dir(directory).map_err(fault)?;
+    let refused = |error| fault(io::Error::other(format!("it has to be writable: {}", io::Error::from(error))));
+    access(directory, Access::WRITE_OK | Access::EXEC_OK).map(|()| shown(Some(file))).map_err(refused)
 }
 
 fn clients(config: &Config) -> Result<(Gatekeeper, String), ServeError> {
@@ -143,7 +150,7 @@ async fn database(config: &Config, file: Option<&SiteFile>) -> Result<Option<Ins
         standby::needs_server(config)?;
     }
     config.read_replica.as_ref().map(|url| Replica::of(&config.database, url)).transpose()?;
-    if let Some(path) = config.database.strip_prefix("sqlite:") {
+    if let Some(path) = config.database.strip_prefix("sqlite:").filter(|path| *path != ":memory:") {
         has_directory(Path::new(path))?;
     }
     config.bmc.login_file.as_deref().map(has_directory).transpose()?;

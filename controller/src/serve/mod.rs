@@ -1,6 +1,7 @@
 //! The daemon: opens the site, serves until it is stopped, and then finishes what it has begun. `main` calls it.
 
 mod check;
+mod check_logins;
 mod error;
 mod health;
 mod identities;
@@ -149,6 +150,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     if let Some(log) = log.filter(|_| lock.is_some()) {
         log.flush().await;
     }
+    tasks::login_file::before_stop(&store);
     drop(lock);
     store.close().await;
     info!("stopped");
@@ -219,6 +221,7 @@ fn start_upkeep(
     if site.store.file().is_some() {
         tasks.start("checkpoint", |heartbeat| checkpoint::run(site.store.clone(), heartbeat));
     }
+    tasks.start("logins", |heartbeat| tasks::login_file::run(site.store.clone(), heartbeat));
     let interval = config.timing.report_times();
     tasks.start("memory", |heartbeat| memory::run(site.store.clone(), interval, heartbeat));
 }

@@ -85,7 +85,8 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
 async fn read_file_and_database(config: &Config) -> Result<(Option<SiteFile>, (Store, LeaderLock)), ServeError> {
     let database = async {
         let patience = if config.standby { Patience::Standby } else { Patience::UntilStopped };
-        let (store, lock) = Store::open_to_lead(&config.database, config.bmc.login_file.clone(), patience).await?;
+        let (logins, lost) = (config.bmc.login_file.clone(), config.accept_lost_logins);
+        let (store, lock) = Store::open_to_lead_accepting(&config.database, logins, patience, lost).await?;
         store.cached().await?;
         Ok((store, lock))
     };

@@ -3,7 +3,7 @@
 use std::{
     fmt::Display,
     fs::{self, File, TryLockError},
-    io::{self, Write as _},
+    io,
     os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, chown},
     path::{Path, PathBuf},
 };
@@ -11,23 +11,26 @@ use std::{
 use sqlx::{AnyConnection, Connection as _};
 
 use super::{
-    Author, Patience, Store, StoreError, by,
+    Author, Inspected, Store, StoreError,
+    backup_logins::{Merge, copy_checked, restore_external},
+    by,
     file::{ENDINGS, with_ending},
+    login_generation::lost_since,
     row::Row,
 };
 use crate::{Config, Timestamp, config::without_passwords};
 
 /// Files in the directory of a backup.
 const DATABASE: &str = "site.db";
-const LOGINS: &str = "bmc-logins.json";
+pub(super) const LOGINS: &str = "bmc-logins.json";
 
 /// Why a backup cannot be made or restored.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// It is no file.
     #[error(
-        "database {0} is no SQLite file: back PostgreSQL up with pg_dump, and after pg_restore run `sitectl restore \
-         --external`"
+        "database {0} is no SQLite file: back PostgreSQL up with pg_dump and then `sitectl backup --external`, and \
+         after pg_restore run `sitectl restore --external`"
     )]
     NoFile(String),
     /// The database, or the backup, is missing or empty.
@@ -47,6 +50,9 @@ pub enum BackupError {
         /// Why.
         fault: String,
     },
+    /// The database was restored, but the controller would not start with its login file.
+    #[error("the site is paused, but its login file is not restored: {0}")]
+    PausedWithoutLogins(Box<BackupError>),
     /// The database cannot be used.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -61,63 +67,97 @@ pub struct Copied {
     pub logins: bool,
     /// Where the database is that a restore has replaced.
     pub former: Option<PathBuf>,
+    /// Where the login file is that a restore has replaced.
+    pub former_logins: Option<PathBuf>,
+    /// Says which passwords a restore could not bring back.
+    pub warning: Option<String>,
 }
 
 /// Copies the site as it is at one moment into a new directory, which exists only once it is complete.
 ///
 /// # Errors
-/// If the directory exists, or the database is no SQLite file or cannot be copied.
+/// If the directory exists, the database is no SQLite file or cannot be copied, or the login file is damaged or lacks
+/// passwords that were changed.
 pub async fn back_up(config: &Config, directory: &Path) -> Result<Copied, BackupError> {
     let (database, logins) = files_of(config)?;
-    hosts_in(&url(&database)).await?;
-    // Without a slash at its end.
-    let directory: PathBuf = directory.components().collect();
-    if directory.exists() {
-        return Err(BackupError::Exists(directory));
-    }
-    let partial = with_ending(&directory, &format!(".partial-{}", std::process::id()));
-    fs::DirBuilder::new().mode(0o700).create(&partial).map_err(at(&directory))?;
-    let copied = async {
-        let copy = partial.join(DATABASE);
-        snapshot(&database, &copy).await?;
-        // After the database: logins are written before their rows, so no row is without its login.
-        let logins = copy_if_any(&logins, &partial.join(LOGINS))?;
-        let hosts = hosts_in(&url(&copy)).await?;
-        sync_beside(&copy)?;
-        fs::rename(&partial, &directory).map_err(at(&directory))?;
-        sync_beside(&directory)?;
-        Ok(Copied { hosts, logins, former: None })
-    };
-    copied.await.inspect_err(|_| drop(fs::remove_dir_all(&partial)))
+    site_in(&url(&database)).await?;
+    let backup = NewBackup::begin(directory)?;
+    let copy = backup.partial.join(DATABASE);
+    snapshot(&database, &copy).await?;
+    let site = site_in(&url(&copy)).await?;
+    // After the database: logins are written before their rows, so no row is without its login.
+    let logins = copy_checked(&logins, site.login_generation, &backup.partial.join(LOGINS))?;
+    backup.finish()?;
+    Ok(Copied { hosts: site.hosts, logins, ..Copied::default() })
 }
 
-/// Replaces the database with that of a backup, in which the site is paused. The former one is kept beside it. So are the
-/// present logins, as BMCs have their newest passwords.
+/// The directory of a backup while it is written. It is removed unless it is finished.
+pub(super) struct NewBackup {
+    pub(super) partial: PathBuf,
+    directory: PathBuf,
+}
+
+impl NewBackup {
+    pub(super) fn begin(directory: &Path) -> Result<Self, BackupError> {
+        // Without a slash at its end.
+        let directory: PathBuf = directory.components().collect();
+        if directory.exists() {
+            return Err(BackupError::Exists(directory));
+        }
+        let partial = with_ending(&directory, &format!(".partial-{}", std::process::id()));
+        fs::DirBuilder::new().mode(0o700).create(&partial).map_err(at(&directory))?;
+        Ok(Self { partial, directory })
+    }
+
+    pub(super) fn finish(self) -> Result<(), BackupError> {
+        sync_beside(&self.partial.join(DATABASE))?;
+        fs::rename(&self.partial, &self.directory).map_err(at(&self.directory))?;
+        sync_beside(&self.directory)
+    }
+}
+
+impl Drop for NewBackup {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.partial);
+    }
+}
+
+/// Replaces the database with that of a backup, in which the site is paused. The former one is kept beside it. The
+/// backup's logins are merged into the login file: each machine gets its newest passwords.
 ///
 /// # Errors
-/// If a controller runs, or the backup is damaged or of a newer release; then nothing has changed.
+/// If a controller runs, the backup is damaged or of a newer release, or neither it nor the login file has the passwords
+/// that were changed before it; then nothing has changed.
 pub async fn restore(config: &Config, directory: &Path, who: &str, reason: &str) -> Result<Copied, BackupError> {
     let ((database, logins), saved) = (files_of(config)?, directory.join(DATABASE));
-    let hosts = hosts_in(&url(&saved)).await?;
+    let site = site_in(&url(&saved)).await?;
+    // It may be damaged or missing.
+    let last_change = site_in(&url(&database)).await.map_or(0, |present| present.login_generation);
     let _lock = lock(&database)?;
+    let saved_logins = directory.join(LOGINS);
+    let has_logins = saved_logins.try_exists().map_err(at(&saved_logins))?;
+    let merge = Merge::of(&logins, has_logins.then_some(saved_logins.as_path()))?;
+    if !merge.has(site.login_generation) && !config.accept_lost_logins {
+        let lost = lost_since(site.login_generation);
+        return Err(at(&saved_logins)(format!("{lost}: use another backup, or add --accept-lost-logins")));
+    }
+    let last_change = last_change.max(site.login_generation);
+    let warning = (!merge.has(last_change)).then(|| lost_since(last_change));
     let next = with_ending(&database, ".restoring");
     let discard = || ENDINGS.into_iter().for_each(|ending| drop(fs::remove_file(with_ending(&next, ending))));
     discard();
     let prepared = async {
         // This reads every row, so it fails on a damaged file.
         snapshot(&saved, &next).await?;
-        let store = Store::open(&url(&next)).await?;
+        let store = Store::open_without_logins(&url(&next)).await?;
         let marked = mark(&store, format!("restored the backup {}", directory.display()), who, reason).await;
         store.close().await;
         marked?;
         settle(&next).await?;
-        give_to_owner_of_directory(&next)
+        give_to_owner_of_directory(&next)?;
+        merge.write()
     };
-    prepared.await.inspect_err(|_| discard())?;
-    let has_logins = !logins.exists() && copy_if_any(&directory.join(LOGINS), &logins)?;
-    if has_logins {
-        give_to_owner_of_directory(&logins)?;
-    }
+    let copied = prepared.await.inspect_err(|_| discard())?;
     let aside = with_ending(&database, &format!(".before-restore-{}", Timestamp::now().micros()));
     let former = database.exists().then(|| aside.clone());
     // Its log, too: SQLite would apply that to the restored file.
@@ -127,25 +167,18 @@ pub async fn restore(config: &Config, directory: &Path, who: &str, reason: &str)
     fs::rename(&next, &database).map_err(at(&database))?;
     discard();
     sync_beside(&database)?;
-    Ok(Copied { hosts, logins: has_logins, former })
+    Ok(Copied { hosts: site.hosts, former, warning, ..copied })
 }
 
 /// Pauses the site in a database that was restored by other means.
 ///
 /// # Errors
-/// If a controller runs, or the database has no site.
+/// As for [`restore_external`].
 pub async fn note_restored(config: &Config, who: &str, reason: &str) -> Result<Copied, BackupError> {
-    let hosts = hosts_in(&config.database).await?;
-    let login_file = config.bmc.login_file.clone();
-    let (store, lock) = Store::open_to_lead(&config.database, login_file, Patience::UntilStopped).await?;
-    let marked = mark(&store, "restored the database".to_owned(), who, reason).await;
-    store.close().await;
-    drop(lock);
-    marked?;
-    Ok(Copied { hosts, ..Copied::default() })
+    restore_external(config, None, who, reason).await
 }
 
-async fn mark(store: &Store, what: String, who: &str, reason: &str) -> Result<(), StoreError> {
+pub(super) async fn mark(store: &Store, what: String, who: &str, reason: &str) -> Result<(), StoreError> {
     let mut tx = store.write().await?;
     tx.mark_restored(Timestamp::now()).await?;
     tx.describe(what);
@@ -163,8 +196,8 @@ fn url(file: &Path) -> String {
     format!("sqlite:{}", file.display())
 }
 
-async fn hosts_in(url: &str) -> Result<u64, BackupError> {
-    Store::inspect(url).await?.map(|found| found.hosts).ok_or_else(|| BackupError::NoSite(without_passwords(url)))
+pub(super) async fn site_in(url: &str) -> Result<Inspected, BackupError> {
+    Store::inspect(url).await?.ok_or_else(|| BackupError::NoSite(without_passwords(url)))
 }
 
 /// Copies a database within one read transaction, which holds up no writer.
@@ -201,17 +234,6 @@ fn lock(database: &Path) -> Result<Option<File>, BackupError> {
     }
 }
 
-/// Copies a file, and returns whether there is one.
-fn copy_if_any(from: &Path, to: &Path) -> Result<bool, BackupError> {
-    let content = match fs::read(from) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-        content => content.map_err(at(from))?,
-    };
-    let mut file = atomic_write_file::OpenOptions::new().mode(0o600).open(to).map_err(at(to))?;
-    file.write_all(&content).and_then(|()| file.commit()).map_err(at(to))?;
-    Ok(true)
-}
-
 fn create_private(path: &Path) -> Result<File, BackupError> {
     fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).map_err(at(path))
 }
@@ -230,10 +252,10 @@ fn sync_beside(file: &Path) -> Result<(), BackupError> {
     File::open(directory_of(file)).and_then(|directory| directory.sync_all()).map_err(at(file))
 }
 
-fn directory_of(file: &Path) -> &Path {
+pub(super) fn directory_of(file: &Path) -> &Path {
     file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-fn at<E: Display>(path: &Path) -> impl Fn(E) -> BackupError {
+pub(super) fn at<E: Display>(path: &Path) -> impl Fn(E) -> BackupError {
     move |fault| BackupError::File { path: path.to_owned(), fault: fault.to_string() }
 }

@@ -23,25 +23,28 @@ use super::{
 /// User and password of a BMC.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Login {
-    username: String,
+    pub(super) username: String,
     /// Never printed.
-    password: String,
+    pub(super) password: String,
     /// The new password, while it is being changed: until the BMC confirms it, either can be valid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    next: Option<String>,
+    pub(super) next: Option<String>,
     /// The previous password, which may still be in a site file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    former: Option<String>,
+    pub(super) former: Option<String>,
     /// Those before it, for the same reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    earlier: Vec<String>,
+    pub(super) earlier: Vec<String>,
     /// UEFI passwords that the machine behind the BMC was given.
     #[serde(default, skip_serializing_if = "is_default")]
-    uefi: UefiPasswords,
+    pub(super) uefi: UefiPasswords,
+    /// When any of this was last changed, in microseconds; 0 if an earlier release did that.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) changed_at: u64,
 }
 
-fn is_default(passwords: &UefiPasswords) -> bool {
-    *passwords == UefiPasswords::default()
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl fmt::Debug for Login {
@@ -69,16 +72,21 @@ impl Login {
     }
 
     pub(super) fn is_empty(&self) -> bool {
+        self.is_blank() && self.changed_at == 0
+    }
+
+    /// Whether it has neither a user nor a password.
+    pub(super) fn is_blank(&self) -> bool {
         self.username.is_empty() && self.password.is_empty() && is_default(&self.uefi)
     }
 
     /// Whether it has passwords that the site file never had.
-    fn was_changed(&self) -> bool {
+    pub(super) fn was_changed(&self) -> bool {
         self.next.is_some() || self.former.is_some() || !is_default(&self.uefi)
     }
 }
 
-/// Logins by machine id.
+/// Logins by machine id, and the entry with their [generation](super::login_generation).
 pub(super) type Logins = BTreeMap<String, Login>;
 
 /// Logins of all BMCs.
@@ -106,7 +114,29 @@ impl Credentials {
 
     /// The login of a machine's BMC; empty if there is none.
     pub(super) fn of(&self, machine: &MachineId) -> Login {
-        self.known().logins.get(machine.as_str()).cloned().unwrap_or_default()
+        self.entry(machine.as_str())
+    }
+
+    /// The same by its key in the file.
+    pub(super) fn entry(&self, key: &str) -> Login {
+        self.known().logins.get(key).cloned().unwrap_or_default()
+    }
+
+    /// Looks at all logins.
+    pub(super) fn with_all<T>(&self, look: impl FnOnce(&Logins) -> T) -> T {
+        look(&self.known().logins)
+    }
+
+    /// Their file, if they have one.
+    pub(super) fn path(&self) -> Option<PathBuf> {
+        self.known().file.as_ref().map(|file| file.path().to_owned())
+    }
+
+    /// Writes the file again if it was removed or changed by others. Only for the leader.
+    pub(super) fn repair(&self) -> Result<()> {
+        let KnownLogins { logins, file } = &mut *self.known();
+        let Some(file) = file else { return Ok(()) };
+        file.renew_fence().and_then(|()| file.repair(logins)).map_err(|error| not_stored(file, &error))
     }
 
     /// Machines whose login is another one there.
@@ -131,13 +161,15 @@ impl Credentials {
         if changes.is_empty() {
             return Ok(changes);
         }
+        if let Some(file) = file {
+            file.repair(logins).map_err(|error| not_stored(file, &error))?;
+        }
         let before = replace(logins, changes.clone());
         if let Some(file) = file
             && let Err(error) = file.write(&changes, &before, logins)
         {
             replace(logins, before);
-            let fault = format!("{}: {error}", file.path().display());
-            return Err(StoreError::Failed { doing: "storing the logins of BMCs", fault });
+            return Err(not_stored(file, &error));
         }
         Ok(before)
     }
@@ -154,6 +186,10 @@ impl Credentials {
         }
         self.keep(former).map(drop)
     }
+}
+
+fn not_stored(file: &LoginFile, error: &io::Error) -> StoreError {
+    StoreError::Failed { doing: "storing the logins of BMCs", fault: format!("{}: {error}", file.path().display()) }
 }
 
 /// Returns the former logins; an empty one is deleted.

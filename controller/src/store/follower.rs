@@ -10,8 +10,8 @@ use proto::MachineId;
 use uuid::Uuid;
 
 use super::{
-    HostRecord, Result, SiteCache, Store, StoreError, Tx, error::failed, migrations::MIGRATOR, publish::stored,
-    row::Row, site_cache::SiteUpdate,
+    HostRecord, Result, SiteCache, Store, StoreError, Tx, error::failed, login_generation::LoginWatch,
+    migrations::MIGRATOR, publish::stored, row::Row, site_cache::SiteUpdate,
 };
 use crate::{Timestamp, VpcId};
 
@@ -37,7 +37,7 @@ pub(super) struct Follower {
 impl Follower {
     /// Makes a copy, and keeps it up to date. It can be ended at any point.
     pub(super) async fn follow(copy: &mut Option<Self>, url: &str, login_file: Option<&PathBuf>) -> Infallible {
-        let mut pause = INTERVAL;
+        let (mut pause, mut logins) = (INTERVAL, LoginWatch::default());
         loop {
             tokio::time::sleep(pause).await;
             let silent = |_| Err(StoreError::Unavailable { doing: DOING, fault: "there is no answer".to_owned() });
@@ -45,6 +45,8 @@ impl Follower {
             pause = if stepped.is_ok() { INTERVAL } else { (2 * pause).min(LONGEST_PAUSE) };
             if let Err(fault) = stepped {
                 tracing::warn!(%fault, "this standby cannot follow the site, so taking over can take longer");
+            } else if let Some(known) = copy {
+                let _ = tokio::time::timeout(TIMEOUT, logins.look(&known.store)).await;
             }
         }
     }

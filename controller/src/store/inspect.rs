@@ -17,6 +17,8 @@ pub(crate) struct Inspected {
     pub(crate) migrations_due: usize,
     /// The rules that were active last.
     pub(crate) active_pack: Option<StoredPack>,
+    /// The generation that its login file has to have.
+    pub(crate) login_generation: u64,
 }
 
 impl Store {
@@ -45,7 +47,7 @@ impl Store {
     }
 }
 
-type Unreadable = Box<dyn std::error::Error + Send + Sync>;
+pub(super) type Unreadable = Box<dyn std::error::Error + Send + Sync>;
 
 /// Only from columns that the first release had.
 async fn read(connection: &mut AnyConnection) -> std::result::Result<Option<Inspected>, Unreadable> {
@@ -64,6 +66,7 @@ async fn read(connection: &mut AnyConnection) -> std::result::Result<Option<Insp
         "SELECT * FROM rule_packs WHERE hash = (SELECT hash FROM rule_pack_uses ORDER BY number DESC LIMIT 1)";
     let pack = sqlx::query(last_used).fetch_optional(&mut *connection).await?;
     Ok(Some(Inspected {
+        login_generation: super::login_generation::noted_in(connection).await?,
         hosts: Row(&hosts).number("hosts")?,
         schema: applied.len(),
         migrations_due: MIGRATOR.iter().count().saturating_sub(applied.len()),

@@ -70,11 +70,22 @@ impl Store {
     /// for [`Store::open_with`].
     ///
     /// # Errors
-    /// As for [`Store::open_with`], and [`StoreError::Taken`] if another controller does not end soon.
+    /// As for [`Store::open_with`], if the login file lacks passwords that were changed, and [`StoreError::Taken`] if
+    /// another controller does not end soon.
     pub async fn open_to_lead(
         url: &str,
         login_file: Option<PathBuf>,
         patience: Patience,
+    ) -> Result<(Self, LeaderLock)> {
+        Self::open_to_lead_accepting(url, login_file, patience, false).await
+    }
+
+    /// The same; with `lost_logins`, also if the login file lacks passwords.
+    pub(crate) async fn open_to_lead_accepting(
+        url: &str,
+        login_file: Option<PathBuf>,
+        patience: Patience,
+        lost_logins: bool,
     ) -> Result<(Self, LeaderLock)> {
         sqlx::any::install_default_drivers();
         let lead = Lead::default();
@@ -87,6 +98,10 @@ impl Store {
             },
             None => None,
         };
+        // Before the migration, and before a former leader is shut out that may have the passwords in memory.
+        if !lost_logins {
+            Self::check_logins_before_opening(url, login_file.as_deref()).await?;
+        }
         let mut store = Self::open_without_logins(url).await?;
         store.lead = lead.clone();
         let mut fence = None;
@@ -103,6 +118,7 @@ impl Store {
         };
         // Only now: until then, the former leader could change them.
         let store = store.with_logins(login_file, fence)?;
+        let noted = store.check_logins(lost_logins).await?;
         store.take_logins_out().await?;
         if let Some(follower) = follower {
             follower.hand_over(&store).await?;
@@ -110,6 +126,29 @@ impl Store {
         if !matches!(held, LockHandle::Session { .. }) {
             lead.hold_always();
             store.forget_cache();
+        }
+        store.tie_logins(noted).await?;
+        Ok((store, LeaderLock { held, lead }))
+    }
+
+    /// Opens a database that no controller works on, and keeps them out. It has no logins, and leaves nothing beside
+    /// the login file: the controller may be another user.
+    pub(super) async fn open_to_restore(url: &str) -> Result<(Self, LeaderLock)> {
+        sqlx::any::install_default_drivers();
+        let lead = Lead::default();
+        let session = match server_of(url)? {
+            Some(server) => Some(wait_for_session(&server, url, Patience::UntilStopped, &lead).await?),
+            None => None,
+        };
+        let mut store = Self::open_without_logins(url).await?;
+        store.lead = lead.clone();
+        let held = match (session, store.file()) {
+            (Some(held), _) => held,
+            (None, Some(path)) => LockHandle::File { _lock: lock_file(&path, Instant::now(), store.shown()).await? },
+            (None, None) => LockHandle::InMemory,
+        };
+        if let LockHandle::Session { id, .. } = &held {
+            store.begin_term(id).await?;
         }
         Ok((store, LeaderLock { held, lead }))
     }

@@ -50,6 +50,18 @@ impl LoginFence {
         Ok(())
     }
 
+    /// Makes the mark again if its whole directory was removed, which no successor does. Only for a process that knows
+    /// that it leads.
+    pub(super) fn renew(&self) -> io::Result<()> {
+        match self.mark.parent() {
+            Some(directory) if !directory.try_exists()? => {
+                fs::create_dir(directory)?;
+                File::create_new(&self.mark).map(drop)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Fails once there is a successor. It opens the mark, as only then a network file system asks its server.
     pub(super) fn check(&self) -> io::Result<()> {
         File::open(&self.mark).map(drop).map_err(|error| match error.kind() {

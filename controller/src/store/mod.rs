@@ -8,6 +8,7 @@ mod actions;
 mod acts;
 mod addresses;
 mod backup;
+mod backup_logins;
 mod batch;
 mod before_migration;
 mod canaries;
@@ -47,6 +48,8 @@ mod leader_lock;
 mod life;
 mod login_fence;
 mod login_file;
+mod login_generation;
+mod login_merge;
 mod machine_address;
 mod many;
 mod migrations;
@@ -88,6 +91,7 @@ pub use acts::Act;
 pub(crate) use acts::{Author, author, by};
 pub use addresses::{Address, AddressPool};
 pub use backup::{BackupError, Copied, back_up, note_restored, restore};
+pub use backup_logins::{back_up_logins, restore_external, restore_logins};
 pub use bmc::Access as Bmc;
 pub use canaries::{CanaryEnd, CanaryOutcome, CanaryPlan, StoredCanary};
 pub use counted::DatabaseLoad;
@@ -116,6 +120,7 @@ pub use labels::{LabelError, Labels};
 pub use lead::Lead;
 pub use leader_lock::{LeaderLock, Patience};
 pub use life::{DpuLife, FailureRecord, Life, Outcome, OutcomeKind, Transition, TransitionRecord};
+pub(crate) use login_generation::{check_login_file, login_file_of};
 pub(crate) use machine_address::{DPU_MAC, HOST_MAC, MachineAddress, OOB_MACS, addresses_of, addresses_of_host};
 pub(crate) use networks::Networks;
 pub use observations::{Observation, ObservationDetails};
@@ -194,6 +199,7 @@ impl Tx {
         if !self.logins.is_empty() {
             // Logins are not taken back for one writer of a batch.
             self.inner.catch_up().await?;
+            self.stamp_logins().await?;
         }
         // Before the rows, so that no row is without its login.
         for machine in self.logins.keys().filter_map(|machine| machine.parse().ok()) {

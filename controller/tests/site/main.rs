@@ -16,6 +16,7 @@ mod files;
 mod fuzz;
 mod labels;
 mod lists;
+mod login_file;
 mod network;
 mod nico_agent;
 mod packs;

@@ -44,6 +44,9 @@ struct Arguments {
     /// Start with the rule pack of the directory if this controller cannot use the last active one.
     #[arg(global = true, long)]
     replace_rules: bool,
+    /// Start although the login file lacks passwords that the controller has changed. It cannot log in to those BMCs.
+    #[arg(global = true, long)]
+    accept_lost_logins: bool,
     /// Create a new site: adds the hosts of the site file to an empty database. For the first start only.
     #[arg(global = true, long)]
     new_site: bool,
@@ -100,6 +103,7 @@ async fn run(arguments: Arguments) -> Result<()> {
     config.listen = arguments.listen.unwrap_or(config.listen);
     config.rules = arguments.rules.or(config.rules);
     config.replace_rules = arguments.replace_rules;
+    config.accept_lost_logins = arguments.accept_lost_logins;
     config.new_site = arguments.new_site;
     config.site_file = arguments.site_file.or(config.site_file);
     if let Some(Command::CheckConfig) = arguments.command {

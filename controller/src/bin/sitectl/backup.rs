@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use controller::{
     Config,
-    store::{BackupError, Copied, back_up, note_restored, restore},
+    store::{BackupError, Copied, back_up, back_up_logins, restore, restore_external, restore_logins},
 };
 use proto::site::{ResumeSiteRequest, ResumeSiteResponse, UnconfirmedDpu};
 
@@ -26,6 +26,9 @@ struct ConfigFile {
 pub(crate) struct BackupArgs {
     /// A new directory
     directory: PathBuf,
+    /// The database has just been copied by other means, e.g. pg_dump: only copy the logins of BMCs
+    #[arg(long)]
+    external: bool,
     #[command(flatten)]
     site: ConfigFile,
 }
@@ -33,11 +36,18 @@ pub(crate) struct BackupArgs {
 #[derive(clap::Args)]
 pub(crate) struct RestoreArgs {
     /// A directory of `sitectl backup`
-    #[arg(required_unless_present = "external")]
+    #[arg(required_unless_present_any = ["external", "logins"])]
     directory: Option<PathBuf>,
     /// The database was restored by other means, e.g. pg_restore: only pause the site
     #[arg(long, conflicts_with = "directory")]
     external: bool,
+    /// Take the passwords of BMCs from this backup, or copy of the login file, unless there are newer ones. Without
+    /// --external, the database stays as it is
+    #[arg(long, value_name = "BACKUP", conflicts_with = "directory")]
+    logins: Option<PathBuf>,
+    /// Restore although passwords of BMCs are lost that the controller had changed
+    #[arg(long)]
+    accept_lost_logins: bool,
     #[command(flatten)]
     site: ConfigFile,
 }
@@ -55,8 +65,12 @@ pub(crate) struct ResumeArgs {
 impl ConfigFile {
     /// As the controller reads it.
     fn read(&self) -> Result<Config, Failure> {
-        let config = Config::read(&self.config).map_err(|error| Failure::Usage(format!("--config: {error}")))?;
-        Ok(Config { database: std::env::var(controller::DATABASE_VARIABLE).unwrap_or(config.database), ..config })
+        let mut config = Config::read(&self.config).map_err(|error| Failure::Usage(format!("--config: {error}")))?;
+        config.database = std::env::var(controller::DATABASE_VARIABLE).unwrap_or(config.database);
+        if !config.database.starts_with("sqlite:") {
+            config.bmc.login_file.get_or_insert_with(|| self.config.with_file_name("bmc-logins.json"));
+        }
+        Ok(config)
     }
 }
 
@@ -65,7 +79,16 @@ fn refused(error: BackupError) -> Failure {
 }
 
 pub(crate) async fn run_backup(args: BackupArgs, format: Format) -> Result<String, Failure> {
-    let copied = back_up(&args.site.read()?, &args.directory).await.map_err(refused)?;
+    let config = args.site.read()?;
+    if args.external {
+        let copied = back_up_logins(&config, &args.directory).await.map_err(refused)?;
+        return format.answer(&copied, |copied| {
+            let what =
+                if copied.logins { "the passwords of BMCs: keep it secret" } else { "nothing: there are no logins" };
+            format!("{} has {what}", args.directory.display())
+        });
+    }
+    let copied = back_up(&config, &args.directory).await.map_err(refused)?;
     format.answer(&copied, |Copied { hosts, logins, .. }| {
         let secret = if *logins { ", and the passwords of their BMCs: keep it secret" } else { "" };
         format!("{} has the database with {hosts} hosts{secret}", args.directory.display())
@@ -73,19 +96,37 @@ pub(crate) async fn run_backup(args: BackupArgs, format: Format) -> Result<Strin
 }
 
 pub(crate) async fn run_restore(args: RestoreArgs, reason: Option<&str>, format: Format) -> Result<String, Failure> {
-    let (config, who, reason) = (args.site.read()?, myself(), reason.unwrap_or_default());
+    let config = Config { accept_lost_logins: args.accept_lost_logins, ..args.site.read()? };
+    let (who, reason) = (myself(), reason.unwrap_or_default());
     if config.require_reason {
         crate::events::check_reason(Some(reason))?;
     }
-    let copied = match &args.directory {
-        Some(directory) => restore(&config, directory, &who, reason).await,
-        None => note_restored(&config, &who, reason).await,
+    let has_database = args.external || args.directory.is_some();
+    let copied = match (&args.directory, args.logins.as_deref()) {
+        (Some(directory), _) => restore(&config, directory, &who, reason).await,
+        (None, Some(logins)) if !args.external => restore_logins(&config, logins, &who, reason).await,
+        (None, logins) => restore_external(&config, logins, &who, reason).await,
     };
     format.answer(&copied.map_err(refused)?, |copied| {
-        let mut lines = vec![format!("the restored database has {} hosts", copied.hosts)];
+        let mut lines =
+            Vec::from_iter(has_database.then(|| format!("the restored database has {} hosts", copied.hosts)));
         lines.extend(copied.former.iter().map(|former| format!("the former one is {}", former.display())));
-        lines.extend(copied.logins.then(|| "the passwords of BMCs are those of the backup".to_owned()));
-        lines.push("the site is paused: start the controller, then run `sitectl resume`".to_owned());
+        match (&copied.former_logins, copied.logins) {
+            (Some(former), true) => {
+                lines.push(
+                    "the passwords of BMCs are those of the backup, unless the login file had newer ones".to_owned(),
+                );
+                lines.push(format!("the former login file is {}", former.display()));
+            }
+            (Some(former), false) => lines.push(format!("the damaged login file is now {}", former.display())),
+            (None, true) => lines.push("the passwords of BMCs are those of the backup".to_owned()),
+            (None, false) if has_database => {}
+            (None, false) => lines.push("the login file has all passwords of the backup, or newer ones".to_owned()),
+        }
+        lines.extend(copied.warning.iter().map(|warning| format!("warning: {warning}")));
+        lines.extend(
+            has_database.then(|| "the site is paused: start the controller, then run `sitectl resume`".to_owned()),
+        );
         lines.join("\n")
     })
 }

@@ -6,6 +6,7 @@ pub(super) mod database_health;
 pub(super) mod decisions;
 pub(super) mod firmware_reload;
 pub(super) mod host_work;
+pub(super) mod login_file;
 pub(super) mod memory;
 pub(super) mod metrics_page;
 pub(super) mod renewals;
