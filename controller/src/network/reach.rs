@@ -260,7 +260,9 @@ impl<'a> HostPort<'a> {
         if profile.is_some_and(|profile| !leaks_in(profile)) {
             return Some(format!("the routing profile of VPC `{}` gives it no route to {address}", self.vpc.name));
         }
-        let hidden = to.filter(|to| site.profile_of(to).is_some_and(|profile| !profile.leak_host_routes))?;
+        // Only routes to IPv4 hosts are leaked to the underlay.
+        let is_hidden = |profile: &RoutingProfile| !profile.leak_host_routes || address.is_ipv6();
+        let hidden = to.filter(|to| site.profile_of(to).is_some_and(is_hidden))?;
         Some(format!("the routes of VPC `{}` do not leave it and its peers", hidden.name))
     }
 }

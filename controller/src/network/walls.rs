@@ -59,7 +59,11 @@ impl SiteNetwork {
         let leaks = self.isolation == Isolation::Mutual && self.profile_of(vpc).is_some_and(|one| one.leak_host_routes);
         let is_closed =
             |net: &IpNet| self.site_fabric_prefixes.iter().chain(&self.deny_prefixes).any(|all| all.contains(net));
-        vpc.live_prefixes().filter(|_| leaks).flat_map(VpcPrefix::nets).filter(|net| !is_closed(net)).collect()
+        vpc.live_prefixes()
+            .filter(|_| leaks)
+            .flat_map(VpcPrefix::nets)
+            .filter(|net| net.addr().is_ipv4() && !is_closed(net))
+            .collect()
     }
 
     fn is_behind_walls(&self, address: IpAddr) -> bool {
