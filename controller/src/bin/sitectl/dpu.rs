@@ -15,6 +15,7 @@ use crate::{
     connect::Controller,
     failure::Failure,
     output::{Format, ago, table},
+    terminal,
 };
 
 #[derive(clap::Subcommand)]
@@ -31,6 +32,9 @@ pub(crate) enum DpuCommand {
     Forget {
         /// Machine id or name
         dpu: String,
+        /// Does not ask on a terminal
+        #[arg(long, short)]
+        yes: bool,
     },
     /// Makes a DPU that runs a version that the site never assigned run the site's configuration; this disconnects its
     /// current tenant
@@ -56,7 +60,15 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
             format.answer(&answer, |answer| status(&answer.dpus, SystemTime::now()))
         }
         DpuCommand::Token(args) => crate::token::run(args, controller, format).await,
-        DpuCommand::Forget { dpu } => {
+        DpuCommand::Forget { dpu, yes } => {
+            if !yes && terminal::is_interactive() {
+                // Nobody is asked about a DPU that does not exist.
+                controller.machine(&dpu).await?;
+                terminal::confirm(
+                    &format!("Forgetting {dpu} disconnects its host, also from a tenant's network"),
+                    &dpu,
+                )?;
+            }
             let request = ForgetDpuRequest { dpu: dpu.clone() };
             let answer = controller.site.forget_dpu(request).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| forgotten(&dpu, answer))

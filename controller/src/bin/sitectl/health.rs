@@ -26,7 +26,7 @@ pub(crate) enum HealthCommand {
     Remove {
         /// Machine id or name of a host or DPU, or `rack/NAME`
         machine: String,
-        /// Source of the report [default: your name]
+        /// Source of the report [default: your name, or `operator` if only that has one]
         #[arg(long)]
         source: Option<String>,
     },
@@ -36,6 +36,9 @@ pub(crate) enum HealthCommand {
         machine: String,
     },
 }
+
+/// The source that the first release gave to the reports of all operators.
+const SHARED_SOURCE: &str = "operator";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -124,7 +127,7 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
         HealthCommand::Remove { machine, source } => {
             let source = match source {
                 Some(source) => source,
-                None => controller.site.get_caller(()).await.map_err(&failure)?.into_inner().name,
+                None => default_source(&mut controller, &machine).await?,
             };
             let text = format!("report of {source} is off {machine}");
             if let Some(rack) = rack(&machine) {
@@ -164,6 +167,20 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
             format.answer(&lines, |lines| list(lines))
         }
     }
+}
+
+/// The source of the report that `remove` means if it names none.
+async fn default_source(controller: &mut Controller, machine: &str) -> Result<String, Failure> {
+    let failure = controller.failure();
+    let name = controller.site.get_caller(()).await.map_err(&failure)?.into_inner().name;
+    if rack(machine).is_some() {
+        return Ok(name);
+    }
+    let id: common::MachineId = (&controller.machine(machine).await?).into();
+    let stored = controller.forge.list_machine_health_reports(id).await.map_err(failure)?.into_inner();
+    let reports = || stored.health_report_entries.iter().filter_map(|entry| entry.report.as_ref());
+    let has = |source: &str| reports().any(|report| report.source == source);
+    Ok(if !has(&name) && has(SHARED_SOURCE) { SHARED_SOURCE.to_owned() } else { name })
 }
 
 fn rack(name: &str) -> Option<String> {

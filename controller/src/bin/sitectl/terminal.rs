@@ -88,12 +88,17 @@ impl Drop for LiveLine {
     }
 }
 
+/// Whether a person can be asked, as opposed to a script.
+pub(crate) fn is_interactive() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
 /// Asks the operator to type `word` before something is done that cannot be undone. `warning` says what that is.
 ///
 /// # Errors
 /// If there is no terminal to ask on, or the answer is another.
 pub(crate) fn confirm(warning: &str, word: &str) -> Result<(), Failure> {
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+    if !is_interactive() {
         return Err(Failure::Usage(format!("{warning}; agree with --yes")));
     }
     let mut answer = String::new();

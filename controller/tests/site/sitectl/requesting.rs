@@ -6,18 +6,21 @@ use super::Desk;
 use crate::support::{change_pack, config_of, copy_pack, eventually, start};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_destructive_request_needs_the_name_or_yes() {
+async fn a_destructive_request_on_a_terminal_needs_the_name() {
     let site = Desk::start().await;
     site.expect(&[
-        ("host request host-1 force_delete", 2, "host-1 is in Ready: `force_delete` deletes all records"),
-        ("host request host-1 reset", 2, "agree with --yes"),
         ("host request host-1 decommission", 1, "cannot be decommissioned"),
         ("host request host-1 force_delete --dry-run --yes", 0, "would be requested"),
         ("host request host-1 force_delete --withdraw", 0, "withdrawn"),
     ])
     .await;
     let shown = site.on_terminal("host request host-1 force_delete", "host-2").await;
+    assert!(shown.contains("host-1 is in Ready: `force_delete` deletes all records"), "{shown}");
     assert!(shown.contains("Type host-1 to go on") && shown.contains("nothing was done"), "{shown}");
+    for (line, word) in [("host request host-1 reset", "host-1"), ("dpu forget host-1-dpu0", "host-1-dpu0")] {
+        let shown = site.on_terminal(line, "no").await;
+        assert!(shown.contains(&format!("Type {word} to go on")) && shown.contains("nothing was done"), "{shown}");
+    }
     site.expect(&[("events --kind requested", 0, "no change matches")]).await;
     let shown = site.on_terminal("host request host-1 force_delete --reason scrapped", "host-1").await;
     assert!(shown.contains("force_delete requested for host-1"), "{shown}");
@@ -163,6 +166,22 @@ async fn a_site_can_require_reasons() {
         ("host explain host-1", 0, "Nothing is requested"),
         ("host label host-1 pool=a --reason trial", 0, "has pool=a"),
         (&format!("{apply} --reason wording"), 0, "active: "),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn scripts_for_the_first_release_work() {
+    let site = Desk::start().await;
+    let pack = crate::support::shipped_pack();
+    assert_eq!(site.json(&format!("rules check {}", pack.display())).await["interpreted"], serde_json::json!([]));
+    site.expect(&[
+        (&format!("rules graph {} --draw svg", pack.display()), 0, "<svg"),
+        ("health insert host-1 --probe SkuValidation --source operator", 0, "report of operator is on host-1"),
+        ("health remove host-1", 0, "report of operator is off host-1"),
+        ("health remove host-1", 3, "has no health report"),
+        ("dpu forget host-1-dpu1", 0, "is forgotten"),
+        ("host request host-1 force_delete", 0, "force_delete requested for host-1"),
     ])
     .await;
 }

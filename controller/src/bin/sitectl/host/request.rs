@@ -111,7 +111,7 @@ async fn one(
     let said = if request.withdraw { "withdrawn" } else { "requested" };
     let would = if dry_run { "would be " } else { "" };
     let text = format!("{} {would}{said} for {}", request.kind, request.host);
-    let harm = harm(&request.kind, request.withdraw).filter(|_| !yes && !dry_run);
+    let harm = harm(&request.kind, request.withdraw).filter(|_| !yes && !dry_run && terminal::is_interactive());
     if !dry_run && harm.is_none() {
         site.request_host(request).await.map_err(failure)?;
         return format.answer(&serde_json::json!({}), |_| text);

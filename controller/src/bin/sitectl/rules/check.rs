@@ -21,7 +21,10 @@ pub(super) fn check(pack: &Pack, format: Format) -> Result<String, Failure> {
         _ => pack.load()?,
     };
     let (states, arms, gates) = rules.size();
-    let value = json!({ "hash": rules.hash(), "states": states, "arms": arms, "gates": gates, "faults": [] });
+    // Scripts read `interpreted`, the guards that are not compiled. A pack with such a guard does not load.
+    let value = json!({
+        "hash": rules.hash(), "states": states, "arms": arms, "gates": gates, "faults": [], "interpreted": []
+    });
     let dir = pack.dir.display();
     format.answer(&value, |_| {
         format!("{dir}: {states} states, {arms} arms, {gates} gates, no fault\nhash {}", rules.hash())

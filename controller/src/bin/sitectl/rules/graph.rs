@@ -29,10 +29,21 @@ pub(crate) struct Graph {
     /// Shows the controller's hosts in the states of the directory's pack
     #[arg(long, conflicts_with = "site")]
     live: bool,
+    /// The same as `--output mermaid` or `svg`, unless `--output` asks for something else
+    #[arg(long, value_enum, hide = true)]
+    draw: Option<Drawing>,
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Drawing {
+    Mermaid,
+    Svg,
 }
 
 impl Graph {
     pub(super) async fn run(self, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+        let format =
+            if matches!((self.draw, format), (Some(Drawing::Svg), Format::Table)) { Format::Svg } else { format };
         let mut controller = if self.site || self.live { Some(controller.connect().await?) } else { None };
         let rules = match controller.as_mut().filter(|_| self.site) {
             Some(controller) => active(controller).await?,
