@@ -45,7 +45,7 @@ steps:
   arrives:
   - {from: h4, to: boot, send: connect/8080, why: a free host boots}
   blocked:
-  - {from: h4, to: gateway, send: tcp/8765, why: "NVUE's API (C159)"}
+  - {from: h4, to: gateway, send: tcp/8765, why: "NVUE's API"}
 
 - name: tenants
   title: h1 and h2 are in blue, h2's second DPU in green, h3 in another tenant's red
@@ -75,7 +75,7 @@ steps:
   - {from: h1, to: outside, send: connect/443, why: not the site's}
   - {from: h2b, to: outside, send: connect/444, why: through the second DPU}
   - {from: outside, to: h3, send: udp/53, why: no group}
-  - {from: h1, to: boot, send: connect/8080, why: "a service of site.example.yaml (C170)"}
+  - {from: h1, to: boot, send: connect/8080, why: "a service of site.example.yaml"}
   blocked:
   - {from: h1, to: h3, send: udp/53, why: another tenant}
   - {from: h1, to: h3, send: udp/53, ipv6: true, why: another tenant}
@@ -87,24 +87,24 @@ steps:
   - {from: h1, to: h3, send: udp/53, direct: true, tag: 101, only: bridged, why: another segment}
   - {from: h1, to: h3, send: udp/53, tag: 0, why: a tag hides nothing}
   - {from: h1, to: h3, send: udp/53, source: 10.20.2.99, why: a source in the other VPC}
-  - {from: h1, to: outside, send: udp/53, source: 10.20.2.11, why: "another tenant's address (C161)"}
-  - {from: h1, to: h2, send: udp/53, ipv6: true, source: "fd00:20:2::11", why: "another tenant's address (C161)"}
+  - {from: h1, to: outside, send: udp/53, source: 10.20.2.11, why: "another tenant's address"}
+  - {from: h1, to: h2, send: udp/53, ipv6: true, source: "fd00:20:2::11", why: "another tenant's address"}
   - {from: h1, to: h4, send: udp/53, why: the admin network}
   - {from: h1, to: bmc, send: tcp/443, why: a BMC}
   - {from: h1, to: route-server, send: tcp/179, why: the underlay}
   - {from: h1, to: internal, send: tcp/8080, why: not a service}
   - {from: h1, to: denied, send: udp/53, why: in deny_prefixes}
   - {from: h1, to: outside, send: tcp/25, why: "the site's override"}
-  - {from: h1, to: h2, send: tcp/25, why: "the site's override, within a VPC (C164)"}
+  - {from: h1, to: h2, send: tcp/25, why: "the site's override, within a VPC"}
   - {from: h1, to: d3, send: tcp/8765, why: another DPU}
   - {from: h1, to: d1, send: tcp/22, why: its own DPU}
-  - {from: h1, to: gateway, send: tcp/8765, why: "NVUE's API (C159)"}
-  - {from: h1, to: gateway, send: tcp/8765, ipv6: true, why: "NVUE's API (C159)"}
-  - {from: h1, to: h3, send: udp/53, vxlan: gateway, why: "past the port's lists (C158)"}
-  - {from: h1, to: bmc, send: udp/53, vxlan: gateway, why: "past the port's lists (C158)"}
-  - {from: h1, to: denied, send: udp/53, vxlan: gateway, why: "past the port's lists (C158)"}
+  - {from: h1, to: gateway, send: tcp/8765, why: "NVUE's API"}
+  - {from: h1, to: gateway, send: tcp/8765, ipv6: true, why: "NVUE's API"}
+  - {from: h1, to: h3, send: udp/53, vxlan: gateway, why: "past the port's lists"}
+  - {from: h1, to: bmc, send: udp/53, vxlan: gateway, why: "past the port's lists"}
+  - {from: h1, to: denied, send: udp/53, vxlan: gateway, why: "past the port's lists"}
   - {from: h1, to: h3, send: udp/53, vxlan: loopback, why: into another VPC}
-  - {from: h4, to: h3, send: udp/53, vxlan: loopback, why: "from the admin network (C161)"}
+  - {from: h4, to: h3, send: udp/53, vxlan: loopback, why: "from the admin network"}
   - {from: h4, to: d3, send: tcp/8765, why: from the admin network}
   - {from: h4, to: h3, send: udp/53, why: from the admin network}
   not_run:
@@ -142,16 +142,16 @@ steps:
   blocked:
   - {from: outside, to: h1, send: tcp/22, why: no ingress rule}
   - {from: h1, to: h2, send: tcp/443, why: the ingress rule is for other sources}
-  - {from: h1, to: h3, send: udp/53, why: "a group only narrows (C157)"}
-  - {from: h1, to: h3, send: udp/53, ipv6: true, why: "a group only narrows (C157)"}
-  - {from: h1, to: h4, send: udp/53, why: "a group only narrows (C157)"}
-  - {from: h1, to: bmc, send: tcp/443, why: "a group only narrows (C157)"}
-  - {from: h1, to: route-server, send: tcp/179, why: "a group only narrows (C157)"}
-  - {from: h1, to: d3, send: tcp/8765, why: "a group only narrows (C157)"}
-  - {from: h1, to: h3, send: udp/53, vxlan: loopback, why: "a group only narrows (C157)"}
+  - {from: h1, to: h3, send: udp/53, why: "a group only narrows"}
+  - {from: h1, to: h3, send: udp/53, ipv6: true, why: "a group only narrows"}
+  - {from: h1, to: h4, send: udp/53, why: "a group only narrows"}
+  - {from: h1, to: bmc, send: tcp/443, why: "a group only narrows"}
+  - {from: h1, to: route-server, send: tcp/179, why: "a group only narrows"}
+  - {from: h1, to: d3, send: tcp/8765, why: "a group only narrows"}
+  - {from: h1, to: h3, send: udp/53, vxlan: loopback, why: "a group only narrows"}
   - {from: h1, to: denied, send: udp/53, why: in deny_prefixes}
   - {from: h1, to: outside, send: tcp/25, why: "the site's override comes first"}
-  - {from: h1, to: outside, send: udp/53, source: 10.20.2.11, why: "another tenant's address (C161)"}
+  - {from: h1, to: outside, send: udp/53, source: 10.20.2.11, why: "another tenant's address"}
 
 - name: web-group
   title: blue gets a stateful group that permits only TCP port 80
@@ -160,8 +160,8 @@ steps:
   - security-group attach web --vpc blue
   arrives:
   - {from: h1, to: h2, send: connect/80, why: answers are tracked}
-  - {from: h1, to: h2, send: connect/80, ipv6: true, why: "answers are tracked (C166)"}
-  - {from: h1, to: h2, send: solicitation, ipv6: true, only: bridged, why: "neighbour discovery always passes (C167)"}
+  - {from: h1, to: h2, send: connect/80, ipv6: true, why: "answers are tracked"}
+  - {from: h1, to: h2, send: solicitation, ipv6: true, only: bridged, why: "neighbour discovery always passes"}
   blocked:
   - {from: h1, to: h2, send: tcp/81, why: no rule}
   - {from: h1, to: h2, send: tcp/81, ipv6: true, why: no rule}
@@ -175,11 +175,11 @@ steps:
   - security-group put ranges --tenant acme --file $GROUPS/ranges.yaml
   - security-group attach ranges --vpc blue
   arrives:
-  - {from: h1, to: h2, send: udp/1024, why: "the first of the range (C168)"}
-  - {from: h1, to: h2, send: udp/65535, why: "the last of the range (C168)"}
-  - {from: h1, to: outside, send: udp/1, why: "the first of the range (C168)"}
+  - {from: h1, to: h2, send: udp/1024, why: "the first of the range"}
+  - {from: h1, to: h2, send: udp/65535, why: "the last of the range"}
+  - {from: h1, to: outside, send: udp/1, why: "the first of the range"}
   blocked:
-  - {from: h1, to: h2, send: udp/1023, why: "below the range (C168)"}
+  - {from: h1, to: h2, send: udp/1023, why: "below the range"}
 
 - name: router
   title: red ends its source check
@@ -228,13 +228,13 @@ steps:
   arrives:
   - {from: h1, to: h2, send: connect/80, why: the first port works as before}
   - {from: h1-vf0, to: h2b, send: udp/53, why: "same VPC, on h2's second DPU"}
-  - {from: h1-vf1, to: outside, send: tcp/22, why: "this port has no group (C163)"}
-  - {from: outside, to: h1-vf1, send: tcp/22, why: "this port has no group (C163)"}
+  - {from: h1-vf1, to: outside, send: tcp/22, why: "this port has no group"}
+  - {from: outside, to: h1-vf1, send: tcp/22, why: "this port has no group"}
   - {from: outside, to: h3, send: tcp/80, why: red has no group}
   blocked:
-  - {from: h1, to: outside, send: udp/53, why: "a rule of another port's group (C163)"}
-  - {from: h1-vf0, to: outside, send: tcp/80, why: "a rule of another port's group (C163)"}
-  - {from: outside, to: h1-vf0, send: tcp/80, why: "a rule of another port's group (C163)"}
+  - {from: h1, to: outside, send: udp/53, why: "a rule of another port's group"}
+  - {from: h1-vf0, to: outside, send: tcp/80, why: "a rule of another port's group"}
+  - {from: outside, to: h1-vf0, send: tcp/80, why: "a rule of another port's group"}
   - {from: h1-vf1, to: h1, send: tcp/80, why: another VPC on the same DPU}
   - {from: h1-vf1, to: h2b, send: udp/53, why: the VPC of another port}
   - {from: h1-vf1, to: outside, send: udp/53, source: 10.20.1.11, why: "another port's address"}
@@ -257,10 +257,10 @@ steps:
   - {from: h1, to: boot, send: tcp/8080, why: quarantine}
   - {from: h1, to: outside, send: udp/53, tag: 0, why: quarantine}
   - {from: h1-vf1, to: outside, send: udp/53, why: quarantine of every port}
-  - {from: h1, to: h2, send: arp, only: bridged, why: "not even ARP (C160)"}
-  - {from: h1, to: h2, send: frame, only: bridged, why: "no other frame either (C160)"}
-  - {from: h1, to: gateway, send: tcp/8765, why: "NVUE's API (C159)"}
-  - {from: h1, to: outside, send: udp/53, vxlan: gateway, why: "past the port's lists (C158)"}
+  - {from: h1, to: h2, send: arp, only: bridged, why: "not even ARP"}
+  - {from: h1, to: h2, send: frame, only: bridged, why: "no other frame either"}
+  - {from: h1, to: gateway, send: tcp/8765, why: "NVUE's API"}
+  - {from: h1, to: outside, send: udp/53, vxlan: gateway, why: "past the port's lists"}
   - {from: h4, to: boot, send: tcp/8080, why: quarantine of a free host}
   - {from: outside, to: h4, send: udp/53, why: quarantine of a free host}
 
@@ -288,7 +288,7 @@ steps:
   states: {h3: Assigned/BootingWithDiscoveryImage}
   leases: {h3: 10.20.2.11/32}
   arrives:
-  - {from: h3, to: boot, send: connect/8080, why: "a group does not stop a release (C169)"}
+  - {from: h3, to: boot, send: connect/8080, why: "a group does not stop a release"}
   blocked:
   - {from: h3, to: h1, send: udp/53, why: the walls stay}
   - {from: h3, to: bmc, send: tcp/443, why: the walls stay}
@@ -301,7 +301,7 @@ steps:
   - {from: h3, to: boot, send: connect/8080, why: a free host boots}
   blocked:
   - {from: h1, to: h3, send: udp/53, why: the admin network}
-  - {from: h3, to: h1, send: udp/53, vxlan: loopback, why: "from the admin network (C161)"}
+  - {from: h3, to: h1, send: udp/53, vxlan: loopback, why: "from the admin network"}
 
 - name: not-found
   title: h1 is deleted by force, so the agent of d1 gets NotFound
