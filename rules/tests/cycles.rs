@@ -163,3 +163,15 @@ fn a_rule_for_any_state_leads_out_of_where_it_applies() {
     assert_found(&rule("go(\"T/Y\").when(|h| h.requests.maintenance_since_state_change)"), &[]);
     assert_found(&rule("go(\"T/Y\").when(|h| h.requests.reset).does(\"act\")"), &[]);
 }
+
+#[test]
+fn a_cycle_of_ten_thousand_states_is_one_short_error() {
+    let name = |n: usize| if n.is_multiple_of(10_000) { "A".to_owned() } else { format!("S{n}") };
+    let state = |n: usize| format!("state(\"{}\").no_sla().go(\"{}\");\n", name(n), name(n + 1));
+    let file = |part: usize| (format!("{part}.rhai"), (part * 1_000..(part + 1) * 1_000).map(state).collect());
+    let files = (0..10).map(file).chain([("names.rhai".to_owned(), "initial(\"A\");".to_owned())]);
+    let faults = load_files(files, &LoadOptions::default()).map(drop).unwrap_err().diagnostics;
+    let [fault] = &faults[..] else { panic!("{} faults", faults.len()) };
+    assert!(fault.message.starts_with("hosts loop forever: A -> S1 -> "), "{fault}");
+    assert!(fault.message.ends_with("S49 -> 9950 more"), "{fault}");
+}

@@ -12,6 +12,9 @@ use crate::{
     lang::any_state::AnyRule,
 };
 
+/// States of a cycle that its error names.
+const SHOWN_STATES: usize = 50;
+
 pub(super) fn check(rules: &Pack, any: &[AnyRule], diagnostics: &mut Diagnostics) {
     unreachable(rules, any, diagnostics);
     dead_ends(rules, diagnostics);
@@ -122,31 +125,38 @@ impl<'r> ImmediateExit<'r> {
 /// Cycles of states in which no host ever waits. If other arms can leave the cycle, it is an error only if no arm in it
 /// changes anything.
 fn cycles(rules: &Pack, diagnostics: &mut Diagnostics) {
-    let step = |number: usize| ImmediateExit::of(rules.states.get(number)?, rules);
-    for start in 0..rules.states.len() {
-        let (mut seen, mut can_end) = (vec![start], false);
-        let (mut exits, mut at) = (false, start);
-        while let Some(passage) = step(at) {
-            exits |= passage.is_last_resort;
-            can_end |= changes(passage.arm);
-            if passage.to == start {
-                // Reported once, at the first state of the cycle.
-                if seen.iter().min() == Some(&start) && !(exits && can_end) {
-                    let path =
-                        seen.iter().filter_map(|number| rules.states.get(*number)).map(|state| state.path.as_str());
-                    let path = path.collect::<Vec<_>>().join(" -> ");
-                    let message = format!("hosts loop forever: {path}");
-                    diagnostics.error("circle", &passage.arm.place, message, "add a condition, or `wait` for one");
-                }
-                break;
-            }
-            if seen.contains(&passage.to) {
-                break;
-            }
-            seen.push(passage.to);
-            at = passage.to;
+    let exits: Vec<_> = rules.states.iter().map(|state| ImmediateExit::of(state, rules)).collect();
+    let exit_of = |number: &usize| exits.get(*number)?.as_ref();
+    for cycle in cycles_of(exits.len(), |number| Some(exit_of(&number)?.to)) {
+        let exits = || cycle.iter().filter_map(exit_of);
+        let can_end = exits().any(|exit| exit.is_last_resort) && exits().any(|exit| changes(exit.arm));
+        let Some(last) = exits().next_back().filter(|_| !can_end) else { continue };
+        let states = cycle.iter().take(SHOWN_STATES).filter_map(|number| rules.states.get(*number));
+        let path = states.map(|state| state.path.as_str()).collect::<Vec<_>>().join(" -> ");
+        let message = match cycle.len().saturating_sub(SHOWN_STATES) {
+            0 => format!("hosts loop forever: {path}"),
+            more => format!("hosts loop forever: {path} -> {more} more"),
+        };
+        diagnostics.error("circle", &last.arm.place, message, "add a condition, or `wait` for one");
+    }
+}
+
+/// The cycles of a graph in which each node has at most one successor, sorted, each from its first node. Each node is
+/// visited once.
+fn cycles_of(nodes: usize, next: impl Fn(usize) -> Option<usize>) -> Vec<Vec<usize>> {
+    let (mut visited, mut cycles) = (BTreeSet::new(), Vec::new());
+    for start in 0..nodes {
+        let walk = std::iter::successors(Some(start), |node| next(*node));
+        let path: Vec<usize> = walk.take_while(|node| visited.insert(*node)).collect();
+        let end = path.last().and_then(|last| next(*last));
+        let mut cycle: Vec<usize> = path.into_iter().skip_while(|node| Some(*node) != end).collect();
+        if let Some((first, _)) = cycle.iter().enumerate().min_by_key(|(_, node)| **node) {
+            cycle.rotate_left(first);
+            cycles.push(cycle);
         }
     }
+    cycles.sort_unstable();
+    cycles
 }
 
 /// Whether the arm has effects that can change the value of guards.
