@@ -2,9 +2,11 @@
 
 use tonic::{Status, codegen::http};
 
-/// Limits for a word, such as a name, and for the whole message, in characters. Clients limit the size of headers.
+/// Limit for a word, such as a name, in characters.
 const LONGEST_WORD: usize = 256;
-const LONGEST_MESSAGE: usize = 4_000;
+/// Clients accept no more bytes of headers by default. A longer message is cut to [`CUT_MESSAGE`] characters.
+const LONGEST_MESSAGE: usize = 16 << 10;
+const CUT_MESSAGE: usize = 2_000;
 
 /// The response, with its error's message cut if that is too long.
 pub(super) fn with_short_error<B>(mut response: http::Response<B>) -> http::Response<B> {
@@ -18,7 +20,7 @@ pub(super) fn with_short_error<B>(mut response: http::Response<B>) -> http::Resp
 
 fn shortened(message: &str) -> String {
     let words: String = message.split_inclusive(char::is_whitespace).map(|word| cut(word, LONGEST_WORD)).collect();
-    cut(&words, LONGEST_MESSAGE)
+    if words.len() > LONGEST_MESSAGE { cut(&words, CUT_MESSAGE) } else { words }
 }
 
 /// Keeps both ends, since the cause often follows the name.
@@ -42,7 +44,7 @@ mod tests {
 
     #[test]
     fn a_long_name_is_cut_and_the_cause_is_kept() {
-        for (name, most) in [("é".repeat(100_000), 300), ("é ".repeat(100_000), LONGEST_MESSAGE)] {
+        for (name, most) in [("é".repeat(100_000), 300), ("é ".repeat(100_000), CUT_MESSAGE)] {
             let status = answered(&format!("host `{name}` is unknown"));
             let message = status.message();
             assert_eq!(status.code(), tonic::Code::NotFound);
@@ -53,7 +55,7 @@ mod tests {
 
     #[test]
     fn a_long_explanation_is_kept() {
-        let message = "a fault\n  in a line ".repeat(100);
+        let message = "a fault\n  in a line ".repeat(500);
         assert_eq!(answered(&message).message(), message);
     }
 }
