@@ -13,6 +13,9 @@ use fastrand::Rng;
 
 use crate::{site::Site, storage::Storage, trace::Trace};
 
+/// Steps run within steps, and without optimisation their frames exceed a thread's usual 2 MiB.
+const STACK_BYTES: usize = 32 << 20;
+
 /// Time that may be spent on shortening a simulation.
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -80,12 +83,14 @@ impl Plan {
     fn simulate_with(&self, trace: Trace) -> Outcome {
         let plan = self.clone();
         let told = trace.clone();
-        let simulated = thread::spawn(move || {
+        let simulated = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
             let mut step = None;
             let done = plan.run(&told, &mut step);
             done.err().map(|error| (step, format!("{error:#}")))
         });
-        let broken = simulated.join().unwrap_or_else(|panic| {
+        let joined =
+            simulated.map_or_else(|error| Ok(Some((None, format!("no thread: {error}")))), thread::JoinHandle::join);
+        let broken = joined.unwrap_or_else(|panic| {
             let text = panic.downcast_ref::<String>().cloned();
             let text = text.or_else(|| panic.downcast_ref::<&str>().map(|&text| text.to_owned()));
             Some((trace.step(), format!("a panic: {}", text.unwrap_or_default())))
