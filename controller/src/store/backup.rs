@@ -201,7 +201,7 @@ pub(super) async fn site_in(url: &str) -> Result<Inspected, BackupError> {
 }
 
 /// Copies a database within one read transaction, which holds up no writer.
-async fn snapshot(from: &Path, to: &Path) -> Result<(), BackupError> {
+pub(super) async fn snapshot(from: &Path, to: &Path) -> Result<(), BackupError> {
     drop(create_private(to)?);
     let mut source = AnyConnection::connect(&format!("{}?mode=ro", url(from))).await.map_err(at(from))?;
     let copied = sqlx::query("VACUUM INTO $1").bind(to.display().to_string()).execute(&mut source).await;
