@@ -24,30 +24,20 @@
 //! ```
 
 mod access;
-mod act;
 mod api;
-mod config;
-mod facts;
-mod firmware;
-mod ids;
-mod inventory;
 mod listen;
 mod metrics;
-pub mod network;
-mod reconcile;
-mod rule_packs;
 mod serve;
-mod site_file;
-mod state_map;
-pub mod store;
 mod ui;
 
-pub use access::{AccessFault, IssuerFault, leaf_certificate, set_validity};
+use app::{act, facts, firmware, inventory, reconcile, rule_packs, site_file, state_map};
+use fleet::{config, ids};
+
+pub use ::store;
+pub use access::{AccessFault, IssuerFault};
 pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
-pub use api::{
-    forge::ForgeService,
-    site::{SiteService, Trouble, explanation},
-};
+pub use api::{forge::ForgeService, site::SiteService};
+pub use app::{Trouble, explanation, leaf_certificate, network, set_validity};
 pub use bmc::{BmcClient, BmcError, Redfish, RedfishSettings, RedfishSetupError};
 pub use config::{
     Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
@@ -67,46 +57,3 @@ pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
 pub use store::DirtyHosts;
 pub use types::Timestamp;
-
-#[cfg(test)]
-mod tests {
-    /// From the lowest to the highest.
-    const ROOMS: [testbed::Room<'static>; 18] = [
-        ("ids", &["ExtensionServiceId", "InstanceId", "VpcId", "VpcPrefixId"]),
-        (
-            "config",
-            &[
-                "Config",
-                "ConfigError",
-                "Access",
-                "BmcAccess",
-                "IssuerFiles",
-                "NicoAgent",
-                "OthersFulfil",
-                "ReplayLimits",
-                "Tls",
-            ],
-        ),
-        ("store", &["DirtyHosts", "Timestamp"]),
-        ("network", &[]),
-        ("firmware", &["Catalogue"]),
-        ("inventory", &["add_hosts"]),
-        ("site_file", &["SiteFile", "SiteFileError", "SpecFault", "check_hosts"]),
-        ("act", &["JournalEntry", "Redfish", "RedfishSettings", "RedfishSetupError"]),
-        ("facts", &[]),
-        ("rule_packs", &["ActiveRules", "DecisionLog", "Judge", "RulePackError", "RulePacks", "RuleSettings"]),
-        ("reconcile", &["BmcQuery", "ReconcileCounters", "ReconcileSettings", "Reconciler"]),
-        ("listen", &["TlsFault"]),
-        ("access", &["AccessFault", "IssuerFault"]),
-        ("api", &["ForgeService", "SiteService", "Trouble"]),
-        ("state_map", &[]),
-        ("ui", &[]),
-        ("metrics", &[]),
-        ("serve", &["ServeError"]),
-    ];
-
-    #[test]
-    fn a_room_imports_only_rooms_below_it() {
-        testbed::check_rooms(env!("CARGO_MANIFEST_DIR"), &ROOMS);
-    }
-}

@@ -161,7 +161,7 @@ fn the_controllers_reference_is_current() -> Result<()> {
     is_current(
         "controller/CONFIGURATION.md",
         head,
-        &Source::read("controller/src/config", format!("{least:?}"))?,
+        &Source::read("controller/fleet/src/config", format!("{least:?}"))?,
         "Config",
     )
 }

@@ -21,7 +21,8 @@ use x509_cert::{
     der::{Decode as _, Encode as _, EncodePem as _, Reader as _, SliceReader, asn1::UintRef, pem::LineEnding},
 };
 
-use super::{Caller, Clients, RefusedCertificates, leaf_certificate};
+use super::{Caller, Clients, RefusedCertificates};
+use crate::leaf_certificate;
 use crate::listen::certificate::Names;
 use crate::{IssuerFiles, Timestamp};
 

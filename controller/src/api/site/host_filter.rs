@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use proto::site;
 use tonic::Status;
 
-use super::{SiteService, answer::invalid, explain, summary, trouble};
+use super::{SiteService, answer::invalid, summary};
 use crate::{
     Timestamp, facts,
     inventory::Selector,
@@ -90,7 +90,7 @@ impl SiteService {
         let now = Timestamp::now();
         let snapshot = facts::snapshot(record, &self.switches, now);
         let mut alerts = summary::alerts(record);
-        alerts.extend(rules.raised_alerts(&snapshot).into_iter().map(explain::alert));
+        alerts.extend(rules.raised_alerts(&snapshot).into_iter().map(app::explanation::seen_alert));
         let withheld = judge.withheld(record, &snapshot);
         let withheld_by = match withheld.as_ref().map(|_| judge.availability(record, false)) {
             Some(Availability::Withheld(cause)) => cause,
@@ -103,7 +103,7 @@ impl SiteService {
             alerts: BTreeSet::from_iter(alerts.iter().map(|alert| &alert.probe)).into_iter().cloned().collect(),
             ..summary::host(record)
         };
-        (trouble::judged(host, record, &withheld_by, &rules, now), alerts)
+        (app::trouble::judged(host, record, &withheld_by, &rules, now), alerts)
     }
 }
 

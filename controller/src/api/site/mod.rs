@@ -30,13 +30,10 @@ mod rule_packs;
 mod security_groups;
 mod summary;
 mod tokens;
-mod trouble;
 mod vpcs;
 mod work;
 
-pub use explain::explanation;
 pub(crate) use page_login::PageEntrance;
-pub use trouble::Trouble;
 
 use std::sync::Arc;
 

@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
+use app::explanation::alert;
 use proto::site;
 
 use crate::{
     Timestamp, facts,
     network::{NetworkVersions, unconverged},
-    store::{AppliedReport, Dpu, HealthAlert, Host, HostRecord, OutcomeKind, Request},
+    store::{AppliedReport, Dpu, Host, HostRecord, OutcomeKind, Request},
 };
 
 pub(super) fn time(at: Option<Timestamp>) -> String {
@@ -106,18 +107,4 @@ fn machine_alerts(record: &HostRecord, machine: &proto::MachineId, dpu: &str) ->
 fn alerts_of(reports: &[AppliedReport], dpu: &str) -> Vec<site::Alert> {
     let reports = reports.iter().map(|applied| &applied.report);
     reports.flat_map(|report| report.alerts.iter().map(|one| alert(one, &report.source, dpu))).collect()
-}
-
-/// An alert as operators get it; `dpu` is empty for one of the host.
-pub(super) fn alert(alert: &HealthAlert, source: &str, dpu: &str) -> site::Alert {
-    site::Alert {
-        probe: alert.id.clone(),
-        target: alert.target.clone().unwrap_or_default(),
-        message: alert.message.clone(),
-        classifications: alert.classifications.clone(),
-        since: time(alert.in_alert_since),
-        source: source.to_owned(),
-        dpu: dpu.to_owned(),
-        undeclared: Vec::new(),
-    }
 }

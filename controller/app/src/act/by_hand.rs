@@ -1,0 +1,41 @@
+//! Actions that a BMC does not support, and that an operator reports as done by hand. For the operators' interface.
+
+use proto::MachineId;
+
+use super::{
+    Kind, Remote,
+    remote::{PowerWork, factory_reset_of},
+    spec,
+};
+use crate::{
+    Timestamp,
+    store::{ActionStatus, Finding, FindingId, HostRecord, StoreError, Tx},
+};
+
+/// Records that an operator has done for this machine what its BMC could not. False if no such action has failed in the
+/// host's current state, or if a person cannot do it.
+pub async fn done_by_hand(
+    tx: &mut Tx,
+    record: &HostRecord,
+    action: &str,
+    machine: &MachineId,
+    now: Timestamp,
+) -> Result<bool, StoreError> {
+    let Some(Kind::Bmc(Remote::Power(work))) = spec(action).map(|spec| spec.kind) else { return Ok(false) };
+    let mut own = record.actions.iter();
+    let last = own.find(|line| line.state_version == record.life.version && line.name == action);
+    let Some(last) = last.filter(|last| last.status == ActionStatus::Failed) else { return Ok(false) };
+    match work {
+        PowerWork::FactoryResetBmc if *machine == record.host.id => {}
+        PowerWork::FactoryResetNextBmc => {
+            let done = Finding::new(FindingId::FACTORY_RESET, factory_reset_of(record, machine), now);
+            tx.put_finding(&record.host.id, &done).await?;
+        }
+        _ => return Ok(false),
+    }
+    // A new line: the failed one keeps the reason why it was done by hand.
+    let host = &record.host.id;
+    let number = tx.intend_action(host, last.state_version, action, &last.target, &last.arguments, now).await?;
+    tx.finish_action(host, number, ActionStatus::Done, "", now).await?;
+    Ok(true)
+}

@@ -1,0 +1,356 @@
+//! The action journal: which actions were begun, done or failed for a decision. For `act` and the reconciler.
+
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
+
+use proto::{ConfigVersion, MachineId};
+use rules::{Action, Argument, OnFailure, StatePath};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    registry::{ActionSpec, Kind, RESTART_HOST},
+    remote::{Progress, Remote},
+    target::{dpu_of, machine_of, machines},
+};
+use crate::{
+    Timestamp,
+    store::{self, ActionStatus, HostRecord, Origin, Stay, Store, StoreError, Tx},
+};
+
+/// What the journal stores about an action besides its name.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct JournalEntry {
+    /// The decision that the action belongs to: `go Assigned/Ready`, `wait`, or `dpu ...` of a DPU's own.
+    pub step: String,
+    /// Machine ids of the DPUs it is for; empty if it is for the host.
+    pub dpus: Vec<String>,
+    /// What the rule passed, by name.
+    pub args: BTreeMap<Arc<str>, Argument>,
+    /// Ids of the machines that it is already done for, while others are still open.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub done: Vec<String>,
+    /// Number of the state version in which work that it began, and that a BMC continued by itself, was found to have
+    /// failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ended: Option<u64>,
+}
+
+impl JournalEntry {
+    /// The entry of a journal line.
+    #[must_use]
+    pub fn of(line: &store::Action) -> Self {
+        serde_json::from_value(line.arguments.clone()).unwrap_or_default()
+    }
+
+    /// Whether an arm of a DPU named it, not one of the host.
+    #[must_use]
+    pub fn by_dpu(&self) -> bool {
+        self.step.starts_with("dpu ")
+    }
+
+    fn new(action: &Action, step: &Step, done: Vec<String>) -> Self {
+        Self { step: step.to_string(), dpus: action.dpus.clone(), args: action.args.clone(), done, ended: None }
+    }
+
+    /// The same action of the same decision, whatever its progress.
+    fn is_same(&self, other: &Self) -> bool {
+        (&self.step, &self.dpus, &self.args) == (&other.step, &other.dpus, &other.args)
+    }
+
+    /// Whether it is for this machine, and still open.
+    pub(super) fn awaits(&self, record: &HostRecord, machine: &MachineId) -> bool {
+        match self.dpus.as_slice() {
+            [] => *machine == record.host.id,
+            dpus => dpus.iter().any(|id| id == machine.as_str()) && !self.is_done_for(machine.as_str()),
+        }
+    }
+
+    /// Whether it is already done for this machine.
+    pub fn is_done_for(&self, machine: &str) -> bool {
+        self.done.iter().any(|id| id == machine)
+    }
+
+    pub(super) fn stored(&self) -> Result<serde_json::Value, StoreError> {
+        serde_json::to_value(self)
+            .map_err(|error| StoreError::Unreadable { column: "arguments", fault: error.to_string() })
+    }
+}
+
+/// Which part of a decision an action belongs to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Step {
+    to: Option<StatePath>,
+    of_dpu: bool,
+}
+
+impl Step {
+    /// Of the host, for its move to `to` or, if there is none, while it waits.
+    pub fn host(to: Option<&StatePath>) -> Self {
+        Self { to: to.cloned(), of_dpu: false }
+    }
+
+    /// Of a DPU, for its move to `to` or, if there is none, while it waits.
+    pub fn dpu(to: Option<&StatePath>) -> Self {
+        Self { to: to.cloned(), of_dpu: true }
+    }
+
+    /// The last try to restart the host for this step, in the state with that version.
+    pub fn last_restart<'r>(&self, record: &'r HostRecord, stay: ConfigVersion) -> Option<&'r store::Action> {
+        let mut restarts = record.actions.iter().filter(|line| line.state_version == stay && line.name == RESTART_HOST);
+        restarts.find(|line| JournalEntry::of(line).step == self.to_string())
+    }
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.of_dpu { "dpu " } else { "" })?;
+        match &self.to {
+            Some(to) => write!(f, "go {to}"),
+            None => f.write_str("wait"),
+        }
+    }
+}
+
+/// What the journal has about an action that is about to run.
+#[derive(Debug, Clone, PartialEq)]
+pub enum PriorRun {
+    /// It can run now, for the machines that are still open.
+    Due(Progress),
+    /// It failed, and waits for its next try.
+    Resting {
+        /// How it failed.
+        error: String,
+        /// The next try.
+        next: Timestamp,
+    },
+    /// It may have run: the controller stopped in the middle, or the BMC did not answer.
+    Unclear {
+        /// Number of its line.
+        number: u32,
+        /// When it was about to run.
+        since: Timestamp,
+        /// Its known progress.
+        progress: Progress,
+    },
+    /// It has run; only the commit is missing.
+    Done,
+}
+
+/// The journal of one host for one action of a decision.
+pub struct Journal<'a> {
+    store: &'a Store,
+    record: &'a HostRecord,
+    spec: &'a ActionSpec,
+    action: &'a Action,
+    step: &'a Step,
+}
+
+impl<'a> Journal<'a> {
+    pub fn new(
+        store: &'a Store,
+        record: &'a HostRecord,
+        spec: &'a ActionSpec,
+        action: &'a Action,
+        step: &'a Step,
+    ) -> Self {
+        Self { store, record, spec, action, step }
+    }
+
+    /// Result of an earlier try for the same decision. Actions of a move run once; those of a wait may run again.
+    pub fn prior_run(&self, now: Timestamp) -> PriorRun {
+        let mut lines = self.lines();
+        // Newest first: a failure after a success says that the success did not last.
+        let Some((last, entry)) = lines.next() else { return self.after_failed_update(now) };
+        let unclear = |progress| PriorRun::Unclear { number: last.number, since: last.intended_at, progress };
+        match last.status {
+            ActionStatus::Intended => unclear(Progress::after(entry.done)),
+            ActionStatus::Done if self.step.to.is_some() => PriorRun::Done,
+            ActionStatus::Done => PriorRun::Due(Progress::default()),
+            ActionStatus::Failed | ActionStatus::Unclear => {
+                let failures = 1 + lines.take_while(|(line, _)| has_failed(line.status)).count();
+                let next = self.next_try(last.number, last.finished_at.unwrap_or(last.intended_at), failures);
+                match last.status {
+                    _ if now < next || self.failure_decides() => PriorRun::Resting { error: last.error.clone(), next },
+                    ActionStatus::Unclear => unclear(Progress::after(entry.done)),
+                    _ => PriorRun::Due(Progress::after(entry.done)),
+                }
+            }
+        }
+    }
+
+    /// A failed firmware update pauses the next one even if the host has changed its state meanwhile: rules repeat it
+    /// at once, and each upload is large.
+    fn after_failed_update(&self, now: Timestamp) -> PriorRun {
+        let due = PriorRun::Due(Progress::default());
+        if self.spec.kind != Kind::Bmc(Remote::Firmware) {
+            return due;
+        }
+        let own = || self.record.actions.iter().filter(|line| line.name == self.spec.name);
+        let ended_badly = |line: &&store::Action| has_failed(line.status) && JournalEntry::of(line).ended.is_some();
+        let Some(last) = own().next().filter(|line| ended_badly(line)) else { return due };
+        let next = self.next_try(
+            last.number,
+            last.finished_at.unwrap_or(last.intended_at),
+            own().take_while(ended_badly).count(),
+        );
+        if now < next { PriorRun::Resting { error: last.error.clone(), next } } else { due }
+    }
+
+    /// The arm handles the failure of a service. Only the journal knows of it, so the failure must not be cleared by
+    /// another try before the arm has seen it. Only actions of a wait that ignore failures are tried again.
+    fn failure_decides(&self) -> bool {
+        self.spec.kind == Kind::Service
+            && match self.action.on_failure {
+                OnFailure::Stay => false,
+                OnFailure::Ignore => self.step.to.is_some(),
+                OnFailure::Go(_) => true,
+            }
+    }
+
+    /// Lines of the same action for the same decision, newest first.
+    fn lines(&self) -> impl Iterator<Item = (&'a store::Action, JournalEntry)> {
+        let entry = JournalEntry::new(self.action, self.step, Vec::new());
+        let (name, version, stay) = (&*self.action.name, self.version(), self.stay());
+        // The host's version changes with every move of one of its DPUs, which says nothing about the others.
+        let is_of_stay = move |line: &store::Action| match stay.dpu {
+            Some(_) => line.intended_at >= stay.since,
+            None => line.state_version == version,
+        };
+        let own = self.record.actions.iter().filter(move |line| line.name == name && is_of_stay(line));
+        own.map(|line| (line, JournalEntry::of(line))).filter(move |(_, other)| other.is_same(&entry))
+    }
+
+    fn next_try(&self, number: u32, failed_at: Timestamp, failures: usize) -> Timestamp {
+        let failures = u32::try_from(failures).unwrap_or(u32::MAX);
+        failed_at.after(self.spec.retry.rest(failures, (self.record.host.id.as_str(), number)))
+    }
+
+    /// The stay in a state that the decision belongs to: the DPU's if one of its arms decided, or else the host's.
+    fn stay(&self) -> Stay {
+        let dpu = if self.step.of_dpu { self.action.dpus.first() } else { None };
+        stay_of(self.record, dpu.and_then(|id| dpu_of(self.record, id)).map(|dpu| &dpu.id))
+    }
+
+    /// Writes that the action is about to run, and takes over the facts that it makes stale.
+    pub async fn begin(&self, progress: &Progress) -> Result<u32, StoreError> {
+        let mut tx = self.store.write().await?;
+        let number = self.intend(&mut tx, progress).await?;
+        tx.commit().await?;
+        Ok(number)
+    }
+
+    /// Writes that it is work for services, and offers it to them, in one transaction.
+    pub async fn hand_over(&self, progress: &Progress, limit: Duration) -> Result<(), StoreError> {
+        let mut tx = self.store.write().await?;
+        let number = self.intend(&mut tx, progress).await?;
+        tx.offer_work(&self.record.host.id, number, &self.stay(), limit).await?;
+        tx.commit().await
+    }
+
+    /// Offers work from an earlier release, which had no work orders.
+    pub async fn offer_if_new(&self, number: u32, limit: Duration) -> Result<(), StoreError> {
+        if self.record.work.iter().any(|order| order.line.number == number) {
+            return Ok(());
+        }
+        let mut tx = self.store.write().await?;
+        tx.offer_work(&self.record.host.id, number, &self.stay(), limit).await?;
+        tx.commit().await
+    }
+
+    async fn intend(&self, tx: &mut Tx, progress: &Progress) -> Result<u32, StoreError> {
+        let entry = JournalEntry::new(self.action, self.step, progress.done.clone());
+        let target = target(self.record, &entry);
+        let host = &self.record.host.id;
+        let now = Timestamp::now();
+        let number = tx.intend_action(host, self.version(), self.spec.name, &target, &entry.stored()?, now).await?;
+        await_results(tx, self.record, self.spec, self.action, Some(number), now).await?;
+        Ok(number)
+    }
+
+    /// Writes that it is done, with its findings, in one transaction.
+    pub async fn done(&self, number: u32, progress: &Progress) -> Result<(), StoreError> {
+        self.end(number, ActionStatus::Done, "", progress).await.map(drop)
+    }
+
+    /// Writes that it failed, or may have, with its progress. Returns the time of the next try.
+    pub async fn failed(
+        &self,
+        number: u32,
+        status: ActionStatus,
+        error: &str,
+        progress: &Progress,
+    ) -> Result<Timestamp, StoreError> {
+        let now = self.end(number, status, error, progress).await?;
+        let earlier = self.lines().skip_while(|(line, _)| line.number >= number);
+        let earlier = earlier.take_while(|(line, _)| has_failed(line.status)).count();
+        Ok(self.next_try(number, now, 1 + earlier))
+    }
+
+    async fn end(
+        &self,
+        number: u32,
+        status: ActionStatus,
+        error: &str,
+        progress: &Progress,
+    ) -> Result<Timestamp, StoreError> {
+        let now = Timestamp::now();
+        let host = &self.record.host.id;
+        let mut tx = self.store.write().await?;
+        tx.finish_action(host, number, status, error, now).await?;
+        if status != ActionStatus::Done && !progress.done.is_empty() {
+            let entry = JournalEntry::new(self.action, self.step, progress.done.clone());
+            tx.put_action_arguments(host, number, &entry.stored()?).await?;
+        }
+        for found in &progress.findings {
+            let origin = Origin::new(self.spec.name, Some(number), &self.record.life, &found.machine);
+            tx.put_result(&found.machine, &found.at(now), &origin).await?;
+        }
+        tx.commit().await?;
+        Ok(now)
+    }
+
+    fn version(&self) -> ConfigVersion {
+        self.record.life.version
+    }
+}
+
+/// The present stay of a host, or of one of its DPUs.
+pub(super) fn stay_of(record: &HostRecord, dpu: Option<&MachineId>) -> Stay {
+    let own = dpu.and_then(|dpu| record.life.dpus.get(dpu.as_str()));
+    let since = own.map_or_else(|| Timestamp::from_micros(record.life.version.micros()), |own| own.since);
+    Stay { dpu: dpu.cloned(), since }
+}
+
+fn has_failed(status: ActionStatus) -> bool {
+    matches!(status, ActionStatus::Failed | ActionStatus::Unclear)
+}
+
+/// Names for people: the host's, or those of the DPUs that are still open.
+pub(super) fn target(record: &HostRecord, entry: &JournalEntry) -> String {
+    if entry.dpus.is_empty() {
+        return record.host.name.clone();
+    }
+    let name = |id: &String| dpu_of(record, id).map_or_else(|| id.clone(), |dpu| dpu.name.clone());
+    let open = entry.dpus.iter().filter(|id| !entry.is_done_for(id));
+    open.map(name).collect::<Vec<_>>().join(" ")
+}
+
+/// The facts that an action makes stale become unknown, and belong to it from now on; `number` is its journal line.
+pub async fn await_results(
+    tx: &mut Tx,
+    record: &HostRecord,
+    spec: &ActionSpec,
+    action: &Action,
+    number: Option<u32>,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    for machine in machines(record, action) {
+        let origin = Origin::new(spec.name, number, &record.life, &machine);
+        for fact in spec.stales {
+            // A service's work for a DPU can have findings about the host.
+            let machine = if spec.kind == Kind::Service { machine_of(*fact, record, &machine) } else { &machine };
+            tx.await_result(machine, (*fact).into(), &origin, now).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,384 @@
+//! The one table of actions: what each does, its arguments, what shows that it has happened, its time limit, its
+//! backoff, and the facts that it makes stale. The rest of this crate reads it here.
+
+use std::time::Duration;
+
+use bmc::ResetType;
+use rules::{
+    Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host, Instance, KnownAction, KnownArgument, ScoutTask,
+    Validation,
+};
+
+use super::{
+    arguments::{ALERT, COMPONENT, IMAGE, ORDER, REQUEST, SOURCE},
+    backoff::Backoff,
+    remote::{Evidence, PowerWork, Remote, SettingsWork, StorageWork, UefiWork},
+    rows::Rows,
+};
+use crate::store::{self, HostRecord, RequestKind};
+
+/// An action that rules can name.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct ActionSpec {
+    /// As rules name it.
+    pub name: &'static str,
+    /// Who does it, and what.
+    pub kind: Kind,
+    /// Its arguments. A service gets whichever the pack declares.
+    arguments: &'static [KnownArgument],
+    /// What shows that it has happened when its result is unknown.
+    pub evidence: Evidence,
+    /// Time limit; for a service, from when the work was offered.
+    pub limit: Duration,
+    /// When it is tried again after it failed.
+    pub retry: Backoff,
+    /// Facts about its machines that it makes stale: values from before it began say nothing about its result.
+    pub stales: &'static [FactId],
+    /// Further facts that a service can report with the work.
+    learns: &'static [FactId],
+    /// What the discovery image is told, if this is its work.
+    pub(super) task: Option<ScoutTask>,
+}
+
+/// Who does an action.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// Rows change in the transaction that commits the decision.
+    Rows(Rows),
+    /// A BMC does it, before the decision is committed.
+    Bmc(Remote),
+    /// A BMC does it, then rows change with the commit.
+    BmcThenRows(Remote, Rows),
+    /// A service of the site takes it as a work order, does it, and reports the result. Until then it is not done.
+    Service,
+    /// There is nothing to do.
+    Nothing,
+}
+
+impl ActionSpec {
+    const fn new(name: &'static str, kind: Kind) -> Self {
+        Self {
+            name,
+            kind,
+            arguments: &[],
+            evidence: Evidence::None,
+            limit: Duration::from_secs(60),
+            retry: Backoff::from_secs(1),
+            stales: &[],
+            learns: &[],
+            task: None,
+        }
+    }
+
+    const fn takes(self, arguments: &'static [KnownArgument]) -> Self {
+        Self { arguments, ..self }
+    }
+
+    const fn stales(self, stales: &'static [FactId]) -> Self {
+        Self { stales, ..self }
+    }
+
+    const fn learns(self, learns: &'static [FactId]) -> Self {
+        Self { learns, ..self }
+    }
+
+    const fn seen_by(self, evidence: Evidence) -> Self {
+        Self { evidence, ..self }
+    }
+
+    const fn within(self, seconds: u64) -> Self {
+        Self { limit: Duration::from_secs(seconds), ..self }
+    }
+
+    const fn again_after(self, seconds: u64) -> Self {
+        Self { retry: Backoff::from_secs(seconds), ..self }
+    }
+
+    /// Facts that can be reported with the work when it is done.
+    pub fn tells(&self) -> impl Iterator<Item = FactId> + use<> {
+        self.stales.iter().chain(self.learns).copied()
+    }
+
+    /// Rows that change with the commit.
+    pub fn rows(&self) -> Option<Rows> {
+        match self.kind {
+            Kind::Rows(rows) | Kind::BmcThenRows(_, rows) => Some(rows),
+            Kind::Bmc(_) | Kind::Service | Kind::Nothing => None,
+        }
+    }
+}
+
+const fn power(name: &'static str, work: PowerWork) -> ActionSpec {
+    ActionSpec::new(name, Kind::Bmc(Remote::Power(work)))
+}
+
+const fn settings(name: &'static str, work: SettingsWork) -> ActionSpec {
+    ActionSpec::new(name, Kind::Bmc(Remote::Settings(work)))
+}
+
+const fn storage(name: &'static str, work: StorageWork) -> ActionSpec {
+    ActionSpec::new(name, Kind::Bmc(Remote::Storage(work)))
+}
+
+const fn install(name: &'static str) -> ActionSpec {
+    let spec = storage(name, StorageWork::InstallImage).takes(IMAGE);
+    spec.seen_by(Evidence::InstallTask).again_after(10).stales(&[Dpu::install_task, Dpu::install_percent])
+}
+
+const fn uefi(name: &'static str, work: UefiWork) -> ActionSpec {
+    ActionSpec::new(name, Kind::Bmc(Remote::Uefi(work))).within(180).again_after(10)
+}
+
+const fn rows(name: &'static str, rows: Rows) -> ActionSpec {
+    ActionSpec::new(name, Kind::Rows(rows))
+}
+
+const fn service(name: &'static str) -> ActionSpec {
+    ActionSpec::new(name, Kind::Service).within(HOUR)
+}
+
+const fn image(name: &'static str, task: ScoutTask) -> ActionSpec {
+    ActionSpec { task: Some(task), ..service(name) }
+}
+
+const fn nothing(name: &'static str) -> ActionSpec {
+    ActionSpec::new(name, Kind::Nothing)
+}
+
+const HOUR: u64 = 3_600;
+
+/// Settings take effect with a boot, so values from before it are stale. So is what the event log showed of the last one.
+const BOOT: &[FactId] =
+    &[Bmc::bios_setup, Bmc::boot_order_set, Bmc::lockdown, Bmc::restart_unverified, Bmc::restart_verification_attempts];
+const UEFI_PASSWORD: &[FactId] = &[Bmc::uefi_password_job, Bmc::uefi_password_job_state];
+const BOSS: &[FactId] = &[Bmc::boss_job, Bmc::boss_job_state];
+const MEASUREMENT: &[FactId] =
+    &[Attestation::measurement, Attestation::ek_cert_verified, Attestation::signature_bad, Attestation::redo];
+
+/// Facts from a tenancy say nothing about the host once its tenant has released it.
+const TENANCY: &[FactId] = &[
+    Attestation::measurement,
+    Attestation::ek_cert_verified,
+    Attestation::signature_bad,
+    Attestation::spdm,
+    Bmc::bios_setup,
+    Bmc::boot_order_set,
+    Bmc::lockdown,
+    Bmc::restart_unverified,
+    Bmc::restart_verification_attempts,
+    Bmc::boss_job,
+    Bmc::boss_job_state,
+    Validation::sku_match_found,
+    Validation::sku_differences,
+    Instance::infiniband_synced,
+    Instance::infiniband_detached,
+    Instance::nvlink_synced,
+    Instance::extension_services_ready,
+    Instance::extension_services_terminated,
+];
+
+/// Services stop giving addresses to the DPUs' out-of-band ports.
+pub const SUPPRESS_OOB_DHCP: &str = "suppress.oob_dhcp";
+/// Services stop giving addresses to BMCs.
+pub const SUPPRESS_BMC_DHCP: &str = "suppress.bmc_dhcp";
+/// Whether the action asks services to stop giving addresses.
+pub fn is_suppression(name: &str) -> bool {
+    matches!(name, SUPPRESS_OOB_DHCP | SUPPRESS_BMC_DHCP)
+}
+
+/// Whether a journal line is the host's latest that asks for this suppression.
+pub fn is_latest_suppression(record: &HostRecord, line: &store::Action) -> bool {
+    let same = record.actions.iter().filter(|other| other.name == line.name);
+    is_suppression(&line.name) && same.map(|other| other.number).max() == Some(line.number)
+}
+
+/// Restarts the host.
+pub(super) const RESTART_HOST: &str = "redfish.force_restart";
+
+/// Restarts the DPUs that an arm selects.
+pub const RESTART_DPU: &str = "redfish.restart_dpu";
+pub const PREPARE_SEGMENTS: &str = "segments.prepare";
+pub const REMOVE_SEGMENTS: &str = "segments.remove";
+/// A service looks for the SKU that fits the host.
+pub const FIND_SKU_MATCH: &str = "sku.find_match";
+
+/// Every action that rules can name.
+const ACTIONS: &[ActionSpec] = &[
+    power(RESTART_HOST, PowerWork::Reset(ResetType::ForceRestart)).seen_by(Evidence::LastReset).stales(BOOT),
+    power(RESTART_DPU, PowerWork::RestartDpus).seen_by(Evidence::LastReset).stales(&[Dpu::secure_boot]),
+    power("redfish.restart_all_dpus", PowerWork::RestartDpus).seen_by(Evidence::LastReset),
+    power("redfish.power_off", PowerWork::Reset(ResetType::ForceOff)),
+    power("redfish.power_on", PowerWork::Reset(ResetType::On)).stales(BOOT),
+    // After a power cycle the BMC may know only of its first half, so there is no evidence, and it is done again.
+    power("redfish.ac_power_cycle", PowerWork::Reset(ResetType::PowerCycle)).within(120).stales(BOOT),
+    power("redfish.power_drain_step", PowerWork::Drain),
+    power("redfish.power_off_bmc_reset_power_on", PowerWork::CycleWithBmc),
+    power("redfish.bmc_reset", PowerWork::ResetBmc).seen_by(Evidence::BmcReset).stales(&[Bmc::reachable]),
+    power("redfish.bmc_factory_reset", PowerWork::FactoryResetNextBmc).seen_by(Evidence::LostLogin).again_after(10),
+    power("redfish.host_bmc_factory_reset", PowerWork::FactoryResetBmc)
+        .seen_by(Evidence::LostLogin)
+        .again_after(10)
+        .stales(&[Bmc::reachable, Bmc::lockdown]),
+    power("redfish.reset_for_component", PowerWork::ResetForComponent)
+        .takes(COMPONENT)
+        .seen_by(Evidence::ComponentReset)
+        .stales(&[Firmware::at_target, Firmware::component]),
+    settings("redfish.reset_uefi_settings", SettingsWork::ResetBios).stales(&[Bmc::bios_setup, Bmc::boot_order_set]),
+    settings("redfish.enable_secure_boot", SettingsWork::SecureBoot(true)).stales(&[Dpu::secure_boot]),
+    settings("redfish.disable_secure_boot", SettingsWork::SecureBoot(false)).stales(&[Dpu::secure_boot]),
+    settings("redfish.boot_once_uefi_http", SettingsWork::BootOnceUefiHttp),
+    settings("redfish.set_boot_order", SettingsWork::BootOrder).takes(ORDER).stales(&[
+        Bmc::boot_order_set,
+        Bmc::boot_order_job,
+        Bmc::boot_order_job_state,
+    ]),
+    settings("redfish.machine_setup", SettingsWork::MachineSetup).stales(&[
+        Bmc::bios_setup,
+        Bmc::bios_job,
+        Bmc::bios_job_state,
+    ]),
+    // The restart comes last, so it shows that all of it has happened.
+    settings("redfish.machine_setup_dpu", SettingsWork::MachineSetupAndRestart)
+        .seen_by(Evidence::LastReset)
+        .stales(&[Dpu::bios_setup]),
+    settings("redfish.enable_rshim", SettingsWork::EnableRshim),
+    settings("redfish.enable_ipmi_over_lan", SettingsWork::EnableIpmi),
+    settings("redfish.set_uefi_password", SettingsWork::SetUefiPassword).stales(UEFI_PASSWORD),
+    settings("redfish.offer_uefi_password", SettingsWork::OfferUefiPassword).stales(&[
+        Bmc::uefi_password_job,
+        Bmc::uefi_password_job_state,
+        Host::bios_password_set,
+    ]),
+    settings("redfish.confirm_uefi_password", SettingsWork::ConfirmUefiPassword),
+    settings("redfish.confirm_no_uefi_password", SettingsWork::ConfirmNoUefiPassword),
+    settings("redfish.clear_uefi_password", SettingsWork::ClearUefiPassword).stales(UEFI_PASSWORD),
+    settings("redfish.disable_lockdown", SettingsWork::Lockdown(false)).stales(&[Bmc::lockdown]),
+    settings("redfish.enable_lockdown", SettingsWork::Lockdown(true)).stales(&[Bmc::lockdown]),
+    storage("redfish.boss_secure_erase", StorageWork::EraseBootStorage)
+        .seen_by(Evidence::StorageJob)
+        .again_after(10)
+        .stales(BOSS),
+    storage("redfish.boss_create_volume", StorageWork::CreateBootVolume)
+        .seen_by(Evidence::StorageJob)
+        .again_after(10)
+        .stales(BOSS),
+    install("redfish.install_dpu_os"),
+    install("redfish.install_preingestion_dpu_os"),
+    settings("redfish.restore_bmc_credentials", SettingsWork::RestoreLogin).again_after(10),
+    service("redfish.upload_platform_certificate").stales(&[Dpu::cert_upload_task, Dpu::platform_cert_present]),
+    ActionSpec::new("redfish.start_firmware_upload", Kind::Bmc(Remote::Firmware))
+        .seen_by(Evidence::FirmwareTask)
+        .again_after(10)
+        .stales(&[Firmware::upload, Firmware::task]),
+    ActionSpec::new("redfish.update_dpu_firmware", Kind::Bmc(Remote::DpuFirmware))
+        .again_after(10)
+        .stales(&[Dpu::firmware_update]),
+    ActionSpec::new("redfish.activate_dpu_firmware", Kind::Bmc(Remote::ActivateDpuFirmware))
+        .again_after(10)
+        .stales(&[Dpu::firmware_matches, Dpu::bmc_firmware]),
+    service("script.start").within(4 * HOUR).stales(&[Firmware::script]),
+    service("scout.start_upgrade").within(4 * HOUR).stales(&[Firmware::scout_upgrade, Firmware::scout_upgrade_overdue]),
+    image("scout.discover", ScoutTask::Discover),
+    // Large disks take many hours, and the image reports no progress.
+    image("scout.clean", ScoutTask::Clean).within(24 * HOUR),
+    image("scout.validate", ScoutTask::Validate).within(24 * HOUR),
+    image("scout.measure", ScoutTask::Measure).within(4 * HOUR),
+    image("scout.retry", ScoutTask::Retry),
+    service("nics.enable_astra").stales(&[Host::astra_nics_enabled]),
+    service("nics.use_tenant").stales(&[Host::other_nics_synced]),
+    service("nics.unlock").stales(&[Host::supernics_unlocked]),
+    service(PREPARE_SEGMENTS),
+    service(REMOVE_SEGMENTS),
+    service("infiniband.attach").stales(&[Instance::infiniband_synced]),
+    service("infiniband.detach").stales(&[Instance::infiniband_detached]),
+    service("nvlink.attach").stales(&[Instance::nvlink_synced]),
+    service("nvlink.detach"),
+    service("dpf.register")
+        .stales(&[Host::dpf_registration, Host::dpf_node_labels_current])
+        .learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
+    service("dpf.reprovision").stales(&[Dpu::dpf_phase]).learns(&[Dpu::dpf_detail]),
+    service("dpf.delete").learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
+    service("dpf.acknowledge_reboot").stales(&[Dpu::dpf_reboot_wanted]).learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
+    service("attestation.start_spdm").stales(&[Attestation::spdm]),
+    // The host may have been measured in this boot already, so the order makes nothing stale.
+    service("attestation.measure").within(4 * HOUR).learns(MEASUREMENT),
+    nothing("attestation.forget").stales(MEASUREMENT),
+    service(FIND_SKU_MATCH).stales(&[Validation::sku_match_found]),
+    service("sku.generate").stales(&[Validation::sku_exists]),
+    ActionSpec::new("credentials.rotate_bmc", Kind::Bmc(Remote::NewPasswords)).within(180).again_after(10),
+    uefi("credentials.rotate_host_uefi", UefiWork::ChangeHost).stales(UEFI_PASSWORD),
+    uefi("credentials.confirm_host_uefi", UefiWork::ConfirmHost),
+    uefi("credentials.rotate_dpu_uefi", UefiWork::ChangeDpus),
+    uefi("credentials.confirm_dpu_uefi", UefiWork::ConfirmDpus),
+    // NICs have no BMC that this controller could ask.
+    service("credentials.rotate_nic_lockdown").stales(&[Credentials::nic_lockdown]),
+    service(SUPPRESS_OOB_DHCP),
+    service(SUPPRESS_BMC_DHCP),
+    // Only this controller explores BMCs, and only when rules ask for their facts.
+    nothing("suppress.site_explorer"),
+    nothing("suppress.lift_site_explorer"),
+    // The decision to delete does it.
+    nothing("db.delete_host"),
+    rows("network.use_tenant", Rows::UseTenantNetwork),
+    rows("network.use_admin", Rows::UseAdminNetwork).stales(&[Host::other_nics_synced, Instance::infiniband_detached]),
+    rows("network.promote_update", Rows::PromoteUpdate),
+    rows("network.release_old_resources", Rows::ReleaseOldResources),
+    ActionSpec::new(
+        "instance.release_and_force_restart",
+        Kind::BmcThenRows(Remote::Power(PowerWork::Reset(ResetType::ForceRestart)), Rows::ReleaseInstance),
+    )
+    .seen_by(Evidence::LastReset)
+    .stales(TENANCY),
+    rows("instance.clear_custom_ipxe", Rows::ClearRequest(RequestKind::CustomIpxe)),
+    rows("health.put_report", Rows::PutReport).takes(ALERT),
+    rows("health.scout_heartbeat_report", Rows::PutOrRemoveReport).takes(ALERT),
+    rows("health.write_heartbeat_timeout", Rows::PutReport).takes(ALERT),
+    rows("health.host_update_in_progress", Rows::PutReport).takes(ALERT),
+    rows("health.sku_report", Rows::PutReport).takes(ALERT),
+    rows("health.clear_sku_report", Rows::RemoveReport).takes(SOURCE),
+    rows("secrets.delete_device_credentials", Rows::ForgetCredentials),
+    rows("db.assign_sku", Rows::Note(Validation::sku_assigned)),
+    rows("db.record_bios_password_set", Rows::Note(Host::bios_password_set)),
+    rows("db.forget_bios_password", Rows::Deny(Host::bios_password_set)),
+    rows("db.start_dpu_reprovision", Rows::Note(Dpu::reprovision_started)),
+    rows("db.clear_dpu_reprovision_request", Rows::EndDpuReprovision),
+    rows("db.clear_host_reprovision_request", Rows::ClearRequest(RequestKind::HostReprovision))
+        .stales(&[Firmware::rack_upgrade]),
+    rows("db.clear_decommission_request", Rows::BeginDecommissioning),
+    rows("db.clear_request", Rows::ClearNamedRequest).takes(REQUEST),
+];
+
+/// The action of this name.
+pub fn spec(name: &str) -> Option<&'static ActionSpec> {
+    ACTIONS.iter().find(|known| known.name == name)
+}
+
+/// The action of a discovery image's task.
+pub(super) fn spec_of_task(task: ScoutTask) -> Option<&'static ActionSpec> {
+    ACTIONS.iter().find(|known| known.task == Some(task))
+}
+
+/// The actions that arms can name: all but the tasks of discovery images.
+fn of_arms() -> impl Iterator<Item = &'static ActionSpec> {
+    ACTIONS.iter().filter(|action| action.task.is_none())
+}
+
+/// Whether a service does the action: then it is done when the service reports it, not when the controller has offered
+/// it. Until then its journal line and its work order are open.
+pub fn is_for_service(name: &str) -> bool {
+    spec(name).is_some_and(|spec| spec.kind == Kind::Service)
+}
+
+/// Names of the actions that services do.
+pub fn service_action_names() -> impl Iterator<Item = &'static str> {
+    of_arms().filter(|action| action.kind == Kind::Service).map(|action| action.name)
+}
+
+/// The table as the loader of rules checks packs against it.
+pub fn known_actions() -> Vec<KnownAction> {
+    let arguments = |action: &ActionSpec| (action.kind != Kind::Service).then_some(action.arguments);
+    of_arms().map(|action| KnownAction { name: action.name, arguments: arguments(action) }).collect()
+}
+
+#[cfg(test)]
+mod tests;

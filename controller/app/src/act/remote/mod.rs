@@ -1,0 +1,258 @@
+//! Work at BMCs: on which machines an action runs, and what shows that it has happened. The reconciler calls it before
+//! it commits.
+
+mod firmware;
+mod password;
+mod power;
+mod settings;
+mod storage;
+mod uefi;
+
+use bmc::BmcClient;
+use proto::MachineId;
+use rules::Action;
+
+use super::{
+    ActionError,
+    target::{NewFinding, Target, dpu_of},
+};
+use crate::{
+    Timestamp,
+    firmware::FirmwareUpdates,
+    store::{FindingId, HostRecord},
+};
+pub use password::NewPasswords;
+pub(super) use {
+    power::{PowerWork, factory_reset_of},
+    settings::SettingsWork,
+    storage::StorageWork,
+    uefi::UefiWork,
+};
+
+/// Work at a BMC.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Remote {
+    /// Resets, and sequences of them.
+    Power(PowerWork),
+    /// Settings of BMC and BIOS.
+    Settings(SettingsWork),
+    /// Boot storage and images.
+    Storage(StorageWork),
+    /// Starts a firmware update of a host.
+    Firmware,
+    /// Starts a firmware update of DPUs.
+    DpuFirmware,
+    /// Restarts the components of DPUs that have got new firmware.
+    ActivateDpuFirmware,
+    /// New passwords for the BMCs of the host and its DPUs.
+    NewPasswords,
+    /// New UEFI passwords.
+    Uefi(UefiWork),
+}
+
+/// What shows that an action has happened when its result is unknown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Evidence {
+    /// Nothing shows it, or doing it twice does no harm: it is done again.
+    None,
+    /// The machine was last reset after the action began, or is booting.
+    LastReset,
+    /// The BMC has a job for its boot storage that began after the action.
+    StorageJob,
+    /// The BMC has a firmware update task that began after the action.
+    FirmwareTask,
+    /// The same for the task that installs an image.
+    InstallTask,
+    /// The BMC itself was last reset after the action began.
+    BmcReset,
+    /// The BMC or the machine was, as the argument `component` says.
+    ComponentReset,
+    /// The BMC no longer accepts the login with which the action was requested.
+    LostLogin,
+}
+
+/// Progress of an action over its machines.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Progress {
+    /// Ids of the machines that it is done for.
+    pub(in crate::act) done: Vec<String>,
+    /// Findings of this run.
+    pub(in crate::act) findings: Vec<NewFinding>,
+}
+
+impl Progress {
+    pub(in crate::act) fn after(done: Vec<String>) -> Self {
+        Self { done, findings: Vec::new() }
+    }
+
+    fn add(&mut self, machine: &MachineId, findings: Vec<NewFinding>) {
+        self.done.push(machine.to_string());
+        // Any later, and the boot that follows a restart could look older than it; any earlier, the one before newer.
+        let answered = Timestamp::now();
+        for mut found in findings {
+            found.answered = Some(answered);
+            self.findings.push(found);
+        }
+    }
+}
+
+/// What work at BMCs needs, and the host that it is for.
+#[derive(Clone, Copy)]
+pub struct BmcContext<'a> {
+    pub bmc: &'a dyn BmcClient,
+    pub firmware: &'a FirmwareUpdates,
+    pub passwords: NewPasswords<'a>,
+    pub record: &'a HostRecord,
+}
+
+impl Remote {
+    /// Does it for every machine that is still open. After an error, `progress` has what was done before it.
+    pub async fn run(self, place: BmcContext<'_>, action: &Action, progress: &mut Progress) -> Result<(), ActionError> {
+        match Box::pin(self.run_once(place, action, progress)).await {
+            Err(ActionError::Bmc(error)) if error.is_about_login() && self != Self::NewPasswords => {
+                let record =
+                    Box::pin(place.passwords.change_if_forced(place.bmc, place.record, &error)).await?.ok_or(error)?;
+                Box::pin(self.run_once(BmcContext { record: &record, ..place }, action, progress)).await
+            }
+            done => done,
+        }
+    }
+
+    async fn run_once(
+        self,
+        BmcContext { bmc, firmware, passwords, record }: BmcContext<'_>,
+        action: &Action,
+        progress: &mut Progress,
+    ) -> Result<(), ActionError> {
+        for target in self.open_targets(record, action, progress)? {
+            let findings = match self {
+                Self::Power(work) => work.run(bmc, record, action, &target).await?,
+                Self::Settings(work) => work.run(bmc, record, action, &target).await?,
+                Self::Storage(work) => work.run(bmc, action, &target).await?,
+                Self::Firmware => firmware::start(firmware, bmc, record, &target).await?,
+                Self::DpuFirmware => firmware::start_on_dpu(firmware, bmc, record, &target).await?,
+                Self::ActivateDpuFirmware => firmware::activate_on_dpu(bmc, record, &target).await?,
+                Self::NewPasswords => passwords.change(bmc, &target).await.map(|_| Vec::new())?,
+                Self::Uefi(work) => work.run(bmc, passwords, record, action, &target).await?,
+            };
+            progress.add(target.id, findings);
+        }
+        let rotated = match self {
+            Self::NewPasswords => Some(rules::Credentials::bmc),
+            Self::Uefi(work) => work.ends(),
+            _ => None,
+        };
+        let done = rules::Rotation::Converged.as_str();
+        progress.findings.extend(rotated.map(|fact| NewFinding::new(&record.host.id, fact, done)));
+        Ok(())
+    }
+
+    /// Asks the BMCs whether an action that may have begun at `since` has happened, and adds the machines where it has
+    /// to `progress`. True if it has on all.
+    ///
+    /// # Errors
+    /// If a BMC cannot be asked: then the result stays unknown, and the action must not run again.
+    pub async fn has_happened(
+        self,
+        evidence: Evidence,
+        place: BmcContext<'_>,
+        action: &Action,
+        since: Timestamp,
+        progress: &mut Progress,
+    ) -> Result<bool, ActionError> {
+        match Box::pin(self.look_for(evidence, place, action, since, progress)).await {
+            Err(ActionError::Bmc(error)) if error.is_about_login() => {
+                let record =
+                    Box::pin(place.passwords.change_if_forced(place.bmc, place.record, &error)).await?.ok_or(error)?;
+                Box::pin(self.look_for(evidence, BmcContext { record: &record, ..place }, action, since, progress))
+                    .await
+            }
+            seen => seen,
+        }
+    }
+
+    async fn look_for(
+        self,
+        evidence: Evidence,
+        BmcContext { bmc, firmware, record, .. }: BmcContext<'_>,
+        action: &Action,
+        since: Timestamp,
+        progress: &mut Progress,
+    ) -> Result<bool, ActionError> {
+        // BMCs report whole seconds.
+        let since = Timestamp::from_micros(since.micros() / 1_000_000 * 1_000_000);
+        let mut all = true;
+        for target in self.open_targets(record, action, progress)? {
+            let seen = match evidence {
+                Evidence::None => None,
+                Evidence::LastReset => {
+                    let restarted = bmc.system(target.bmc).await?.was_reset_since(since);
+                    restarted.then(|| vec![NewFinding::new(target.id, FindingId::RESTART, true)])
+                }
+                Evidence::StorageJob => {
+                    let job = bmc.boot_storage_job(target.bmc, since).await?;
+                    job.map(|job| vec![NewFinding::new(target.id, rules::Bmc::boss_job, job)])
+                }
+                Evidence::FirmwareTask => firmware::begun(firmware, bmc, record, &target, since).await?,
+                Evidence::InstallTask => {
+                    let task = bmc.firmware_task_since(target.bmc, Some(since)).await?;
+                    task.map(|task| storage::installing(&target, task, None))
+                }
+                Evidence::BmcReset => {
+                    let restarted = bmc.last_bmc_reset(target.bmc).await? >= Some(since);
+                    restarted.then(|| vec![NewFinding::new(target.id, FindingId::BMC_RESET, true)])
+                }
+                Evidence::ComponentReset => {
+                    let restarted = match power::is_for_bmc(action) {
+                        true => bmc.last_bmc_reset(target.bmc).await? >= Some(since),
+                        false => bmc.system(target.bmc).await?.was_reset_since(since),
+                    };
+                    restarted.then(|| vec![NewFinding::new(target.id, FindingId::COMPONENT_RESET, true)])
+                }
+                Evidence::LostLogin if self == Self::Power(PowerWork::FactoryResetNextBmc) => {
+                    power::next_was_reset(bmc, record).await?
+                }
+                Evidence::LostLogin => {
+                    let is_reset = bmc.has_lost_login(target.bmc).await?;
+                    is_reset.then(|| vec![NewFinding::new(target.id, FindingId::BMC_RESET, true)])
+                }
+            };
+            match seen {
+                Some(findings) => progress.add(target.id, findings),
+                None => all = false,
+            }
+        }
+        Ok(all)
+    }
+
+    fn open_targets<'a>(
+        self,
+        record: &'a HostRecord,
+        action: &Action,
+        progress: &Progress,
+    ) -> Result<Vec<Target<'a>>, ActionError> {
+        let mut targets = self.targets(record, action)?;
+        targets.retain(|target| !progress.done.iter().any(|id| id == target.id.as_str()));
+        Ok(targets)
+    }
+
+    fn targets<'a>(self, record: &'a HostRecord, action: &Action) -> Result<Vec<Target<'a>>, ActionError> {
+        if !action.dpus.is_empty() {
+            let named = |id: &String| {
+                let missing = || ActionError::NoSuchDpu { action: action.name.to_string(), dpu: id.clone() };
+                dpu_of(record, id).map(Target::dpu).ok_or_else(missing)
+            };
+            return action.dpus.iter().map(named).collect();
+        }
+        if self == Self::Power(PowerWork::RestartDpus) {
+            return Ok(record.dpus.iter().map(Target::dpu).collect());
+        }
+        let host = Target::host(record);
+        let dpus = record.dpus.iter().map(Target::dpu).filter(|target| !target.bmc.url.is_empty());
+        match self {
+            Self::NewPasswords => Ok([host].into_iter().filter(|host| !host.bmc.url.is_empty()).chain(dpus).collect()),
+            Self::Uefi(work) if work.is_for_dpus() => Ok(dpus.collect()),
+            _ => Ok(vec![host]),
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Which machines an action is for, its arguments, and its findings about them. For the other modules of `act`.
+
+use proto::MachineId;
+use rules::{Action, Area, Argument, FactId};
+use serde_json::Value;
+
+use super::ActionError;
+use crate::{
+    Timestamp,
+    store::{Bmc, Dpu, Finding, FindingId, HostRecord},
+};
+
+/// One machine that an action is for.
+pub(super) struct Target<'a> {
+    pub(super) id: &'a MachineId,
+    pub(super) name: &'a str,
+    pub(super) bmc: &'a Bmc,
+    pub(super) of_host: bool,
+}
+
+impl<'a> Target<'a> {
+    pub(super) fn host(record: &'a HostRecord) -> Self {
+        Self { id: &record.host.id, name: &record.host.name, bmc: &record.host.bmc, of_host: true }
+    }
+
+    pub(super) fn dpu(dpu: &'a Dpu) -> Self {
+        Self { id: &dpu.id, name: &dpu.name, bmc: &dpu.bmc, of_host: false }
+    }
+}
+
+/// A finding of an action, for later decisions.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct NewFinding {
+    pub(super) machine: MachineId,
+    id: FindingId,
+    value: Value,
+    /// When the BMC answered, which can be long before the finding is stored.
+    pub(super) answered: Option<Timestamp>,
+}
+
+impl NewFinding {
+    pub(super) fn new(machine: &MachineId, id: impl Into<FindingId>, value: impl Into<Value>) -> Self {
+        Self { machine: machine.clone(), id: id.into(), value: value.into(), answered: None }
+    }
+
+    pub(super) fn at(&self, at: Timestamp) -> Finding {
+        Finding::new(self.id, self.value.clone(), self.answered.unwrap_or(at))
+    }
+}
+
+/// The DPU of a host by the id that a decision names.
+pub(super) fn dpu_of<'a>(record: &'a HostRecord, id: &str) -> Option<&'a Dpu> {
+    record.dpus.iter().find(|dpu| dpu.id.as_str() == id)
+}
+
+/// Ids of the machines that an action is for: the host, or the DPUs that it names.
+pub(super) fn machines(record: &HostRecord, action: &Action) -> Vec<MachineId> {
+    if action.dpus.is_empty() {
+        return vec![record.host.id.clone()];
+    }
+    action.dpus.iter().filter_map(|id| dpu_of(record, id)).map(|dpu| dpu.id.clone()).collect()
+}
+
+/// Whether a fact is about DPUs, not about the host.
+pub fn is_of_dpu(name: &str) -> bool {
+    name.split('.').next() == Some(<rules::Dpu as Area>::NAME)
+}
+
+/// The machine that a fact belongs to if an action was for `machine`: `machine` for facts of DPUs, else the host.
+pub(crate) fn machine_of<'a>(fact: FactId, record: &'a HostRecord, machine: &'a MachineId) -> &'a MachineId {
+    if is_of_dpu(fact.name()) { machine } else { &record.host.id }
+}
+
+/// A text argument.
+pub(super) fn text<'a>(action: &'a Action, argument: &'static str) -> Result<&'a str, ActionError> {
+    match action.args.get(argument) {
+        Some(Argument::Text(text)) => Ok(text),
+        _ => Err(ActionError::Argument { action: action.name.to_string(), argument, what: "a text" }),
+    }
+}
+
+/// An argument that is a list of texts; a single text counts as a list of one.
+pub(super) fn texts(action: &Action, argument: &str) -> Vec<String> {
+    match action.args.get(argument) {
+        Some(Argument::Texts(texts)) => texts.iter().map(ToString::to_string).collect(),
+        Some(Argument::Text(text)) if !text.is_empty() => vec![text.to_string()],
+        _ => Vec::new(),
+    }
+}

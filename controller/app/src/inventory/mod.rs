@@ -1,0 +1,165 @@
+//! Adds machines to the site, with the addresses that their DPUs need, and selects among them.
+
+mod known;
+mod selector;
+mod shared_addresses;
+
+use std::sync::Arc;
+
+use proto::MachineId;
+use rules::RuleSet;
+use tracing::info;
+
+use crate::{
+    Timestamp,
+    network::{SiteNetwork, give_dpu_addresses},
+    store::{Added, DpuNumbers, HostRecord, NewHost, SiteCache, Store, StoreError},
+};
+
+use known::{KnownMachines, ToDo};
+pub use selector::Selector;
+use shared_addresses::refuse_shared;
+
+/// Numbers of hosts that were added, changed and left unchanged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct AddedHosts {
+    /// Hosts that were not known.
+    pub added: u32,
+    /// Known hosts that were described differently.
+    pub changed: u32,
+    /// Known hosts that already match their description.
+    pub unchanged: u32,
+}
+
+/// Gives the rules that decide a host.
+type RulesOf<'a> = &'a (dyn Fn(&HostRecord) -> Arc<RuleSet> + Sync);
+
+/// New hosts that are added in one transaction; others can write between two.
+const SLICE: usize = 2_000;
+
+/// Adds hosts or updates known ones, and assigns loopback and admin addresses to their DPUs. DPUs for which no address
+/// is left are added, but cannot be configured until there is one.
+///
+/// Everything is checked before anything is written. All changes of known hosts and the first [`SLICE`] new ones are
+/// written together or not at all; further new ones follow in slices. If that is interrupted, the same call adds the
+/// rest.
+///
+/// # Errors
+/// If a name, a DPU or an address of a machine belongs to another one; then nothing changed. If the database fails; then
+/// slices before that are there.
+pub async fn add_hosts(
+    store: &Store,
+    site: Option<&SiteNetwork>,
+    hosts: &[NewHost],
+    now: Timestamp,
+) -> Result<AddedHosts, StoreError> {
+    add_hosts_under(None, store, site, hosts, now).await
+}
+
+/// [`add_hosts`] while `rules` move the hosts.
+///
+/// # Errors
+/// Also as for [`check_dpus_in_time`].
+pub async fn add_hosts_under(
+    rules: Option<RulesOf<'_>>,
+    store: &Store,
+    site: Option<&SiteNetwork>,
+    hosts: &[NewHost],
+    now: Timestamp,
+) -> Result<AddedHosts, StoreError> {
+    let (mut tx, site_before) = store.write_alone().await?;
+    // After a restore, DPUs that the backup lacks may still use the addresses that look free.
+    let site = site.filter(|_| store.paused_since().is_none());
+    if let Some(rules) = rules {
+        hosts.iter().try_for_each(|new| check_dpus_in_time(rules, &site_before, new))?;
+    }
+    let (same, hosts): (Vec<_>, Vec<_>) = hosts.iter().partition(|new| tx.is_described(new, &site_before));
+    refuse_shared(&site_before, &hosts)?;
+    let mut known = KnownMachines::new(site_before, &mut tx).await?;
+    let (mut counts, mut new, mut others) = (AddedHosts::default(), Vec::new(), Vec::new());
+    counts.unchanged = u32::try_from(same.len()).unwrap_or(u32::MAX);
+    for host in hosts {
+        match known.compare(host) {
+            ToDo::Add => new.push(host),
+            ToDo::Compare => {
+                others.push(host);
+                match tx.add_host(host, now).await? {
+                    Added::New => counts.added += 1,
+                    Added::Changed => counts.changed += 1,
+                    Added::Unchanged => counts.unchanged += 1,
+                }
+            }
+        }
+    }
+    drop(known);
+    if let Some(site) = site {
+        give_dpu_addresses(&mut tx, site, &dpus_of(&others), now).await?;
+    }
+    tx.describe(described(0, others.len()));
+    for (place, slice) in new.chunks(SLICE).enumerate() {
+        if place > 0 {
+            tx.commit().await?;
+            info!(added = place * SLICE, of = new.len(), "hosts are being added");
+            tx = store.write().await?;
+        }
+        tx.add_new_hosts(slice, now).await?;
+        tx.describe(described(slice.len(), if place == 0 { others.len() } else { 0 }));
+        if let Some(site) = site {
+            give_dpu_addresses(&mut tx, site, &dpus_of(slice), now).await?;
+        }
+        counts.added += u32::try_from(slice.len()).unwrap_or(u32::MAX);
+    }
+    tx.commit().await?;
+    Ok(counts)
+}
+
+/// Refuses new DPUs of a host whose lifecycle is ending: the rules do not make up for steps that a DPU has missed.
+///
+/// # Errors
+/// [`StoreError::Leaving`].
+pub fn check_dpus_in_time(rules: RulesOf<'_>, site: &SiteCache, new: &NewHost) -> Result<(), StoreError> {
+    let Some(known) = site.host(&new.id) else { return Ok(()) };
+    match new.dpus.iter().find(|dpu| known.dpu(&dpu.id).is_none()) {
+        Some(dpu) if rules(&known).is_ending(&known.life.state) => Err(StoreError::Leaving {
+            dpu: dpu.name.clone(),
+            host: known.host.name.clone(),
+            state: known.life.state.to_string(),
+        }),
+        _ => Ok(()),
+    }
+}
+
+/// The act of adding hosts. `known` ones were described differently, or have come back.
+fn described(new: usize, known: usize) -> String {
+    format!("added hosts: {new} new, {known} known")
+}
+
+fn dpus_of(hosts: &[&NewHost]) -> Vec<MachineId> {
+    hosts.iter().flat_map(|host| &host.dpus).map(|dpu| dpu.id.clone()).collect()
+}
+
+/// Assigns loopback and admin addresses to DPUs without them, e.g. because none were left when they were added. Not
+/// while the site is paused.
+///
+/// # Errors
+/// If the database fails.
+pub async fn give_missing_addresses(store: &Store, site: &SiteNetwork, now: Timestamp) -> Result<(), StoreError> {
+    if store.paused_since().is_some() {
+        return Ok(());
+    }
+    let (mut tx, known) = store.write_alone().await?;
+    let lacks = |has: DpuNumbers| {
+        has.loopback.is_none()
+            || has.admin_address.is_none()
+            || (site.routed.is_some() && has.asn.is_none())
+            || (site.intercept.is_some() && has.intercept_vtep.is_none())
+    };
+    let mut dpus = Vec::new();
+    for record in known.after("") {
+        dpus.extend(record.dpus.iter().map(|dpu| &dpu.id).filter(|dpu| lacks(record.numbers_of(dpu))).cloned());
+    }
+    if !dpus.is_empty() {
+        give_dpu_addresses(&mut tx, site, &dpus, now).await?;
+    }
+    tx.commit().await
+}

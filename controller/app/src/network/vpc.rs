@@ -1,0 +1,277 @@
+//! Creates, peers and deletes VPCs, and allocates their numbers.
+
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use super::{
+    SiteNetwork,
+    addresses::overlap,
+    pools::{PoolError, next_number},
+    settings::EXPOSED,
+    vpc_holders::{check_unused, hold},
+};
+use crate::{
+    Timestamp, VpcId, VpcPrefixId,
+    store::{Instance, NumberPool, StoreError, Tx, Used, Virtualization, Vpc, VpcPrefix},
+};
+
+/// Why a VPC cannot be created, peered or deleted.
+#[derive(Debug, thiserror::Error)]
+pub enum VpcError {
+    /// A prefix overlaps with one that is in use.
+    #[error("prefix {prefix} overlaps with {with}")]
+    Overlap {
+        /// Prefix that was asked for.
+        prefix: IpNet,
+        /// What it overlaps with.
+        with: String,
+    },
+    /// A prefix is not usable.
+    #[error("prefix {prefix}: {fault}")]
+    Prefix {
+        /// Prefix that was asked for.
+        prefix: IpNet,
+        /// What is wrong with it.
+        fault: &'static str,
+    },
+    /// The site cannot route VPCs.
+    #[error("VPC `{0}` cannot be routed: the site file gives no `fnn` settings")]
+    NotRouted(String),
+    /// Instances have interfaces in it.
+    #[error("VPC `{name}` is used by instance {instance}")]
+    InUse {
+        /// Name of the VPC.
+        name: String,
+        /// One of its instances.
+        instance: String,
+    },
+    /// Somebody has an address in a segment.
+    #[error("the segment is in use: {owner} holds address {address}")]
+    SegmentInUse {
+        /// One of its addresses.
+        address: IpAddr,
+        /// The instance, which the site may have forgotten.
+        owner: String,
+    },
+    /// DPUs may still use its numbers and prefixes.
+    #[error("VPC `{name}` is held: {why}")]
+    Held {
+        /// Name of the VPC.
+        name: String,
+        /// Who may use them, and what ends that.
+        why: String,
+    },
+    /// It is peered with another VPC.
+    #[error("VPC `{name}` is peered with VPC `{peer}`")]
+    Peered {
+        /// Name of the VPC.
+        name: String,
+        /// Name of the other.
+        peer: String,
+    },
+    /// Two VPCs cannot be peered.
+    #[error("VPCs `{name}` and `{peer}` cannot be peered: {fault}")]
+    Unlike {
+        /// Name of the VPC.
+        name: String,
+        /// Name of the other.
+        peer: String,
+        /// Why.
+        fault: &'static str,
+    },
+    /// The site has no number left.
+    #[error(transparent)]
+    Pool(#[from] PoolError),
+    /// The database failed or refused.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// Creates a VPC, with a VNI for its routes and one for each segment. An IPv6 prefix right after an IPv4 prefix
+/// belongs to its segment, whose hosts then have an address of each family.
+///
+/// # Errors
+/// If the name is taken, a prefix overlaps with another one, or a pool is used up.
+pub async fn create_vpc(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    name: &str,
+    tenant: &str,
+    virtualization: Virtualization,
+    prefixes: &[IpNet],
+    now: Timestamp,
+) -> Result<Vpc, VpcError> {
+    if virtualization == Virtualization::Fnn && site.routed.is_none() {
+        return Err(VpcError::NotRouted(name.to_owned()));
+    }
+    check_free(tx, site, virtualization, prefixes).await?;
+    let mut vnis = site.route_target_numbers();
+    let vni = next_number(tx, NumberPool::Vni, &site.vnis, &vnis).await?;
+    vnis.push(vni);
+    let mut segments: Vec<VpcPrefix> = Vec::new();
+    for prefix in prefixes {
+        if let (IpNet::V6(_), Some(segment)) = (prefix, segments.last_mut())
+            && segment.nets().all(|net| net.addr().is_ipv4())
+        {
+            segment.ipv6 = Some(*prefix);
+            continue;
+        }
+        let segment = VpcPrefix {
+            id: VpcPrefixId::random(),
+            prefix: *prefix,
+            ipv6: None,
+            vni: next_number(tx, NumberPool::Vni, &site.vnis, &vnis).await?,
+            vlan: None,
+            name: None,
+            deleted: false,
+        };
+        vnis.push(segment.vni);
+        segments.push(segment);
+    }
+    let vpc = Vpc {
+        id: VpcId::random(),
+        name: name.to_owned(),
+        tenant: tenant.to_owned(),
+        virtualization,
+        vni,
+        prefixes: segments,
+        security_group: None,
+        routing_profile: None,
+        source_check: true,
+        peers: Vec::new(),
+        created_at: now,
+    };
+    tx.add_vpc(&vpc).await?;
+    Ok(vpc)
+}
+
+/// Peers two VPCs, so that their hosts can reach each other, or ends that. The networks of the instances in both get
+/// new versions, which their DPUs have to confirm.
+///
+/// # Errors
+/// If the VPCs cannot be peered, are already, or are not.
+pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: Timestamp) -> Result<(), VpcError> {
+    let unlike = |fault| Err(VpcError::Unlike { name: one.name.clone(), peer: other.name.clone(), fault });
+    match peered {
+        true if one.id == other.id => return unlike("they are the same"),
+        true if one.virtualization != other.virtualization => return unlike("one is bridged, the other routed"),
+        true => tx.add_vpc_peering(one.id, other.id).await?,
+        false => {
+            tx.remove_vpc_peering(one.id, other.id).await?;
+            hold(tx, one, other).await?;
+            hold(tx, other, one).await?;
+        }
+    }
+    let mut instances = tx.instances_using(Used::Vpc(one.id)).await?;
+    instances.extend(tx.instances_using(Used::Vpc(other.id)).await?);
+    instances.retain(|instance| instance.interfaces.iter().any(|has| [one.id, other.id].contains(&has.vpc)));
+    let cause = if peered { "VPCs were peered" } else { "a peering of VPCs ended" };
+    Ok(renew_networks(tx, now, instances, cause).await?)
+}
+
+/// Turns a VPC's check of source addresses on or off. The networks of its instances get new versions.
+///
+/// # Errors
+/// If the database fails.
+pub async fn set_source_check(tx: &mut Tx, vpc: &Vpc, is_on: bool, now: Timestamp) -> Result<(), StoreError> {
+    if vpc.source_check == is_on {
+        return Ok(());
+    }
+    tx.set_vpc_source_check(vpc.id, is_on).await?;
+    let mut instances = tx.instances_using(Used::Vpc(vpc.id)).await?;
+    instances.retain(|instance| instance.interfaces.iter().any(|has| has.vpc == vpc.id));
+    renew_networks(tx, now, instances, "its VPC's check of source addresses was changed").await
+}
+
+/// Who changes networks of the site, in the history of instances.
+pub const OPERATOR: &str = "an operator";
+
+/// Gives the networks of instances new versions, which their DPUs have to confirm. Many get them after the commit, from
+/// [`Store::renew_next_slice`](crate::store::Store::renew_next_slice).
+pub(super) async fn renew_networks(
+    tx: &mut Tx,
+    now: Timestamp,
+    mut instances: Vec<Instance>,
+    cause: &str,
+) -> Result<(), StoreError> {
+    // One with interfaces in several VPCs is found in each.
+    instances.sort_by_key(|instance| instance.id);
+    instances.dedup_by_key(|instance| instance.id);
+    tx.renew_or_defer(instances, cause, OPERATOR, now).await
+}
+
+/// Deletes a VPC that no DPU uses, which releases its numbers and prefixes.
+///
+/// # Errors
+/// [`VpcError::InUse`] while an instance has an interface in it, or a former or future one whose addresses are held,
+/// [`VpcError::Peered`] while it has a peer, [`VpcError::Held`] while a DPU that had it in its configuration has not
+/// confirmed that it no longer uses it.
+pub async fn delete_vpc(tx: &mut Tx, vpc: &Vpc) -> Result<(), VpcError> {
+    if let Some(peer) = vpc.peers.first() {
+        let known = tx.vpcs_by_id(&[*peer]).await?.pop();
+        let peer = known.map_or_else(|| peer.to_string(), |known| known.name);
+        return Err(VpcError::Peered { name: vpc.name.clone(), peer });
+    }
+    check_unused(tx, vpc).await?;
+    tx.remove_vpc(vpc).await?;
+    Ok(())
+}
+
+/// Refuses new prefixes that are not usable, overlap with something, or would be open to other tenants.
+pub(super) async fn check_free(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    virtualization: Virtualization,
+    prefixes: &[IpNet],
+) -> Result<(), VpcError> {
+    check_prefixes(site, prefixes)?;
+    for prefix in prefixes {
+        if let Some(with) = overlaps_with(tx, *prefix).await? {
+            return Err(VpcError::Overlap { prefix: *prefix, with });
+        }
+        if site.exposes(virtualization, *prefix) {
+            return Err(VpcError::Prefix { prefix: *prefix, fault: EXPOSED });
+        }
+    }
+    Ok(())
+}
+
+/// Checks new prefixes by themselves and against the site's own.
+fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError> {
+    for (place, prefix) in prefixes.iter().enumerate() {
+        let refuse = |fault| Err(VpcError::Prefix { prefix: *prefix, fault });
+        if prefix.network() != prefix.addr() {
+            return refuse("bits are set beyond the prefix length");
+        }
+        if prefix.hosts().take(2).count() < 2 {
+            return refuse("it is too small for a gateway and a host");
+        }
+        let mut taken = vec![(site.loopbacks, "the site's loopbacks"), (site.admin.prefix, "the admin segment")];
+        taken.extend(site.routed.iter().map(|routed| (routed.vrf_loopbacks, "the loopbacks within VPCs")));
+        let of_intercept = site.intercept.iter().flat_map(|intercept| [intercept.vteps, intercept.bridge_prefix]);
+        taken.extend(of_intercept.map(|net| (net, "the addresses for traffic interception")));
+        taken.extend(site.route_servers.iter().map(|server| (IpNet::from(*server), "a route server")));
+        let services = site.services.iter().flatten().filter_map(|service| service.destination);
+        taken.extend(services.map(|net| (net, "a service of the site")));
+        if let Some((_, with)) = taken.iter().find(|(other, _)| overlap(other, prefix)) {
+            return Err(VpcError::Overlap { prefix: *prefix, with: (*with).to_owned() });
+        }
+        if let Some(other) = prefixes.iter().take(place).find(|other| overlap(other, prefix)) {
+            return Err(VpcError::Overlap { prefix: *prefix, with: format!("prefix {other} of the same VPC") });
+        }
+    }
+    Ok(())
+}
+
+/// What is in use within a prefix, for people: another VPC's prefix, or an address of a deleted VPC.
+async fn overlaps_with(tx: &mut Tx, prefix: IpNet) -> Result<Option<String>, StoreError> {
+    if let Some(vpc) = tx.overlapping_vpc(prefix).await?
+        && let Some(net) = vpc.prefixes.iter().flat_map(VpcPrefix::nets).find(|net| overlap(net, &prefix))
+    {
+        return Ok(Some(format!("prefix {net} of VPC `{}`", vpc.name)));
+    }
+    let Some(address) = tx.next_address_in_use(prefix, prefix.network()).await? else { return Ok(None) };
+    let held = tx.address(address).await?;
+    Ok(held.map(|held| format!("address {}, which {} holds", held.address, held.owner)))
+}

@@ -1,0 +1,78 @@
+//! Reads everything that a host's BMCs report, for people. Nothing of it is stored: facts for rules are read by the
+//! host's evaluation, in order with its actions.
+
+use std::sync::Arc;
+
+use bmc::BmcClient;
+use proto::MachineId;
+use serde_json::Value;
+use tokio::task::JoinSet;
+
+use super::{
+    answers::{BmcReader, KnownMachine},
+    question::Question,
+};
+use crate::{
+    Timestamp,
+    firmware::FirmwareUpdates,
+    store::{Bmc, Finding, FindingId, HostRecord},
+};
+
+/// Reads from BMCs for people.
+#[derive(Clone)]
+pub struct BmcQuery {
+    pub(in crate::reconcile) bmc: Arc<dyn BmcClient>,
+    pub(in crate::reconcile) firmware: Arc<FirmwareUpdates>,
+}
+
+impl BmcQuery {
+    /// Whether BMCs supply a fact.
+    pub fn is_told_by_bmcs(fact: &str) -> bool {
+        Question::for_fact(fact).is_some()
+    }
+
+    /// What each BMC reports now, by machine, with the reasons for what is missing.
+    pub async fn ask(&self, record: &HostRecord) -> Vec<(MachineId, Vec<Finding>)> {
+        let record = Arc::new(record.clone());
+        let host = (&record.host.id, &record.host.bmc, true);
+        let machines = [host].into_iter().chain(record.dpus.iter().map(|dpu| (&dpu.id, &dpu.bmc, false)));
+        let mut asked = JoinSet::new();
+        for (id, access, is_host) in machines.filter(|(_, bmc, _)| !bmc.url.is_empty()) {
+            let (bmc_query, record, id, access) = (self.clone(), Arc::clone(&record), id.clone(), access.clone());
+            asked.spawn(async move {
+                let found = bmc_query.ask_one(&record, &id, &access, is_host).await;
+                (id, found)
+            });
+        }
+        asked.join_all().await
+    }
+
+    async fn ask_one(&self, record: &HostRecord, id: &MachineId, access: &Bmc, is_host: bool) -> Vec<Finding> {
+        let (mut faults, mut failed) = (Vec::new(), Vec::new());
+        let mut interview = BmcReader {
+            bmc: self.bmc.as_ref(),
+            access,
+            machine: KnownMachine::new(record, id),
+            firmware: &self.firmware,
+            faults: &mut faults,
+            failed: &mut failed,
+            shut_out: None,
+        };
+        let reachable = if is_host { rules::Bmc::reachable } else { rules::Dpu::reachable };
+        let mut answers = Vec::new();
+        for question in Question::all(is_host) {
+            answers.extend(interview.ask(question).await);
+            // An unreachable BMC would run into the time limit with every question.
+            if answers.contains(&(reachable.into(), Value::Bool(false))) {
+                break;
+            }
+        }
+        if !answers.contains(&(reachable.into(), Value::Bool(false))) {
+            answers.extend(interview.for_people(is_host).await);
+        }
+        faults.extend(failed.into_iter().map(|(fact, why)| format!("{fact}: {why}")));
+        answers.push((FindingId::BMC_FAULT, Some(faults.join("; ")).filter(|text| !text.is_empty()).into()));
+        let now = Timestamp::now();
+        answers.into_iter().map(|(id, value)| Finding::new(id, value, now)).collect()
+    }
+}

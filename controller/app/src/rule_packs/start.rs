@@ -1,0 +1,221 @@
+//! Which rules a controller starts with: those that decided last, and the configured directory's if they are new.
+
+use std::{path::Path, sync::Arc};
+
+use rules::{LoadOptions, RuleSet};
+use tracing::warn;
+
+use super::{
+    ActiveRules, PackReadError, Proposal, RulePacks, RuleSettings,
+    active_rules::PackChoice,
+    files::{compile, failing_tests, with_actions},
+    keep, lacking, read_pack_dir,
+    shadow::stranded,
+    stranded_by,
+    watch::Canary,
+};
+use crate::{
+    DirtyHosts,
+    store::{self, Author, CanaryOutcome, PackFile, Store, StoreError, StoredCanary, StoredPack},
+};
+
+/// Why a controller cannot start with rules.
+#[derive(Debug, thiserror::Error)]
+pub enum RulePackError {
+    /// There is no pack.
+    #[error("there are no rules: give `rules = \"DIRECTORY\"` in the config, or --rules")]
+    None,
+    /// The directory cannot be read.
+    #[error(transparent)]
+    Read(#[from] PackReadError),
+    /// The pack has errors, and no earlier one is stored.
+    #[error("the rules in {dir} are refused:\n{faults}")]
+    Faults {
+        /// Directory.
+        dir: String,
+        /// The errors, formatted.
+        faults: String,
+    },
+    /// The last active pack cannot be used, and replacing it was not requested.
+    #[error(
+        "the rules that were active last, {hash}, cannot be used by this controller:\n{faults}\n\
+         Other rules are not used automatically, because they may lack gates. Start the previous version \
+         of the controller and apply rules that both can use, or put rules that work, e.g. these after a fix, into the \
+         directory `rules` of the config and start with --replace-rules once"
+    )]
+    LastActive {
+        /// Content hash.
+        hash: String,
+        /// Its errors, formatted.
+        faults: String,
+    },
+    /// The directory's pack cannot replace the last active one.
+    #[error("the rules in {dir} cannot replace those that were active last: {why}")]
+    Replacement {
+        /// Directory.
+        dir: String,
+        /// Tests that fail, or hosts in states that it lacks.
+        why: String,
+    },
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl RulePacks {
+    /// Starts with the last active pack, because an operator may have activated it. If the directory's pack was never
+    /// active or tried, it is submitted next, as on a reload. A new site uses the directory's pack.
+    ///
+    /// # Errors
+    /// If there is no usable pack, or the last active one cannot be used and should not be replaced.
+    pub async fn open(store: Store, dirty: DirtyHosts, settings: RuleSettings) -> Result<Self, RulePackError> {
+        let settings = RuleSettings { options: with_actions(settings.options), ..settings };
+        let mut tx = store.read().await?;
+        let mut used: Vec<String> = tx.pack_uses(1_000).await?.into_iter().map(|used| used.hash).collect();
+        let kept = match used.first() {
+            Some(hash) => tx.pack(hash).await?,
+            None => None,
+        };
+        let tried = tx.tried_packs().await?;
+        drop(tx);
+        let last = match used.first().map(|hash| last_active(hash, kept, &settings.options)).transpose() {
+            Err(error) if settings.replace => {
+                warn!(%error, "the rules that were active last will be replaced");
+                let rules = replace_with_dir(&store, &settings).await?;
+                used.push(rules.hash().to_owned());
+                Some(rules)
+            }
+            last => last?,
+        };
+        // A restart must not give all hosts what a canary is trying, or has failed with.
+        used.extend(tried);
+        let fresh = settings.dir.as_ref().map(|dir| compiled_dir(dir, &settings.options)).transpose();
+        let (rules, offer) = match (last, fresh) {
+            (Some(last), Ok(Some((rules, files)))) if !used.iter().any(|hash| hash == rules.hash()) => {
+                (last, Some(Ok(files)))
+            }
+            (Some(last), Ok(_)) => (last, None),
+            (Some(last), Err(error)) => (last, Some(Err(error))),
+            (None, Ok(Some((rules, files)))) => {
+                let mut tx = store.write().await?;
+                keep(&mut tx, &rules, files).await?;
+                tx.commit().await?;
+                (rules, None)
+            }
+            (None, Ok(None)) => return Err(RulePackError::None),
+            (None, Err(error)) => return Err(error),
+        };
+        let rules = Arc::new(ActiveRules::new(rules));
+        let packs = Self { store, rules, dirty, settings, permit: Arc::default() };
+        packs.resume_canary(&[]).await?;
+        match offer {
+            Some(Ok(files)) => {
+                packs.apply(Proposal { files, ..Proposal::default() }).await?;
+            }
+            Some(Err(error)) => {
+                warn!(%error, "the rules that were active last stay");
+                packs.rules.refuse(error.to_string());
+            }
+            None => {}
+        }
+        for unset in packs.rules.current().unset_switches(&packs.settings.switches) {
+            warn!("{unset}");
+        }
+        Ok(packs)
+    }
+
+    /// Loads the last active pack and that of the directory, and returns the one that a start would begin with.
+    ///
+    /// # Errors
+    /// If there is none, or one of them cannot be used.
+    pub fn check(active: Option<StoredPack>, settings: &RuleSettings) -> Result<RuleSet, RulePackError> {
+        let options = with_actions(settings.options.clone());
+        let last = active.map(|pack| last_active(&pack.hash.clone(), Some(pack), &options)).transpose();
+        let last = if settings.replace { last.unwrap_or_default() } else { last? };
+        let fresh = settings.dir.as_ref().map(|dir| compiled_dir(dir, &options)).transpose()?;
+        last.or(fresh.map(|(rules, _)| rules)).ok_or(RulePackError::None)
+    }
+
+    /// Starts with rules that are loaded already, and were active last. For simulations, which start very often.
+    #[must_use]
+    pub fn resume(store: Store, dirty: DirtyHosts, settings: RuleSettings, rules: Arc<RuleSet>) -> Self {
+        let settings = RuleSettings { options: with_actions(settings.options), ..settings };
+        Self { store, rules: Arc::new(ActiveRules::new(rules)), dirty, settings, permit: Arc::default() }
+    }
+
+    /// Goes on with the last canary, if its pack still decides hosts. That is loaded unless it is among `loaded`.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn resume_canary(&self, loaded: &[Arc<RuleSet>]) -> Result<(), StoreError> {
+        let Some(mut stored) = self.store.read().await?.canaries(1).await?.pop() else { return Ok(()) };
+        let (active, site) = (self.rules.current(), self.store.cached().await?);
+        let mut hosts = stored.hosts.iter().filter_map(|host| site.host(host));
+        if stored.end.is_some() && hosts.all(|record| stranded(&record, &active).is_none()) {
+            return Ok(());
+        }
+        let rules = match loaded.iter().find(|rules| rules.hash() == stored.hash) {
+            Some(rules) => Ok(Arc::clone(rules)),
+            None => compile(&self.files_of(&stored.hash).await?, &self.settings.options).map(Arc::new),
+        };
+        let obstacle = match &rules {
+            Err(faults) => {
+                warn!(hash = stored.hash, "the canary's rules cannot be used:\n{}", faults.join("\n\n"));
+                Some("this controller cannot use its rules")
+            }
+            Ok(_) => (stored.base != active.hash()).then_some("the rules that it was tried against were replaced"),
+        };
+        if let Some(why) = obstacle.filter(|_| stored.end.is_none()) {
+            warn!(hash = stored.hash, why, "the canary is reverted");
+            stored = store::by(Some(Author::controller(why)), self.revert_unstarted(&stored)).await?;
+        }
+        let canary = rules.ok().map(|rules| Arc::new(Canary::new(rules, stored)));
+        self.rules.swap(PackChoice { active, canary });
+        Ok(())
+    }
+
+    /// Ends a canary that decides no host in this process.
+    async fn revert_unstarted(&self, running: &StoredCanary) -> Result<StoredCanary, StoreError> {
+        let mut tx = self.store.write().await?;
+        let ended = super::canary::store_end(&mut tx, running, CanaryOutcome::Reverted).await?;
+        tx.commit().await?;
+        Ok(ended)
+    }
+}
+
+/// Loads the last active pack.
+fn last_active(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> Result<RuleSet, RulePackError> {
+    let refused = |faults| RulePackError::LastActive { hash: hash.to_owned(), faults };
+    let kept = kept.ok_or_else(|| refused("the database no longer has them".to_owned()))?;
+    compile(&kept.files, options).map_err(|faults| refused(faults.join("\n\n")))
+}
+
+/// Makes the directory's pack the active one, if its own tests pass and no host is in a state that it lacks. Its
+/// decisions cannot be compared, because the last active pack cannot be loaded.
+async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<RuleSet, RulePackError> {
+    let dir = settings.dir.as_ref().ok_or(RulePackError::None)?;
+    let (rules, files) = compiled_dir(dir, &settings.options)?;
+    let refuse = |why| RulePackError::Replacement { dir: dir.display().to_string(), why };
+    let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
+    if !failing.is_empty() {
+        return Err(refuse(format!("{} of their own tests fail:\n{}", failing.len(), failing.join("\n"))));
+    }
+    let (mut tx, site) = store.write_alone().await?;
+    let stranded = stranded_by(&site, &rules);
+    if !stranded.is_empty() {
+        let hosts: Vec<String> = stranded.iter().map(|(host, state)| format!("{host} in {state}")).collect();
+        return Err(refuse(format!("{}:\n{}", lacking(&stranded), hosts.join("\n"))));
+    }
+    warn!(hash = rules.hash(), dir = %dir.display(), "the directory's rules are active, without the former gates");
+    keep(&mut tx, &rules, files).await?;
+    tx.commit().await?;
+    Ok(rules)
+}
+
+/// Loads the pack in a directory, and returns it with its files.
+fn compiled_dir(dir: &Path, options: &LoadOptions) -> Result<(RuleSet, Vec<PackFile>), RulePackError> {
+    let files = read_pack_dir(dir)?;
+    let refused =
+        |faults: Vec<String>| RulePackError::Faults { dir: dir.display().to_string(), faults: faults.join("\n\n") };
+    compile(&files, options).map(|rules| (rules, files)).map_err(refused)
+}

@@ -1,0 +1,129 @@
+//! Which hosts need a person, and the gist of why. Lists, `sitectl top` and the page all group by these. Pure.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use proto::site::HostSummary;
+use rules::{RuleSet, StateKind};
+use serde::Serialize;
+
+use crate::{Timestamp, store::HostRecord};
+
+/// Age from which an alert counts. Each change of a DPU's configuration brings one for half a minute.
+const LASTING: Duration = Duration::from_secs(60);
+
+/// Limit for a gist, in words.
+const MOST_WORDS: usize = 24;
+
+/// Why a host needs attention, the worst first. A host counts only for the first that applies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Trouble {
+    /// It leaves its state only when an operator acts.
+    NeedsOperator,
+    /// Its last decision or action failed.
+    Error,
+    /// It has exceeded its state's time limit.
+    AboveLimit,
+    /// It is free, but no tenant can get it.
+    Withheld,
+    /// Its traffic is blocked.
+    Quarantined,
+    /// It has an alert that lasts, but does not hold it up.
+    Alerting,
+}
+
+impl Trouble {
+    /// The worst first.
+    pub const ALL: [Self; 6] =
+        [Self::NeedsOperator, Self::Error, Self::AboveLimit, Self::Withheld, Self::Quarantined, Self::Alerting];
+
+    /// As in a host's summary, and in addresses of the page.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::NeedsOperator => "needs_operator",
+            Self::Error => "error",
+            Self::AboveLimit => "above_limit",
+            Self::Withheld => "withheld",
+            Self::Quarantined => "quarantined",
+            Self::Alerting => "alerting",
+        }
+    }
+
+    /// The one that a host's summary names.
+    #[must_use]
+    pub fn of(host: &HostSummary) -> Option<Self> {
+        Self::ALL.into_iter().find(|trouble| trouble.name() == host.trouble)
+    }
+}
+
+/// Adds `trouble` and `gist` to a summary. `withheld_by` is the cause of `withheld` that hosts can have in common.
+pub fn judged(
+    host: HostSummary,
+    record: &HostRecord,
+    withheld_by: &str,
+    rules: &RuleSet,
+    now: Timestamp,
+) -> HostSummary {
+    let probes = lasting_alerts(record, now);
+    let trouble = Trouble::ALL.into_iter().find(|trouble| match trouble {
+        Trouble::NeedsOperator => rules.state_kind(&record.life.state) == Some(StateKind::WaitsForOperator),
+        Trouble::Error => host.outcome == "error",
+        Trouble::AboveLimit => host.above_sla,
+        Trouble::Withheld => !host.withheld.is_empty(),
+        Trouble::Quarantined => host.quarantined,
+        Trouble::Alerting => !probes.is_empty(),
+    });
+    let gist_of = |reason: &str| gist(reason, |word| record.names().any(|name| name == word));
+    // What tells groups apart comes first, as narrow tables cut the rest.
+    let gist = match (trouble, &record.life.failure) {
+        (Some(Trouble::NeedsOperator), Some(failure)) => gist_of(&failure.cause),
+        (Some(Trouble::Withheld), _) => format!("{withheld_by}: cannot be allocated"),
+        (Some(Trouble::Quarantined), _) => "in quarantine".to_owned(),
+        (Some(Trouble::Alerting), _) => format!("alert {}", Vec::from_iter(probes).join(", ")),
+        _ => gist_of(&host.reason),
+    };
+    HostSummary { trouble: trouble.map(Trouble::name).unwrap_or_default().to_owned(), gist, ..host }
+}
+
+/// The probes of the alerts on a host, its DPUs and its rack that have lasted.
+fn lasting_alerts(record: &HostRecord, now: Timestamp) -> BTreeSet<&str> {
+    let alerts = record.health.values().flatten().chain(&record.rack_health).flat_map(|applied| &applied.report.alerts);
+    let lasting = alerts.filter(|alert| alert.in_alert_since.is_none_or(|since| now.since(since) >= LASTING));
+    lasting.map(|alert| alert.id.as_str()).collect()
+}
+
+/// A reason without its details, and without what is only true of one host: its names, and the addresses of its BMCs.
+fn gist(reason: &str, is_name: impl Fn(&str) -> bool) -> String {
+    let (mut gist, mut last) = (String::with_capacity(reason.len()), "");
+    for word in reason.split_ascii_whitespace().take(MOST_WORDS) {
+        let bare = word.trim_end_matches([';', ':']);
+        let is_own = is_name(bare.trim_matches(|letter: char| !letter.is_alphanumeric())) || bare.starts_with("http");
+        let shown = if is_own { "…" } else { bare };
+        if shown != last {
+            gist.extend([if gist.is_empty() { "" } else { " " }, shown]);
+        }
+        if bare.len() < word.len() {
+            break;
+        }
+        last = shown;
+    }
+    gist
+}
+
+#[cfg(test)]
+mod tests {
+    use super::gist;
+
+    #[test]
+    fn a_gist_has_no_names_and_no_details() {
+        for (reason, expected) in [
+            ("Waiting for `bmc.power` from the BMC; last try: h1: 503", "Waiting for `bmc.power` from the BMC"),
+            ("alert Bgp (p0) of DPU h1-a, h1-b has Stop: is Idle", "alert Bgp (p0) of DPU … has Stop"),
+            ("redfish.power_on on h1: BMC https://10.0.0.7 answered 500", "redfish.power_on on …"),
+            ("BMC https://10.0.0.7:9 answered 503; next try at 12:00", "BMC … answered 503"),
+            ("h10 is not h1", "h10 is not …"),
+        ] {
+            assert_eq!(gist(reason, |word| ["h1", "h1-a", "h1-b"].contains(&word)), expected);
+        }
+    }
+}

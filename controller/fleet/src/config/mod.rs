@@ -1,0 +1,384 @@
+//! The daemon's configuration: a TOML file, parsed and checked as a whole before anything starts.
+
+mod command;
+mod passwords;
+mod replay;
+mod sections;
+mod time_zone;
+
+use std::{
+    collections::BTreeMap,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
+
+use serde::Deserialize;
+use types::read_text;
+
+pub use command::{CommandFault, password_from};
+pub use passwords::has_password;
+pub use passwords::without_passwords;
+pub use replay::ReplayLimits;
+pub use sections::{
+    Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, Timing, Tls,
+};
+
+/// Environment variable with the database's URL, for one with a password. It counts before the file's.
+pub const DATABASE_VARIABLE: &str = "SITE_CONTROLLER_DATABASE";
+
+/// Settings of the daemon, as its TOML file gives them.
+#[derive(Debug, Clone, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Config {
+    /// Address of the gRPC server; port 0 chooses a free one.
+    #[serde(default = "default_listen")]
+    pub listen: SocketAddr,
+    /// Allows everybody who can reach `listen` to do everything. Without this and without client certificates, only
+    /// loopback addresses are served.
+    #[serde(default)]
+    pub open: bool,
+    /// Address of the metrics server, which also has `/healthz` and `/readyz`; none if absent.
+    pub metrics_listen: Option<SocketAddr>,
+    /// Address of the web page; none if absent. It has to be a loopback address, unless clients need certificates or
+    /// `open` is set.
+    pub ui_listen: Option<SocketAddr>,
+    /// `sqlite:PATH`, `sqlite::memory:` or `postgres://USER:PASSWORD@HOST/DATABASE`.
+    #[serde(default = "default_database")]
+    pub database: String,
+    /// File with the value of `database`, for URLs with a password.
+    pub database_file: Option<PathBuf>,
+    /// File with the URL of a PostgreSQL replica, from which histories, events and deleted hosts are read.
+    pub read_replica_file: Option<PathBuf>,
+    /// The URL from that file.
+    #[serde(skip)]
+    pub read_replica: Option<String>,
+    /// Wait as a standby while another controller works on the database, which has to be PostgreSQL.
+    #[serde(default)]
+    pub standby: bool,
+    /// Directory of the rule pack.
+    pub rules: Option<PathBuf>,
+    /// Share of hosts, from 0 to 1, whose decision new rules may change without `--force`.
+    #[serde(default = "default_rules_changed_share")]
+    pub rules_changed_share: f64,
+    /// Use the directory's pack if the last active one cannot be used. Only an option, because in a file it would stay
+    /// set.
+    #[serde(skip)]
+    pub replace_rules: bool,
+    /// Go on although the login file lacks passwords that the controller has changed. Only an option, because in a file
+    /// it would stay set.
+    #[serde(skip)]
+    pub accept_lost_logins: bool,
+    /// The site is new, so its database may be empty. Only an option, because in a file it would stay set.
+    #[serde(skip)]
+    pub new_site: bool,
+    /// Time zone of `site.local_time` and `site.weekday` in rules, e.g. `Europe/Oslo`; UTC if absent.
+    pub time_zone: Option<String>,
+    /// Refuse changes by operators that give no `--reason`.
+    #[serde(default)]
+    pub require_reason: bool,
+    /// Site file.
+    pub site_file: Option<PathBuf>,
+    /// File to which the address of the gRPC server is written once it is ready.
+    pub address_file: Option<PathBuf>,
+    /// Times.
+    #[serde(default)]
+    pub timing: Timing,
+    /// TLS; plain if absent.
+    pub tls: Option<Tls>,
+    /// Roles of clients, by their certificates. Only used if clients need one.
+    pub access: Option<Access>,
+    /// CA that renews machines' certificates; they are not renewed if absent.
+    pub issuer: Option<IssuerFiles>,
+    /// NICo's own agent, on DPUs that still run it.
+    #[serde(default)]
+    pub nico_agent: NicoAgent,
+    /// Log lines.
+    #[serde(default)]
+    pub log: Log,
+    /// Settings for requests to BMCs.
+    #[serde(default)]
+    pub bmc: BmcAccess,
+    /// Desired firmware.
+    #[serde(default)]
+    pub firmware: Firmware,
+    /// How many decisions are kept for `sitectl rules replay`.
+    #[serde(default)]
+    pub replay: ReplayLimits,
+    /// Instances.
+    #[serde(default)]
+    pub instances: Instances,
+    /// Switches of the site, which rules see; `sitectl rules facts site` lists them.
+    #[serde(default)]
+    pub site: rules::Site,
+    /// Versions of the agent that should be replaced, each with the date since when.
+    #[serde(default)]
+    pub superseded_agents: BTreeMap<String, String>,
+    /// Timeouts in seconds, by name; they override those of the rule pack.
+    #[serde(default)]
+    pub rule_timeouts: BTreeMap<String, i64>,
+    /// Limits by name; they override those of the rule pack.
+    #[serde(default)]
+    pub rule_limits: BTreeMap<String, i64>,
+}
+
+/// Why a config file is refused.
+#[derive(Debug, thiserror::Error)]
+pub enum ConfigError {
+    /// It cannot be read.
+    #[error("cannot read {path}: {fault}")]
+    Read {
+        /// Path of the file, as it was configured.
+        path: String,
+        /// Why.
+        fault: String,
+    },
+    /// It has invalid content.
+    #[error("{path}: {fault}")]
+    Wrong {
+        /// Path of the file, as it was configured.
+        path: String,
+        /// All errors, one per line.
+        fault: String,
+    },
+    /// The UEFI password cannot be determined.
+    #[error("bmc.uefi_password_command: {0}")]
+    UefiPassword(String),
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            listen: default_listen(),
+            open: false,
+            metrics_listen: None,
+            ui_listen: None,
+            database_file: None,
+            read_replica_file: None,
+            read_replica: None,
+            database: default_database(),
+            standby: false,
+            rules: None,
+            rules_changed_share: default_rules_changed_share(),
+            replace_rules: false,
+            accept_lost_logins: false,
+            new_site: false,
+            time_zone: None,
+            require_reason: false,
+            site_file: None,
+            address_file: None,
+            timing: Timing::default(),
+            tls: None,
+            access: None,
+            issuer: None,
+            nico_agent: NicoAgent::default(),
+            log: Log::default(),
+            bmc: BmcAccess::default(),
+            firmware: Firmware::default(),
+            replay: ReplayLimits::default(),
+            instances: Instances::default(),
+            site: rules::Site::default(),
+            superseded_agents: BTreeMap::new(),
+            rule_timeouts: BTreeMap::new(),
+            rule_limits: BTreeMap::new(),
+        }
+    }
+}
+
+impl Config {
+    /// Reads a file. Relative paths in it are relative to the file's directory.
+    ///
+    /// # Errors
+    /// If it cannot be read, is not TOML, or has an unknown key or an invalid value.
+    pub fn read(path: &Path) -> Result<Self, ConfigError> {
+        let shown = path.display().to_string();
+        let text = read_text(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
+        let mut config = Self::parse(&shown, &text)?;
+        let base = path.parent().unwrap_or(Path::new(""));
+        let files = [
+            &mut config.rules,
+            &mut config.site_file,
+            &mut config.address_file,
+            &mut config.bmc.ca,
+            &mut config.bmc.uefi_password_file,
+            &mut config.bmc.login_file,
+            &mut config.firmware.catalogue,
+        ];
+        for file in files.into_iter().filter_map(Option::as_mut) {
+            *file = base.join(&*file);
+        }
+        let bmc = &mut config.bmc;
+        for command in
+            [&mut bmc.uefi_password_command, &mut bmc.new_password_command, &mut bmc.new_uefi_password_command]
+        {
+            if let Some(program) = command.first_mut().filter(|program| program.contains('/')) {
+                *program = base.join(&*program).display().to_string();
+            }
+        }
+        if let Some(tls) = &mut config.tls {
+            for file in [Some(&mut tls.cert), Some(&mut tls.key), tls.client_ca.as_mut()].into_iter().flatten() {
+                *file = base.join(&*file);
+            }
+        }
+        if let Some(issuer) = &mut config.issuer {
+            for file in [&mut issuer.cert, &mut issuer.key] {
+                *file = base.join(&*file);
+            }
+        }
+        if let Some(access) = &mut config.access
+            && let Some(file) = &mut access.refused
+        {
+            *file = base.join(&*file);
+        }
+        let url_in = |file: &PathBuf| {
+            let file = base.join(file);
+            read_text(&file, MAX_BYTES).map(|text| text.trim().to_owned()).map_err(|error| read_fault(&file, &error))
+        };
+        if let Some(file) = &config.database_file {
+            config.database = url_in(file)?;
+        }
+        config.read_replica = config.read_replica_file.as_ref().map(url_in).transpose()?;
+        if let Some(file) = config.database.strip_prefix("sqlite:")
+            && file != ":memory:"
+        {
+            config.database = format!("sqlite:{}", base.join(file).display());
+        }
+        if !config.database.starts_with("sqlite:") {
+            config.bmc.login_file.get_or_insert_with(|| base.join("bmc-logins.json"));
+        }
+        Ok(config)
+    }
+
+    /// Reads the text of a file; `path` is its name in errors.
+    ///
+    /// # Errors
+    /// If it is not TOML, or has an unknown key or an invalid value.
+    pub fn parse(path: &str, text: &str) -> Result<Self, ConfigError> {
+        // The parser's message quotes the line, which may contain a password.
+        let wrong = |fault: String| ConfigError::Wrong { path: path.to_owned(), fault: without_passwords(&fault) };
+        let file = toml::Deserializer::parse(text).map_err(|error| wrong(error.to_string()))?;
+        let mut config: Self = serde_path_to_error::deserialize(file).map_err(|error| {
+            let key = error.path().to_string();
+            let fault = error.into_inner();
+            wrong(unknown_key(&key, fault.message()).unwrap_or_else(|| fault.to_string()))
+        })?;
+        for (name, value) in [
+            ("timing.sweep_secs", config.timing.sweep_secs),
+            ("timing.report_times_secs", config.timing.report_times_secs),
+            ("timing.drain_secs", config.timing.drain_secs),
+            ("bmc.timeout_secs", config.bmc.timeout_secs),
+        ] {
+            if !(0.01..=86_400.0).contains(&value) {
+                return Err(wrong(format!("{name}: {value} is not within 0.01 and 86400 seconds")));
+            }
+        }
+        let superseded =
+            config.superseded_agents.iter().map(|(version, date)| match date.parse::<prost_types::Timestamp>() {
+                Ok(since) => Ok((version.clone(), types::Timestamp::from(since).micros())),
+                Err(_) => Err(wrong(format!("superseded_agents.\"{version}\": `{date}` is no date like 2026-01-31"))),
+            });
+        config.site.superseded_agents = superseded.collect::<Result<BTreeMap<_, _>, _>>()?.into();
+        if (config.site.weekday, config.site.midnight_at) != Default::default() {
+            return Err(wrong("site: the day and time come from the clock; set `time_zone` at the top".to_owned()));
+        }
+        if let Some(zone) = &config.time_zone {
+            config.site.utc_offsets = time_zone::utc_offsets(zone).map_err(wrong)?.into();
+        }
+        let share = config.rules_changed_share;
+        if !(0.0..=1.0).contains(&share) {
+            return Err(wrong(format!("rules_changed_share: {share} is not a share from 0 to 1")));
+        }
+        if !config.nico_agent.register_from.is_empty() && config.issuer.is_none() {
+            return Err(wrong("nico_agent.register_from: needs [issuer], which signs the certificates".to_owned()));
+        }
+        if config.nico_agent.version.as_deref().is_some_and(|version| version.trim().is_empty()) {
+            return Err(wrong("nico_agent.version: is empty; leave it out if all agents keep theirs".to_owned()));
+        }
+        Ok(config)
+    }
+}
+
+/// The error for an unknown key, from serde's message: "unknown field `x`, expected one of `a`, `b`".
+fn unknown_key(path: &str, message: &str) -> Option<String> {
+    let (name, known) = message.strip_prefix("unknown field `")?.split_once('`')?;
+    let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
+    Some(format!("{path}: unknown key{}", types::did_you_mean(name, &known)))
+}
+
+/// Maximum size of a configuration file in bytes.
+const MAX_BYTES: u64 = 1 << 20;
+
+fn read_fault(path: &Path, error: &std::io::Error) -> ConfigError {
+    ConfigError::Read { path: path.display().to_string(), fault: error.to_string() }
+}
+
+fn default_rules_changed_share() -> f64 {
+    0.2
+}
+
+fn default_listen() -> SocketAddr {
+    SocketAddr::from(([127, 0, 0, 1], 1079))
+}
+
+fn default_database() -> String {
+    "sqlite:site.db".to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn an_empty_file_gives_the_defaults() {
+        assert_eq!(Config::parse("c", "").unwrap(), Config::default());
+    }
+
+    #[test]
+    fn fractions_of_a_second_are_kept() {
+        let config = Config::parse("c", "listen = '127.0.0.1:0'\n[timing]\nsweep_secs = 0.5").unwrap();
+        assert_eq!((config.timing.sweep(), config.listen.port()), (Duration::from_millis(500), 0));
+    }
+
+    #[test]
+    fn a_time_zone_has_summer_time() {
+        let site = Config::parse("c", "time_zone = 'CET-1CEST,M3.5.0,M10.5.0/3'").unwrap().site;
+        // 2026-03-29 01:00 UTC, and midnight by the clocks before and after it.
+        let change = 1_774_746_000_000_000;
+        assert_eq!(site.at(change - 1).clock_change_at, Some(change));
+        assert_eq!([change - 1, change].map(|now| (change - site.at(now).midnight_at) / 3_600_000_000), [2, 3]);
+    }
+
+    #[test]
+    fn what_is_wrong_is_named() {
+        for (text, fault) in [
+            ("lisen = 'x'", "c: lisen: unknown key, did you mean `listen`?"),
+            ("[tls]\ncert='a'\nkey='b'\nca='c'", "c: tls.ca: unknown key; known are cert, key, client_ca"),
+            ("[timing]\nsweep_secs = 0", "c: timing.sweep_secs: 0 is not within 0.01 and 86400 seconds"),
+            (
+                "[nico_agent]\nregister_from = ['10.0.0.0/8']",
+                "c: nico_agent.register_from: needs [issuer], which signs the certificates",
+            ),
+            ("[nico_agent]\nversion = ' '", "c: nico_agent.version: is empty; leave it out if all agents keep theirs"),
+            ("site.weekday = 'friday'", "c: site: the day and time come from the clock; set `time_zone` at the top"),
+            (
+                "time_zone = 'Europe/Olso'",
+                "c: time_zone: `Europe/Olso` is not in /usr/share/zoneinfo: name a zone like `Europe/Oslo`, or install tzdata",
+            ),
+            ("rules_changed_share = 20", "c: rules_changed_share: 20 is not a share from 0 to 1"),
+            ("[timing]\nsweep_secs = nan", "c: timing.sweep_secs: NaN is not within 0.01 and 86400 seconds"),
+        ] {
+            assert_eq!(Config::parse("c", text).unwrap_err().to_string(), fault);
+        }
+        let secret = "database = 'postgres://site:p@ss@db/site?password=x";
+        let error = Config::parse("c", secret).unwrap_err().to_string();
+        assert!(
+            error.contains("postgres://***@") && !error.contains("p@ss") && !error.contains("password=x"),
+            "{error}"
+        );
+        let error = Config::parse("c", "instances.fulfilled_by_others = ['os.userdata']").unwrap_err().to_string();
+        assert!(error.contains("unknown variant `os.userdata`, expected one of `os.ipxe`"), "{error}");
+        let error = Config::parse("c", "database = 7").unwrap_err().to_string();
+        assert!(error.contains("line 1") && error.contains("expected a string"), "{error}");
+    }
+}

@@ -1,0 +1,152 @@
+//! `sitectl backup`, `restore` and `resume`. The first two work on the controller's files, so that the passwords of BMCs
+//! never go over the network.
+
+use std::path::PathBuf;
+
+use fleet::Config;
+use proto::site::{ResumeSiteRequest, ResumeSiteResponse, UnconfirmedDpu};
+use store::{BackupError, Copied, back_up, back_up_logins, restore, restore_external, restore_logins};
+
+use crate::{
+    connect::{Controller, myself},
+    failure::Failure,
+    output::{Format, clock, table},
+};
+
+#[derive(clap::Args)]
+struct ConfigFile {
+    /// The controller's configuration, which names its database
+    #[arg(long, value_name = "FILE", default_value = "/etc/site-controller/site-controller.toml")]
+    config: PathBuf,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct BackupArgs {
+    /// A new directory
+    directory: PathBuf,
+    /// The database has just been copied by other means, e.g. pg_dump: only copy the logins of BMCs
+    #[arg(long)]
+    external: bool,
+    #[command(flatten)]
+    site: ConfigFile,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct RestoreArgs {
+    /// A directory of `sitectl backup`
+    #[arg(required_unless_present_any = ["external", "logins"])]
+    directory: Option<PathBuf>,
+    /// The database was restored by other means, e.g. pg_restore: only pause the site
+    #[arg(long, conflicts_with = "directory")]
+    external: bool,
+    /// Take the passwords of BMCs from this backup, or copy of the login file, unless there are newer ones. Without
+    /// --external, the database stays as it is
+    #[arg(long, value_name = "BACKUP", conflicts_with = "directory")]
+    logins: Option<PathBuf>,
+    /// Restore although passwords of BMCs are lost that the controller had changed
+    #[arg(long)]
+    accept_lost_logins: bool,
+    #[command(flatten)]
+    site: ConfigFile,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct ResumeArgs {
+    /// Only show which DPUs have not confirmed the restored state
+    #[arg(long)]
+    dry_run: bool,
+    /// Resume without them: their addresses can be given to others, and the rules can restart or erase their hosts
+    #[arg(long, conflicts_with = "dry_run")]
+    force: bool,
+}
+
+impl ConfigFile {
+    /// As the controller reads it.
+    fn read(&self) -> Result<Config, Failure> {
+        let mut config = Config::read(&self.config).map_err(|error| Failure::Usage(format!("--config: {error}")))?;
+        config.database = std::env::var(fleet::DATABASE_VARIABLE).unwrap_or(config.database);
+        if !config.database.starts_with("sqlite:") {
+            config.bmc.login_file.get_or_insert_with(|| self.config.with_file_name("bmc-logins.json"));
+        }
+        Ok(config)
+    }
+}
+
+fn refused(error: BackupError) -> Failure {
+    Failure::Refused(error.to_string())
+}
+
+pub(crate) async fn run_backup(args: BackupArgs, format: Format) -> Result<String, Failure> {
+    let config = args.site.read()?;
+    if args.external {
+        let copied = back_up_logins(&config, &args.directory).await.map_err(refused)?;
+        return format.answer(&copied, |copied| {
+            let what =
+                if copied.logins { "the passwords of BMCs: keep it secret" } else { "nothing: there are no logins" };
+            format!("{} has {what}", args.directory.display())
+        });
+    }
+    let copied = back_up(&config, &args.directory).await.map_err(refused)?;
+    format.answer(&copied, |Copied { hosts, logins, .. }| {
+        let secret = if *logins { ", and the passwords of their BMCs: keep it secret" } else { "" };
+        format!("{} has the database with {hosts} hosts{secret}", args.directory.display())
+    })
+}
+
+pub(crate) async fn run_restore(args: RestoreArgs, reason: Option<&str>, format: Format) -> Result<String, Failure> {
+    let config = Config { accept_lost_logins: args.accept_lost_logins, ..args.site.read()? };
+    let (who, reason) = (myself(), reason.unwrap_or_default());
+    if config.require_reason {
+        crate::events::check_reason(Some(reason))?;
+    }
+    let has_database = args.external || args.directory.is_some();
+    let copied = match (&args.directory, args.logins.as_deref()) {
+        (Some(directory), _) => restore(&config, directory, &who, reason).await,
+        (None, Some(logins)) if !args.external => restore_logins(&config, logins, &who, reason).await,
+        (None, logins) => restore_external(&config, logins, &who, reason).await,
+    };
+    format.answer(&copied.map_err(refused)?, |copied| {
+        let mut lines =
+            Vec::from_iter(has_database.then(|| format!("the restored database has {} hosts", copied.hosts)));
+        lines.extend(copied.former.iter().map(|former| format!("the former one is {}", former.display())));
+        match (&copied.former_logins, copied.logins) {
+            (Some(former), true) => {
+                lines.push(
+                    "the passwords of BMCs are those of the backup, unless the login file had newer ones".to_owned(),
+                );
+                lines.push(format!("the former login file is {}", former.display()));
+            }
+            (Some(former), false) => lines.push(format!("the damaged login file is now {}", former.display())),
+            (None, true) => lines.push("the passwords of BMCs are those of the backup".to_owned()),
+            (None, false) if has_database => {}
+            (None, false) => lines.push("the login file has all passwords of the backup, or newer ones".to_owned()),
+        }
+        lines.extend(copied.warning.iter().map(|warning| format!("warning: {warning}")));
+        lines.extend(
+            has_database.then(|| "the site is paused: start the controller, then run `sitectl resume`".to_owned()),
+        );
+        lines.join("\n")
+    })
+}
+
+pub(crate) async fn run_resume(
+    args: ResumeArgs,
+    mut controller: Controller,
+    format: Format,
+) -> Result<String, Failure> {
+    let failure = controller.failure();
+    let request = ResumeSiteRequest { dry_run: args.dry_run, force: args.force };
+    let answer = controller.site.resume_site(request).await.map_err(failure)?.into_inner();
+    let text = format.answer(&answer, progress)?;
+    if answer.resumed || args.dry_run { Ok(text) } else { Err(Failure::Found(text)) }
+}
+
+fn progress(answer: &ResumeSiteResponse) -> String {
+    let (confirmed, all) = (answer.confirmed_dpus, answer.confirmed_dpus.saturating_add(answer.unconfirmed_dpus));
+    let verdict = if answer.resumed { "the site is resumed" } else { "the site stays paused" };
+    let summary =
+        format!("{verdict}: {confirmed} of {all} DPUs have confirmed the restore of {}", clock(&answer.restored_at));
+    let row = |dpu: &UnconfirmedDpu| [dpu.dpu.clone(), dpu.host.clone(), dpu.why.clone()];
+    let rows = table(["DPU", "HOST", "WHY NOT"], answer.unconfirmed.iter().map(row).collect(), "");
+    format!("{summary}\n\n{rows}").trim_end().to_owned()
+}

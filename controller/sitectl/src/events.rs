@@ -1,0 +1,92 @@
+//! `sitectl events`: who changed what.
+
+use std::time::Duration;
+
+use proto::site::{Act, ListActsRequest};
+
+use crate::{
+    connect::Controller,
+    failure::Failure,
+    output::{Format, clock, table},
+};
+
+#[derive(clap::Args)]
+pub(crate) struct EventsArgs {
+    /// Only changes that affected this host, which may be deleted
+    #[arg(long, default_value = "")]
+    host: String,
+    /// Only changes by this person or service
+    #[arg(long, default_value = "")]
+    who: String,
+    /// Only changes whose description contains this, e.g. `force_delete`, `label`, `VPC` or `rules`
+    #[arg(long, default_value = "")]
+    kind: String,
+    /// Only changes of this time until now, e.g. `90m`, `24h` or `7d`
+    #[arg(long, value_parser = duration)]
+    since: Option<Duration>,
+    /// At most this many, up to 1000
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    limit: u32,
+}
+
+pub(crate) async fn run(args: EventsArgs, mut controller: Controller, format: Format) -> Result<String, Failure> {
+    let is_filtered = args.since.is_some() || [&args.host, &args.who, &args.kind].iter().any(|text| !text.is_empty());
+    let none = if is_filtered { "no change matches" } else { "nobody changed anything" };
+    let since_seconds = args.since.map_or(0, |since| since.as_secs());
+    let request =
+        ListActsRequest { host: args.host, author: args.who, kind: args.kind, since_seconds, limit: args.limit };
+    let failure = controller.failure();
+    let answer = controller.site.list_acts(request).await.map_err(failure)?.into_inner();
+    let row = |act: &Act| {
+        let more = if act.other_hosts == 0 { String::new() } else { format!("+{}", act.other_hosts) };
+        [clock(&act.at), act.author.clone(), act.host.clone() + more.as_str(), act.what.clone(), act.reason.clone()]
+    };
+    format.answer(&answer, |answer| {
+        let cut =
+            if answer.acts.len() == args.limit as usize { "\n\nthere may be older ones: see --limit" } else { "" };
+        table(["AT", "WHO", "HOST", "WHAT", "REASON"], answer.acts.iter().map(row).collect(), none) + cut
+    })
+}
+
+/// Refuses what a site that requires reasons would.
+pub(crate) fn check_reason(why: Option<&str>) -> Result<(), Failure> {
+    let missing = || Failure::Refused(store::StoreError::NoReason.to_string());
+    why.filter(|why| !why.trim().is_empty()).map(drop).ok_or_else(missing)
+}
+
+/// A number with a unit: `s`, `m`, `h` or `d`.
+pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+    let seconds = match text.chars().next_back() {
+        Some('s') => 1,
+        Some('m') => 60,
+        Some('h') => 3_600,
+        Some('d') => 86_400,
+        _ => return Err("needs a unit: s, m, h or d".to_owned()),
+    };
+    let number: u64 = text[..text.len() - 1].parse().map_err(|_| "is no number with a unit, like 24h".to_owned())?;
+    number
+        .checked_mul(seconds)
+        .filter(|seconds| *seconds > 0)
+        .map(Duration::from_secs)
+        .ok_or_else(|| "is too long or 0".to_owned())
+}
+
+/// The same in seconds, which need no unit.
+pub(crate) fn seconds(text: &str) -> Result<u64, String> {
+    text.parse().or_else(|_| duration(text).map(|time| time.as_secs()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::duration;
+
+    #[test]
+    fn times_have_a_unit() {
+        for (text, seconds) in
+            [("90m", Some(5_400)), ("7d", Some(604_800)), ("1s", Some(1)), ("0h", None), ("24", None)]
+        {
+            assert_eq!(duration(text).ok().map(|time| time.as_secs()), seconds, "{text}");
+        }
+        assert!(duration("é").is_err() && duration("").is_err());
+    }
+}

@@ -1,0 +1,326 @@
+//! `sitectl host`.
+
+mod bulk;
+mod columns;
+mod groups;
+mod list;
+mod request;
+mod watch;
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    path::PathBuf,
+    time::SystemTime,
+};
+
+use proto::{
+    MachineId,
+    site::{
+        Act, AddHostsRequest, AddHostsResponse, BmcSpec, DpuSpec, HostBmcsRequest, HostDetail, HostEvent, HostHistory,
+        HostHistoryRequest, HostRef, HostSpec, LabelHostRequest, OobMacs,
+    },
+};
+
+use crate::{
+    bmc,
+    connect::Controller,
+    dpu, explain,
+    failure::Failure,
+    output::{Format, clock, fields, instant, table},
+    pair, terminal, work,
+};
+pub(crate) use columns::{Column, host_lines, tone};
+pub(crate) use groups::{GroupBy, group, group_lines};
+pub(crate) use list::FilterArgs;
+pub(crate) use watch::Watch;
+
+#[derive(clap::Subcommand)]
+pub(crate) enum HostCommand {
+    /// Adds the hosts of a site file, or one host given by options
+    Add(Box<Add>),
+    /// Every host with its state and what it waits for
+    List(list::List),
+    /// Sets or removes labels of a host, which selectors and rules can read
+    Label {
+        /// Machine id or name
+        host: String,
+        /// Label to set
+        #[arg(value_name = "KEY=VALUE", value_parser = pair, required_unless_present = "remove")]
+        set: Vec<(String, String)>,
+        /// Label to remove
+        #[arg(long, value_name = "KEY")]
+        remove: Vec<String>,
+    },
+    /// One host with its DPUs, alerts, requests, last actions, and who changed it last
+    Show {
+        /// Machine id or name
+        host: String,
+        /// Shows what the BMCs of the host and its DPUs have reported, and when
+        #[arg(long)]
+        bmc: bool,
+        /// Reads everything from the BMCs now
+        #[arg(long, requires = "bmc")]
+        ask: bool,
+    },
+    /// Why the host is in its state: evaluates the rules for it now
+    Explain {
+        /// Machine id or name
+        host: String,
+    },
+    /// The host's transitions, newest first
+    History {
+        /// Machine id or name
+        host: String,
+        /// At most this many
+        #[arg(long, default_value_t = 50)]
+        limit: u32,
+        /// Includes the rules' input, for `sitectl rules replay`; with --output json
+        #[arg(long)]
+        snapshots: bool,
+    },
+    /// Requests a change in the host's lifecycle, e.g. `decommission`; the rules decide if and when
+    Request(request::RequestArgs),
+    /// Allows a deleted host to be added again: by `host add`, or from the site file at the controller's next start
+    Restore {
+        /// Machine id or former name
+        host: String,
+    },
+    /// Reports what happened on the host, e.g. `rebooted`, `discovered`, `cleaned`
+    Event {
+        /// Machine id or name
+        host: String,
+        /// An event that the rules know
+        kind: String,
+        /// Argument of the event
+        #[arg(long = "argument", value_name = "NAME=VALUE", value_parser = pair)]
+        arguments: Vec<(String, String)>,
+    },
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Add {
+    /// YAML file with a list `hosts`, as in a site file
+    #[arg(long, conflicts_with_all = ["name", "machine_id", "bmc_url", "dpus"])]
+    file: Option<PathBuf>,
+    /// Name of the host, unique in the site
+    #[arg(required_unless_present = "file")]
+    name: Option<String>,
+    /// Machine id of the host
+    #[arg(long, required_unless_present = "file")]
+    machine_id: Option<MachineId>,
+    /// Redfish address of the host's BMC
+    #[arg(long, required_unless_present = "file")]
+    bmc_url: Option<String>,
+    /// User of the BMC
+    #[arg(long, default_value = "root")]
+    bmc_user: String,
+    /// File with the BMC's password
+    #[arg(long, value_name = "FILE")]
+    bmc_password_file: Option<PathBuf>,
+    /// MAC address of the BMC
+    #[arg(long, default_value = "")]
+    bmc_mac: String,
+    /// Vendor of the BMC, e.g. `dell`, if it is not detected; `generic` if you manage its settings yourself
+    #[arg(long, default_value = "")]
+    bmc_vendor: String,
+    /// DPU of the host, the primary first
+    #[arg(long = "dpu", value_name = "NAME=MACHINE_ID", value_parser = pair)]
+    dpus: Vec<(String, String)>,
+    /// MAC address of the host's first port
+    #[arg(long, default_value = "")]
+    mac: String,
+    /// MAC address of the host's own out-of-band port, or `none`; a host can leave management only if this is known
+    #[arg(long = "oob-mac", value_name = "MAC")]
+    oob_macs: Vec<String>,
+    /// The kind of machine, as tenants ask for it
+    #[arg(long = "type", default_value = "")]
+    instance_type: String,
+    /// The rack whose health reports count for it
+    #[arg(long, default_value = "")]
+    rack: String,
+    /// Label of the host
+    #[arg(long = "label", value_name = "KEY=VALUE", value_parser = pair, conflicts_with = "file")]
+    labels: Vec<(String, String)>,
+    /// State to start in, for a host taken over from another system
+    #[arg(long, default_value = "")]
+    state: String,
+}
+
+pub(crate) async fn run(command: HostCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
+    use HostCommand::{Explain, List, Request, Show};
+    let failure = controller.failure();
+    let terms = match command {
+        List(_) | Show { .. } | Explain { .. } | Request(_) => controller.terms().await,
+        _ => Default::default(),
+    };
+    if !terms.pause.is_empty() {
+        terminal::warn(&terms.pause);
+    }
+    let site = &mut controller.site;
+    match command {
+        HostCommand::Add(add) => {
+            let request = AddHostsRequest { hosts: add.hosts()? };
+            let answer = site.add_hosts(request).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |AddHostsResponse { added, changed, unchanged }| {
+                format!("{added} added, {changed} changed, {unchanged} unchanged")
+            })
+        }
+        HostCommand::List(list) => list.run(controller, format).await,
+        HostCommand::Label { host, set, remove } => {
+            let request = LabelHostRequest { host: host.clone(), set: set.into_iter().collect(), remove };
+            let answer = site.label_host(request).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| match labels(&answer.labels).as_str() {
+                "" => format!("{host} has no labels"),
+                labels => format!("{host} has {labels}"),
+            })
+        }
+        HostCommand::Show { host, bmc: true, ask } => {
+            let answer = site.get_host_bmcs(HostBmcsRequest { host, ask }).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| bmc::text(answer, SystemTime::now()))
+        }
+        HostCommand::Show { host, .. } => {
+            format.answer(&site.get_host(HostRef { host }).await.map_err(failure)?.into_inner(), show)
+        }
+        HostCommand::Explain { host } => {
+            let answer = site.explain_host(HostRef { host }).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| explain::text(answer, SystemTime::now()))
+        }
+        HostCommand::History { host, limit, snapshots } => {
+            let request = HostHistoryRequest { host, limit, with_snapshots: snapshots };
+            format.answer(&site.get_host_history(request).await.map_err(failure)?.into_inner(), history)
+        }
+        HostCommand::Request(request) => request.run(controller, terms.needs_reason, format).await,
+        HostCommand::Restore { host } => {
+            let text = format!("{host} can be added again, or returns at the next start if the site file has it");
+            site.restore_host(HostRef { host }).await.map_err(failure)?;
+            format.answer(&serde_json::json!({}), |_| text)
+        }
+        HostCommand::Event { host, kind, arguments } => {
+            let mut event = HostEvent { host, kind, arguments: arguments.into_iter().collect() };
+            // Events that an operator reports are stored with their name.
+            if event.kind == "dhcp_unused" {
+                event.arguments.entry("by".to_owned()).or_insert_with(crate::connect::myself);
+            }
+            site.report_host_event(event).await.map_err(failure)?;
+            format.answer(&serde_json::json!({}), |_| String::new())
+        }
+    }
+}
+
+impl Add {
+    fn hosts(&self) -> Result<Vec<HostSpec>, Failure> {
+        if let Some(path) = &self.file {
+            return app::SiteFile::read(path).map(|site| site.hosts).map_err(|error| Failure::Usage(error.to_string()));
+        }
+        let password = match &self.bmc_password_file {
+            Some(path) => types::read_text(path, 1 << 20)
+                .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", path.display())))?,
+            None => String::new(),
+        };
+        let dpu = |(name, id): &(String, String)| {
+            let id: MachineId = id.parse().map_err(|error| Failure::Usage(format!("--dpu {name}: {error}")))?;
+            Ok(DpuSpec { machine_id: Some((&id).into()), name: name.clone(), ..DpuSpec::default() })
+        };
+        Ok(vec![HostSpec {
+            name: self.name.clone().unwrap_or_default(),
+            machine_id: self.machine_id.as_ref().map(Into::into),
+            bmc: Some(BmcSpec {
+                url: self.bmc_url.clone().unwrap_or_default(),
+                username: self.bmc_user.clone(),
+                password: password.trim_end_matches(['\r', '\n']).to_owned(),
+                mac: self.bmc_mac.clone(),
+                vendor: self.bmc_vendor.clone(),
+                ..BmcSpec::default()
+            }),
+            dpus: self.dpus.iter().map(dpu).collect::<Result<_, Failure>>()?,
+            initial_state: self.state.clone(),
+            mac: self.mac.clone(),
+            rack: self.rack.clone(),
+            labels: self.labels.iter().cloned().collect(),
+            instance_type: self.instance_type.clone(),
+            oob_macs: (!self.oob_macs.is_empty())
+                .then(|| OobMacs { macs: self.oob_macs.iter().filter(|mac| *mac != "none").cloned().collect() }),
+        }])
+    }
+}
+
+fn labels(labels: &HashMap<String, String>) -> String {
+    BTreeMap::from_iter(labels).iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
+}
+
+fn show(host: &HostDetail) -> String {
+    let now = SystemTime::now();
+    let summary = host.summary.clone().unwrap_or_default();
+    let requests = Column::Requests.cell(&summary, now);
+    let network = if host.use_admin_network { "admin" } else { "tenant" };
+    let quarantine = match host.quarantine_reason.as_str() {
+        _ if !summary.quarantined => String::new(),
+        "" => "all traffic is blocked".to_owned(),
+        reason => format!("all traffic is blocked: {reason}"),
+    };
+    let mut parts = vec![fields(&[
+        ("host", format!("{}  {}", summary.name, summary.machine_id)),
+        ("state", format!("{}  {}", summary.state, host.state_version)),
+        ("since", explain::since(&summary.state_since, summary.sla_seconds, summary.above_sla, now)),
+        ("outcome", summary.outcome),
+        ("reason", summary.reason),
+        ("withheld", summary.withheld),
+        ("requests", requests),
+        ("type", summary.instance_type),
+        ("rack", summary.rack),
+        ("labels", labels(&summary.labels)),
+        ("instance", summary.instance_id),
+        ("tenant", summary.tenant),
+        ("network", format!("{network}  {}", host.network_config_version)),
+        ("quarantine", quarantine),
+        ("bmc", host.bmc_url.clone()),
+        ("mac", host.mac.clone()),
+    ])];
+    parts.push(dpu::status(&host.dpus, now));
+    if !host.alerts.is_empty() {
+        parts.push(explain::alerts(&host.alerts, now));
+    }
+    if !host.work.is_empty() {
+        parts.push(work::waited_for(&host.work, now));
+    }
+    if !host.undeclared.is_empty() {
+        parts.push(explain::undeclared(&host.undeclared));
+    }
+    if !host.results.is_empty() {
+        parts.push(explain::results(&host.results, now));
+    }
+    if !host.actions.is_empty() {
+        let rows = host.actions.iter().map(|action| {
+            [
+                action.number.to_string(),
+                clock(&action.at),
+                action.name.clone(),
+                action.target.clone(),
+                action.status.clone(),
+                action.error.clone(),
+            ]
+        });
+        parts.push(table(["#", "AT", "ACTION", "TARGET", "STATUS", "ERROR"], rows.collect(), ""));
+    }
+    if !host.acts.is_empty() {
+        let row = |act: &Act| [clock(&act.at), act.author.clone(), act.what.clone(), act.reason.clone()];
+        parts.push(table(["AT", "WHO", "WHAT", "REASON"], host.acts.iter().map(row).collect(), ""));
+    }
+    parts.join("\n\n")
+}
+
+fn history(answer: &HostHistory) -> String {
+    let steps = answer.transitions.iter().map(|step| {
+        let pack = step.pack_hash.get(..12).unwrap_or(&step.pack_hash).to_owned();
+        [step.at.clone(), step.from.clone(), step.to.clone(), step.reason.clone(), pack]
+    });
+    let acts = answer.acts.iter().map(|act| {
+        let reason = if act.reason.is_empty() { String::new() } else { format!(": {}", act.reason) };
+        [act.at.clone(), String::new(), String::new(), format!("{} {}{reason}", act.author, act.what), String::new()]
+    });
+    let mut rows: Vec<_> = steps.chain(acts).collect();
+    // Newest first; within a second, what followed a change stands above it.
+    rows.sort_by_cached_key(|[at, ..]| std::cmp::Reverse(instant(at).map(jiff::Timestamp::as_second)));
+    rows.iter_mut().for_each(|[at, ..]| *at = clock(at));
+    table(["AT", "FROM", "TO", "REASON", "RULES"], rows, "no transitions yet")
+}

@@ -1,0 +1,157 @@
+//! The columns of a list of hosts. Pure.
+
+use std::time::SystemTime;
+
+use app::Trouble;
+use proto::site::{HostSummary, PendingRequest};
+
+use crate::{
+    output::{GAP, NARROWEST_TEXT, Overflow, ago, clock, grid, instant},
+    terminal::Tone,
+};
+
+/// What a list can show of a host, and sort by.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Column {
+    #[value(alias = "host")]
+    Name,
+    State,
+    Since,
+    Entered,
+    Dpus,
+    Instance,
+    Tenant,
+    Type,
+    Rack,
+    Labels,
+    Alerts,
+    Requests,
+    Id,
+    Reason,
+}
+
+impl Column {
+    pub(super) fn header(self) -> &'static str {
+        match self {
+            Self::Name => "HOST",
+            Self::State => "STATE",
+            Self::Since => "SINCE",
+            Self::Entered => "ENTERED",
+            Self::Dpus => "DPUS",
+            Self::Instance => "INSTANCE",
+            Self::Tenant => "TENANT",
+            Self::Type => "TYPE",
+            Self::Rack => "RACK",
+            Self::Labels => "LABELS",
+            Self::Alerts => "ALERTS",
+            Self::Requests => "REQUESTS",
+            Self::Id => "ID",
+            Self::Reason => "REASON",
+        }
+    }
+
+    /// For people.
+    pub(super) fn cell(self, host: &HostSummary, now: SystemTime) -> String {
+        match self {
+            Self::State if host.above_sla => format!("{} !", host.state),
+            Self::Since => ago(&host.state_since, now),
+            Self::Entered => clock(&host.state_since),
+            Self::Requests => requests(host, |request| ago(&request.since, now)),
+            _ => self.value(host),
+        }
+    }
+
+    /// For programs: without marks, and with times as the API has them.
+    pub(super) fn value(self, host: &HostSummary) -> String {
+        match self {
+            Self::Name => host.name.clone(),
+            Self::State => host.state.clone(),
+            Self::Since | Self::Entered => host.state_since.clone(),
+            Self::Dpus => format!("{}/{}", host.dpus_ready, host.dpus),
+            Self::Instance => host.instance_id.clone(),
+            Self::Tenant => host.tenant.clone(),
+            Self::Type => host.instance_type.clone(),
+            Self::Rack => host.rack.clone(),
+            Self::Labels => super::labels(&host.labels),
+            Self::Alerts => host.alerts.join(","),
+            Self::Requests => requests(host, |request| request.since.clone()),
+            Self::Id => host.machine_id.clone(),
+            Self::Reason => {
+                let quarantine = if host.quarantined { "in quarantine; " } else { "" };
+                match host.withheld.as_str() {
+                    "" => format!("{quarantine}{}", host.reason),
+                    why => format!("{quarantine}cannot be allocated: {why}"),
+                }
+            }
+        }
+    }
+
+    /// Hosts that are alike are sorted by name; times begin with the earliest.
+    pub(super) fn sort(self, hosts: &mut [HostSummary]) {
+        hosts.sort_by_cached_key(|host| by_numbers(&host.name));
+        match self {
+            Self::Name => {}
+            Self::Since | Self::Entered => hosts.sort_by_cached_key(|host| instant(&host.state_since)),
+            _ => hosts.sort_by_cached_key(|host| by_numbers(&self.value(host))),
+        }
+    }
+}
+
+/// A key by which `host-9` comes before `host-10`.
+fn by_numbers(text: &str) -> Vec<u8> {
+    let runs = text.as_bytes().chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
+    let zeros = |run: &[u8]| if run.iter().all(u8::is_ascii_digit) { 20_usize.saturating_sub(run.len()) } else { 0 };
+    runs.flat_map(|run| std::iter::repeat_n(b'0', zeros(run)).chain(run.iter().copied())).collect()
+}
+
+fn requests(host: &HostSummary, time: impl Fn(&PendingRequest) -> String) -> String {
+    let one = |request: &PendingRequest| match request.author.as_str() {
+        "" => format!("{} ({})", request.kind, time(request)),
+        author => format!("{} ({author}, {})", request.kind, time(request)),
+    };
+    host.requests.iter().map(one).collect::<Vec<_>>().join(", ")
+}
+
+/// The columns of a plain list. Where the reason would have no room, others give way.
+pub(super) fn usual(hosts: &[HostSummary], width: Option<u16>, now: SystemTime) -> Vec<Column> {
+    use Column::{Dpus, Instance, Name, Reason, Requests, Since, State};
+    let mut columns = vec![Name, State, Since, Dpus, Instance];
+    if hosts.iter().any(|host| !host.requests.is_empty()) {
+        columns.push(Requests);
+    }
+    if let Some(width) = width {
+        let needs = |column: &Column| {
+            let cells = hosts.iter().map(|host| column.cell(host, now).chars().count());
+            cells.fold(column.header().len(), usize::max) + usize::from(GAP)
+        };
+        for spare in [Instance, Dpus, Requests, Since] {
+            if columns.iter().map(needs).sum::<usize>() + usize::from(NARROWEST_TEXT) > usize::from(width) {
+                columns.retain(|column| *column != spare);
+            }
+        }
+    }
+    columns.push(Reason);
+    columns
+}
+
+/// How much attention a host needs.
+pub(crate) fn tone(host: &HostSummary) -> Tone {
+    match Trouble::of(host) {
+        Some(Trouble::NeedsOperator | Trouble::Error | Trouble::AboveLimit) => Tone::Trouble,
+        Some(Trouble::Withheld | Trouble::Quarantined | Trouble::Alerting) => Tone::Warning,
+        None => Tone::Plain,
+    }
+}
+
+/// A heading, and one line for each host.
+pub(crate) fn host_lines(
+    hosts: &[&HostSummary],
+    columns: &[Column],
+    width: Option<u16>,
+    now: SystemTime,
+) -> Vec<(Tone, String)> {
+    let headers: Vec<_> = columns.iter().map(|column| column.header()).collect();
+    let rows = hosts.iter().map(|host| columns.iter().map(|column| column.cell(host, now)).collect()).collect();
+    let tones = std::iter::once(Tone::Heading).chain(hosts.iter().map(|host| tone(host)));
+    tones.zip(grid(&headers, rows, width, Overflow::Cut)).collect()
+}

@@ -1,0 +1,94 @@
+//! `sitectl rules graph`.
+
+use app::{MapLayout, MapScope, StateCounts, StateMap, Trouble};
+use proto::site::GetRulePackRequest;
+use rules::{LoadOptions, RuleSet};
+
+use super::{Pack, no_state};
+use crate::{
+    connect::{Controller, ControllerArgs},
+    failure::Failure,
+    output::Format,
+};
+
+#[derive(clap::Args)]
+#[command(
+    after_help = "The drawing is --output mermaid (the default), dot or svg. SVG has only the top states unless one is \
+    chosen.\n--output json has states, limits, and every arm's target, guards and actions.\n\n\
+    Example:\n  sitectl rules graph --site --top Assigned -o svg > assigned.svg"
+)]
+pub(crate) struct Graph {
+    #[command(flatten)]
+    pack: Pack,
+    /// Only this top state, e.g. Assigned, and where it leads to
+    #[arg(long)]
+    top: Option<String>,
+    /// Draws the controller's active pack instead of a directory, with the hosts in each state and their troubles
+    #[arg(long)]
+    site: bool,
+    /// Shows the controller's hosts in the states of the directory's pack
+    #[arg(long, conflicts_with = "site")]
+    live: bool,
+    /// The same as `--output mermaid` or `svg`, unless `--output` asks for something else
+    #[arg(long, value_enum, hide = true)]
+    draw: Option<Drawing>,
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Drawing {
+    Mermaid,
+    Svg,
+}
+
+impl Graph {
+    pub(super) async fn run(self, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+        let format =
+            if matches!((self.draw, format), (Some(Drawing::Svg), Format::Table)) { Format::Svg } else { format };
+        let mut controller = if self.site || self.live { Some(controller.connect().await?) } else { None };
+        let rules = match controller.as_mut().filter(|_| self.site) {
+            Some(controller) => active(controller).await?,
+            None => self.pack.load()?,
+        };
+        let scope = match &self.top {
+            Some(top) => MapScope::Within(top),
+            // Placing hundreds of states would take minutes, and the result would be unreadable.
+            None if format == Format::Svg => MapScope::Tops,
+            None => MapScope::All,
+        };
+        let whole = rules.graph();
+        let map = StateMap::new(&whole, scope);
+        if map.is_empty() {
+            let place = if self.site { "the controller".as_ref() } else { self.pack.dir.as_path() };
+            return Err(no_state(&rules, place, self.top.as_deref().unwrap_or_default()));
+        }
+        let counts = match &mut controller {
+            Some(controller) => Some(count(controller).await?),
+            None => None,
+        };
+        match format {
+            Format::Svg => Ok(MapLayout::new(map, true).file(counts.as_ref())),
+            Format::Dot => Ok(map.dot(counts.as_ref())),
+            Format::Mermaid => Ok(map.mermaid(counts.as_ref())),
+            _ => {
+                let states = self.top.as_ref().map(|top| whole.top(top)).unwrap_or(whole);
+                format.answer(&states, |_| map.mermaid(counts.as_ref()))
+            }
+        }
+    }
+}
+
+async fn active(controller: &mut Controller) -> Result<RuleSet, Failure> {
+    let failure = controller.failure();
+    let pack = controller.site.get_rule_pack(GetRulePackRequest::default()).await.map_err(failure)?.into_inner();
+    let scripts = pack.files.into_iter().filter(|file| file.path.ends_with(".rhai")).map(|file| (file.path, file.text));
+    rules::load_files(scripts, &LoadOptions::default())
+        .map_err(|faults| Failure::Refused(format!("this sitectl cannot read the controller's rules:\n{faults}")))
+}
+
+async fn count(controller: &mut Controller) -> Result<StateCounts, Failure> {
+    let mut counts = StateCounts::default();
+    for host in controller.hosts("").await? {
+        counts.add(&host.state, Trouble::of(&host));
+    }
+    Ok(counts)
+}

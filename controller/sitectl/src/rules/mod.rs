@@ -1,0 +1,175 @@
+//! `sitectl rules`: tools for editing rules safely. Most of them work on a directory, without a controller.
+
+mod actions;
+mod activate;
+mod canary;
+mod check;
+mod compare;
+mod explain;
+mod fmt;
+mod graph;
+mod lsp;
+mod replay;
+mod stored;
+mod test;
+mod test_report;
+
+use std::path::{Path, PathBuf};
+
+use rules::{Diagnostic, LoadError, Place, RuleSet, fact_dictionary};
+use serde::Serialize;
+
+use crate::{
+    connect::ControllerArgs,
+    failure::Failure,
+    output::{Format, colours, table},
+};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum RulesCommand {
+    /// Checks a pack; shows every error with its source line
+    Check(Pack),
+    /// Runs a pack's tests and lists the arms that none of them reaches
+    Test(test::Test),
+    /// The facts that rules can read
+    Facts {
+        /// Only facts whose name contains this
+        #[arg(default_value = "")]
+        part: String,
+    },
+    /// The actions that rules can name
+    Actions {
+        /// Only actions whose name contains this
+        #[arg(default_value = "")]
+        part: String,
+    },
+    /// What the rules decide for a snapshot, and why
+    Explain(explain::Explain),
+    /// Prints a snapshot to start from
+    SnapshotExample(explain::Example),
+    /// States and transitions as a drawing
+    Graph(graph::Graph),
+    /// What changed from one pack to another: states, arms, gates, limits
+    Diff(compare::Diff),
+    /// Which hosts a pack would have decided differently in the past, when and why
+    Replay(replay::Replay),
+    /// Formats the files of a pack
+    Fmt(fmt::Fmt),
+    /// A language server for editors, on standard input and output
+    Lsp {
+        /// Changes nothing; some editors pass it
+        #[arg(long, hide = true)]
+        stdio: bool,
+    },
+    /// The files of the active pack or an earlier one, or a place in one of them
+    Show(stored::Show),
+    /// Writes the active pack to a directory, to be changed and applied
+    Pull(stored::Pull),
+    /// Evaluates a pack for all hosts and activates it
+    Apply(activate::Apply),
+    /// Activates an earlier pack again
+    Rollback(activate::Rollback),
+    /// Shows how the pack of `apply --canary` is doing, or ends its trial
+    Canary {
+        #[command(subcommand)]
+        command: Option<canary::CanaryCommand>,
+    },
+    /// Which packs were active or tried, since when, and who wanted that
+    History,
+}
+
+/// Location of a pack.
+#[derive(Debug, Clone, clap::Args)]
+pub(crate) struct Pack {
+    /// Directory of the pack
+    #[arg(default_value = "rules/managed_host", env = "SITECTL_RULES")]
+    dir: PathBuf,
+}
+
+impl Pack {
+    /// Loads the pack, or fails with all its errors.
+    fn load(&self) -> Result<RuleSet, Failure> {
+        app::load_pack_dir(&self.dir, colours()).map_err(|faults| {
+            let count = faults.len();
+            let faults = faults.join("\n\n");
+            let noun = if count == 1 { "fault" } else { "faults" };
+            Failure::Refused(format!("{} has {count} {noun}\n\n{faults}", self.dir.display()))
+        })
+    }
+
+    /// Loads the pack, with its errors as data. A directory that cannot be read is an error of the pack as a whole.
+    fn check(&self) -> Result<RuleSet, LoadError> {
+        let files = app::read_pack_dir(&self.dir).map_err(|error| {
+            let place = Place { file: "".into(), line: 0, column: 0 };
+            let hint = "a pack is a directory with `*.rhai` files".to_owned();
+            let fault = Diagnostic { place, check: "unreadable", message: error.to_string(), hint };
+            LoadError { diagnostics: vec![fault], ..LoadError::default() }
+        })?;
+        app::load_pack_files(files)
+    }
+}
+
+/// The error for an unknown state, with the nearest known one.
+fn no_state(rules: &RuleSet, dir: &Path, state: &str) -> Failure {
+    let known = rules.states().map(|known| known.as_str()).chain(rules.states().map(|known| known.top()));
+    let hint = types::nearest(state, known).map(|near| format!(", did you mean `{near}`?")).unwrap_or_default();
+    Failure::NotFound(format!("the rules in {} have no state `{state}`{hint}", dir.display()))
+}
+
+pub(crate) async fn run(command: RulesCommand, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+    match command {
+        RulesCommand::Check(pack) => check::check(&pack, format),
+        RulesCommand::Test(test) => test.run(controller, format).await,
+        RulesCommand::Facts { part } => facts(&part, format),
+        RulesCommand::Actions { part } => actions::list(&part, format),
+        RulesCommand::Explain(explain) => explain.run(format),
+        RulesCommand::SnapshotExample(example) => example.run(format),
+        RulesCommand::Graph(graph) => graph.run(controller, format).await,
+        RulesCommand::Diff(diff) => diff.run(controller, format).await,
+        RulesCommand::Replay(replay) => replay.run(controller, format).await,
+        RulesCommand::Fmt(fmt) => fmt.run(format),
+        RulesCommand::Lsp { .. } => lsp::serve().map(|()| String::new()),
+        RulesCommand::Show(show) => show.run(controller.connect().await?, format).await,
+        RulesCommand::Pull(pull) => pull.run(controller.connect().await?, format).await,
+        RulesCommand::Apply(apply) => apply.run(controller.connect().await?, format).await,
+        RulesCommand::Rollback(rollback) => rollback.run(controller.connect().await?, format).await,
+        RulesCommand::Canary { command } => canary::run(command, controller.connect().await?, format).await,
+        RulesCommand::History => activate::history(controller.connect().await?, format).await,
+    }
+}
+
+#[derive(Serialize)]
+struct FactLine {
+    name: String,
+    r#type: String,
+    optional: bool,
+    meaning: &'static str,
+    /// Whether it is unknown until its supplier has reported it.
+    reported: bool,
+    supplied_by: String,
+}
+
+fn facts(part: &str, format: Format) -> Result<String, Failure> {
+    let line = |fact: &rules::Fact| FactLine {
+        name: format!("{}.{}", fact.area, fact.name),
+        r#type: fact.kind.to_string(),
+        optional: fact.optional,
+        reported: fact.reported,
+        meaning: fact.meaning.trim(),
+        supplied_by: fact.supplier.to_string(),
+    };
+    let all = fact_dictionary().into_iter().map(line);
+    let lines: Vec<FactLine> = all.filter(|line| line.name.contains(part)).collect();
+    format.answer(&lines, |lines| {
+        let row = |line: &FactLine| {
+            let or = match (line.optional, line.reported) {
+                (true, _) => " or absent",
+                (_, true) => " or unknown",
+                _ => "",
+            };
+            let kind = format!("{}{or}", line.r#type);
+            [line.name.clone(), kind, line.meaning.to_owned(), line.supplied_by.clone()]
+        };
+        table(["FACT", "TYPE", "MEANING", "SUPPLIED BY"], lines.iter().map(row).collect(), "no such fact")
+    })
+}

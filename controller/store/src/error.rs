@@ -1,0 +1,195 @@
+//! Errors of the store, and how the database's errors map to them.
+
+use std::fmt;
+
+/// Why a call to the store failed.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum StoreError {
+    /// The database cannot be opened or brought to the current layout.
+    #[error("cannot open database `{url}`: {fault}")]
+    Open {
+        /// As configured, without a password.
+        url: String,
+        /// The database's message.
+        fault: String,
+    },
+    /// Something else changed it in the meantime; read it again and retry.
+    #[error("{what} `{id}` was changed in the meantime: read it again and retry")]
+    Conflict {
+        /// Kind of thing.
+        what: &'static str,
+        /// Which one.
+        id: String,
+    },
+    /// It does not exist.
+    #[error("there is no {what} `{id}`")]
+    Missing {
+        /// Kind of thing.
+        what: &'static str,
+        /// Which one.
+        id: String,
+    },
+    /// It has another owner.
+    #[error("{what} `{id}` is already taken")]
+    Taken {
+        /// Kind of thing.
+        what: &'static str,
+        /// Which one.
+        id: String,
+    },
+    /// Two machines would have the same address.
+    #[error("{address} of {machine} is that of {owner}, too: no two machines have one")]
+    Shared {
+        /// A MAC, or the address of a BMC.
+        address: String,
+        /// The machine to add it to, with the field.
+        machine: String,
+        /// Who has it, with the field.
+        owner: String,
+    },
+    /// A DPU would join a host whose lifecycle is ending.
+    #[error(
+        "DPU {dpu} cannot be added: host {host} is in {state}, and the DPU would miss steps on the way out; add it after \
+         `sitectl host request {host} force_delete` and `sitectl host restore {host}`"
+    )]
+    Leaving {
+        /// Name of the DPU.
+        dpu: String,
+        /// Name of the host.
+        host: String,
+        /// State of the host.
+        state: String,
+    },
+    /// The site wants to know why an operator changes something.
+    #[error("this site requires a reason for each change: add --reason TEXT")]
+    NoReason,
+    /// The site waits for an operator after a restore.
+    #[error("the site is paused, because its database was restored: this has to wait for `sitectl resume`")]
+    Paused,
+    /// PostgreSQL neither stores nor looks for such a text.
+    #[error("a text with a NUL character was given for {doing}: leave that character out")]
+    Nul {
+        /// What was attempted.
+        doing: &'static str,
+    },
+    /// A stored value cannot be read.
+    #[error("stored {column} cannot be read: {fault}")]
+    Unreadable {
+        /// Column.
+        column: &'static str,
+        /// Why.
+        fault: String,
+    },
+    /// The database is locked, unreachable, full, or out of connections; nothing was written.
+    #[error("database is unavailable while {doing}: {fault}")]
+    Unavailable {
+        /// What was attempted.
+        doing: &'static str,
+        /// The database's message.
+        fault: String,
+    },
+    /// The database's files were removed or replaced: whatever is written now is lost.
+    #[error(
+        "database file {path} was removed, replaced or emptied while it was in use ({fault}): new writes are lost; \
+         stop, restore the file, e.g. from a backup, and start again"
+    )]
+    Gone {
+        /// Path of the file, as it was configured.
+        path: String,
+        /// What is there instead.
+        fault: String,
+    },
+    /// The database refused; nothing was written.
+    #[error("database failed while {doing}: {fault}")]
+    Failed {
+        /// What was attempted.
+        doing: &'static str,
+        /// The database's message.
+        fault: String,
+    },
+}
+
+impl StoreError {
+    /// Whether the same call can succeed later without any change.
+    #[must_use]
+    pub fn retryable(&self) -> bool {
+        matches!(self, Self::Unavailable { .. } | Self::Conflict { .. })
+    }
+
+    pub fn missing(what: &'static str, id: impl fmt::Display) -> Self {
+        Self::Missing { what, id: id.to_string() }
+    }
+
+    pub fn conflict(what: &'static str, id: impl fmt::Display) -> Self {
+        Self::Conflict { what, id: id.to_string() }
+    }
+
+    pub fn taken(what: &'static str, id: impl fmt::Display) -> Self {
+        Self::Taken { what, id: id.to_string() }
+    }
+}
+
+/// An error of the store where sqlx needs one of its own. [`failed`] takes it out again.
+pub(super) fn carried(error: StoreError) -> sqlx::Error {
+    sqlx::Error::AnyDriverError(Box::new(error))
+}
+
+/// Adds what was attempted to an error of the database.
+pub(super) fn failed(doing: &'static str) -> impl Fn(sqlx::Error) -> StoreError {
+    move |error| {
+        if let sqlx::Error::AnyDriverError(inner) = &error
+            && let Some(own) = inner.downcast_ref::<StoreError>()
+        {
+            return own.clone();
+        }
+        let fault = error.to_string();
+        let code = error.as_database_error().and_then(|error| error.code());
+        // Rust's texts are UTF-8, so NUL is the only character that is not in PostgreSQL's repertoire.
+        if code.as_deref() == Some("22021") {
+            return StoreError::Nul { doing };
+        }
+        let locked = code.is_some_and(|code| is_temporary(&code));
+        let away = matches!(
+            error,
+            sqlx::Error::Io(_) | sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed | sqlx::Error::WorkerCrashed
+        );
+        if locked || away { StoreError::Unavailable { doing, fault } } else { StoreError::Failed { doing, fault } }
+    }
+}
+
+/// Whether an error with this code goes away by itself. PostgreSQL's codes have five characters, SQLite's fewer.
+fn is_temporary(code: &str) -> bool {
+    match code.len() {
+        // Serialization failure, deadlock, lock not available, disk full, server going down or coming up.
+        5 => matches!(code, "40001" | "40P01" | "55P03" | "53100" | "57P01" | "57P03"),
+        // SQLITE_BUSY, SQLITE_LOCKED and SQLITE_FULL with their extended codes.
+        _ => code.parse::<u32>().is_ok_and(|code| matches!(code & 0xff, 5 | 6 | 13)),
+    }
+}
+
+/// Whether a write failed because another row has the same unique value.
+fn is_taken(error: &sqlx::Error) -> bool {
+    error.as_database_error().is_some_and(sqlx::error::DatabaseError::is_unique_violation)
+}
+
+/// [`failed`] for a write that can meet another row with the same unique value: `what`, which is `id` here.
+pub(super) fn taken_or_failed(
+    what: &'static str,
+    id: impl fmt::Display,
+    doing: &'static str,
+) -> impl FnOnce(sqlx::Error) -> StoreError {
+    move |error| if is_taken(&error) { StoreError::taken(what, id) } else { failed(doing)(error) }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_code_of_postgres_is_not_read_as_one_of_sqlite() {
+        // The lowest bytes of the last two are those of SQLITE_BUSY and SQLITE_LOCKED.
+        for (code, temporary) in
+            [("5", true), ("517", true), ("19", false), ("40001", true), ("22021", false), ("22022", false)]
+        {
+            assert_eq!(super::is_temporary(code), temporary, "{code}");
+        }
+    }
+}
