@@ -19,7 +19,7 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 
-use super::{LONGEST_HANDSHAKE, PAUSE, PeerInfo, TlsFiles, certificate::Names, pending::Pending};
+use super::{LONGEST_HANDSHAKE, PAUSE, PeerInfo, TlsFiles, pending::Pending, stream::client_names};
 
 const MOST: usize = 128;
 /// Limit for the head of a request, in bytes.
@@ -49,8 +49,7 @@ async fn serve(stream: TcpStream, address: SocketAddr, tls: Option<Arc<TlsFiles>
     let mut config = ServerConfig::clone(&tls.current());
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     let stream = tokio::time::timeout(LONGEST_HANDSHAKE, TlsAcceptor::from(Arc::new(config)).accept(stream)).await??;
-    let own = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-    let names = own.map(|own| Arc::new(Names::of(own)));
+    let names = client_names(&stream);
     answer(stream, PeerInfo { address, names }, router).await
 }
 

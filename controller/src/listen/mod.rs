@@ -12,7 +12,6 @@ mod long_errors;
 mod named_refusals;
 mod pending;
 mod rated;
-mod records;
 mod scrape;
 mod stream;
 mod tls;

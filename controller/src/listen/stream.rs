@@ -14,8 +14,9 @@ use tokio::{
     net::TcpStream,
     sync::OwnedSemaphorePermit,
 };
+use tokio_rustls::{TlsAcceptor, server::TlsStream};
 
-use super::{certificate::Names, records::RecordStream};
+use super::certificate::Names;
 
 /// The HTTP/2 connection preface (RFC 9113, section 3.4).
 const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -39,7 +40,7 @@ pub(crate) struct Connection {
 
 enum Stream {
     Plain(TcpStream),
-    Tls(Box<RecordStream<TcpStream>>),
+    Tls(Box<TlsStream<TcpStream>>),
 }
 
 impl Connection {
@@ -53,9 +54,9 @@ impl Connection {
         let (stream, names) = match tls {
             None => (stream.read_exact(&mut first).await.map(|_| Stream::Plain(stream))?, None),
             Some(config) => {
-                let mut stream = Box::new(RecordStream::new(stream, config)?);
+                let mut stream = Box::new(TlsAcceptor::from(config).accept(stream).await?);
                 stream.read_exact(&mut first).await?;
-                let names = stream.client_certificate().map(|own| Arc::new(Names::of(own)));
+                let names = client_names(&stream);
                 (Stream::Tls(stream), names)
             }
         };
@@ -73,6 +74,12 @@ impl Connection {
     pub(super) fn keep(&mut self, place: OwnedSemaphorePermit) {
         self.place = Some(place);
     }
+}
+
+/// The names in the client's verified certificate, if it has sent one.
+pub(super) fn client_names(stream: &TlsStream<TcpStream>) -> Option<Arc<Names>> {
+    let (_, session) = stream.get_ref();
+    Some(Arc::new(Names::of(session.peer_certificates()?.first()?)))
 }
 
 impl AsyncRead for Connection {
