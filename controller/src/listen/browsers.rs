@@ -19,18 +19,18 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 
-use super::{LONGEST_HANDSHAKE, PAUSE, PeerInfo, TlsFiles, pending::Pending, stream::client_names};
+use super::{accept::{ACCEPT_RETRY_DELAY, HANDSHAKE_TIMEOUT}, pending::Pending, stream::{PeerInfo, client_names}, tls::TlsFiles};
 
-const MOST: usize = 128;
+const MAX_CONNECTIONS: usize = 128;
 /// Limit for the head of a request, in bytes.
-const LONGEST_HEAD: usize = 32 << 10;
+const MAX_HEAD_BYTES: usize = 32 << 10;
 
 /// Serves `router`, whose requests get the [`PeerInfo`] of their connection. Dropping this closes all connections.
 pub(crate) async fn serve_browsers(listener: TcpListener, tls: Option<Arc<TlsFiles>>, router: Router) -> Infallible {
-    let (connections, (_serving, served)) = (Arc::new(Pending::new(MOST)), watch::channel(()));
+    let (connections, (_serving, served)) = (Arc::new(Pending::new(MAX_CONNECTIONS)), watch::channel(()));
     loop {
         let Ok((stream, address)) = listener.accept().await else {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
             continue;
         };
         let (connection, mut served) = (serve(stream, address, tls.clone(), router.clone()), served.clone());
@@ -48,7 +48,7 @@ async fn serve(stream: TcpStream, address: SocketAddr, tls: Option<Arc<TlsFiles>
     let Some(tls) = tls else { return answer(stream, PeerInfo { address, names: None }, router).await };
     let mut config = ServerConfig::clone(&tls.current());
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
-    let stream = tokio::time::timeout(LONGEST_HANDSHAKE, TlsAcceptor::from(Arc::new(config)).accept(stream)).await??;
+    let stream = tokio::time::timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(Arc::new(config)).accept(stream)).await??;
     let names = client_names(&stream);
     answer(stream, PeerInfo { address, names }, router).await
 }
@@ -57,6 +57,6 @@ async fn answer(stream: impl AsyncRead + AsyncWrite + Unpin, peer: PeerInfo, rou
     let service = TowerToHyperService::new(router.layer(Extension(peer)));
     let mut http = http1::Builder::new();
     // This also ends connections that are idle between two requests.
-    http.timer(TokioTimer::new()).header_read_timeout(LONGEST_HANDSHAKE).max_buf_size(LONGEST_HEAD);
+    http.timer(TokioTimer::new()).header_read_timeout(HANDSHAKE_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
     http.serve_connection(TokioIo::new(stream), service).await.map_err(io::Error::other)
 }

@@ -22,9 +22,9 @@ const PING_AFTER: Duration = Duration::from_secs(120);
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest time until the answer to a call begins.
-const LONGEST_CALL: Duration = Duration::from_secs(120);
+const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Serves `service`, whose requests get the [`super::PeerInfo`] of their connection. Once `stop` is ready, it accepts no
+/// Serves `service`, whose requests get the [`super::stream::PeerInfo`] of their connection. Once `stop` is ready, it accepts no
 /// more connections and calls, and ends with the last call.
 pub(crate) async fn serve_grpc<S>(mut incoming: mpsc::Receiver<Connection>, service: S, stop: impl Future<Output = ()>)
 where
@@ -41,7 +41,7 @@ where
             request.extensions_mut().insert(peer.clone());
             let limit = request.headers().get("grpc-timeout").and_then(|limit| time_limit(limit.to_str().ok()?));
             let answer = tokio::time::timeout(
-                limit.map_or(LONGEST_CALL, |limit| limit.min(LONGEST_CALL)),
+                limit.map_or(CALL_TIMEOUT, |limit| limit.min(CALL_TIMEOUT)),
                 service.clone().oneshot(request),
             );
             async {

@@ -1,10 +1,6 @@
-//! Accepts connections and limits them, so that idle or broken clients cannot keep others out.
-//!
-//! Before the handshake only a client's address is known, which many clients can share. So pending handshakes have a
-//! common limit, and the oldest is closed for a new one: a working client needs only milliseconds. A tenth of the open
-//! connections is reserved for operators: clients with an operator's certificate or, without certificates, clients on
-//! this machine.
+//! The daemon's listeners: connections of gRPC clients, browsers and scrapers, with their limits and TLS.
 
+mod accept;
 mod browsers;
 pub(crate) mod certificate;
 mod grpc;
@@ -15,164 +11,14 @@ mod rated;
 mod scrape;
 mod stream;
 mod tls;
+mod truncate;
 
-use std::{
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-    time::Duration,
-};
-
+pub(crate) use accept::{accept, is_of_this_machine};
 pub(crate) use browsers::serve_browsers;
 pub(crate) use grpc::serve_grpc;
-use pending::Pending;
 pub(crate) use rated::Rated;
 pub(crate) use scrape::Scrapers;
-use stream::Connection;
 pub(crate) use stream::PeerInfo;
 pub use tls::TlsFault;
 pub(crate) use tls::TlsFiles;
-use tokio::{
-    net::{TcpListener, TcpStream},
-    sync::{Semaphore, mpsc},
-};
-
-/// Limit for the time from the connection to the first bytes of HTTP/2, TLS included.
-const LONGEST_HANDSHAKE: Duration = Duration::from_secs(10);
-/// Limit for connections before that point, if there are enough file descriptors.
-const MAX_PENDING: usize = 256;
-/// File descriptors that are reserved for the database, BMCs, metrics and so on, if there are enough.
-const OTHER_FILES: usize = 320;
-/// Pause when there are no file descriptors left.
-const PAUSE: Duration = Duration::from_millis(200);
-
-/// Whether a client may use the connections that are reserved for operators.
-pub(crate) type IsOperator = Arc<dyn Fn(&PeerInfo) -> bool + Send + Sync>;
-
-/// Accepts connections until the receiver is dropped.
-pub(crate) fn accept(
-    listener: TcpListener,
-    tls: Option<Arc<TlsFiles>>,
-    is_operator: IsOperator,
-) -> mpsc::Receiver<Connection> {
-    let (sender, receiver) = mpsc::channel(64);
-    let (most, most_pending) = shares(most_files());
-    let acceptor = Acceptor {
-        tls,
-        is_operator,
-        pending: Arc::new(Pending::new(most_pending)),
-        open: Arc::new(Semaphore::new(most - most / 10)),
-        of_operators: Arc::new(Semaphore::new(most / 10)),
-        full: Arc::default(),
-    };
-    tokio::spawn(acceptor.run(listener, sender));
-    receiver
-}
-
-#[derive(Clone)]
-struct Acceptor {
-    tls: Option<Arc<TlsFiles>>,
-    is_operator: IsOperator,
-    pending: Arc<Pending>,
-    open: Arc<Semaphore>,
-    of_operators: Arc<Semaphore>,
-    full: Arc<Rated>,
-}
-
-impl Acceptor {
-    async fn run(self, listener: TcpListener, sender: mpsc::Sender<Connection>) {
-        let troubles = Rated::default();
-        loop {
-            let accepted = tokio::select! {
-                accepted = listener.accept() => accepted,
-                () = sender.closed() => return,
-            };
-            match accepted {
-                Ok((stream, address)) => {
-                    let (acceptor, sender) = (self.clone(), sender.clone());
-                    self.pending.spawn(async move {
-                        if let Some(connection) = acceptor.admit(stream, address).await {
-                            // This fails only if the server has ended.
-                            let _ = sender.send(connection).await;
-                        }
-                    });
-                }
-                Err(error) => {
-                    if let Some(times) = troubles.now() {
-                        tracing::warn!(%error, times, "a connection cannot be accepted");
-                    }
-                    // Without file descriptors left, retrying at once would spin. Closing a pending connection frees
-                    // one.
-                    self.pending.end_oldest();
-                    tokio::time::sleep(PAUSE).await;
-                }
-            }
-        }
-    }
-
-    async fn admit(&self, stream: TcpStream, address: SocketAddr) -> Option<Connection> {
-        let _ = stream.set_nodelay(true);
-        let tls = self.tls.as_ref().map(|tls| tls.current());
-        let shaken = tokio::time::timeout(LONGEST_HANDSHAKE, Connection::shake_hands(stream, address, tls)).await;
-        let mut connection = match shaken {
-            Ok(Ok(connection)) => connection,
-            Ok(Err(error)) => {
-                tracing::debug!(%address, %error, "a connection failed");
-                return None;
-            }
-            Err(_) => {
-                tracing::debug!(%address, "a connection was idle for too long");
-                return None;
-            }
-        };
-        let place = self.open.clone().try_acquire_owned().ok().or_else(|| {
-            let known = (self.is_operator)(&connection.peer());
-            known.then(|| self.of_operators.clone().try_acquire_owned().ok()).flatten()
-        });
-        if place.is_none()
-            && let Some(times) = self.full.now()
-        {
-            tracing::warn!(%address, times, "there are too many connections: one is refused");
-        }
-        connection.keep(place?);
-        Some(connection)
-    }
-}
-
-/// Limits for open and for pending connections. File descriptors for everything else are reserved first.
-fn shares(files: usize) -> (usize, usize) {
-    let pending = MAX_PENDING.min(files / 8).max(8);
-    let others = OTHER_FILES.min(files / 2);
-    (files.saturating_sub(pending + others).max(16), pending)
-}
-
-/// Raises the process's soft limit for file descriptors to the hard limit, and returns it.
-fn most_files() -> usize {
-    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-    let limit = getrlimit(Resource::Nofile);
-    if limit.current < limit.maximum {
-        let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
-    }
-    let files = getrlimit(Resource::Nofile).current.unwrap_or(1 << 20).min(1 << 20);
-    usize::try_from(files).unwrap_or(1024)
-}
-
-/// Whether a client is on this machine, which makes it an operator if there are no certificates.
-pub(crate) fn is_of_this_machine(peer: &PeerInfo) -> bool {
-    let ip = match peer.address.ip() {
-        IpAddr::V6(ip) => ip.to_canonical(),
-        ip => ip,
-    };
-    ip.is_loopback()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn files_are_left_for_everything_else() {
-        for (files, open, pending) in [(256, 96, 32), (400, 150, 50), (1024, 576, 128), (20_000, 19_424, 256)] {
-            assert_eq!(shares(files), (open, pending), "{files}");
-        }
-    }
-}
+pub(crate) use truncate::truncate;

@@ -9,7 +9,7 @@ use rustls::{
     server::danger::{ClientCertVerified, ClientCertVerifier},
 };
 
-use super::{Rated, certificate::Names};
+use super::{certificate::Names, rated::Rated};
 
 /// Decides exactly as the verifier in it.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use tokio::task::AbortHandle;
 /// Pending handshakes, oldest first.
 #[derive(Debug)]
 pub(super) struct Pending {
-    most: usize,
+    limit: usize,
     tasks: Mutex<Handshakes>,
 }
 
@@ -22,8 +22,8 @@ struct Handshakes {
 }
 
 impl Pending {
-    pub(super) fn new(most: usize) -> Self {
-        Self { most, tasks: Mutex::default() }
+    pub(super) fn new(limit: usize) -> Self {
+        Self { limit, tasks: Mutex::default() }
     }
 
     /// Spawns a task, and aborts the oldest one if there are too many.
@@ -37,7 +37,7 @@ impl Pending {
             all.ended(number);
         });
         tasks.running.push_back((number, task.abort_handle()));
-        if tasks.running.len() > self.most
+        if tasks.running.len() > self.limit
             && let Some((_, oldest)) = tasks.running.pop_front()
         {
             oldest.abort();
@@ -54,8 +54,8 @@ impl Pending {
 
     fn ended(&self, number: u64) {
         let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Ok(place) = tasks.running.binary_search_by_key(&number, |(number, _)| *number) {
-            tasks.running.remove(place);
+        if let Ok(index) = tasks.running.binary_search_by_key(&number, |(number, _)| *number) {
+            tasks.running.remove(index);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-const PAUSE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Rate limit for one kind of line.
 #[derive(Debug, Default)]
@@ -16,7 +16,7 @@ impl Rated {
     pub(crate) fn now(&self) -> Option<u64> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         state.1 += 1;
-        if state.0.is_some_and(|last| last.elapsed() < PAUSE) {
+        if state.0.is_some_and(|last| last.elapsed() < INTERVAL) {
             return None;
         }
         let times = state.1;
@@ -34,7 +34,7 @@ mod tests {
         let rated = Rated::default();
         assert_eq!(rated.now(), Some(1));
         assert!((0..999).all(|_| rated.now().is_none()));
-        rated.0.lock().unwrap().0 = Some(Instant::now() - PAUSE);
+        rated.0.lock().unwrap().0 = Some(Instant::now() - INTERVAL);
         assert_eq!(rated.now(), Some(1000));
     }
 }

@@ -17,10 +17,11 @@ use tokio::{
     time::{Timeout, sleep, timeout},
 };
 
+use super::accept::ACCEPT_RETRY_DELAY;
+
 /// Limits for concurrent connections, and for the duration of one.
-const MOST: usize = 64;
-const LONGEST: Duration = Duration::from_secs(20);
-const PAUSE: Duration = Duration::from_millis(200);
+const MAX_CONNECTIONS: usize = 64;
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A listener whose connections have a time limit.
 pub(crate) struct Scrapers {
@@ -58,16 +59,16 @@ impl Listener for Scrapers {
             match self.listener.accept().await {
                 Ok((stream, address)) => {
                     self.open.retain(|open| !open.is_closed());
-                    if self.open.len() >= MOST {
+                    if self.open.len() >= MAX_CONNECTIONS {
                         self.open.pop_front();
                     }
                     let (open, closed) = oneshot::channel();
                     self.open.push_back(open);
-                    return (Scrape { stream, end: Some(Box::pin(timeout(LONGEST, closed))) }, address);
+                    return (Scrape { stream, end: Some(Box::pin(timeout(CONNECTION_TIMEOUT, closed))) }, address);
                 }
                 Err(error) => {
                     tracing::debug!(%error, "a connection for metrics cannot be accepted");
-                    sleep(PAUSE).await;
+                    sleep(ACCEPT_RETRY_DELAY).await;
                 }
             }
         }

@@ -34,8 +34,8 @@ pub(crate) struct Connection {
     stream: Stream,
     peer: PeerInfo,
     /// Bytes of the preface that were returned to the reader.
-    given: usize,
-    place: Option<OwnedSemaphorePermit>,
+    replayed: usize,
+    permit: Option<OwnedSemaphorePermit>,
 }
 
 enum Stream {
@@ -45,7 +45,7 @@ enum Stream {
 
 impl Connection {
     /// Does the TLS handshake, if TLS is configured, and reads the preface.
-    pub(super) async fn shake_hands(
+    pub(super) async fn handshake(
         mut stream: TcpStream,
         address: SocketAddr,
         tls: Option<Arc<ServerConfig>>,
@@ -63,7 +63,7 @@ impl Connection {
         if first != *PREFACE {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "it does not speak HTTP/2"));
         }
-        Ok(Self { stream, peer: PeerInfo { address, names }, given: 0, place: None })
+        Ok(Self { stream, peer: PeerInfo { address, names }, replayed: 0, permit: None })
     }
 
     pub(super) fn peer(&self) -> PeerInfo {
@@ -71,8 +71,8 @@ impl Connection {
     }
 
     /// Keeps the permit for this connection until it is closed.
-    pub(super) fn keep(&mut self, place: OwnedSemaphorePermit) {
-        self.place = Some(place);
+    pub(super) fn keep(&mut self, permit: OwnedSemaphorePermit) {
+        self.permit = Some(permit);
     }
 }
 
@@ -88,10 +88,10 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if let Some(rest) = PREFACE.get(self.given..).filter(|rest| !rest.is_empty()) {
+        if let Some(rest) = PREFACE.get(self.replayed..).filter(|rest| !rest.is_empty()) {
             let part = rest.get(..rest.len().min(buffer.remaining())).unwrap_or_default();
             buffer.put_slice(part);
-            self.given += part.len();
+            self.replayed += part.len();
             return Poll::Ready(Ok(()));
         }
         match &mut self.stream {

@@ -14,7 +14,7 @@ use rustls::{
     server::WebPkiClientVerifier,
 };
 
-use super::{Rated, certificate::Names, named_refusals::NamingRefusals};
+use super::{certificate::Names, named_refusals::NamingRefusals, rated::Rated};
 use crate::{Timestamp, Tls};
 
 const MAX_BYTES: u64 = 1 << 20;

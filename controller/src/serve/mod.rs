@@ -47,7 +47,7 @@ use tasks::{
 use web_page::WebPage;
 
 /// Limit for messages to the operator interface.
-const LONGEST_MESSAGE: usize = 8 << 20;
+const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// Runs a site until `stop` is ready.
 ///
@@ -125,7 +125,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     let routes = Routes::new(health_service)
         .add_service(reflection()?)
         .add_service(ForgeWire::new(forge))
-        .add_service(SiteServer::new(operator).max_decoding_message_size(LONGEST_MESSAGE));
+        .add_service(SiteServer::new(operator).max_decoding_message_size(MAX_MESSAGE_BYTES));
     let server = ServiceBuilder::new().layer(calls).layer(gatekeeper).layer(OnlyLeader(lead)).service(routes.prepare());
     if let Some(path) = &config.address_file {
         write_address(path, address)?;

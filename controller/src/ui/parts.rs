@@ -45,10 +45,7 @@ pub(super) fn ago(time: &str, now: Timestamp) -> Markup {
 
 /// The beginning of a text of others, so that the size of a page does not depend on them.
 pub(super) fn clipped(text: &str, most: usize) -> String {
-    match text.char_indices().nth(most) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
+    crate::listen::truncate(text, most, 0)
 }
 
 pub(super) fn hosts(number: u64) -> String {

@@ -26,7 +26,7 @@ const POLL: &str = "/forge.Forge/GetManagedHostNetworkConfig";
 
 /// Limit for messages from machines and tenants. Reports have limits for each field, and an instance's config for 128
 /// KiB.
-const LONGEST_REPORT: usize = 2 << 20;
+const MAX_MESSAGE_BYTES: usize = 2 << 20;
 
 /// The site protocol on the wire.
 #[derive(Clone)]
@@ -38,7 +38,7 @@ pub(crate) struct ForgeWire {
 impl ForgeWire {
     pub(crate) fn new(service: ForgeService) -> Self {
         let service = Arc::new(service);
-        let other_calls = ForgeServer::from_arc(Arc::clone(&service)).max_decoding_message_size(LONGEST_REPORT);
+        let other_calls = ForgeServer::from_arc(Arc::clone(&service)).max_decoding_message_size(MAX_MESSAGE_BYTES);
         Self { service, other_calls }
     }
 }
@@ -66,7 +66,7 @@ impl Service<http::Request<Body>> for ForgeWire {
             let poll = tower::service_fn(|request: Request<ManagedHostNetworkConfigRequest>| async move {
                 service.network_config(&Caller::of(&request), request.get_ref(), request.metadata()).await
             });
-            Ok(Grpc::new(AsEncoded).max_decoding_message_size(LONGEST_REPORT).unary(poll, request).await)
+            Ok(Grpc::new(AsEncoded).max_decoding_message_size(MAX_MESSAGE_BYTES).unary(poll, request).await)
         })
     }
 }

@@ -7,13 +7,13 @@ use std::{
 
 use tracing::warn;
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{RulePacks, metrics::Heartbeat, store::Store};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// A longer time without a look was an outage, or this process was paused.
-const LONGEST_GAP: Duration = Duration::from_secs(10);
+const MAX_GAP: Duration = Duration::from_secs(10);
 
 /// Looks again and again. A failure is only logged: the canary goes on, and the next look tries again.
 pub(in crate::serve) async fn run(packs: Arc<RulePacks>, store: Store, heartbeat: Heartbeat) -> Result<(), ServeError> {
@@ -23,7 +23,7 @@ pub(in crate::serve) async fn run(packs: Arc<RulePacks>, store: Store, heartbeat
         if !store.takes_changes() {
             continue;
         }
-        if looked.elapsed() > LONGEST_GAP {
+        if looked.elapsed() > MAX_GAP {
             packs.extend_canary(looked.elapsed());
         }
         match packs.watch_canary().await {

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use tracing::debug;
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{metrics::Heartbeat, store::Store};
 
-const PAUSE: Duration = Duration::from_millis(100);
-/// With so many commits within a pause, the log grows fast.
+const INTERVAL: Duration = Duration::from_millis(100);
+/// With so many commits within an interval, the log grows fast.
 const BUSY: u64 = 4;
 /// Otherwise so many are copied together, as most of them change the same pages.
 const COMMITS: u64 = 256;
@@ -18,7 +18,7 @@ pub(in crate::serve) async fn run(store: Store, heartbeat: Heartbeat) -> Result<
     let mut copied = 0;
     loop {
         let before = store.load().commits();
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(INTERVAL).await;
         let commits = store.load().commits();
         if commits >= before + BUSY || commits >= copied + COMMITS {
             copied = commits;

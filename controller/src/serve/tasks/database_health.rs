@@ -6,10 +6,10 @@ use std::time::Duration;
 use tonic_health::server::HealthReporter;
 use tracing::{error, info};
 
-use super::super::{ServeError, health::set_serving};
+use super::super::{error::ServeError, health::set_serving};
 use crate::{metrics::Heartbeat, store::Store};
 
-const PAUSE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// All services are SERVING while the database can be written.
 ///
@@ -22,7 +22,7 @@ pub(in crate::serve) async fn run(
 ) -> Result<(), ServeError> {
     let mut serving = true;
     loop {
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(INTERVAL).await;
         let writable = store.can_be_written().await?;
         heartbeat.beat();
         if writable == std::mem::replace(&mut serving, writable) {

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{DecisionLog, metrics::Heartbeat, store::Lead};
 
 /// A crash loses the records of this time.

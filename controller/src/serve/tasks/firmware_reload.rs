@@ -4,10 +4,10 @@ use std::{path::Path, sync::Arc, time::Duration};
 
 use tracing::{info, warn};
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{Catalogue, SiteFileError, config::Firmware, firmware::FirmwareUpdates, metrics::Heartbeat};
 
-const PAUSE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reads the catalogue that the configuration names.
 pub(in crate::serve) fn read(configured: &Firmware) -> Result<Catalogue, SiteFileError> {
@@ -40,6 +40,6 @@ pub(in crate::serve) async fn run(
             }
         }
         heartbeat.beat();
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(INTERVAL).await;
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tracing::{error, info, warn};
 
-use super::{super::ServeError, Stop};
+use super::{super::error::ServeError, stop::Stop};
 use crate::{
     Reconciler,
     store::{LeaderLock, Store},

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tracing::error;
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{metrics::Heartbeat, store::Store};
 
 const INTERVAL: Duration = Duration::from_secs(1);

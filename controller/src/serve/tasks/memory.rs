@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tracing::warn;
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{metrics::Heartbeat, store::Store};
 
 /// Writes the times again and again. A failure is only logged: the next attempt writes them, too.

@@ -13,7 +13,7 @@ use axum::{
 use tokio::net::TcpListener;
 use tracing::error;
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{
     listen::{Scrapers, TlsFiles},
     metrics::{self, Heartbeat, Sources},

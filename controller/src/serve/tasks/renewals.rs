@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tracing::warn;
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{DirtyHosts, metrics::Heartbeat, store::Store};
 
 /// Each version costs a decision, and reports of its DPUs. Without a pause, these would take the time of all other calls.

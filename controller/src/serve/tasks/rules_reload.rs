@@ -8,13 +8,13 @@ use tokio::{
 };
 use tracing::{error, info, warn};
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{RulePacks, metrics::Heartbeat};
 
 /// Several signals in quick succession count as one: rules are reloaded once there was none for this long.
 const QUIET: Duration = Duration::from_millis(200);
 /// Longest wait for that.
-const LONGEST_WAIT: Duration = Duration::from_secs(2);
+const MAX_WAIT: Duration = Duration::from_secs(2);
 
 /// Waits for SIGHUP forever. If the handler cannot be installed, the controller continues without it.
 pub(in crate::serve) async fn run(packs: Arc<RulePacks>, heartbeat: Heartbeat) -> Result<(), ServeError> {
@@ -41,6 +41,6 @@ pub(in crate::serve) async fn run(packs: Arc<RulePacks>, heartbeat: Heartbeat) -
 }
 
 async fn quiet(sighups: &mut Signal) {
-    let latest = Instant::now() + LONGEST_WAIT;
+    let latest = Instant::now() + MAX_WAIT;
     while timeout(QUIET, sighups.recv()).await.is_ok() && Instant::now() < latest {}
 }

@@ -2,16 +2,16 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::super::ServeError;
+use super::super::error::ServeError;
 use crate::{listen::TlsFiles, metrics::Heartbeat};
 
-const PAUSE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks the files every second, forever.
 pub(in crate::serve) async fn run(tls: Arc<TlsFiles>, heartbeat: Heartbeat) -> Result<(), ServeError> {
     let mut known = tls.modified();
     loop {
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(INTERVAL).await;
         known = tls.reload_if_changed(known);
         heartbeat.beat();
     }
