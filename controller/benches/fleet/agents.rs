@@ -19,7 +19,7 @@ use tonic::{
 };
 
 /// Calls in flight at most at the fleet's own pace. The controller accepts 256 from one address.
-const MOST_CALLS: usize = 200;
+const MAX_CALLS: usize = 200;
 
 #[derive(Clone)]
 pub(crate) struct Fleet {
@@ -43,6 +43,8 @@ pub(crate) enum Call {
     Poll,
     /// Of one that does not.
     FullPoll,
+    /// The same of an agent that could, whose answer the controller does not cache.
+    UncachedPoll,
     Report,
 }
 
@@ -78,8 +80,8 @@ impl Latencies {
     }
 
     pub(crate) fn quantile(&self, share: f64) -> f64 {
-        let place = (self.sorted.len() as f64 * share) as usize;
-        self.sorted.get(place.min(self.sorted.len().saturating_sub(1))).copied().unwrap_or(f64::NAN)
+        let index = (self.sorted.len() as f64 * share) as usize;
+        self.sorted.get(index.min(self.sorted.len().saturating_sub(1))).copied().unwrap_or(f64::NAN)
     }
 }
 
@@ -100,14 +102,14 @@ impl Fleet {
             let (channels, agents) = (Arc::clone(&self.channels), Arc::clone(&self.agents));
             tasks.spawn(async move {
                 let mut confirmed = Vec::new();
-                for (place, agent) in agents.iter().enumerate().skip(caller).step_by(callers) {
-                    let mut client = client(&channels, place);
+                for (index, agent) in agents.iter().enumerate().skip(caller).step_by(callers) {
+                    let mut client = client(&channels, index);
                     let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
                     let config = client.get_managed_host_network_config(request).await?;
                     let tag = config.metadata().get(proto::CONFIG_TAG).cloned();
                     let status = confirmation(&agent.dpu, config.get_ref());
                     client.record_dpu_network_status(status.clone()).await?;
-                    confirmed.push((place, Agent { dpu: agent.dpu.clone(), status, tag }));
+                    confirmed.push((index, Agent { dpu: agent.dpu.clone(), status, tag }));
                 }
                 Ok::<_, Status>(confirmed)
             });
@@ -116,7 +118,7 @@ impl Fleet {
         while let Some(done) = tasks.join_next().await {
             confirmed.extend(done??);
         }
-        confirmed.sort_by_key(|(place, _)| *place);
+        confirmed.sort_by_key(|(index, _)| *index);
         self.agents = Arc::new(confirmed.into_iter().map(|(_, agent)| agent).collect());
         Ok(())
     }
@@ -124,9 +126,9 @@ impl Fleet {
     /// Opens more connections, and uses each once. They stay open as long as the result is kept.
     pub(crate) async fn more_connections(&self, endpoint: &Endpoint, connections: usize) -> Result<Self> {
         let more = Self::connect(endpoint, Vec::new(), connections).await?;
-        for (place, agent) in self.agents.iter().cycle().take(connections).enumerate() {
-            more.call(Call::FullPoll, place, agent).await?;
-            more.call(Call::Report, place, agent).await?;
+        for (index, agent) in self.agents.iter().cycle().take(connections).enumerate() {
+            more.call(Call::FullPoll, index, agent).await?;
+            more.call(Call::Report, index, agent).await?;
         }
         Ok(Self { agents: Arc::clone(&self.agents), ..more })
     }
@@ -137,9 +139,9 @@ impl Fleet {
             let mut latencies = Latencies::default();
             for _ in 0..30 {
                 let agents = fleet.agents.iter().cycle().take(fleet.channels.len());
-                for (place, agent) in agents.enumerate().skip(caller).step_by(callers) {
-                    latencies.note(Instant::now(), fleet.call(Call::Poll, place, agent).await);
-                    latencies.note(Instant::now(), fleet.call(Call::Report, place, agent).await);
+                for (index, agent) in agents.enumerate().skip(caller).step_by(callers) {
+                    latencies.note(Instant::now(), fleet.call(Call::Poll, index, agent).await);
+                    latencies.note(Instant::now(), fleet.call(Call::Report, index, agent).await);
                 }
             }
             latencies
@@ -159,12 +161,12 @@ impl Fleet {
         let end = Instant::now() + time;
         let parts = self.in_parallel(callers, move |fleet, caller, callers| async move {
             let mut latencies = Latencies::default();
-            for (place, agent) in fleet.agents.iter().enumerate().cycle().skip(first + caller).step_by(callers) {
+            for (index, agent) in fleet.agents.iter().enumerate().cycle().skip(first + caller).step_by(callers) {
                 let began = Instant::now();
                 if began > end {
                     break;
                 }
-                latencies.note(began, fleet.call(call, place, agent).await);
+                latencies.note(began, fleet.call(call, index, agent).await);
             }
             latencies
         });
@@ -177,9 +179,9 @@ impl Fleet {
     pub(crate) async fn at_its_pace(&self, every: Duration, time: Duration) -> Result<Latencies> {
         let began = Instant::now();
         let step = every.div_f64(self.agents.len() as f64);
-        self.in_parallel(MOST_CALLS, move |fleet, caller, callers| async move {
+        self.in_parallel(MAX_CALLS, move |fleet, caller, callers| async move {
             let mut latencies = Latencies::default();
-            for (turn, (place, agent)) in
+            for (turn, (index, agent)) in
                 fleet.agents.iter().enumerate().cycle().enumerate().skip(caller).step_by(callers)
             {
                 let due = began + step.mul_f64(turn as f64);
@@ -187,9 +189,9 @@ impl Fleet {
                     break;
                 }
                 tokio::time::sleep_until(due.into()).await;
-                latencies.note(due, fleet.call(Call::Poll, place, agent).await);
+                latencies.note(due, fleet.call(Call::Poll, index, agent).await);
                 let reported = Instant::now();
-                latencies.note(reported, fleet.call(Call::Report, place, agent).await);
+                latencies.note(reported, fleet.call(Call::Report, index, agent).await);
             }
             latencies
         })
@@ -211,15 +213,18 @@ impl Fleet {
         Ok(Latencies::new(parts))
     }
 
-    async fn call(&self, call: Call, place: usize, agent: &Agent) -> Result<(), Status> {
-        let mut client = client(&self.channels, place);
+    async fn call(&self, call: Call, index: usize, agent: &Agent) -> Result<(), Status> {
+        let mut client = client(&self.channels, index);
         match call {
             Call::Empty => client.version(forge::VersionRequest::default()).await.map(drop),
-            Call::Poll | Call::FullPoll => {
+            Call::Poll | Call::FullPoll | Call::UncachedPoll => {
                 let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
                 let mut request = Request::new(request);
                 if let (Call::Poll, Some(tag)) = (call, &agent.tag) {
                     request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
+                }
+                if call == Call::UncachedPoll {
+                    request.metadata_mut().insert(proto::READS_WALLS, AsciiMetadataValue::from_static("1"));
                 }
                 client.get_managed_host_network_config(request).await.map(drop)
             }
@@ -229,8 +234,8 @@ impl Fleet {
 }
 
 /// A DPU always uses the same connection.
-fn client(channels: &[Channel], place: usize) -> ForgeClient<Channel> {
-    ForgeClient::new(channels[place % channels.len()].clone())
+fn client(channels: &[Channel], index: usize) -> ForgeClient<Channel> {
+    ForgeClient::new(channels[index % channels.len()].clone())
 }
 
 /// What the agent of a healthy DPU probes, with targets.

@@ -76,7 +76,7 @@ pub(crate) fn make_certificates(dir: &Path) -> Result<()> {
 
 impl Daemon {
     /// A controller with its files in `dir`, where the site file is already.
-    pub(crate) fn new(dir: &Path, name: &str, database: &str) -> Result<Self> {
+    pub(crate) fn new(program: &Path, dir: &Path, name: &str, database: &str) -> Result<Self> {
         // The controller says only where it serves agents, so its metrics get a port that is free now.
         let metrics = testbed::reserved_address()?;
         let standby = database.starts_with("postgres");
@@ -91,7 +91,7 @@ impl Daemon {
         }
         let file = |ending| dir.join(name).with_extension(ending);
         fs::write(file("toml"), config)?;
-        let mut command = Command::new(env!("CARGO_BIN_EXE_site-controller"));
+        let mut command = Command::new(program);
         command.arg("--config").arg(file("toml"));
         let process = Process::new("site-controller", command, file("log"));
         Ok(Self { process, dir: dir.to_owned(), address_file: file("address"), metrics })
@@ -164,7 +164,7 @@ impl Daemon {
             if gauges.iter().map(|name| value(&metrics, name)).sum::<Result<f64>>()? == 0.0 {
                 return Ok(());
             }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
 

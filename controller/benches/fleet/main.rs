@@ -10,7 +10,7 @@ mod site;
 mod table;
 mod tenants;
 
-use std::time::{Duration, Instant};
+use std::{path::{Path, PathBuf}, time::{Duration, Instant}};
 
 use agents::{Call, Fleet};
 use anyhow::Result;
@@ -31,6 +31,12 @@ struct Arguments {
     /// Sizes of the sites, which run side by side.
     #[arg(long, value_delimiter = ',', default_value = "500,2000")]
     hosts: Vec<usize>,
+    /// Controllers to compare, which each get a site of each size. They have to read the database of this build.
+    #[arg(long, value_delimiter = ',', default_value = env!("CARGO_BIN_EXE_site-controller"))]
+    program: Vec<PathBuf>,
+    /// Measure only polls, reports and allocations, for which the sites take turns.
+    #[arg(long)]
+    brief: bool,
     /// Which hosts have an instance.
     #[arg(long, default_value = "none")]
     instances: Instances,
@@ -82,13 +88,24 @@ async fn main() -> Result<()> {
     setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
     let mut runs = Vec::new();
     for &hosts in &arguments.hosts {
-        runs.push(set_up(&arguments, hosts).await?);
+        for (index, program) in arguments.program.iter().enumerate() {
+            let suffix = if arguments.program.len() > 1 { format!(", program {}", index + 1) } else { String::new() };
+            runs.push(set_up(&arguments, program, hosts, Figures::new(format!("{hosts} hosts{suffix}"))).await?);
+        }
+    }
+    // The DPUs of the first sites were silent while the others were set up.
+    for run in runs.iter_mut().rev().skip(1) {
+        run.fleet.confirm(100).await?;
+        run.daemon.quiet().await?;
     }
     single_calls(&arguments, &mut runs).await?;
+    if arguments.brief {
+        allocations(&arguments, &mut runs).await?;
+    }
     let mut columns = Vec::new();
     // The last, and largest, first: the DPUs of the others are silent meanwhile, and those recover sooner.
     for run in runs.into_iter().rev() {
-        columns.insert(0, run.the_rest().await?);
+        columns.insert(0, run.finish().await?);
     }
     println!("\n{}", table::render(&columns));
     Ok(())
@@ -102,6 +119,7 @@ async fn single_calls(arguments: &Arguments, runs: &mut [Run<'_>]) -> Result<()>
     for (call, name) in [
         (Call::Empty, "empty call"),
         (Call::FullPoll, "full poll"),
+        (Call::UncachedPoll, "full poll, not cached"),
         (Call::Poll, "poll"),
         (Call::Report, "unchanged report"),
     ] {
@@ -126,8 +144,38 @@ async fn single_calls(arguments: &Arguments, runs: &mut [Run<'_>]) -> Result<()>
     Ok(())
 }
 
-async fn set_up(arguments: &Arguments, hosts: usize) -> Result<Run<'_>> {
-    let mut figures = Figures::new(hosts);
+/// Allocations, counted until all decisions that follow them are made. The sites take turns, of which the median counts.
+async fn allocations(arguments: &Arguments, runs: &mut [Run<'_>]) -> Result<()> {
+    const TURNS: usize = 3;
+    let time = Duration::from_secs_f64(arguments.seconds / TURNS as f64);
+    // Most hosts are left for many callers, who need them faster.
+    for (callers, share) in [(1, 5), (16, 1)] {
+        let batches: Vec<_> = runs.iter().map(|run| run.free.len() / share / TURNS).collect();
+        let mut turns: Vec<Vec<_>> = runs.iter().map(|_| Vec::new()).collect();
+        for _ in 0..TURNS {
+            for ((run, batch), turns) in runs.iter_mut().zip(&batches).zip(&mut turns) {
+                let (hosts, before) = (run.free.split_off(run.free.len() - batch), run.daemon.usage()?);
+                let mut allocated = tenants::allocate(&run.daemon.endpoint()?, callers, hosts, time).await?;
+                run.daemon.quiet().await?;
+                run.instances.append(&mut allocated.answers);
+                turns.push((run.daemon.usage()?.since(&before), allocated));
+            }
+        }
+        for (run, mut turns) in runs.iter_mut().zip(turns) {
+            let failed: usize = turns.iter().map(|(_, allocated)| allocated.latencies.failed).sum();
+            turns.sort_by_key(|(used, allocated)| (allocated.latencies.len() as f64 / used.seconds) as u64);
+            let ((used, allocated), name) = (&turns[TURNS / 2], format!("allocate, callers: {callers}"));
+            let (figures, calls) = (&mut run.figures, allocated.latencies.len());
+            figures.add(&format!("{name}: with all decisions"), "a second", calls as f64 / used.seconds);
+            figures.add(&format!("{name}: p99"), "ms", allocated.latencies.quantile(0.99));
+            figures.add(&format!("{name}: failed"), "calls", failed as f64);
+            per_call(figures, &name, used, calls);
+        }
+    }
+    Ok(())
+}
+
+async fn set_up<'a>(arguments: &'a Arguments, program: &'a Path, hosts: usize, mut figures: Figures) -> Result<Run<'a>> {
     let rented = arguments.instances == Instances::Half;
     let plan = Plan { hosts, rented, per_vpc: arguments.per_vpc, findings: arguments.findings };
     let (home, server) = (tempfile::tempdir()?, arguments.postgres.then(Postgres::start));
@@ -139,7 +187,7 @@ async fn set_up(arguments: &Arguments, hosts: usize) -> Result<Run<'_>> {
     }
 
     let began = Instant::now();
-    let mut daemon = Daemon::new(dir, "active", &database)?;
+    let mut daemon = Daemon::new(program, dir, "active", &database)?;
     daemon.start(true).await?;
     figures.add("host added from the site file", "ms", began.elapsed().as_secs_f64() * 1e3 / hosts as f64);
     daemon.stop().await?;
@@ -161,20 +209,24 @@ async fn set_up(arguments: &Arguments, hosts: usize) -> Result<Run<'_>> {
     fleet.confirm(100).await?;
     daemon.settled(hosts).await?;
 
+    if !arguments.brief {
     let before = daemon.usage()?;
     tokio::time::sleep(Duration::from_secs_f64(arguments.seconds)).await;
     let idle = daemon.usage()?.since(&before);
     figures.add("idle", "% of a core", 100.0 * idle.cpu / idle.seconds);
-    Ok(Run { arguments, hosts, daemon, fleet, free, figures, database, server, home })
+}
+    Ok(Run { arguments, program, hosts, daemon, fleet, free, instances: Vec::new(), figures, database, server, home })
 }
 
 /// A site that is set up, and what has been measured on it.
 struct Run<'a> {
     arguments: &'a Arguments,
+    program: &'a Path,
     hosts: usize,
     daemon: Daemon,
     fleet: Fleet,
     free: Vec<FreeHost>,
+    instances: Vec<proto::common::InstanceId>,
     figures: Figures,
     database: String,
     server: Option<Postgres>,
@@ -182,8 +234,16 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
+    async fn finish(mut self) -> Result<Figures> {
+        if !self.arguments.brief {
+            self.the_rest().await?;
+        }
+        self.daemon.stop().await?;
+        Ok(self.figures)
+    }
+
     /// All that is measured on one site after the other.
-    async fn the_rest(mut self) -> Result<Figures> {
+    async fn the_rest(&mut self) -> Result<()> {
         let mut free = std::mem::take(&mut self.free);
         self.fleet.confirm(100).await?;
         self.daemon.quiet().await?;
@@ -191,14 +251,15 @@ impl Run<'_> {
         self.paced(free.split_off(free.len() - (free.len() / 5).min(300))).await?;
         self.lists().await?;
         self.wide_changes(free.split_off(free.len() - (free.len() / 10).min(300))).await?;
-        self.allocations(free).await?;
+        self.free = free;
+        allocations(self.arguments, std::slice::from_mut(self)).await?;
+        self.releases().await?;
         if self.server.is_some() {
-            let mut standby = Daemon::new(self.home.path(), "standby", &self.database)?;
+            let mut standby = Daemon::new(self.program, self.home.path(), "standby", &self.database)?;
             self.figures.add("takeover after a kill", "s", standby.replace(&mut self.daemon).await?);
             self.daemon = standby;
         }
-        self.daemon.stop().await?;
-        Ok(self.figures)
+        Ok(())
     }
 
     async fn memory(&mut self) -> Result<()> {
@@ -263,28 +324,11 @@ impl Run<'_> {
         operators::list(&self.daemon.endpoint()?, self.hosts, &mut self.figures).await
     }
 
-    async fn allocations(&mut self, mut free: Vec<FreeHost>) -> Result<()> {
-        let Self { arguments, daemon, figures, .. } = self;
-        let (endpoint, time) = (daemon.endpoint()?, Duration::from_secs_f64(arguments.seconds));
-        // Most are left for many callers, who need them faster.
-        let for_one = free.split_off(free.len() - free.len() / 5);
-        let mut instances = Vec::new();
-        for (callers, free) in [(1, for_one), (16, free)] {
-            let name = format!("allocate, callers: {callers}");
-            let before = daemon.usage()?;
-            let allocated = tenants::allocate(&endpoint, callers, free, time).await?;
-            figures.add(&name, "a second", allocated.a_second);
-            figures.add(&format!("{name}: p99"), "ms", allocated.latencies.quantile(0.99));
-            figures.add(&format!("{name}: failed"), "calls", allocated.latencies.failed as f64);
-            daemon.quiet().await?;
-            let (used, calls) = (daemon.usage()?.since(&before), allocated.latencies.len());
-            figures.add(&format!("{name}: with all decisions"), "a second", calls as f64 / used.seconds);
-            per_call(figures, &name, &used, calls);
-            instances.extend(allocated.answers);
-        }
-        // Last and only some, as their hosts then call BMCs that do not exist.
+    /// Last and only some, as their hosts then call BMCs that do not exist.
+    async fn releases(&mut self) -> Result<()> {
+        let Self { daemon, figures, instances, .. } = self;
         instances.truncate(1_000);
-        let released = tenants::release(&endpoint, 16, instances).await?;
+        let released = tenants::release(&daemon.endpoint()?, 16, std::mem::take(instances)).await?;
         figures.add("release, callers: 16", "a second", released.a_second);
         figures.add("release, callers: 16: failed", "calls", released.latencies.failed as f64);
         Ok(())

@@ -17,7 +17,7 @@ pub(crate) const TENANT: &str = "tenant";
 /// The security group of all VPCs.
 pub(crate) const GROUP: &str = "all";
 /// Hosts that are added in one transaction, with their instances.
-const SLICE: usize = 1_000;
+const BATCH_SIZE: usize = 1_000;
 
 /// A host without an instance, and the prefix that its next one gets an address from.
 pub(crate) struct FreeHost {
@@ -54,8 +54,8 @@ fn host_id(host: usize) -> MachineId {
     machine_id('h', host)
 }
 
-fn dpu_id(host: usize, place: usize) -> MachineId {
-    machine_id('d', host * DPUS + place)
+fn dpu_id(host: usize, index: usize) -> MachineId {
+    machine_id('d', host * DPUS + index)
 }
 
 /// A machine's MAC and BMC in the site file. Nothing listens there: hosts that rest must not need their BMCs.
@@ -68,7 +68,7 @@ fn ports(mac_key: &str, machine: usize) -> String {
 impl Plan {
     pub(crate) fn dpus(&self) -> Vec<MachineId> {
         // The second DPUs come last, so that two reports for one host are never close to each other.
-        (0..DPUS).flat_map(|place| (1..=self.hosts).map(move |host| dpu_id(host, place))).collect()
+        (0..DPUS).flat_map(|index| (1..=self.hosts).map(move |host| dpu_id(host, index))).collect()
     }
 
     fn has_instance(&self, host: usize) -> bool {
@@ -83,8 +83,8 @@ impl Plan {
             let (name, id, first) = (testbed::host_name(host), host_id(host), host * (DPUS + 1));
             let own = ports("mac", first + DPUS);
             write!(text, "- {{name: {name}, machine_id: {id}, initial_state: {state}, {own}, dpus: [")?;
-            for place in 0..DPUS {
-                write!(text, "{{machine_id: {}, {}}}, ", dpu_id(host, place), ports("oob_mac", first + place))?;
+            for index in 0..DPUS {
+                write!(text, "{{machine_id: {}, {}}}, ", dpu_id(host, index), ports("oob_mac", first + index))?;
             }
             text += "]}\n";
         }
@@ -102,9 +102,9 @@ impl Plan {
         let length = u8::try_from(31 - (self.per_vpc + 3).ilog2())?;
         let mut subnets = Ipv4Subnets::new("10.64.0.0".parse()?, "10.127.255.255".parse()?, length);
         let mut free = Vec::new();
-        for slice in vpcs.chunks((SLICE / self.per_vpc).max(1)) {
+        for batch in vpcs.chunks((BATCH_SIZE / self.per_vpc).max(1)) {
             let mut tx = store.write().await?;
-            for hosts in slice {
+            for hosts in batch {
                 let prefix = subnets.next().context("no prefix is left")?;
                 let (name, now) = (format!("vpc-{}", hosts.first().copied().unwrap_or_default()), Timestamp::now());
                 let etv = Virtualization::Etv;
@@ -185,7 +185,7 @@ async fn add_instance(
         device: None,
         device_instance: 0,
     };
-    let vpcs = std::slice::from_ref(vpc);
+    let vpcs = std::batch::from_ref(vpc);
     let instance = Instance {
         id,
         host: host.clone(),
