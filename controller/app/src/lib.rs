@@ -18,7 +18,9 @@ pub use explanation::explanation;
 pub use firmware::Catalogue;
 pub use inventory::{AddedHosts, add_hosts};
 pub use leaf_certificate::{leaf_certificate, set_validity};
-pub use reconcile::{BmcQuery, Evaluated, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler};
+pub use reconcile::{
+    BmcQuery, Evaluated, Job, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler, Scheduler,
+};
 pub use rule_packs::{
     ActiveRules, Changed, DecisionLog, Judge, Offers, PackReadError, Proposal, Reworded, RulePackError, RulePacks,
     RuleSettings, Verdict, draw_faults, load_pack_dir, load_pack_files, read_pack_dir, tests_digest,

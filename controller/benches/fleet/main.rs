@@ -10,7 +10,10 @@ mod site;
 mod table;
 mod tenants;
 
-use std::{path::{Path, PathBuf}, time::{Duration, Instant}};
+use std::{
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
 
 use agents::{Call, Fleet};
 use anyhow::Result;
@@ -175,7 +178,12 @@ async fn allocations(arguments: &Arguments, runs: &mut [Run<'_>]) -> Result<()> 
     Ok(())
 }
 
-async fn set_up<'a>(arguments: &'a Arguments, program: &'a Path, hosts: usize, mut figures: Figures) -> Result<Run<'a>> {
+async fn set_up<'a>(
+    arguments: &'a Arguments,
+    program: &'a Path,
+    hosts: usize,
+    mut figures: Figures,
+) -> Result<Run<'a>> {
     let rented = arguments.instances == Instances::Half;
     let plan = Plan { hosts, rented, per_vpc: arguments.per_vpc, findings: arguments.findings };
     let (home, server) = (tempfile::tempdir()?, arguments.postgres.then(Postgres::start));
@@ -210,11 +218,11 @@ async fn set_up<'a>(arguments: &'a Arguments, program: &'a Path, hosts: usize, m
     daemon.settled(hosts).await?;
 
     if !arguments.brief {
-    let before = daemon.usage()?;
-    tokio::time::sleep(Duration::from_secs_f64(arguments.seconds)).await;
-    let idle = daemon.usage()?.since(&before);
-    figures.add("idle", "% of a core", 100.0 * idle.cpu / idle.seconds);
-}
+        let before = daemon.usage()?;
+        tokio::time::sleep(Duration::from_secs_f64(arguments.seconds)).await;
+        let idle = daemon.usage()?.since(&before);
+        figures.add("idle", "% of a core", 100.0 * idle.cpu / idle.seconds);
+    }
     Ok(Run { arguments, program, hosts, daemon, fleet, free, instances: Vec::new(), figures, database, server, home })
 }
 

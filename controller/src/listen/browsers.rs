@@ -19,7 +19,12 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 
-use super::{accept::{ACCEPT_RETRY_DELAY, HANDSHAKE_TIMEOUT}, pending::Pending, stream::{PeerInfo, client_names}, tls::TlsFiles};
+use super::{
+    accept::{ACCEPT_RETRY_DELAY, HANDSHAKE_TIMEOUT},
+    pending::Pending,
+    stream::{PeerInfo, client_names},
+    tls::TlsFiles,
+};
 
 const MAX_CONNECTIONS: usize = 128;
 /// Limit for the head of a request, in bytes.

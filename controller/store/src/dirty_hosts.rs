@@ -3,18 +3,13 @@
 use std::{
     collections::HashSet,
     sync::{Arc, Mutex, PoisonError, RwLock},
-    time::{Duration, Instant},
 };
 
 use proto::MachineId;
 use tokio::sync::Notify;
 
-/// So many hosts are decided in a moment.
-const FEW: usize = 100;
-
-/// More allocations than this within [`RUSH_WINDOW`] are a rush: their decisions could not keep up.
-const RUSH: u32 = 50;
-const RUSH_WINDOW: Duration = Duration::from_millis(100);
+/// Hosts of one change that pass routine ones: so many are decided in a moment.
+const MAX_PRIORITY_HOSTS: usize = 100;
 
 /// Hosts that have changed. A host that is marked several times is in it once, so it cannot grow beyond the number of
 /// hosts.
@@ -27,10 +22,7 @@ pub struct DirtyHosts {
 struct Shared {
     changed: Marks,
     routine: Marks,
-    /// Allocated in a rush.
-    rushed: Marks,
-    allocations: Mutex<AllocationRate>,
-    /// Waiting hosts whose decision does not depend on when their DPUs last reported.
+    /// Waiting hosts whose decision does not depend on when their DPUs last reported. Only the scheduler writes it.
     settled: RwLock<HashSet<MachineId>>,
 }
 
@@ -47,28 +39,6 @@ struct Marked {
     known: HashSet<MachineId>,
 }
 
-/// Whether allocations arrive in a rush.
-#[derive(Debug, Default)]
-struct AllocationRate {
-    /// Start of the present window, and the allocations since.
-    window: Option<(Instant, u32)>,
-    rush_until: Option<Instant>,
-}
-
-impl AllocationRate {
-    fn count(&mut self, now: Instant) {
-        let (start, count) = self.window.filter(|(start, _)| now < *start + RUSH_WINDOW).unwrap_or((now, 0));
-        self.window = Some((start, count + 1));
-        if count >= RUSH {
-            self.rush_until = Some(start + 2 * RUSH_WINDOW);
-        }
-    }
-
-    fn is_rush(&self, now: Instant) -> bool {
-        self.rush_until.is_some_and(|until| now < until)
-    }
-}
-
 impl DirtyHosts {
     /// Marks a host that has changed, to be reconciled.
     pub fn mark(&self, host: MachineId) {
@@ -78,26 +48,13 @@ impl DirtyHosts {
     /// Marks hosts that can be all of the site. Those that are marked one by one do not wait for them.
     pub fn mark_many(&self, hosts: impl IntoIterator<Item = MachineId>) {
         let mut hosts = hosts.into_iter();
-        hosts.by_ref().take(FEW).for_each(|host| self.mark(host));
+        hosts.by_ref().take(MAX_PRIORITY_HOSTS).for_each(|host| self.mark(host));
         self.mark_routine(hosts);
     }
 
     /// Marks hosts that can wait for others.
     pub(super) fn mark_routine(&self, hosts: impl IntoIterator<Item = MachineId>) {
         hosts.into_iter().for_each(|host| self.shared.routine.add(host));
-    }
-
-    /// Marks a host that was just allocated. In a rush of allocations, it waits for their callers and for other changes.
-    pub fn mark_allocated(&self, host: MachineId) {
-        let mut rate = self.shared.allocations.lock().unwrap_or_else(PoisonError::into_inner);
-        let now = types::steady_now();
-        rate.count(now);
-        if rate.is_rush(now) { &self.shared.rushed } else { &self.shared.changed }.add(host);
-    }
-
-    /// Whether allocations arrive faster than their hosts can be decided.
-    pub fn is_rush(&self) -> bool {
-        self.shared.allocations.lock().unwrap_or_else(PoisonError::into_inner).is_rush(types::steady_now())
     }
 
     /// Marks a host whose DPU has reported the same as before, unless it is settled.
@@ -132,11 +89,6 @@ impl DirtyHosts {
     /// The same for hosts that can wait for others.
     pub async fn take_routine(&self) -> Vec<MachineId> {
         self.shared.routine.take().await
-    }
-
-    /// The same for hosts that were allocated in a rush.
-    pub async fn take_rushed(&self) -> Vec<MachineId> {
-        self.shared.rushed.take().await
     }
 }
 
@@ -175,18 +127,5 @@ mod tests {
         assert_eq!(dirty.take().await, [host(2), host(9), host(1)]);
         dirty.mark(host(9));
         assert_eq!(dirty.take().await, [host(9)]);
-    }
-
-    #[test]
-    fn a_rush_is_more_than_500_allocations_a_second() {
-        for (apart_micros, is_rush) in [(10_000, false), (2_100, false), (1_900, true), (100, true)] {
-            let (mut rate, mut now) = (AllocationRate::default(), Instant::now());
-            for number in 0..2_000 {
-                now += Duration::from_micros(apart_micros);
-                rate.count(now);
-                assert_eq!(rate.is_rush(now) || (is_rush && number < RUSH), is_rush, "{apart_micros} µs, {number}");
-            }
-            assert!(!rate.is_rush(now + Duration::from_millis(200)), "{apart_micros} µs");
-        }
     }
 }

@@ -2,24 +2,21 @@
 
 use rules::Action;
 
-use super::{context::Context, counters::ReconcileEvent, evaluation::Evaluation};
+use super::{context::Context, counters::ReconcileEvent, permits::Permit};
 use crate::{
     Timestamp,
-    act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, NewPasswords, PriorRun, Progress, Remote, Step},
-    store::ActionStatus,
+    act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, PriorRun, Progress, Remote, Step},
+    store::{ActionStatus, HostRecord},
 };
 
-impl Context {
-    pub(super) fn passwords(&self) -> NewPasswords<'_> {
-        NewPasswords {
-            store: &self.store,
-            command: &self.settings.new_password_command,
-            uefi_command: &self.settings.new_uefi_password_command,
-        }
-    }
+/// Runs the actions of one evaluation.
+pub(super) struct ActionRunner<'a> {
+    pub(super) context: &'a Context,
+    pub(super) permit: &'a Permit,
+    pub(super) record: &'a HostRecord,
 }
 
-impl Evaluation<'_> {
+impl ActionRunner<'_> {
     /// Does the part of an action that comes before the commit. Its rows change in the commit.
     pub(super) async fn run(&self, action: &Action, step: &Step) -> Result<(), ActionError> {
         let spec = act::spec(&action.name).ok_or_else(|| ActionError::Unknown(action.name.to_string()))?;
@@ -48,14 +45,14 @@ impl Evaluation<'_> {
         action: &Action,
     ) -> Result<(), ActionError> {
         let (bmc, firmware) = (self.context.bmc.as_ref(), &self.context.firmware);
-        let place = BmcContext { bmc, firmware, passwords: self.context.passwords(), record: self.record };
+        let target = BmcContext { bmc, firmware, passwords: self.context.passwords(), record: self.record };
         let mut progress = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
             // The next try shows whether the failure lasts.
             PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next, may_pass: true }),
             PriorRun::Due(progress) => progress,
             PriorRun::Unclear { number, since, mut progress } => {
-                let evidence = remote.has_happened(spec.evidence, place, action, since, &mut progress);
+                let evidence = remote.has_happened(spec.evidence, target, action, since, &mut progress);
                 if self.limited(spec, evidence).await? {
                     journal.done(number, &progress).await?;
                     return Ok(());
@@ -66,7 +63,7 @@ impl Evaluation<'_> {
             }
         };
         let number = journal.begin(&progress).await?;
-        let Err(failure) = self.limited(spec, remote.run(place, action, &mut progress)).await else {
+        let Err(failure) = self.limited(spec, remote.run(target, action, &mut progress)).await else {
             self.context.counters.count(ReconcileEvent::ActionDone);
             journal.done(number, &progress).await?;
             return Ok(());

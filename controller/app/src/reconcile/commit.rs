@@ -1,4 +1,4 @@
-//! Commits a decision. The pure part computes the transition or the stay; the rest writes it, and the rows that its
+//! Commits a decision. The pure part computes the transition, or what is stored for a host that stays; the rest writes it, and the rows that its
 //! actions change, in one transaction. That fails with a conflict if the host was moved or other rules were activated
 //! meanwhile, or, if rows change, if a precondition of the decision no longer holds.
 
@@ -43,7 +43,7 @@ impl Move<'_> {
         Transition {
             to: go.to.clone(),
             // A state of the host alone: its DPUs no longer have states of their own.
-            dpus: if go.dpus.is_empty() { BTreeMap::new() } else { dpu_lives(&record.life, &go.dpus, now) },
+            dpus: if go.dpus.is_empty() { BTreeMap::new() } else { dpu_lifecycles(&record.life, &go.dpus, now) },
             counters: go.counters.clone(),
             notes: go.notes.clone(),
             failure,
@@ -78,11 +78,11 @@ impl Move<'_> {
     /// If the move was interrupted after its restart, the host can have reported that boot already. It does so only once,
     /// and the new state waits for it, so the report moves there, too.
     async fn carry_over_boot(&self, tx: &mut Tx, entered: Timestamp) -> Result<(), StoreError> {
-        let (host, stay, step) = (&self.record.host.id, self.record.life.version, Step::host(Some(&self.go.to)));
-        let Some(earlier) = step.last_restart(self.record, stay) else { return Ok(()) };
+        let (host, version, step) = (&self.record.host.id, self.record.life.version, Step::host(Some(&self.go.to)));
+        let Some(earlier) = step.last_restart(self.record, version) else { return Ok(()) };
         let fresh = tx.host_record(host).await?;
         let has_happened = step
-            .last_restart(&fresh, stay)
+            .last_restart(&fresh, version)
             .is_some_and(|last| last.number == earlier.number && last.status == ActionStatus::Done);
         let restarted = earlier.finished_at.unwrap_or(earlier.intended_at);
         if has_happened && fresh.event_at(host, &[EventKind::Rebooted]) > Some(restarted) {
@@ -139,16 +139,16 @@ pub(super) async fn change_rows(store: &Store, record: &HostRecord, actions: &[&
     Ok(())
 }
 
-fn dpu_lives(life: &Life, steps: &[DpuStep], now: Timestamp) -> BTreeMap<String, DpuLife> {
-    let mut lives = life.dpus.clone();
+fn dpu_lifecycles(current: &Life, steps: &[DpuStep], now: Timestamp) -> BTreeMap<String, DpuLife> {
+    let mut dpus = current.dpus.clone();
     for step in steps {
-        let before = lives.remove(&step.dpu);
-        let state = step.to.as_ref().or(before.as_ref().map(|before| &before.state)).unwrap_or(&life.state).clone();
+        let before = dpus.remove(&step.dpu);
+        let state = step.to.as_ref().or(before.as_ref().map(|before| &before.state)).unwrap_or(&current.state).clone();
         // A DPU without a state of its own entered the host's state together with the host.
-        let stayed = before.as_ref().map_or_else(|| Timestamp::from_micros(life.version.micros()), |own| own.since);
-        let since = if step.to.is_some() { now } else { stayed };
+        let entered = before.as_ref().map_or_else(|| Timestamp::from_micros(current.version.micros()), |own| own.since);
+        let since = if step.to.is_some() { now } else { entered };
         let (counters, notes) = before.map(|before| (before.counters, before.notes)).unwrap_or_default();
-        lives.insert(
+        dpus.insert(
             step.dpu.clone(),
             DpuLife {
                 state,
@@ -158,12 +158,12 @@ fn dpu_lives(life: &Life, steps: &[DpuStep], now: Timestamp) -> BTreeMap<String,
             },
         );
     }
-    lives
+    dpus
 }
 
 /// What to store for a host that waits; `None` if nothing has changed.
-pub(super) fn waiting(life: &Life, wait: &Wait, now: Timestamp) -> Option<Life> {
-    let mut next = life.clone();
+pub(super) fn waiting(current: &Life, wait: &Wait, now: Timestamp) -> Option<Life> {
+    let mut next = current.clone();
     if let Some(counters) = &wait.counters {
         next.counters.clone_from(counters);
     }
@@ -171,8 +171,8 @@ pub(super) fn waiting(life: &Life, wait: &Wait, now: Timestamp) -> Option<Life> 
         if step.counters.is_none() && step.notes.is_none() {
             continue;
         }
-        let state = life.state.clone();
-        let since = Timestamp::from_micros(life.version.micros());
+        let state = current.state.clone();
+        let since = Timestamp::from_micros(current.version.micros());
         let entry = next.dpus.entry(step.dpu.clone());
         let own = entry.or_insert_with(|| DpuLife { state, since, counters: BTreeMap::new(), notes: BTreeMap::new() });
         if let Some(counters) = &step.counters {
@@ -183,27 +183,27 @@ pub(super) fn waiting(life: &Life, wait: &Wait, now: Timestamp) -> Option<Life> 
         }
     }
     let gate = wait.gate.as_deref().unwrap_or_default();
-    next.outcome = outcome(life, OutcomeKind::Wait, &wait.reason, gate, now);
-    (next != *life).then_some(next)
+    next.outcome = outcome(current, OutcomeKind::Wait, &wait.reason, gate, now);
+    (next != *current).then_some(next)
 }
 
 /// What to store for a host that waits for a service; `None` if nothing has changed.
-pub(super) fn staying(life: &Life, reason: &str, now: Timestamp) -> Option<Life> {
-    let next = Life { outcome: outcome(life, OutcomeKind::Wait, reason, "", now), ..life.clone() };
-    (next != *life).then_some(next)
+pub(super) fn staying(current: &Life, reason: &str, now: Timestamp) -> Option<Life> {
+    let next = Life { outcome: outcome(current, OutcomeKind::Wait, reason, "", now), ..current.clone() };
+    (next != *current).then_some(next)
 }
 
 /// What to store for a host that stays because of an error; `None` if nothing has changed.
-pub(super) fn failing(life: &Life, reason: &str, gate: &str, now: Timestamp) -> Option<Life> {
-    let outcome = outcome(life, OutcomeKind::Error, reason, gate, now);
-    (outcome != life.outcome).then(|| Life { outcome, ..life.clone() })
+pub(super) fn failing(current: &Life, reason: &str, gate: &str, now: Timestamp) -> Option<Life> {
+    let outcome = outcome(current, OutcomeKind::Error, reason, gate, now);
+    (outcome != current.outcome).then(|| Life { outcome, ..current.clone() })
 }
 
 /// An unchanged outcome keeps the time when it began.
-fn outcome(life: &Life, kind: OutcomeKind, reason: &str, gate: &str, now: Timestamp) -> Outcome {
-    let same = life.outcome.kind == kind && life.outcome.reason == reason && life.outcome.gate == gate;
+fn outcome(current: &Life, kind: OutcomeKind, reason: &str, gate: &str, now: Timestamp) -> Outcome {
+    let same = current.outcome.kind == kind && current.outcome.reason == reason && current.outcome.gate == gate;
     if same {
-        return life.outcome.clone();
+        return current.outcome.clone();
     }
     Outcome { kind, reason: reason.to_owned(), gate: gate.to_owned(), at: now }
 }
@@ -214,7 +214,7 @@ mod tests {
 
     use super::*;
 
-    fn life() -> Life {
+    fn lifecycle() -> Life {
         let own = |state: &str, since| DpuLife {
             state: state.into(),
             since: Timestamp::from_micros(since),
@@ -244,9 +244,8 @@ mod tests {
         let now = Timestamp::from_micros(99);
         let steps =
             [step("a", Some("DPUInit/Done")), step("b", None), step("c", Some("DPUInit/Init")), step("d", None)];
-        let lives = dpu_lives(&life(), &steps, now);
-        let seen: Vec<_> =
-            lives.iter().map(|(id, own)| (id.as_str(), own.state.as_str(), own.since.micros())).collect();
+        let dpus = dpu_lifecycles(&lifecycle(), &steps, now);
+        let seen: Vec<_> = dpus.iter().map(|(id, own)| (id.as_str(), own.state.as_str(), own.since.micros())).collect();
         assert_eq!(
             seen,
             [
@@ -257,7 +256,7 @@ mod tests {
             ]
         );
         let entered = DpuStep { counters: Some(BTreeMap::new()), ..step("a", Some("DPUInit/Done")) };
-        assert!(dpu_lives(&life(), &[entered], now)["a"].counters.is_empty());
+        assert!(dpu_lifecycles(&lifecycle(), &[entered], now)["a"].counters.is_empty());
     }
 
     #[test]
@@ -270,9 +269,9 @@ mod tests {
             counters: None,
             recheck_after: None,
         };
-        let first = waiting(&life(), &wait, Timestamp::from_micros(50)).unwrap();
+        let first = waiting(&lifecycle(), &wait, Timestamp::from_micros(50)).unwrap();
         assert_eq!((first.outcome.kind, first.outcome.at.micros()), (OutcomeKind::Wait, 50));
-        assert_eq!(first.version, life().version);
+        assert_eq!(first.version, lifecycle().version);
         assert_eq!(waiting(&first, &wait, Timestamp::from_micros(60)), None);
         let other = Wait { reason: "BGP is still down".into(), ..wait };
         assert_eq!(waiting(&first, &other, Timestamp::from_micros(60)).unwrap().outcome.at.micros(), 60);

@@ -1,13 +1,15 @@
-//! What all evaluations share, and the result of one. For all modules of the reconciler.
+//! What all evaluations share.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
-use super::{ReconcileCounters, ReconcileSettings, permits::Permits};
 use bmc::BmcClient;
+use rules::Snapshot;
+use store::{DirtyHosts, HostRecord, Store};
+use types::Timestamp;
 
-use crate::{DirtyHosts, firmware::FirmwareUpdates, rule_packs::ActiveRules, store::Store};
+use super::{counters::ReconcileCounters, permits::Permits, settings::ReconcileSettings};
+use crate::{act::NewPasswords, facts, firmware::FirmwareUpdates, rule_packs::ActiveRules};
 
-/// What all evaluations share.
 pub(super) struct Context {
     pub(super) store: Store,
     pub(super) dirty: DirtyHosts,
@@ -19,27 +21,17 @@ pub(super) struct Context {
     pub(super) counters: Arc<ReconcileCounters>,
 }
 
-/// Result of an evaluation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Evaluated {
-    /// The host moved: it is evaluated again at once.
-    Moved,
-    /// The host stays; after this time, the decision can change without an event.
-    Stays(Option<Duration>),
-    /// The host was changed meanwhile: it is evaluated again at once.
-    Conflict,
-    /// The host no longer exists.
-    Gone,
-}
+impl Context {
+    /// What the rules see of a host now.
+    pub(super) fn snapshot(&self, record: &HostRecord) -> Snapshot {
+        facts::snapshot(record, &self.settings.site, Timestamp::now())
+    }
 
-impl Evaluated {
-    /// A host that stays is evaluated again after this time at the latest, if there is one left.
-    pub(super) fn or_after(self, rest: Option<Duration>) -> Self {
-        match (self, rest) {
-            (Self::Stays(first), Some(rest)) if !rest.is_zero() => {
-                Self::Stays(Some(first.map_or(rest, |first| first.min(rest))))
-            }
-            (done, _) => done,
+    pub(super) fn passwords(&self) -> NewPasswords<'_> {
+        NewPasswords {
+            store: &self.store,
+            command: &self.settings.new_password_command,
+            uefi_command: &self.settings.new_uefi_password_command,
         }
     }
 }

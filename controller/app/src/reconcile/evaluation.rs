@@ -9,11 +9,13 @@ use rules::{
 use tracing::{error, info, warn};
 
 use super::{
+    action::ActionRunner,
     commit::{self, Move},
-    context::{Context, Evaluated},
+    context::Context,
     counters::ReconcileEvent,
     observe::BmcQuery,
     permits::Permit,
+    schedule::Evaluated,
 };
 use crate::{
     Timestamp,
@@ -26,10 +28,10 @@ use crate::{
 const AFTER_ACTION: Duration = Duration::from_secs(1);
 
 /// Shortest time until a host with a failed action is evaluated again.
-const SHORTEST_REST: Duration = Duration::from_millis(10);
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// How long a BMC may be busy or away before an arm's `or_go` applies. A restart of a BMC takes up to five minutes.
-const BMC_PATIENCE: Duration = Duration::from_secs(10 * 60);
+const BMC_GRACE_PERIOD: Duration = Duration::from_secs(10 * 60);
 
 /// One decision, and what it was based on.
 pub(super) struct Evaluation<'a> {
@@ -126,7 +128,7 @@ impl Evaluation<'_> {
         wait.reason = self.with_bmc_messages(&wait.reason);
         match commit::waiting(&self.record.life, &wait, Timestamp::now()) {
             None if !actions.is_empty() => self.log(|| facts::compact(self.snapshot)),
-            life => self.store(life).await?,
+            next => self.store(next).await?,
         }
         let recheck = seconds(wait.recheck_after);
         // An action can change the next decision. The pause of a second keeps rules that repeat one from spinning.
@@ -208,7 +210,7 @@ impl Evaluation<'_> {
                 match &action.on_failure {
                     OnFailure::Ignore => self.ignored(action, &failure),
                     OnFailure::Stay => return RunResult::Failed(failure),
-                    OnFailure::Go(_) if failure.may_pass() && self.tried_for(action) < BMC_PATIENCE => {
+                    OnFailure::Go(_) if failure.may_pass() && self.tried_for(action) < BMC_GRACE_PERIOD => {
                         return RunResult::Failed(failure);
                     }
                     OnFailure::Go(to) => {
@@ -227,6 +229,10 @@ impl Evaluation<'_> {
             (true, Some(awaited)) => RunResult::DpusAwait { awaited, waiting },
             (true, None) => RunResult::Done,
         }
+    }
+
+    async fn run(&self, action: &Action, step: &Step) -> Result<(), ActionError> {
+        ActionRunner { context: self.context, permit: self.permit, record: self.record }.run(action, step).await
     }
 
     /// Time since the first try of an action in the host's state.
@@ -261,10 +267,10 @@ impl Evaluation<'_> {
     }
 
     async fn stay_with_failure(&self, failure: &ActionError) -> Result<Evaluated, StoreError> {
-        let rest = failure.next_try().map(|next| next.since(Timestamp::now()).max(SHORTEST_REST));
+        let delay = failure.next_try().map(|next| next.since(Timestamp::now()).max(MIN_RETRY_DELAY));
         // On a large site, the sweep itself comes by rarely.
-        let rest = rest.or(Some(self.context.settings.sweep));
-        self.stay_with_error(&failure.to_string(), "", false, rest).await
+        let delay = delay.or(Some(self.context.settings.sweep));
+        self.stay_with_error(&failure.to_string(), "", false, delay).await
     }
 
     async fn stay_with_error(
@@ -288,10 +294,10 @@ impl Evaluation<'_> {
     }
 
     /// Stores what changed for a host that stays. If it was moved meanwhile, the next evaluation stores its state.
-    async fn store(&self, life: Option<Life>) -> Result<(), StoreError> {
-        let Some(life) = life else { return Ok(()) };
+    async fn store(&self, next: Option<Life>) -> Result<(), StoreError> {
+        let Some(next) = next else { return Ok(()) };
         let mut tx = self.context.store.write_batched().await?;
-        tx.store_stay(&self.record.host.id, &life).await?;
+        tx.store_stay(&self.record.host.id, &next).await?;
         match tx.commit().await {
             Err(StoreError::Conflict { .. }) => Ok(()),
             other => other.inspect(|()| self.log(|| facts::compact(self.snapshot))),
@@ -310,7 +316,7 @@ impl Evaluation<'_> {
         facts::with_bmc_messages(self.record, reason, self.depends_on_bmcs)
     }
 
-    /// The arm that decided, with its place in the pack and what BMCs told it; for a failure, all facts that it read.
+    /// The arm that decided, with its position in the pack and the facts from BMCs that it read; for a failure, all facts that it read.
     fn taken_arm(&self, go: &Go) -> String {
         let Some(taken) = self.arms.iter().rev().find(|arm| arm.result == ArmResult::Taken) else {
             return String::new();
@@ -319,8 +325,8 @@ impl Evaluation<'_> {
             FailureChange::Set { cause, .. } => format!(", {cause}"),
             FailureChange::Keep | FailureChange::Clear => String::new(),
         };
-        let told = taken.facts.iter().filter(|fact| !cause.is_empty() || BmcQuery::is_told_by_bmcs(&fact.name));
-        let facts = told.map(|fact| {
+        let relevant = taken.facts.iter().filter(|fact| !cause.is_empty() || BmcQuery::is_told_by_bmcs(&fact.name));
+        let facts = relevant.map(|fact| {
             let of = fact.dpu.as_ref().map(|dpu| format!(" of {dpu}")).unwrap_or_default();
             format!("{}{of} = {}", fact.name, fact.value)
         });

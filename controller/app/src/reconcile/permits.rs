@@ -38,6 +38,11 @@ impl Permit {
         Self { permits, taken: Mutex::new(Some(taken)) }
     }
 
+    /// Waits for the next free one.
+    pub(super) async fn acquire(permits: Arc<Permits>) -> Self {
+        Self { taken: Mutex::new(permits.next().await), permits }
+    }
+
     /// Releases the permit, waits for a BMC, and then for a new permit.
     pub(super) async fn release_while<T>(&self, at_bmc: impl Future<Output = T>) -> T {
         self.keep(None);

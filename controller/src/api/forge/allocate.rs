@@ -203,7 +203,7 @@ impl ForgeService {
     /// What the tenant sees of an instance that is stored now. Its host is looked at again.
     fn shown(&self, allocated: Allocated) -> forge::Instance {
         let Allocated { instance, record, vpcs } = allocated;
-        self.dirty.mark_allocated(record.host.id.clone());
+        self.dirty.mark(record.host.id.clone());
         view::instance(instance, &record, &vpcs, false, &self.judge)
     }
 }

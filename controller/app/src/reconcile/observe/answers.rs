@@ -7,7 +7,7 @@ use proto::MachineId;
 use rules::FactId;
 use serde_json::{Value, json};
 
-use super::{findings_of, question::Question, words};
+use super::{question::Question, words};
 use crate::{
     firmware::FirmwareUpdates,
     store::{Bmc, Finding, FindingId, HostRecord},
@@ -18,7 +18,7 @@ const READ_LIMIT: Duration = Duration::from_secs(15);
 /// The same for settings, which take up to fourteen requests.
 const SETTINGS_LIMIT: Duration = Duration::from_secs(60);
 
-/// Most differing BIOS settings that are named.
+/// Limit for differing BIOS settings that are named.
 const MAX_DIFFERENCES: usize = 3;
 
 /// Jobs that actions started, each with the fact that shows its state.
@@ -103,7 +103,7 @@ impl BmcReader<'_> {
     }
 
     async fn host_system(&mut self) -> Answers {
-        let system = match self.told(self.bmc.system(self.access)).await {
+        let system = match self.try_read(self.bmc.system(self.access)).await {
             Ok(system) => system,
             // A BMC that refuses the password is reachable.
             Err(answered) => {
@@ -174,7 +174,7 @@ impl BmcReader<'_> {
         let mut found = Vec::new();
         for (job, state) in JOBS {
             let Some(id) = self.machine.text(job).filter(|id| !id.is_empty()) else { continue };
-            let word = match self.told(self.bmc.job(self.access, id)).await {
+            let word = match self.try_read(self.bmc.job(self.access, id)).await {
                 Ok(job) => {
                     self.note(state, &job);
                     Some(words::job(job.state))
@@ -211,7 +211,7 @@ impl BmcReader<'_> {
     }
 
     async fn dpu_secure_boot(&mut self) -> Answers {
-        let word = match self.told(self.bmc.secure_boot(self.access)).await {
+        let word = match self.try_read(self.bmc.secure_boot(self.access)).await {
             Ok(read) => Some(words::secure_boot(read)),
             Err(cannot) => cannot.then(|| rules::SecureBoot::Error.as_str()),
         };
@@ -273,11 +273,11 @@ impl BmcReader<'_> {
     }
 
     /// The answer, or `Err(true)` if asking again would not help.
-    pub(super) async fn told<T>(&mut self, asked: impl Future<Output = Result<T, BmcError>>) -> Result<T, bool> {
+    pub(super) async fn try_read<T>(&mut self, asked: impl Future<Output = Result<T, BmcError>>) -> Result<T, bool> {
         let mut cannot = false;
         let asked = async { asked.await.inspect_err(|error| cannot = !error.retryable()) };
-        let told = self.limited(asked).await;
-        told.ok_or(cannot)
+        let reported = self.limited(asked).await;
+        reported.ok_or(cannot)
     }
 
     pub(super) async fn limited<T>(&mut self, asked: impl Future<Output = Result<T, BmcError>>) -> Option<T> {
@@ -286,7 +286,7 @@ impl BmcReader<'_> {
 
     async fn within<T>(&mut self, limit: Duration, asked: impl Future<Output = Result<T, BmcError>>) -> Option<T> {
         let fault = match tokio::time::timeout(limit, asked).await {
-            Ok(Ok(told)) => return Some(told),
+            Ok(Ok(reported)) => return Some(reported),
             Ok(Err(error)) if error.is_about_login() => self.shut_out.insert(error).to_string(),
             Ok(Err(error)) => error.to_string(),
             Err(_) => format!("the BMC did not answer within {} s", limit.as_secs()),
@@ -309,4 +309,8 @@ fn differences(settings: &BmcSettings) -> (FindingId, Value) {
 
 fn is_set_up(settings: &BmcSettings) -> Option<&'static str> {
     settings.differences.as_ref().map(|differences| words::answer(differences.is_empty()))
+}
+
+pub(super) fn findings_of<'r>(record: &'r HostRecord, machine: &MachineId) -> &'r [Finding] {
+    record.findings.get(machine).map(Vec::as_slice).unwrap_or_default()
 }

@@ -115,8 +115,8 @@ impl BmcReader<'_> {
 
     async fn version_of(&mut self, component: &str) -> Option<String> {
         let pattern = bmc::inventory_of(Class::BlueField, component)?.to_owned();
-        let told = self.limited(self.bmc.firmware(self.access, std::slice::from_ref(&pattern))).await?;
-        let version = told.into_iter().next().map(|member| member.version);
+        let reported = self.limited(self.bmc.firmware(self.access, std::slice::from_ref(&pattern))).await?;
+        let version = reported.into_iter().next().map(|member| member.version);
         if version.is_none() {
             self.add([format!("the firmware inventory has no `{pattern}`")]);
         }

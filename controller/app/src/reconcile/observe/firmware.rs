@@ -53,8 +53,8 @@ impl BmcReader<'_> {
             self.add([format!("{file} has no entry for `{}` of vendor {}", read.name, read.class.name())]);
             return None;
         };
-        let told = self.limited(self.bmc.firmware(self.access, &entry.inventory())).await?;
-        let gap = entry.first_gap(&told).map_err(|fault| self.add([fault.to_string()])).ok()?;
+        let reported = self.limited(self.bmc.firmware(self.access, &entry.inventory())).await?;
+        let gap = entry.first_gap(&reported).map_err(|fault| self.add([fault.to_string()])).ok()?;
         let mut answers = vec![(Firmware::catalog_entry_found.into(), true.into())];
         let Some(gap) = gap else {
             answers.push((Firmware::component.into(), "".into()));
@@ -90,15 +90,15 @@ impl BmcReader<'_> {
 
     /// State of the upload.
     pub(super) async fn host_upload(&mut self) -> Answers {
-        let told = |upload: UploadStatus| (Firmware::upload.into(), upload.as_str().into());
+        let answer = |upload: UploadStatus| (Firmware::upload.into(), upload.as_str().into());
         match self.firmware.uploads.of(self.machine.id) {
-            Some(Upload::Running) => vec![told(UploadStatus::Running)],
+            Some(Upload::Running) => vec![answer(UploadStatus::Running)],
             Some(Upload::Accepted(task)) => {
-                vec![told(UploadStatus::Accepted), (FindingId::FIRMWARE_TASK, task.into())]
+                vec![answer(UploadStatus::Accepted), (FindingId::FIRMWARE_TASK, task.into())]
             }
             Some(Upload::Failed(why)) => {
                 self.failed.push((Firmware::upload, why));
-                vec![told(UploadStatus::Failed)]
+                vec![answer(UploadStatus::Failed)]
             }
             // An earlier process or a service has already reported its result.
             None if self.machine.text(Firmware::upload) != Some(UploadStatus::Running.as_str()) => Vec::new(),
@@ -124,7 +124,7 @@ impl BmcReader<'_> {
     /// State of the BMC's update task.
     pub(super) async fn host_firmware_task(&mut self) -> Answers {
         let Some(path) = self.machine.text(FindingId::FIRMWARE_TASK) else { return Vec::new() };
-        let word = match self.told(self.bmc.firmware_task(self.access, path)).await {
+        let word = match self.try_read(self.bmc.firmware_task(self.access, path)).await {
             Ok(task) => {
                 self.note(Firmware::task, &task);
                 Some(words::firmware_task(task.state))
@@ -145,8 +145,8 @@ impl BmcReader<'_> {
             return unknown;
         };
         let wanted = [component.inventory.clone()];
-        let Some(told) = self.limited(self.bmc.firmware(self.access, &wanted)).await else { return unknown };
-        match component.older(&told) {
+        let Some(reported) = self.limited(self.bmc.firmware(self.access, &wanted)).await else { return unknown };
+        match component.older(&reported) {
             Ok(older) => {
                 self.add(older.map(|has| format!("{} is {has}, to be {}", component.name, component.version)));
                 vec![(Firmware::at_target.into(), older.is_none().into())]

@@ -18,10 +18,7 @@ use std::{
 use proto::MachineId;
 use rules::{Explanation, RuleSet};
 
-use super::{
-    context::{Context, Evaluated},
-    permits::Permit,
-};
+use super::{context::Context, permits::Permit, schedule::Evaluated};
 use crate::{
     Timestamp,
     act::FailedWork,
@@ -31,19 +28,23 @@ use crate::{
 
 pub use bmc_query::BmcQuery;
 
-use answers::{BmcReader, KnownMachine};
+use answers::{BmcReader, KnownMachine, findings_of};
 use question::Question;
 
 /// Time between two reads of the same facts from a BMC, unless the rules set [`POLL_TIMEOUT`].
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// Up to which that time grows for a BMC that fails.
-const LONGEST_BACKOFF: Duration = Duration::from_secs(60);
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 /// What a decision needs to know from BMCs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Questions(BTreeSet<Question>);
 
 impl Questions {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// The questions that supply the facts that a decision read. A vendor that is known is not asked for again: it
     /// changes only with the BMC.
     pub(super) fn of(explained: &Explanation) -> Self {
@@ -74,7 +75,7 @@ impl Questions {
             Evaluated::Stays(rest) if !self.0.is_empty() => {
                 let set = rules.timeout(POLL_TIMEOUT).and_then(|seconds| u64::try_from(seconds).ok());
                 let interval = set.map_or(POLL_INTERVAL, |seconds| Duration::from_secs(seconds.max(1)));
-                let interval = interval.max((failing / 4).min(LONGEST_BACKOFF));
+                let interval = interval.max((failing / 4).min(MAX_BACKOFF));
                 Evaluated::Stays(Some(rest.unwrap_or(interval).min(interval)))
             }
             done => done,
@@ -100,7 +101,7 @@ impl Questions {
         record: &mut HostRecord,
     ) -> Result<bool, StoreError> {
         match Box::pin(self.ask_once(context, permit, record, true)).await? {
-            Some(has_other_reasons) => Ok(has_other_reasons),
+            Some(errors_changed) => Ok(errors_changed),
             None => Ok(Box::pin(self.ask_once(context, permit, record, false)).await?.unwrap_or(true)),
         }
     }
@@ -114,14 +115,14 @@ impl Questions {
         changes_passwords: bool,
     ) -> Result<Option<bool>, StoreError> {
         let mut shut_out = BTreeMap::new();
-        let mut news: Vec<(MachineId, Finding)> = Vec::new();
+        let mut changed: Vec<(MachineId, Finding)> = Vec::new();
         let mut faults: BTreeMap<MachineId, Vec<String>> = BTreeMap::new();
         let mut failures = Vec::new();
         for question in &self.0 {
             for (machine, access) in bmcs(record, *question) {
                 let (known, entered) = (findings_of(record, machine), record.life.entered_by(machine));
                 let mut failed = Vec::new();
-                let mut interview = BmcReader {
+                let mut reader = BmcReader {
                     bmc: context.bmc.as_ref(),
                     access,
                     machine: KnownMachine::new(record, machine),
@@ -130,14 +131,14 @@ impl Questions {
                     failed: &mut failed,
                     shut_out: None,
                 };
-                let answer = permit.release_while(interview.ask(*question)).await;
-                shut_out.extend(interview.shut_out.filter(|_| changes_passwords).map(|error| (machine.clone(), error)));
+                let answer = permit.release_while(reader.ask(*question)).await;
+                shut_out.extend(reader.shut_out.filter(|_| changes_passwords).map(|error| (machine.clone(), error)));
                 let now = Timestamp::now();
                 let found = answer.into_iter().map(|(id, value)| Finding::new(id, value, now));
                 let failed = failed.into_iter().map(|(fact, why)| FailedWork { machine: machine.clone(), fact, why });
                 failures.extend(failed.filter(|failed| failed.is_news(record)));
-                let found = found.filter(|found| is_news(found, known) || is_first_boot_seen(found, known, entered));
-                news.extend(found.map(|found| (machine.clone(), found)));
+                let found = found.filter(|found| is_new(found, known) || is_first_boot_seen(found, known, entered));
+                changed.extend(found.map(|found| (machine.clone(), found)));
             }
         }
         let mut has_new_password = false;
@@ -152,17 +153,17 @@ impl Questions {
         if has_new_password {
             return Ok(None);
         }
-        let told = news.len();
+        let answered = changed.len();
         for (machine, faults) in faults {
             let fault = Some(faults.join("; ")).filter(|faults| !faults.is_empty());
             let finding = Finding::new(FindingId::BMC_FAULT, fault, Timestamp::now());
-            if is_news(&finding, findings_of(record, &machine)) {
-                news.push((machine, finding));
+            if is_new(&finding, findings_of(record, &machine)) {
+                changed.push((machine, finding));
             }
         }
-        let has_other_reasons = news.len() > told;
-        keep(context, record, news, &failures).await?;
-        Ok(Some(has_other_reasons))
+        let errors_changed = changed.len() > answered;
+        store_findings(context, record, changed, &failures).await?;
+        Ok(Some(errors_changed))
     }
 }
 
@@ -173,30 +174,26 @@ fn bmcs(record: &HostRecord, question: Question) -> Vec<(&MachineId, &Bmc)> {
     host.into_iter().chain(dpus).filter(|(_, bmc)| !bmc.url.is_empty()).collect()
 }
 
-fn findings_of<'r>(record: &'r HostRecord, machine: &MachineId) -> &'r [Finding] {
-    record.findings.get(machine).map(Vec::as_slice).unwrap_or_default()
-}
-
 /// Stores findings in the database and in the record, where they replace those of the same name, and marks
 /// failed work in the journal.
-async fn keep(
+async fn store_findings(
     context: &Context,
     record: &mut HostRecord,
-    news: Vec<(MachineId, Finding)>,
+    changed: Vec<(MachineId, Finding)>,
     failures: &[FailedWork],
 ) -> Result<(), StoreError> {
-    if news.is_empty() && failures.is_empty() {
+    if changed.is_empty() && failures.is_empty() {
         return Ok(());
     }
     let mut tx = context.store.write().await?;
-    for (machine, finding) in &news {
+    for (machine, finding) in &changed {
         tx.put_finding(machine, finding).await?;
     }
     for failed in failures {
         failed.tell(&mut tx, record, Timestamp::now()).await?;
     }
     tx.commit().await?;
-    for (machine, finding) in news {
+    for (machine, finding) in changed {
         let known = record.findings.entry(machine).or_default();
         known.retain(|known| known.name != finding.name);
         known.push(finding);
@@ -206,7 +203,7 @@ async fn keep(
 
 /// Whether a finding is new. After a power command, even the same value is: the earlier one was from before the
 /// command.
-fn is_news(finding: &Finding, known: &[Finding]) -> bool {
+fn is_new(finding: &Finding, known: &[Finding]) -> bool {
     let commands =
         known.iter().filter(|known| known.is(rules::Bmc::last_power_request) || known.is(FindingId::RESTART));
     let commanded = commands.map(|known| known.at).max();
@@ -260,11 +257,11 @@ mod tests {
             at: Timestamp::from_micros(at),
         };
         let seen = at("bmc.power", "on", 9);
-        assert!(is_news(&seen, &[]));
-        assert!(!is_news(&seen, &[at("bmc.power", "on", 5)]));
-        assert!(!is_news(&seen, &[at("bmc.power", "on", 5), at("bmc.last_power_request", "on", 4)]));
-        assert!(is_news(&seen, &[at("bmc.power", "on", 5), at("bmc.last_power_request", "on", 6)]));
-        assert!(is_news(&seen, &[at("bmc.power", "off", 5)]));
+        assert!(is_new(&seen, &[]));
+        assert!(!is_new(&seen, &[at("bmc.power", "on", 5)]));
+        assert!(!is_new(&seen, &[at("bmc.power", "on", 5), at("bmc.last_power_request", "on", 4)]));
+        assert!(is_new(&seen, &[at("bmc.power", "on", 5), at("bmc.last_power_request", "on", 6)]));
+        assert!(is_new(&seen, &[at("bmc.power", "off", 5)]));
     }
 
     #[test]

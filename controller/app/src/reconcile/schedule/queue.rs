@@ -1,4 +1,4 @@
-//! The queue of hosts to evaluate. For the reconciler alone.
+//! The queue of hosts to evaluate.
 
 use std::collections::VecDeque;
 
@@ -29,7 +29,7 @@ enum Lane {
 }
 
 impl Queue {
-    /// Marks a host that has changed. If it is queued as such, it keeps its place; if it is being evaluated, it is queued
+    /// Marks a host that has changed. If it is queued as such, it keeps its position; if it is being evaluated, it is queued
     /// again afterwards.
     pub(super) fn push(&mut self, host: MachineId) {
         if self.running.contains(&host) {
@@ -76,9 +76,9 @@ impl Queue {
         self.running.len()
     }
 
-    /// How many hosts that have changed wait for a permit.
-    pub(super) fn changed(&self) -> usize {
-        self.changed.len()
+    /// Whether a host is queued or being evaluated.
+    pub(super) fn contains(&self, host: &MachineId) -> bool {
+        self.queued.contains_key(host) || self.running.contains(host)
     }
 
     /// How many hosts wait for a permit.

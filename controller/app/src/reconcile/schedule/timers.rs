@@ -1,4 +1,4 @@
-//! Timers of waiting hosts. For the reconciler alone.
+//! Timers of waiting hosts.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,13 +17,18 @@ pub(super) struct Timers {
 impl Timers {
     /// Sets, changes or (with `None`) removes the timer of a host.
     pub(super) fn set(&mut self, host: &MachineId, at: Option<Instant>) {
-        if let Some(old) = self.by_host.remove(host) {
-            self.order.remove(&(old, host.clone()));
-        }
+        self.remove(host);
         if let Some(at) = at {
             self.by_host.insert(host.clone(), at);
             self.order.insert((at, host.clone()));
         }
+    }
+
+    /// Removes the timer of a host, and returns it.
+    pub(super) fn remove(&mut self, host: &MachineId) -> Option<Instant> {
+        let at = self.by_host.remove(host)?;
+        self.order.remove(&(at, host.clone()));
+        Some(at)
     }
 
     /// The earliest timer.

@@ -1,0 +1,145 @@
+//! The writes of an evaluation that no rule decides: repairs, expiries, orders for discovery images, archiving.
+
+use std::time::Duration;
+
+use proto::{MachineId, MachineKind};
+use rules::{RuleSet, Snapshot};
+use store::{Author, HostRecord, Outcome, OutcomeKind, StoreError, Transition};
+use tracing::warn;
+use types::Timestamp;
+
+use super::{commit, context::Context, counters::ReconcileEvent, observe::Questions, schedule::Evaluated};
+use crate::{act, facts};
+
+/// A host's record, without timestamps in the future or anything that has expired; `None` if the host is gone.
+pub(super) async fn current_record(context: &Context, host: &MachineId) -> Result<Option<HostRecord>, StoreError> {
+    let read = async || Ok::<_, StoreError>(context.store.cached().await?.current(host));
+    let mut record = read().await?;
+    if let Some(ahead) = record.as_ref().filter(|record| record.is_ahead(Timestamp::now())) {
+        clamp_future_timestamps(context, ahead).await?;
+        record = read().await?;
+    }
+    if record.iter().flat_map(|record| &record.work).any(|order| order.deadline() <= Timestamp::now()) {
+        expire_work(context, host).await?;
+        record = read().await?;
+    }
+    if record.as_ref().and_then(HostRecord::next_report_expiry).is_some_and(|at| at <= Timestamp::now()) {
+        expire_reports(context, host).await?;
+        record = read().await?;
+    }
+    Ok(record)
+}
+
+/// Time until just after a work order or a health report of a host expires, of which there is no event.
+pub(super) fn until_next_expiry(record: &HostRecord, now: Timestamp) -> Option<Duration> {
+    let first = record.work.iter().map(|order| order.deadline()).chain(record.next_report_expiry()).min()?;
+    Some(first.since(now) + Duration::from_millis(1))
+}
+
+/// Timestamps in the future are from a clock that was ahead. Anything new would count as older than they are.
+async fn clamp_future_timestamps(context: &Context, record: &HostRecord) -> Result<(), StoreError> {
+    let mut tx = context.store.write().await?;
+    let times = tx.clamp_future_timestamps(&record.host.id).await?;
+    tx.commit().await?;
+    warn!(host = %record.host.name, times, "the clock was ahead: future timestamps were set to now, in order");
+    Ok(())
+}
+
+/// Work that no service has done in time has failed.
+async fn expire_work(context: &Context, host: &MachineId) -> Result<(), StoreError> {
+    let mut tx = context.store.write().await?;
+    act::expire_work(&mut tx, host, Timestamp::now()).await?;
+    tx.commit().await
+}
+
+/// Removes health reports whose time is up. Those of a rack concern its other hosts, too.
+async fn expire_reports(context: &Context, host: &MachineId) -> Result<(), StoreError> {
+    let mut tx = context.store.write().await?;
+    let sources = tx.remove_expired_reports(host, Timestamp::now()).await?;
+    // Another host of the rack may have been first.
+    if !sources.is_empty() {
+        tx.describe(format!("health: removed the report of `{}`", sources.join("`, `")));
+        let mut others = tx.changed_machines();
+        others.retain(|machine| machine.kind() != MachineKind::Dpu && machine != host);
+        others.sort_unstable();
+        store::by(Some(Author::controller("it has expired")), tx.commit()).await?;
+        context.dirty.mark_many(others);
+    }
+    Ok(())
+}
+
+/// Moves a new host to the initial state.
+pub(super) async fn enter_initial_state(
+    context: &Context,
+    record: &HostRecord,
+    rules: &RuleSet,
+) -> Result<Evaluated, StoreError> {
+    let now = Timestamp::now().max(Timestamp::from_micros(record.life.version.micros().saturating_add(1)));
+    let outcome =
+        Outcome { kind: OutcomeKind::Go, reason: "new in the site".to_owned(), at: now, ..Outcome::default() };
+    let transition = Transition {
+        to: rules.initial().clone(),
+        outcome,
+        pack_hash: rules.hash().to_owned(),
+        ..Transition::default()
+    };
+    let mut tx = context.store.write().await?;
+    match tx.commit_transition(&record.host.id, record.life.version, &transition, now).await {
+        Err(StoreError::Conflict { .. }) => return Ok(Evaluated::Conflict),
+        other => other?,
+    };
+    if context.rules.replaced_since(record, rules.hash()) {
+        return Ok(Evaluated::Conflict);
+    }
+    tx.commit().await?;
+    Ok(Evaluated::Moved)
+}
+
+/// Gives the discovery images the orders that the rules ask for. Returns the time until one can be offered again.
+pub(super) async fn order_image_work(
+    context: &Context,
+    record: &mut HostRecord,
+    rules: &RuleSet,
+    snapshot: &Snapshot,
+) -> Result<Option<Duration>, StoreError> {
+    let plan = act::ImagePlan::of(record, rules, snapshot);
+    if plan.is_empty() {
+        return Ok(plan.pause);
+    }
+    let settings = &context.settings;
+    let mut tx = context.store.write().await?;
+    // The work may have been reported meanwhile.
+    let (fresh, now) = (tx.host_record(&record.host.id).await?, Timestamp::now());
+    let plan = act::ImagePlan::of(&fresh, rules, &facts::snapshot(&fresh, &settings.site, now));
+    plan.write(&mut tx, &fresh, settings.work_limit, now).await?;
+    record.work = tx.open_work_of(&record.host.id).await?;
+    tx.commit().await?;
+    Ok(plan.pause)
+}
+
+/// Archives the past actions of a host that waits without acting, unless it waits for a BMC.
+pub(super) async fn archive_journal(
+    context: &Context,
+    record: &HostRecord,
+    questions: &Questions,
+) -> Result<(), StoreError> {
+    let Some(last) = act::last_to_archive(record, Timestamp::now()).filter(|_| questions.is_empty()) else {
+        return Ok(());
+    };
+    let mut tx = context.store.write().await?;
+    tx.archive_actions(&record.host.id, last, act::FIND_SKU_MATCH).await?;
+    tx.commit().await
+}
+
+/// Stores that the evaluation of a host took too long.
+pub(super) async fn record_timeout(context: &Context, host: &MachineId) -> Result<(), StoreError> {
+    context.counters.count(ReconcileEvent::Late);
+    let limit = context.settings.step_limit.as_secs();
+    let mut tx = context.store.write().await?;
+    let lifecycle = tx.life(host).await?;
+    let reason = format!("handling the host did not end within {limit} s; it is tried again");
+    if let Some(lifecycle) = commit::failing(&lifecycle, &reason, "", Timestamp::now()) {
+        tx.store_stay(host, &lifecycle).await?;
+    }
+    tx.commit().await
+}
