@@ -3,13 +3,16 @@
 use std::time::Duration;
 
 use bmc::Class;
-use controller::store::Bmc;
+use controller::{
+    JournalEntry,
+    store::{Bmc, HostRecord},
+};
 use proto::{
     common,
     forge::{self, forge_agent_control_response::Action, forge_server::Forge as _},
 };
 use testbed::VendorBmc;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tonic::Request;
 
 use super::{ManagedSite, host, managed::vendor_at, new_hosts};
@@ -28,8 +31,21 @@ pub(crate) struct DiscoveryImage {
 }
 
 impl DiscoveryImage {
-    /// Time that a host takes to boot.
-    const BOOT: Duration = Duration::from_millis(500);
+    /// Time that a host takes to boot, at least and at most.
+    const MIN_BOOT: Duration = Duration::from_millis(500);
+    const MAX_BOOT: Duration = Duration::from_secs(15);
+
+    /// A real boot takes minutes, so it ends after the commit of the move that caused it, however busy the controller is.
+    async fn boot(site: &ManagedSite, n: usize) {
+        let committed = async {
+            while is_moving(&site.record(n).await) {
+                sleep(Duration::from_millis(100)).await;
+            }
+        };
+        sleep(Self::MIN_BOOT).await;
+        // The rules may have given the move up.
+        let _ = timeout(Self::MAX_BOOT, committed).await;
+    }
 
     /// Asks the controller what to do on host `n`, and reports it done.
     pub(crate) async fn look(&mut self, site: &ManagedSite, n: usize, bmc: &VendorBmc) {
@@ -40,7 +56,7 @@ impl DiscoveryImage {
         }
         if self.boots != bmc.boots() {
             self.boots = bmc.boots();
-            sleep(Self::BOOT).await;
+            Self::boot(site, n).await;
             if self.boots != bmc.boots() {
                 // It was restarted before it was up.
                 return;
@@ -62,6 +78,12 @@ impl DiscoveryImage {
             _ => {}
         }
     }
+}
+
+/// Whether the last call to a BMC was for a move that is not committed yet.
+fn is_moving(record: &HostRecord) -> bool {
+    let last = record.actions.first().filter(|action| action.state_version == record.life.version);
+    last.is_some_and(|action| action.name.starts_with("redfish.") && JournalEntry::of(action).step.contains("go "))
 }
 
 impl ManagedSite {
