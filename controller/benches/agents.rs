@@ -3,9 +3,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use controller::{
-    ActiveRules, DirtyHosts, ForgeService, Judge, SiteFile, Timestamp, add_hosts, check_hosts, store::Store,
-};
+use controller::{ForgeService, RuleSettings, Site, SiteFile, Timestamp, add_hosts, check_hosts, store::Store};
 use divan::{Bencher, counter::ItemsCount};
 use proto::{
     MachineId,
@@ -80,9 +78,9 @@ impl BenchSite {
             let hosts = check_hosts(&file.hosts, &"Ready".into()).expect("hosts");
             add_hosts(&store, Some(&network), &hosts, Timestamp::now()).await.expect("hosts in the database");
             let pack = Path::new(env!("CARGO_MANIFEST_DIR")).join("../rules/managed_host");
-            let rules = ActiveRules::new(rules::load_pack(&pack).expect("rules"));
-            let judge = Judge::new(Arc::new(rules), rules::Site::default());
-            ForgeService::new(store, Some(network), judge, DirtyHosts::default())
+            let (switches, options) = Default::default();
+            let settings = RuleSettings { switches, options, dir: Some(pack), changed_share: 0.2, replace: false };
+            ForgeService::of(&Site::open(store, Some(network), settings).await.expect("rules"))
         });
         Self { runtime, forge, _dir: dir }
     }

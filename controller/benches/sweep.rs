@@ -9,7 +9,7 @@ use std::{
 };
 
 use controller::{
-    DirtyHosts, ReconcileSettings, Reconciler, Redfish, RedfishSettings, RulePacks, RuleSettings, Timestamp,
+    ReconcileSettings, Redfish, RedfishSettings, RuleSettings, Site, Timestamp,
     store::{AppliedReport, ApplyMode, HealthReport, NewDpu, NewHost, Observation, ObservationDetails, Store},
 };
 use proto::MachineId;
@@ -31,22 +31,19 @@ async fn main() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(&format!("sqlite:{}", dir.path().join("site.db").display())).await.unwrap();
     fill(&store).await;
-    let dirty = DirtyHosts::default();
     let pack = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../rules/managed_host"));
-    let site = rules::Site::default();
     let settings = RuleSettings {
-        switches: site,
+        switches: rules::Site::default(),
         options: rules::LoadOptions::default(),
         dir: Some(pack),
         changed_share: 0.2,
         replace: false,
     };
-    let packs = RulePacks::open(store.clone(), dirty.clone(), settings);
-    let packs = packs.await.unwrap();
+    let site = Site::open(store, None, settings).await.unwrap();
     let bmc = Arc::new(Redfish::new(&RedfishSettings::default()).unwrap());
     // The sweep never comes by itself; hosts are marked by hand.
-    let settings = ReconcileSettings { sweep: Duration::from_secs(3600), ..ReconcileSettings::default() };
-    let reconciler = Reconciler::new(store.clone(), dirty.clone(), packs.rules().clone(), bmc, settings);
+    let settings = ReconcileSettings { sweep: Duration::from_secs(3600), ..site.reconcile_settings() };
+    let reconciler = site.reconciler(bmc, settings);
     let counters = reconciler.counters();
     let (stop, stopped) = oneshot::channel::<()>();
     let running = tokio::spawn(reconciler.run(async {
@@ -60,7 +57,7 @@ async fn main() {
     let (rounds, before, began) = (10, counters.figures(), Instant::now());
     for round in 1..=rounds {
         let goal = before.decisions + before.unchanged + (HOSTS * round) as u64;
-        (0..HOSTS).for_each(|host| dirty.mark(host_id(host)));
+        (0..HOSTS).for_each(|host| site.dirty().mark(host_id(host)));
         while evaluated() < goal {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }

@@ -37,7 +37,7 @@ pub use ::store;
 pub use access::{AccessFault, IssuerFault};
 pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
 pub use api::{forge::ForgeService, site::SiteService};
-pub use app::{Trouble, explanation, leaf_certificate, network, set_validity};
+pub use app::{Site, Trouble, explanation, leaf_certificate, network, set_validity};
 pub use bmc::{BmcClient, BmcError, Redfish, RedfishSettings, RedfishSetupError};
 pub use config::{
     Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,

@@ -9,6 +9,7 @@ pub mod leaf_certificate;
 pub mod network;
 pub mod reconcile;
 pub mod rule_packs;
+pub mod site;
 pub mod site_file;
 pub mod state_map;
 pub mod trouble;
@@ -25,6 +26,7 @@ pub use rule_packs::{
     ActiveRules, Changed, DecisionLog, Judge, Offers, PackReadError, Proposal, Reworded, RulePackError, RulePacks,
     RuleSettings, Verdict, draw_faults, load_pack_dir, load_pack_files, read_pack_dir, tests_digest,
 };
+pub use site::Site;
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
 pub use trouble::Trouble;

@@ -16,6 +16,7 @@ mod web_page;
 
 use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
 
+use app::{Catalogue, Site};
 use bmc::Gate;
 use proto::site::site_server::SiteServer;
 use sd_notify::NotifyState;
@@ -31,7 +32,7 @@ pub use error::ServeError;
 pub use new_site::NewSiteError;
 
 use crate::{
-    Config, DecisionLog, ForgeService, Judge, ReconcileSettings, Reconciler, Redfish, RedfishSettings, SiteService,
+    Config, DecisionLog, ForgeService, ReconcileSettings, Reconciler, Redfish, RedfishSettings, SiteService,
     api::forge::ForgeWire,
     listen::{TlsFiles, accept, serve_grpc},
     metrics::{Calls, Sources, TaskRuns},
@@ -67,7 +68,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     let mut tasks = Tasks::new(runs.clone(), stop.clone());
     let open_sources = metrics_page::OpenSources::default();
     let opening = open_site::open(&config);
-    let (site, listener) = if config.standby {
+    let (OpenSite { site, lock, firmware }, listener) = if config.standby {
         let (first, listener) = standby::listen_twice(&config).await?;
         start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?;
         health::set_serving(&health, false).await;
@@ -82,22 +83,22 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     };
     grow_by_small_pages();
     for missing in
-        missing_services::warnings(&site.packs.rules().current(), &config.site, |work| gatekeeper.is_served(work))
+        missing_services::warnings(&site.packs().rules().current(), &config.site, |work| gatekeeper.is_served(work))
     {
         warn!("{missing}");
     }
     let address = local(&listener, config.listen)?;
     let page = WebPage::listen(&config, &gatekeeper).await?;
-    let lead = site.store.lead().clone();
-    let log = DecisionLog::new(site.store.clone(), config.replay).map(Arc::new);
-    let reconciler = reconciler(&config, &site, redfish(&config, lead.clone())?, &runs, log.clone());
+    let lead = site.store().lead().clone();
+    let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
+    let reconciler = reconciler(&config, &site, firmware, redfish(&config, lead.clone())?, &runs, log.clone());
     let bmc_query = reconciler.bmc_query();
     start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
     if let Some(log) = log.clone() {
         tasks.start("decisions", |heartbeat| decisions::run(log, lead.clone(), heartbeat));
     }
-    let (store, rules) = (site.store.clone(), Arc::clone(site.packs.rules()));
-    let (counters, network) = (reconciler.counters(), site.network.clone());
+    let (store, rules) = (site.store().clone(), Arc::clone(site.packs().rules()));
+    let (counters, network) = (reconciler.counters(), site.network().cloned());
     open_sources.get_or_init(|| Sources { store: store.clone(), network, rules, counters, calls: calls.clone(), runs });
     // Not before the site is open: the controller that this one waited for may have had the address.
     if !config.standby {
@@ -106,19 +107,18 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
 
     let admission = gatekeeper.clone();
     let incoming = accept(listener, tls, Arc::new(move |peer| admission.is_operator(peer)));
-    let OpenSite { lock, packs, dirty, network, .. } = site;
-    let judge = Judge::new(Arc::clone(packs.rules()), config.site.clone());
-    let forge = ForgeService::new(store.clone(), network.clone(), judge, dirty.clone())
+    let forge = ForgeService::of(&site)
         .signing(issuer)
         .with_nico_agent(config.nico_agent.clone())
         .with_others(config.instances.fulfilled_by_others.clone());
-    let operator = SiteService::new(store.clone(), network, Arc::clone(&packs), config.site.clone(), dirty)
+    let operator = SiteService::of(&site)
         .asking(bmc_query)
         .enrolling(config.issuer.is_some())
         .with_page(page.as_ref().map(|page| page.entrance.clone()))
         .replaying(log.clone())
         .until(stop.receiver());
     if let Some(page) = page {
+        let packs = Arc::clone(site.packs());
         page.start(&mut tasks, PageSources::new(&config, operator.clone(), forge.clone(), store.clone(), packs));
     }
     health::set_serving(&health, true).await;
@@ -163,7 +163,8 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
 /// As for a first start.
 pub async fn create_site(config: Config) -> Result<String, ServeError> {
     let config = Config { new_site: true, standby: false, ..config };
-    let OpenSite { store, lock, .. } = open_site::open(&config).await?;
+    let OpenSite { site, lock, .. } = open_site::open(&config).await?;
+    let store = site.store();
     let hosts = store.cached().await?.host_ids().len();
     store.close().await;
     drop(lock);
@@ -202,7 +203,7 @@ async fn start_metrics(
 fn start_upkeep(
     tasks: &mut Tasks,
     config: &Config,
-    site: &OpenSite,
+    site: &Site,
     tls: Option<Arc<TlsFiles>>,
     reconciler: &Reconciler,
     health: &HealthReporter,
@@ -210,20 +211,20 @@ fn start_upkeep(
     if let Some(tls) = tls {
         tasks.start("tls", |heartbeat| tls_reload::run(tls, heartbeat));
     }
-    tasks.start("rules", |heartbeat| rules_reload::run(Arc::clone(&site.packs), heartbeat));
-    tasks.start("canary", |heartbeat| canary::run(Arc::clone(&site.packs), site.store.clone(), heartbeat));
-    tasks.start("renewals", |heartbeat| renewals::run(site.store.clone(), site.dirty.clone(), heartbeat));
+    tasks.start("rules", |heartbeat| rules_reload::run(Arc::clone(site.packs()), heartbeat));
+    tasks.start("canary", |heartbeat| canary::run(Arc::clone(site.packs()), site.store().clone(), heartbeat));
+    tasks.start("renewals", |heartbeat| renewals::run(site.store().clone(), site.dirty().clone(), heartbeat));
     if config.firmware.catalogue.is_some() {
         let (configured, updates) = (config.firmware.clone(), reconciler.firmware());
         tasks.start("firmware", |heartbeat| firmware_reload::run(configured, updates, heartbeat));
     }
-    tasks.start("database", |heartbeat| database_health::run(site.store.clone(), health.clone(), heartbeat));
-    if site.store.file().is_some() {
-        tasks.start("checkpoint", |heartbeat| checkpoint::run(site.store.clone(), heartbeat));
+    tasks.start("database", |heartbeat| database_health::run(site.store().clone(), health.clone(), heartbeat));
+    if site.store().file().is_some() {
+        tasks.start("checkpoint", |heartbeat| checkpoint::run(site.store().clone(), heartbeat));
     }
-    tasks.start("logins", |heartbeat| tasks::login_file::run(site.store.clone(), heartbeat));
+    tasks.start("logins", |heartbeat| tasks::login_file::run(site.store().clone(), heartbeat));
     let interval = config.timing.report_times();
-    tasks.start("memory", |heartbeat| memory::run(site.store.clone(), interval, heartbeat));
+    tasks.start("memory", |heartbeat| memory::run(site.store().clone(), interval, heartbeat));
 }
 
 /// The client of BMCs, which changes nothing unless this controller leads.
@@ -240,24 +241,22 @@ fn redfish(config: &Config, lead: Lead) -> Result<Redfish, ServeError> {
 /// The reconciler of the site, with a heartbeat for the metrics.
 fn reconciler(
     config: &Config,
-    site: &OpenSite,
+    site: &Site,
+    firmware: Arc<Catalogue>,
     redfish: Redfish,
     runs: &TaskRuns,
     decisions: Option<Arc<DecisionLog>>,
 ) -> Reconciler {
     let settings = ReconcileSettings {
         sweep: config.timing.sweep(),
-        site: config.site.clone(),
         decisions,
-        firmware: Arc::clone(&site.firmware),
+        firmware,
         new_password_command: config.bmc.new_password_command.clone(),
         new_uefi_password_command: config.bmc.new_uefi_password_command.clone(),
-        ..ReconcileSettings::default()
+        ..site.reconcile_settings()
     };
     let swept = runs.heartbeat("hosts");
-    let rules = Arc::clone(site.packs.rules());
-    Reconciler::new(site.store.clone(), site.dirty.clone(), rules, Arc::new(redfish), settings)
-        .on_sweep(move || swept.beat())
+    site.reconciler(Arc::new(redfish), settings).on_sweep(move || swept.beat())
 }
 
 /// The gRPC reflection service.

@@ -2,6 +2,7 @@
 
 use std::{fs, sync::Arc};
 
+use app::Site;
 use tracing::{info, warn};
 
 use super::{
@@ -10,7 +11,7 @@ use super::{
     tasks::firmware_reload,
 };
 use crate::{
-    Catalogue, Config, DirtyHosts, RulePacks, RuleSettings, SiteFile, SpecFault, Timestamp, add_hosts, check_hosts,
+    Catalogue, Config, RulePacks, RuleSettings, SiteFile, SpecFault, Timestamp, add_hosts, check_hosts,
     inventory::{check_dpus_in_time, give_missing_addresses},
     network::{EXPOSED, SiteNetwork, adopt_settings},
     store::{LeaderLock, Networks, Patience, Replica, Store, Virtualization},
@@ -18,12 +19,8 @@ use crate::{
 
 /// An open site, which only this process changes.
 pub(super) struct OpenSite {
-    pub(super) store: Store,
+    pub(super) site: Site,
     pub(super) lock: LeaderLock,
-    pub(super) packs: Arc<RulePacks>,
-    pub(super) dirty: DirtyHosts,
-    /// `None` without a site file that has `network`.
-    pub(super) network: Option<Arc<SiteNetwork>>,
     /// Firmware that machines should have.
     pub(super) firmware: Arc<Catalogue>,
 }
@@ -52,16 +49,15 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     if network.is_none() {
         warn!("there is no site file with `network`: DPUs cannot be configured");
     }
-    let dirty = DirtyHosts::default();
     let filled = async {
         store.load_pause().await?;
         new_site::check(&store, site_file.as_ref(), config.new_site).await?;
-        let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), rule_settings(config)).await?);
-        import_site_file(&store, network.as_deref(), site_file.as_ref().filter(|_| !is_imported), &packs).await?;
-        Ok::<_, ServeError>(packs)
+        let site = Site::open(store.clone(), network.clone(), rule_settings(config)).await?;
+        import_site_file(&store, network.as_deref(), site_file.as_ref().filter(|_| !is_imported), site.packs()).await?;
+        Ok::<_, ServeError>(site)
     };
-    let packs = match filled.await {
-        Ok(packs) => packs,
+    let site = match filled.await {
+        Ok(site) => site,
         Err(error) => {
             store.discard_if_unused().await;
             return Err(error);
@@ -77,7 +73,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     if !store.read().await?.has_had_dpus().await? {
         warn!("the site knows no DPU at all: it configures none, and makes none isolate its host");
     }
-    Ok(OpenSite { store, lock, packs, dirty, network, firmware })
+    Ok(OpenSite { site, lock, firmware })
 }
 
 /// Each takes seconds on a large site, so both are read at once. But a fault in the site file must leave nothing behind: it

@@ -64,6 +64,7 @@ impl DirtyHosts {
         }
     }
 
+    /// Whether unchanged reports of a host's DPUs are dropped.
     pub fn is_settled(&self, host: &MachineId) -> bool {
         self.shared.settled.read().unwrap_or_else(PoisonError::into_inner).contains(host)
     }

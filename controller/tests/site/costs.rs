@@ -3,8 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use controller::{
-    DirtyHosts, ForgeService, Judge, ReconcileCounters, ReconcileSettings, Reconciler, Redfish, RedfishSettings,
-    RulePacks, RuleSettings, SiteFile, Timestamp, add_hosts, check_hosts,
+    ReconcileCounters, ReconcileSettings, Redfish, RedfishSettings, RuleSettings, Site, SiteFile, Timestamp, add_hosts,
+    check_hosts,
     store::{Event, EventKind, Finding, NewHost, Store},
 };
 use proto::forge::{BatchInstanceAllocationRequest, forge_server::Forge as _};
@@ -14,8 +14,7 @@ use tokio::{
 };
 
 use crate::support::{
-    Database, TestSite, acknowledgement, allocation, bare_site, dpu, eventually, host, interface, shipped_pack,
-    site_text,
+    Database, TestSite, acknowledgement, allocation, dpu, eventually, host, interface, rule_settings, site_text,
 };
 
 on_each_database! {
@@ -49,29 +48,19 @@ impl GrowingSite {
 
     async fn sweeping(database: &Database, options: rules::LoadOptions, sweep: Duration) -> Self {
         let store = Store::open(&database.url).await.unwrap();
-        let settings = RuleSettings {
-            switches: bare_site(),
-            options,
-            dir: Some(shipped_pack()),
-            changed_share: 0.2,
-            replace: false,
-        };
-        let dirty = DirtyHosts::default();
-        let packs = RulePacks::open(store.clone(), dirty.clone(), settings).await.unwrap();
+        let network = SiteFile::parse("site.yaml", &large_site(0)).unwrap().network.map(Arc::new);
+        let site = Site::open(store, network, RuleSettings { options, ..rule_settings() }).await.unwrap();
         let bmc = Arc::new(Redfish::new(&RedfishSettings::default()).unwrap());
-        let settings = ReconcileSettings { sweep, site: bare_site(), ..ReconcileSettings::default() };
         let (swept, sweeps) = watch::channel(0);
-        let reconciler = Reconciler::new(store.clone(), dirty.clone(), packs.rules().clone(), bmc, settings)
+        let reconciler = site
+            .reconciler(bmc, ReconcileSettings { sweep, ..site.reconcile_settings() })
             .on_sweep(move || swept.send_modify(|sweeps| *sweeps += 1));
-        let judge = Judge::new(Arc::clone(packs.rules()), bare_site());
-        let network = Arc::new(SiteFile::parse("site.yaml", &large_site(0)).unwrap().network.unwrap());
-        let forge = ForgeService::new(store.clone(), Some(Arc::clone(&network)), judge, dirty.clone());
         let counters = reconciler.counters();
         let (stop, stopped) = oneshot::channel::<()>();
         let reconciler = tokio::spawn(reconciler.run(async {
             let _ = stopped.await;
         }));
-        Self { site: TestSite { store, network, forge, dirty }, hosts: 0, counters, sweeps, stop, reconciler }
+        Self { site: TestSite::of(&site), hosts: 0, counters, sweeps, stop, reconciler }
     }
 
     async fn grow(&mut self, hosts: usize) {

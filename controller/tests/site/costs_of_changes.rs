@@ -3,8 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use controller::{
-    Config, DirtyHosts, ForgeService, Judge, ReconcileSettings, Reconciler, Redfish, RedfishSettings, RulePacks,
-    RuleSettings, SiteFile, SiteService, Timestamp, check_hosts,
+    Config, Reconciler, Redfish, RedfishSettings, SiteFile, SiteService, Timestamp, check_hosts,
     store::{NewHost, Store, Vpc},
 };
 use futures_util::FutureExt as _;
@@ -17,8 +16,7 @@ use tonic::{Code, Request};
 use crate::{
     costs::large_site,
     support::{
-        Database, PATIENCE, TENANT, TestSite, allocation, bare_site, config, dpu, healthy, host, interface,
-        shipped_pack, start,
+        Database, PATIENCE, TENANT, TestSite, allocation, config, dpu, healthy, host, interface, shipped_pack, start,
     },
 };
 
@@ -58,18 +56,12 @@ fn changed_rules(old: &str, new: &str) -> site::ApplyRulesRequest {
 
 impl CountedSite {
     async fn start(database: &Database) -> Self {
-        let (store, dirty) = (Store::open(&database.url).await.unwrap(), DirtyHosts::default());
-        let (options, dir) = (Default::default(), Some(shipped_pack()));
-        let settings = RuleSettings { switches: bare_site(), options, dir, changed_share: 0.2, replace: false };
-        let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await.unwrap());
+        let store = Store::open(&database.url).await.unwrap();
+        let network = SiteFile::parse("site.yaml", &large_site(0)).unwrap().network.map(Arc::new);
+        let site = controller::Site::open(store, network, crate::support::rule_settings()).await.unwrap();
         let bmc = Arc::new(Redfish::new(&RedfishSettings::default()).unwrap());
-        let settings = ReconcileSettings { site: bare_site(), ..ReconcileSettings::default() };
-        let reconciler = Reconciler::new(store.clone(), dirty.clone(), packs.rules().clone(), bmc, settings);
-        let judge = Judge::new(Arc::clone(packs.rules()), bare_site());
-        let network = Arc::new(SiteFile::parse("site.yaml", &large_site(0)).unwrap().network.unwrap());
-        let forge = ForgeService::new(store.clone(), Some(Arc::clone(&network)), judge, dirty.clone());
-        let operators = SiteService::new(store.clone(), Some(Arc::clone(&network)), packs, bare_site(), dirty.clone());
-        Self { site: TestSite { store, network, forge, dirty }, operators, reconciler, url: database.url.clone() }
+        let reconciler = site.reconciler(bmc, site.reconcile_settings());
+        Self { site: TestSite::of(&site), operators: SiteService::of(&site), reconciler, url: database.url.clone() }
     }
 
     /// Creates or changes a group.

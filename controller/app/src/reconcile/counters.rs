@@ -62,7 +62,7 @@ pub struct ReconcileFigures {
 
 /// An event to count.
 #[derive(Debug, Clone, Copy)]
-pub enum ReconcileEvent {
+pub(super) enum ReconcileEvent {
     Decision,
     Unchanged,
     Transition,
@@ -75,7 +75,7 @@ pub enum ReconcileEvent {
 }
 
 impl ReconcileCounters {
-    pub fn count(&self, what: ReconcileEvent) {
+    pub(super) fn count(&self, what: ReconcileEvent) {
         let counter = match what {
             ReconcileEvent::Decision => &self.decisions,
             ReconcileEvent::Unchanged => &self.unchanged,

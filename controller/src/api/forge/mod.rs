@@ -68,6 +68,12 @@ impl ForgeService {
         Self { store, site, judge, dirty, issuer: None, nico_agent, refusals, others, chosen }
     }
 
+    /// Serves a site.
+    #[must_use]
+    pub fn of(site: &app::Site) -> Self {
+        Self::new(site.store().clone(), site.network().cloned(), site.rule_queries(), site.dirty().clone())
+    }
+
     /// Also signs machines' certificates, if there is an issuer.
     #[must_use]
     pub(crate) fn signing(self, issuer: Option<Arc<Issuer>>) -> Self {

@@ -108,6 +108,13 @@ impl SiteService {
         }
     }
 
+    /// Serves a site.
+    #[must_use]
+    pub fn of(site: &app::Site) -> Self {
+        let (network, packs) = (site.network().cloned(), Arc::clone(site.packs()));
+        Self::new(site.store().clone(), network, packs, site.switches().clone(), site.dirty().clone())
+    }
+
     /// Also reads from BMCs when operators request it.
     #[must_use]
     pub fn asking(self, bmc_query: BmcQuery) -> Self {

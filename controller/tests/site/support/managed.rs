@@ -5,8 +5,8 @@ use std::{ops::Deref, path::PathBuf, sync::Arc, time::Duration};
 
 use bmc::{Class, Secret};
 use controller::{
-    BmcQuery, Catalogue, DirtyHosts, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler, Redfish,
-    RedfishSettings, RulePacks, RuleSettings, SiteService,
+    BmcQuery, Catalogue, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler, Redfish, RedfishSettings,
+    RulePacks, RuleSettings, Site, SiteService,
     store::{Bmc, HostRecord, NewHost, Store, Vpc},
 };
 use proto::{
@@ -19,11 +19,12 @@ use tonic::{Request, Status};
 
 use super::{
     DPUS, Database, PATIENCE, TestSite, bare_site, dpu, for_virtual, healthy, host, instance_config, interface,
-    new_hosts, shipped_pack, site_network,
+    new_hosts, rule_settings, shipped_pack, site_network,
 };
 
 /// Each host's two DPUs have reported healthily once.
 pub(crate) struct ManagedSite {
+    app: Site,
     site: TestSite,
     pub(crate) operators: SiteService,
     bmcs: Vec<SimBmc>,
@@ -173,7 +174,6 @@ impl ManagedSite {
     }
 
     async fn on(store: Store, bmcs: Vec<SimBmc>, database: Database, rules: Option<PathBuf>, drain: u64) -> Self {
-        let dirty = DirtyHosts::default();
         let none = [
             "uefi_boot_wait",
             "restart_log_wait",
@@ -187,23 +187,11 @@ impl ManagedSite {
         let short = [("power_down_wait", drain), ("decommission_retry_time", 2), ("polling_bios_setup_stuck", 10)];
         let times = none.map(|name| (name, 0)).into_iter().chain(short);
         let timeouts = times.map(|(name, seconds)| (name.to_owned(), i64::try_from(seconds).unwrap())).collect();
-        let settings = RuleSettings {
-            switches: bare_site(),
-            options: rules::LoadOptions { timeouts, ..Default::default() },
-            dir: rules,
-            changed_share: 0.2,
-            replace: false,
-        };
-        let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await.unwrap());
-        let site = TestSite::on(store, site_network(), Arc::clone(packs.rules()), dirty);
-        let operators = SiteService::new(
-            site.store.clone(),
-            Some(Arc::clone(&site.network)),
-            Arc::clone(&packs),
-            bare_site(),
-            site.dirty.clone(),
-        );
-        Self { site, operators, bmcs, dpu_bmcs: Vec::new(), vendors: Vec::new(), packs, database, drain }
+        let options = rules::LoadOptions { timeouts, ..Default::default() };
+        let settings = RuleSettings { options, dir: rules, ..rule_settings() };
+        let app = Site::open(store, Some(site_network()), settings).await.unwrap();
+        let (site, operators, packs) = (TestSite::of(&app), SiteService::of(&app), Arc::clone(app.packs()));
+        Self { app, site, operators, bmcs, dpu_bmcs: Vec::new(), vendors: Vec::new(), packs, database, drain }
     }
 
     /// Evaluates the first host once.
@@ -218,8 +206,7 @@ impl ManagedSite {
             ..RedfishSettings::default()
         })
         .unwrap();
-        let rules = Arc::clone(self.packs.rules());
-        Reconciler::new(self.store.clone(), self.dirty.clone(), rules, Arc::new(bmc), settings)
+        self.app.reconciler(Arc::new(bmc), settings)
     }
 
     /// Starts a reconciler.

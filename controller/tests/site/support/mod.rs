@@ -19,7 +19,7 @@ use std::{
 };
 
 use controller::{
-    ActiveRules, DirtyHosts, ForgeService, Judge, OthersFulfil, SiteFile, Timestamp, add_hosts, check_hosts,
+    DirtyHosts, ForgeService, OthersFulfil, RuleSettings, Site, SiteFile, Timestamp, add_hosts, check_hosts,
     network::{SiteNetwork, create_vpc, peer_vpcs},
     store::{AddressPool, Event, EventKind, NewHost, Store, Transition, Tx, Virtualization, Vpc},
 };
@@ -88,6 +88,12 @@ pub(crate) fn bare_site() -> rules::Site {
         supernics: false.into(),
         ..rules::Site::default()
     }
+}
+
+/// The shipped rules for a [`bare_site`].
+pub(crate) fn rule_settings() -> RuleSettings {
+    let (options, dir) = (rules::LoadOptions::default(), Some(shipped_pack()));
+    RuleSettings { switches: bare_site(), options, dir, changed_share: 0.2, replace: false }
 }
 
 /// That of the BMCs in [`site_text`].
@@ -163,17 +169,20 @@ impl TestSite {
         let store = Store::open(url).await.unwrap();
         let network = site_network();
         add(&store, &network, &new_hosts(hosts)).await;
-        let rules = ActiveRules::new(rules::load_pack(&shipped_pack()).unwrap());
-        Self::on(store, network, Arc::new(rules), DirtyHosts::default())
+        let rules = Arc::new(rules::load_pack(&shipped_pack()).unwrap());
+        Self::of(&Site::resume(store, Some(network), rule_settings(), rules))
     }
 
-    fn on(store: Store, network: Arc<SiteNetwork>, rules: Arc<ActiveRules>, dirty: DirtyHosts) -> Self {
-        let judge = Judge::new(rules, bare_site());
+    pub(crate) fn of(site: &Site) -> Self {
         // Agents with a metadata service, and a boot server.
         let others = [OthersFulfil::Ipxe, OthersFulfil::PhoneHome, OthersFulfil::UserData, OthersFulfil::Keysets];
-        let forge =
-            ForgeService::new(store.clone(), Some(network.clone()), judge, dirty.clone()).with_others(others.into());
-        Self { store, network, forge, dirty }
+        let forge = ForgeService::of(site).with_others(others.into());
+        Self {
+            store: site.store().clone(),
+            network: site.network().unwrap().clone(),
+            forge,
+            dirty: site.dirty().clone(),
+        }
     }
 
     /// Adds hosts, or what has changed of them, as the site file and operators do.

@@ -1,0 +1,101 @@
+//! The one wiring of a site, for the daemon, tests, benches and the simulation.
+
+use std::sync::Arc;
+
+use bmc::BmcClient;
+use rules::RuleSet;
+use store::{DirtyHosts, Store};
+
+use crate::{
+    network::SiteNetwork,
+    reconcile::{ReconcileSettings, Reconciler},
+    rule_packs::{Judge, RulePackError, RulePacks, RuleSettings},
+};
+
+/// A store with its rules and networks. All parts that are made from it decide by the same rules and switches, and what
+/// one of them changes reaches its reconciler. Clones are the same site.
+#[derive(Clone)]
+pub struct Site {
+    store: Store,
+    network: Option<Arc<SiteNetwork>>,
+    packs: Arc<RulePacks>,
+    switches: rules::Site,
+    dirty: DirtyHosts,
+}
+
+impl Site {
+    /// Starts with the rules that [`RulePacks::open`] chooses.
+    ///
+    /// # Errors
+    /// If there are no usable rules.
+    pub async fn open(
+        store: Store,
+        network: Option<Arc<SiteNetwork>>,
+        settings: RuleSettings,
+    ) -> Result<Self, RulePackError> {
+        let (dirty, switches) = (DirtyHosts::default(), settings.switches.clone());
+        let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await?);
+        Ok(Self { store, network, packs, switches, dirty })
+    }
+
+    /// Starts with rules that are loaded already, and neither reads nor writes the store for that.
+    #[must_use]
+    pub fn resume(
+        store: Store,
+        network: Option<Arc<SiteNetwork>>,
+        settings: RuleSettings,
+        rules: Arc<RuleSet>,
+    ) -> Self {
+        let (dirty, switches) = (DirtyHosts::default(), settings.switches.clone());
+        let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, rules));
+        Self { store, network, packs, switches, dirty }
+    }
+
+    /// The database, with its cache.
+    #[must_use]
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+
+    /// Without network settings, no DPU can be configured and no instance allocated.
+    #[must_use]
+    pub fn network(&self) -> Option<&Arc<SiteNetwork>> {
+        self.network.as_ref()
+    }
+
+    /// The active rules, and the means to replace them.
+    #[must_use]
+    pub fn packs(&self) -> &Arc<RulePacks> {
+        &self.packs
+    }
+
+    /// The switches that rules see.
+    #[must_use]
+    pub fn switches(&self) -> &rules::Site {
+        &self.switches
+    }
+
+    /// The hosts that the reconciler has yet to look at.
+    #[must_use]
+    pub fn dirty(&self) -> &DirtyHosts {
+        &self.dirty
+    }
+
+    /// Queries to the active rules.
+    #[must_use]
+    pub fn rule_queries(&self) -> Judge {
+        Judge::new(Arc::clone(self.packs.rules()), self.switches().clone())
+    }
+
+    /// The default settings of a reconciler, with this site's switches.
+    #[must_use]
+    pub fn reconcile_settings(&self) -> ReconcileSettings {
+        ReconcileSettings { site: self.switches().clone(), ..ReconcileSettings::default() }
+    }
+
+    /// A reconciler of this site's hosts. Only one may run at a time.
+    #[must_use]
+    pub fn reconciler(&self, bmc: Arc<dyn BmcClient>, settings: ReconcileSettings) -> Reconciler {
+        Reconciler::new(self.store.clone(), self.dirty.clone(), Arc::clone(self.packs.rules()), bmc, settings)
+    }
+}
