@@ -10,12 +10,7 @@ use proto::forge::{
 };
 use tonic::{Code, Request, Response, Status};
 
-use crate::{
-    hbn::Effect,
-    logs::SECRET,
-    machines::{Told, versions},
-    site::Site,
-};
+use crate::{config::versions, hbn::Effect, logs::SECRET, machines::Instruction, site::Site};
 
 /// This long after its last fault, an agent has ended its backoff and looked for drift.
 const RECOVERY: Duration = Duration::from_secs(301);
@@ -54,19 +49,19 @@ impl Site {
                 Some(Call::Report(report, to)) => drop(self.report(at, *report).await?.map(|answer| to.send(answer))),
                 Some(Call::Version(to)) => {
                     if self.is_cut_off(at) {
-                        self.trouble(at, "cannot reach the controller");
+                        self.disturb(at, "cannot reach the controller");
                     } else {
                         let _ = to.send(Ok(Response::new(Default::default())));
                     }
                 }
                 Some(Call::Sleep(time, to)) => {
-                    self.trouble(at, "waits for the proof of a change");
+                    self.disturb(at, "waits for the proof of a change");
                     self.dpus[at].next_pass = self.after(10..40) + time;
                     let _ = to.send(());
                     return Ok(());
                 }
                 None => {
-                    let is_full = self.lacks_room_for_news(at) || self.clock.elapsed() < self.dpus[at].full_until;
+                    let is_full = self.lacks_room_for_update(at) || self.clock.elapsed() < self.dpus[at].full_until;
                     self.dpus[at].agent.go_on(is_full)?;
                     if !self.dpus[at].agent.is_in_pass() {
                         self.end_pass(at)?;
@@ -79,11 +74,11 @@ impl Site {
             if self.fails(if has_changed { 25 } else { 1 }) {
                 self.dpus[at].next_pass = self.after(1..20);
                 if self.chance(20) {
-                    self.trouble(at, "has its agent killed");
+                    self.disturb(at, "has its agent killed");
                     self.count("agents killed");
                     self.dpus[at].agent.kill();
                 } else {
-                    self.trouble(at, "is slow");
+                    self.disturb(at, "is slow");
                 }
                 return Ok(());
             }
@@ -91,9 +86,9 @@ impl Site {
     }
 
     /// Something keeps a DPU from doing what it was told.
-    pub(crate) fn trouble(&mut self, at: usize, what: &str) {
+    pub(crate) fn disturb(&mut self, at: usize, what: &str) {
         let dpu = &mut self.dpus[at];
-        dpu.troubled_until = dpu.troubled_until.max(self.clock.elapsed()).max(dpu.full_until).max(dpu.hbn.away_until);
+        dpu.disturbed_until = dpu.disturbed_until.max(self.clock.elapsed()).max(dpu.full_until).max(dpu.hbn.away_until);
         self.say(&format!("{} {what}", self.dpus[at].name), "");
     }
 
@@ -101,17 +96,19 @@ impl Site {
     fn end_pass(&mut self, at: usize) -> Result<()> {
         self.count("passes of agents");
         let dpu = &mut self.dpus[at];
-        dpu.has_cut_off |= dpu.told == Told::Isolate && dpu.hbn.has_no_ports();
-        if dpu.pass_began <= dpu.troubled_until {
-            dpu.troubled_until = dpu.troubled_until.max(self.clock.elapsed());
+        dpu.has_cut_off |= dpu.instruction == Instruction::Isolate && dpu.hbn.has_no_ports();
+        if dpu.pass_began <= dpu.disturbed_until {
+            dpu.disturbed_until = dpu.disturbed_until.max(self.clock.elapsed());
         }
-        if dpu.pass_began < dpu.troubled_until + RECOVERY {
+        if dpu.pass_began < dpu.disturbed_until + RECOVERY {
             return Ok(());
         }
-        match &dpu.told {
-            Told::Nothing => {}
-            Told::Isolate => ensure!(dpu.hbn.is_closed(), "{} is unknown to the site, but lets its host out", dpu.name),
-            Told::Run(config) => {
+        match &dpu.instruction {
+            Instruction::Nothing => {}
+            Instruction::Isolate => {
+                ensure!(dpu.hbn.is_closed(), "{} is unknown to the site, but lets its host out", dpu.name)
+            }
+            Instruction::Run(config) => {
                 if let Some(why) = dpu.hbn.differs_from(config) {
                     bail!("nothing keeps {} from running {:?}, but {why}", dpu.name, versions(config));
                 }
@@ -124,20 +121,23 @@ impl Site {
     fn command(&mut self, at: usize, words: &[String]) -> Result<Option<(u8, String)>> {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         // Paths differ from run to run.
-        let shown = || words.iter().copied().filter(|word| !word.contains('/')).collect::<Vec<_>>().join(" ");
+        let command_line = || words.iter().copied().filter(|word| !word.contains('/')).collect::<Vec<_>>().join(" ");
         let changes = matches!(words[..], ["nv", "config", "apply", ..] | ["dhcp", "reload" | "stop"]);
         let (mut effect, mut hangs) = (Effect::All, false);
         if self.fails(if changes { 12 } else { 1 }) {
             effect = [Effect::All, Effect::Refused, Effect::Half][self.rng.usize(..3)];
             hangs = effect == Effect::All || self.chance(25);
-            self.trouble(at, &format!("fails at `{}`: {effect:?}{}", shown(), if hangs { ", no answer" } else { "" }));
+            self.disturb(
+                at,
+                &format!("fails at `{}`: {effect:?}{}", command_line(), if hangs { ", no answer" } else { "" }),
+            );
             self.count("commands that failed");
         }
         let output = self.dpus[at].hbn.run(&words, effect, self.clock.elapsed())?;
         if changes && words[0] == "nv" {
             let dpu = &self.dpus[at];
             let runs: Vec<_> = dpu.hbn.planes().map(|plane| plane.addresses()).collect();
-            self.say(&format!("{} forwards for {runs:?} after `{}`", dpu.name, shown()), "");
+            self.say(&format!("{} forwards for {runs:?} after `{}`", dpu.name, command_line()), "");
         }
         Ok(Some(output).filter(|_| !hangs))
     }
@@ -152,7 +152,7 @@ impl Site {
         request: Request<ManagedHostNetworkConfigRequest>,
     ) -> Result<Option<RpcResult<ManagedHostNetworkConfigResponse>>> {
         // An agent that was killed may not have heard the last answer.
-        self.dpus[at].told = Told::Nothing;
+        self.dpus[at].instruction = Instruction::Nothing;
         if self.is_cut_off(at) {
             return Ok(None);
         }
@@ -172,14 +172,14 @@ impl Site {
                     let config = Arc::new(response.get_ref().clone());
                     self.given.check(&dpu.id, &config)?;
                     dpu.given.push(config);
-                    dpu.has_news = true;
+                    dpu.has_update = true;
                 }
-                dpu.told = dpu.given.last().cloned().map_or(Told::Nothing, Told::Run);
+                dpu.instruction = dpu.given.last().cloned().map_or(Instruction::Nothing, Instruction::Run);
                 dpu.has_cut_off = false;
             }
             Err(status) if status.code() == Code::NotFound => {
                 ensure!(!is_known || self.depth > 0, "{} is told to cut its host off, but is known", dpu.name);
-                (dpu.told, dpu.has_news) = (Told::Isolate, !dpu.has_cut_off);
+                (dpu.instruction, dpu.has_update) = (Instruction::Isolate, !dpu.has_cut_off);
                 self.count("orders to isolate");
             }
             Err(status) => {
@@ -206,12 +206,12 @@ impl Site {
         ensure!(!error.contains(SECRET), "{name} reports a secret: {error}");
         let Some(network) = report.network_config_version.clone() else { return Ok(()) };
         let said = (network, report.instance_network_config_version().to_owned());
-        let place = dpu.given.iter().position(|config| versions(config) == said);
-        let place = place.with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
-        if let Some(why) = dpu.hbn.differs_from(&dpu.given[place]).filter(|_| !dpu.hbn.has_forgotten) {
+        let index = dpu.given.iter().position(|config| versions(config) == said);
+        let index = index.with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
+        if let Some(why) = dpu.hbn.differs_from(&dpu.given[index]).filter(|_| !dpu.hbn.has_forgotten) {
             bail!("{name} acknowledges {said:?}, but {why}");
         }
-        dpu.given.drain(..place);
+        dpu.given.drain(..index);
         if !dpu.ran.contains(&said) {
             let [network, instance] = [&said.0, &said.1].map(|text| text.split('-').next().unwrap_or_default());
             let what = format!("{name} acknowledges {network} {instance}");

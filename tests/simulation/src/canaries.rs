@@ -32,10 +32,10 @@ impl Site {
             self.start_canary().await?;
         } else if self.chance(50) {
             self.count("orders to abort a canary");
-            self.told("the canary is aborted", async move { operators.abort_canary(request).await }).await?;
+            self.request("the canary is aborted", async move { operators.abort_canary(request).await }).await?;
         } else {
             self.count("orders to promote a canary");
-            self.told("the canary is promoted", async move { operators.promote_canary(request).await }).await?;
+            self.request("the canary is promoted", async move { operators.promote_canary(request).await }).await?;
         }
         self.busy.remove("rules");
         Ok(())

@@ -12,11 +12,12 @@ const START: Duration = Duration::from_secs(1_893_456_000);
 pub(crate) struct Clock {
     wall: Duration,
     elapsed: Duration,
+    jumps: u64,
 }
 
 impl Clock {
     pub(crate) fn start() -> Self {
-        let clock = Self { wall: START, elapsed: Duration::ZERO };
+        let clock = Self { wall: START, elapsed: Duration::ZERO, jumps: 0 };
         clock.set();
         clock
     }
@@ -36,8 +37,14 @@ impl Clock {
         self.set();
     }
 
+    /// How often the wall clock was set.
+    pub(crate) fn jumps(&self) -> u64 {
+        self.jumps
+    }
+
     /// Somebody sets the controller's wall clock.
     pub(crate) fn jump(&mut self, seconds: i64) {
+        self.jumps += 1;
         let by = Duration::from_secs(seconds.unsigned_abs());
         self.wall = if seconds < 0 { self.wall.saturating_sub(by) } else { self.wall + by };
         self.set();

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
+use app::{Scheduler, Site};
 use controller::{
-    ActiveRules, DirtyHosts, ForgeService, Judge, OthersFulfil, ReconcileSettings, Reconciler, RulePacks, RuleSettings,
-    SiteFile, SiteService, network::SiteNetwork, store::Store,
+    ActiveRules, ForgeService, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteFile, SiteService,
+    network::SiteNetwork, store::Store,
 };
 
 use crate::{
@@ -16,15 +17,16 @@ use crate::{
     storage::Storage,
 };
 
-/// One life of the controller's process.
+/// One run of the controller's process.
 pub(crate) struct Controller {
+    pub(crate) site: Site,
     pub(crate) store: Store,
     pub(crate) forge: ForgeService,
     pub(crate) operators: SiteService,
     pub(crate) reconciler: Reconciler,
     pub(crate) packs: Arc<RulePacks>,
     pub(crate) rules: Arc<ActiveRules>,
-    pub(crate) dirty: DirtyHosts,
+    pub(crate) scheduler: Scheduler,
     pub(crate) database: Arc<Database>,
 }
 
@@ -52,22 +54,22 @@ impl Controller {
         database: Arc<Database>,
     ) -> Result<Self> {
         let store = Store::open_with(&storage.url(), Some(storage.dir().join("logins"))).await?;
-        let (dirty, pack) = (DirtyHosts::default(), Pack::last_active(&store).await?);
+        let pack = Pack::last_active(&store).await?;
         let options = rules::LoadOptions::default();
         let settings = RuleSettings { switches: switches(), options, dir: None, changed_share: 0.2, replace: false };
-        let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, Arc::clone(&pack.rules)));
+        let site = Site::resume(store.clone(), Some(Arc::clone(network)), settings, Arc::clone(&pack.rules));
+        let packs = Arc::clone(site.packs());
         packs.resume_canary(&Pack::all()?.each_ref().map(|pack| Arc::clone(&pack.rules))).await?;
+        // As the daemon does when it opens its database.
+        store.cached().await?;
         store.interfere(Arc::clone(&database) as _);
         let rules = Arc::clone(packs.rules());
-        let judge = Judge::new(Arc::clone(&rules), switches());
-        let forge = ForgeService::new(store.clone(), Some(Arc::clone(network)), judge, dirty.clone())
-            .with_others([OthersFulfil::UserData].into());
-        let operators =
-            SiteService::new(store.clone(), Some(Arc::clone(network)), Arc::clone(&packs), switches(), dirty.clone());
+        let forge = ForgeService::of(&site).with_others([OthersFulfil::UserData].into());
+        let operators = SiteService::of(&site);
         let bmcs = Arc::new(Bmcs { machines: machines.clone(), database: Arc::clone(&database) });
-        let settings = ReconcileSettings { site: switches(), ..ReconcileSettings::default() };
-        let reconciler = Reconciler::new(store.clone(), dirty.clone(), Arc::clone(&rules), bmcs, settings);
-        Ok(Self { store, forge, operators, reconciler, packs, rules, dirty, database })
+        let reconciler = site.reconciler(bmcs, site.reconcile_settings());
+        let scheduler = reconciler.scheduler(types::steady_now());
+        Ok(Self { site, store, forge, operators, reconciler, packs, rules, scheduler, database })
     }
 }
 
@@ -100,12 +102,12 @@ hosts:
              mac: '02:00:00:00:{n:02x}:02'}}\n  dpus:\n",
             testbed::host_id(n)
         );
-        for place in 0..dpus {
+        for index in 0..dpus {
             text += &format!(
-                "  - machine_id: {}\n    bmc: {{url: 'http://host-{n}-dpu{place}', username: root, password: SECRET, \
-                 vendor: generic, mac: '02:00:00:01:{n:02x}:{place:02x}'}}\n    name: host-{n}-dpu{place}\n    \
-                 oob_mac: 02:00:00:02:{n:02x}:{place:02x}\n",
-                testbed::dpu_id(n, place)
+                "  - machine_id: {}\n    bmc: {{url: 'http://host-{n}-dpu{index}', username: root, password: SECRET, \
+                 vendor: generic, mac: '02:00:00:01:{n:02x}:{index:02x}'}}\n    name: host-{n}-dpu{index}\n    \
+                 oob_mac: 02:00:00:02:{n:02x}:{index:02x}\n",
+                testbed::dpu_id(n, index)
             );
         }
     }

@@ -44,6 +44,7 @@ struct State {
     /// Its disk is full.
     full: bool,
     commits: u64,
+    unanswered_commits: u64,
 }
 
 impl State {
@@ -105,6 +106,11 @@ impl Database {
         self.state().commits
     }
 
+    /// How many of them took effect without their callers knowing.
+    pub(crate) fn unanswered_commits(&self) -> u64 {
+        self.state().unanswered_commits
+    }
+
     /// Returns whether operations paused before.
     pub(crate) fn set_pausing(&self, pausing: bool) -> bool {
         self.pausing.swap(pausing, Ordering::Relaxed)
@@ -115,7 +121,7 @@ impl Database {
         self.watching.store(watching, Ordering::Relaxed);
     }
 
-    /// A place where other operations can come between.
+    /// A point where other operations can come between.
     pub(crate) async fn pause(&self) {
         let watching = self.watching.load(Ordering::Relaxed);
         if self.pausing.load(Ordering::Relaxed) && !watching && !self.is_killed() {
@@ -150,7 +156,10 @@ impl Interference for Database {
         match state.next(true) {
             None => CommitFate::Answered,
             Some(Fault::Fails | Fault::Kills) => CommitFate::Refused,
-            Some(Fault::LosesAnswer) => CommitFate::Unanswered,
+            Some(Fault::LosesAnswer) => {
+                state.unanswered_commits += 1;
+                CommitFate::Unanswered
+            }
         }
     }
 }

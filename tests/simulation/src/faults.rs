@@ -66,7 +66,7 @@ impl Site {
         let found = evaluated.find(|record| quiet.iter().any(|end| record.life.state.as_str().ends_with(end)));
         let (Some(record), reconciler) = (found.cloned(), self.controller.reconciler.clone()) else { return Ok(()) };
         let done = self.call(reconciler.evaluate(&record.host.id)).await?;
-        self.controller.dirty.mark(record.host.id.clone());
+        self.controller.site.dirty().mark(record.host.id.clone());
         self.say(&format!("another evaluation of {} is faster", record.host.name), &format!("{done:?}"));
         Ok(())
     }
@@ -99,7 +99,7 @@ impl Site {
                 "does not reach the controller for a while"
             }
         };
-        self.trouble(at, what);
+        self.disturb(at, what);
         Ok(())
     }
 
@@ -112,7 +112,7 @@ impl Site {
         dpu.hbn.restart(forgets);
         dpu.hbn.has_forgotten = false;
         dpu.hbn.start_dhcp()?;
-        self.trouble(at, if forgets { "boots, and has forgotten its configuration" } else { "boots" });
+        self.disturb(at, if forgets { "boots, and has forgotten its configuration" } else { "boots" });
         Ok(())
     }
 }

@@ -14,8 +14,8 @@ use anyhow::{Context as _, Result, bail};
 use serde_json::{Value, json};
 
 use crate::{
+    config::Config,
     logs::SECRET,
-    machines::Config,
     plane::{Plane, addresses_in},
 };
 

@@ -52,7 +52,7 @@ impl Site {
         host.late_cleanup = false;
         let (what, forge) = (format!("an old report that {} is cleaned", host.name), self.controller.forge.clone());
         let clean = MachineCleanupInfo { machine_id: Some((&host.id).into()), ..Default::default() };
-        self.told(&what, async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await
+        self.request(&what, async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await
     }
 
     /// The site's boot service lets a host boot what its state asks for.
@@ -81,15 +81,15 @@ impl Site {
         if !self.hosts[at].announced {
             let up = MachineRebootCompletedRequest { machine_id: machine_id() };
             let forge = self.controller.forge.clone();
-            let told = self.call(async move { forge.reboot_completed(Request::new(up)).await }).await?;
-            self.hosts[at].announced = told.is_ok();
-            let Ok(_) = told else { return Ok(()) };
+            let answer = self.call(async move { forge.reboot_completed(Request::new(up)).await }).await?;
+            self.hosts[at].announced = answer.is_ok();
+            let Ok(_) = answer else { return Ok(()) };
         }
         let (forge, asks) = (self.controller.forge.clone(), ForgeAgentControlRequest { machine_id: machine_id() });
-        let told = self.call(async move { forge.forge_agent_control(Request::new(asks)).await }).await?;
-        let Ok(told) = told else { return Ok(()) };
+        let answer = self.call(async move { forge.forge_agent_control(Request::new(asks)).await }).await?;
+        let Ok(answer) = answer else { return Ok(()) };
         let forge = self.controller.forge.clone();
-        match told.into_inner().action {
+        match answer.into_inner().action {
             // Restarted meanwhile: that image is gone.
             _ if self.hosts[at].boots != self.machines.with(&self.hosts[at].bmc, |machine| machine.boots) => {}
             _ if self.hosts[at].boots != boots => {}

@@ -8,11 +8,12 @@
 //! search                                      runs plans, and shortens those that break a rule
 //! steps, faults, moments, settle              who acts next, what fails, and the end without faults
 //! agents, images, tenants                     what each of them does
-//! operators, racks, packs                     what operators do to networks, machines and rules
+//! scheduling                                  the event loop of the real scheduler
+//! operators, racks, rule_swaps, canaries      what operators do to networks, machines and rules
 //! safety, records, logs                       what must hold at any time
 //! site                                        the machines, the controller, the order of everything
 //! controller, process                         the real controller, a real agent
-//! machines, hbn, plane, bmc                   the models
+//! machines, hbn, plane, bmc, config, packs    the models
 //! truth, database, storage, clock, trace      what it stands on
 //! ```
 
@@ -20,6 +21,7 @@ mod agents;
 mod bmc;
 mod canaries;
 mod clock;
+mod config;
 mod controller;
 mod database;
 mod faults;
@@ -34,7 +36,9 @@ mod plane;
 mod process;
 mod racks;
 mod records;
+mod rule_swaps;
 mod safety;
+mod scheduling;
 mod search;
 mod settle;
 mod site;

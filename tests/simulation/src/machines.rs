@@ -1,27 +1,18 @@
 //! What DPUs and hosts really do, as far as it matters who can reach whom and whose data a host has.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
-use proto::{
-    MachineId,
-    forge::{DpuNetworkStatus, ManagedHostNetworkConfigResponse},
+use proto::{MachineId, forge::DpuNetworkStatus};
+
+use crate::{
+    config::{Config, Versions},
+    hbn::Hbn,
+    process::Process,
 };
-
-use crate::{hbn::Hbn, process::Process};
-
-/// A configuration as the controller sent it.
-pub(crate) type Config = Arc<ManagedHostNetworkConfigResponse>;
-
-/// Versions of the host's network and of the instance's; the second is empty on the admin network.
-pub(crate) type Versions = (String, String);
-
-pub(crate) fn versions(config: &Config) -> Versions {
-    (config.managed_host_config_version.clone(), config.instance_network_config_version.clone())
-}
 
 /// What an agent was told in its last pass.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Told {
+pub(crate) enum Instruction {
     Nothing,
     Run(Config),
     /// The site does not know the DPU.
@@ -32,11 +23,11 @@ pub(crate) enum Told {
 pub(crate) struct Dpu {
     pub(crate) id: MachineId,
     pub(crate) name: String,
-    /// Place of its host in the site.
+    /// Index of its host in the site.
     pub(crate) host: usize,
     /// Redfish address of its BMC.
     pub(crate) bmc: String,
-    pub(crate) told: Told,
+    pub(crate) instruction: Instruction,
     /// It has cut its host off as it was told, and was given no configuration since.
     pub(crate) has_cut_off: bool,
     pub(crate) agent: Process,
@@ -48,7 +39,7 @@ pub(crate) struct Dpu {
     /// Its last reports of several versions, newest first.
     pub(crate) echoes: Vec<DpuNetworkStatus>,
     /// It has just been told something new.
-    pub(crate) has_news: bool,
+    pub(crate) has_update: bool,
     /// Its disk was full at that moment of this pass.
     pub(crate) lacked_room: bool,
     pub(crate) boots: u32,
@@ -58,7 +49,7 @@ pub(crate) struct Dpu {
     pub(crate) next_pass: Duration,
     pub(crate) pass_began: Duration,
     /// The end of its last fault.
-    pub(crate) troubled_until: Duration,
+    pub(crate) disturbed_until: Duration,
     /// Until when its disk is full.
     pub(crate) full_until: Duration,
     /// Until when it does not reach the controller.
@@ -105,6 +96,6 @@ pub(crate) struct Host {
     pub(crate) rented: Option<(String, u32)>,
     /// When it has booted, or its discovery image asks for work again.
     pub(crate) next_look: Duration,
-    /// When the reconciler evaluates it again.
-    pub(crate) evaluation: Duration,
+    /// The count of faults that lose events when this controller last evaluated it.
+    pub(crate) lost_events: Option<u64>,
 }

@@ -41,11 +41,11 @@ impl Site {
     }
 
     /// Whether an agent has no room for what it has just been told.
-    pub(crate) fn lacks_room_for_news(&mut self, at: usize) -> bool {
-        let lacks_room = std::mem::take(&mut self.dpus[at].has_news) && self.fails(20);
+    pub(crate) fn lacks_room_for_update(&mut self, at: usize) -> bool {
+        let lacks_room = std::mem::take(&mut self.dpus[at].has_update) && self.fails(20);
         if lacks_room {
             self.dpus[at].lacked_room = true;
-            self.trouble(at, "has a full disk for a moment");
+            self.disturb(at, "has a full disk for a moment");
         }
         lacks_room
     }
@@ -56,7 +56,7 @@ impl Site {
             return Ok(());
         }
         self.dpus[at].cut_until = self.after(150..300);
-        self.trouble(at, "does not reach the controller for a while");
+        self.disturb(at, "does not reach the controller for a while");
         self.boot_dpu(at)
     }
 }

@@ -29,14 +29,14 @@ const VPCS: [(&str, &str, &[&str], &str); 6] = [
 impl Site {
     /// The networks that exist from the beginning.
     pub(crate) async fn found(&mut self) -> Result<()> {
-        for place in [0, 1, 3, 5] {
+        for index in [0, 1, 3, 5] {
             let operators = self.controller.operators.clone();
-            operators.create_vpc(Request::new(vpc(place))).await.context("creating a VPC")?;
+            operators.create_vpc(Request::new(vpc(index))).await.context("creating a VPC")?;
         }
         Ok(())
     }
 
-    pub(crate) async fn told<T>(
+    pub(crate) async fn request<T>(
         &mut self,
         what: &str,
         order: impl Future<Output = Result<Response<T>, Status>>,
@@ -60,7 +60,7 @@ impl Site {
                 let state = ManagedHostQuarantineState { reason: Some("audit".to_owned()), ..Default::default() };
                 let request = SetManagedHostQuarantineStateRequest { machine_id, quarantine_state: Some(state) };
                 let order = async move { forge.set_managed_host_quarantine_state(Request::new(request)).await };
-                self.told(&format!("{name} is quarantined"), order).await
+                self.request(&format!("{name} is quarantined"), order).await
             }
             6..=9 => self.end_quarantine(at).await,
             10..=14 => {
@@ -78,7 +78,7 @@ impl Site {
                 let entry = HealthReportEntry { report: Some(report), mode: mode.into() };
                 let request = InsertMachineHealthReportRequest { machine_id, health_report_entry: Some(entry) };
                 let order = async move { forge.insert_machine_health_report(Request::new(request)).await };
-                self.told(&what, order).await
+                self.request(&what, order).await
             }
             15..=17 => {
                 let dpu = self.rng.usize(..self.dpus.len());
@@ -103,7 +103,7 @@ impl Site {
         let what = format!("an operator asks for {kind} of {host}");
         let request = HostRequest { host, kind: kind.to_owned(), ..Default::default() };
         let operators = self.controller.operators.clone();
-        self.told(&what, async move { operators.request_host(Request::new(request)).await }).await
+        self.request(&what, async move { operators.request_host(Request::new(request)).await }).await
     }
 
     pub(crate) async fn end_quarantine(&mut self, at: usize) -> Result<()> {
@@ -111,7 +111,7 @@ impl Site {
         let request = ClearManagedHostQuarantineStateRequest { machine_id: Some((&self.hosts[at].id).into()) };
         let (what, forge) = (format!("{} is not quarantined", self.hosts[at].name), self.controller.forge.clone());
         let order = async move { forge.clear_managed_host_quarantine_state(Request::new(request)).await };
-        self.told(&what, order).await
+        self.request(&what, order).await
     }
 
     pub(crate) async fn end_override(&mut self, at: usize) -> Result<()> {
@@ -119,24 +119,24 @@ impl Site {
         let request = RemoveMachineHealthReportRequest { machine_id, source: "operator".to_owned() };
         let what = format!("no operator overrides the health of {}", self.hosts[at].name);
         let forge = self.controller.forge.clone();
-        self.told(&what, async move { forge.remove_machine_health_report(Request::new(request)).await }).await
+        self.request(&what, async move { forge.remove_machine_health_report(Request::new(request)).await }).await
     }
 
     async fn change_vpcs(&mut self) -> Result<()> {
-        let place = self.rng.usize(..VPCS.len());
-        let name = VPCS[place].0;
+        let index = self.rng.usize(..VPCS.len());
+        let name = VPCS[index].0;
         if self.truth.vpcs.iter().any(|vpc| vpc.name == name) {
             return self.delete_vpc(name).await;
         }
         let operators = self.controller.operators.clone();
-        let order = async move { operators.create_vpc(Request::new(vpc(place))).await };
-        self.told(&format!("VPC {name} is created"), order).await
+        let order = async move { operators.create_vpc(Request::new(vpc(index))).await };
+        self.request(&format!("VPC {name} is created"), order).await
     }
 
     pub(crate) async fn delete_vpc(&mut self, name: &str) -> Result<()> {
         let (request, operators) = (DeleteVpcRequest { vpc: name.to_owned() }, self.controller.operators.clone());
         let order = async move { operators.delete_vpc(Request::new(request)).await };
-        self.told(&format!("VPC {name} is deleted"), order).await
+        self.request(&format!("VPC {name} is deleted"), order).await
     }
 
     /// VPCs of one tenant.
@@ -146,7 +146,7 @@ impl Site {
         let what = format!("the peering of {vpc} and {peer} {}", if end { "ends" } else { "begins" });
         let request = PeerVpcsRequest { vpc: vpc.to_owned(), peer: peer.to_owned(), end };
         let operators = self.controller.operators.clone();
-        self.told(&what, async move { operators.peer_vpcs(Request::new(request)).await }).await
+        self.request(&what, async move { operators.peer_vpcs(Request::new(request)).await }).await
     }
 
     /// Operators release the addresses of a forgotten instance once its DPUs have acknowledged something else.
@@ -157,14 +157,14 @@ impl Site {
         for address in unused.map(|held| held.address.to_string()).collect::<std::collections::BTreeSet<_>>() {
             let (what, operators) = (format!("an operator frees {address}"), self.controller.operators.clone());
             let request = ReleaseAddressRequest { address };
-            self.told(&what, async move { operators.release_address(Request::new(request)).await }).await?;
+            self.request(&what, async move { operators.release_address(Request::new(request)).await }).await?;
         }
         Ok(())
     }
 }
 
-fn vpc(place: usize) -> CreateVpcRequest {
-    let (name, tenant, prefixes, virtualization) = VPCS[place];
+fn vpc(index: usize) -> CreateVpcRequest {
+    let (name, tenant, prefixes, virtualization) = VPCS[index];
     CreateVpcRequest {
         name: name.to_owned(),
         tenant_organization_id: tenant.to_owned(),

@@ -1,4 +1,4 @@
-//! Operators swap three rule packs: the shipped one, a careless one that releases addresses without waiting for DPUs, and
+//! The three rule packs: the shipped one, a careless one that releases addresses without waiting for DPUs, and
 //! one with a state of its own. The controller has to be safe with each.
 
 use std::sync::{Arc, OnceLock};
@@ -8,11 +8,8 @@ use controller::{
     Timestamp,
     store::{PackFile, Store, StoredPack},
 };
-use proto::site::{ApplyRulesRequest, RuleFile, site_server::Site as _};
+use proto::site::{ApplyRulesRequest, RuleFile};
 use rules::{LoadOptions, RuleSet};
-use tonic::Request;
-
-use crate::site::Site;
 
 /// The state that only one pack has.
 pub(crate) const DETOUR: &str = "Assigned/Detour";
@@ -90,46 +87,4 @@ fn with_detour(mut files: Vec<PackFile>) -> Vec<PackFile> {
         }
     }
     files
-}
-
-impl Site {
-    /// One of the packs that are not active, and the active one.
-    pub(crate) fn other_and_active_pack(&mut self) -> Result<[&'static Pack; 2]> {
-        let mut packs = Pack::all()?.each_ref();
-        packs.sort_by_key(|pack| pack.rules.hash() == self.controller.rules.current().hash());
-        Ok([packs[self.rng.usize(..2)], packs[2]])
-    }
-
-    /// An operator applies another pack, and the former one again if that fails.
-    pub(crate) async fn swap_rules(&mut self) -> Result<()> {
-        // A second operator would wait for the first.
-        if !self.busy.insert("rules".to_owned()) {
-            return Ok(());
-        }
-        if self.fails(30) {
-            self.plan_fault(3);
-        }
-        for pack in self.other_and_active_pack()? {
-            let (what, operators) = (format!("the {} rules", pack.name), self.controller.operators.clone());
-            match self.call(async move { operators.apply_rules(Request::new(pack.request())).await }).await? {
-                Err(status) => self.refused(&format!("applying {what}"), &status)?,
-                Ok(answer) if !answer.get_ref().applied => {
-                    let answer = answer.into_inner();
-                    let has_cause = !answer.stranded.is_empty() || answer.refusal.starts_with("a canary");
-                    ensure!(has_cause, "{what} are refused: {answer:?}");
-                    self.say(&format!("{what} are refused"), &answer.refusal);
-                    break;
-                }
-                Ok(_) => {
-                    self.say(&format!("{what} are applied"), "");
-                    self.count("rule packs swapped");
-                    let next = self.watch(Pack::last_active(&self.controller.store)).await?.name;
-                    ensure!(next == pack.name, "{what} are shown as applied, but a restart brings the {next} ones");
-                    break;
-                }
-            }
-        }
-        self.busy.remove("rules");
-        Ok(())
-    }
 }

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 use ipnet::IpNet;
 use testbed::{HostSide, Tree};
 
-use crate::machines::Config;
+use crate::config::Config;
 
 /// One configuration of NVUE. The default is that of the factory.
 #[derive(Debug, Default)]

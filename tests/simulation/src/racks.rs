@@ -10,7 +10,7 @@ impl Site {
     pub(crate) async fn forget_dpu(&mut self, at: usize) -> Result<()> {
         let (dpu, operators) = (self.dpus[at].name.clone(), self.controller.operators.clone());
         let what = format!("{dpu} is taken out of the site");
-        self.told(&what, async move { operators.forget_dpu(Request::new(ForgetDpuRequest { dpu })).await }).await
+        self.request(&what, async move { operators.forget_dpu(Request::new(ForgetDpuRequest { dpu })).await }).await
     }
 
     /// A host that was deleted, or lacks a DPU, is added again.
@@ -23,11 +23,11 @@ impl Site {
             self.set_up(at);
             let (host, operators) = (HostRef { host: name.clone() }, operators.clone());
             let order = async move { operators.restore_host(Request::new(host)).await };
-            self.told(&format!("{name} may come back"), order).await?;
+            self.request(&format!("{name} may come back"), order).await?;
         }
         let request = AddHostsRequest { hosts: vec![spec] };
         let order = async move { operators.add_hosts(Request::new(request)).await };
-        self.told(&format!("{name} is added as the site file has it"), order).await
+        self.request(&format!("{name} is added as the site file has it"), order).await
     }
 
     /// The site file says that hosts are ready, so they are installed and started by hand. Their disks stay as they are.
@@ -101,7 +101,7 @@ impl Site {
             let (host, operators) = (record.host.name.clone(), self.controller.operators.clone());
             let what = format!("DHCP reports {kind} {value} for {host}");
             let event = HostEvent { host, kind: kind.to_owned(), arguments: [(name.to_owned(), value.clone())].into() };
-            self.told(&what, async move { operators.report_host_event(Request::new(event)).await }).await?;
+            self.request(&what, async move { operators.report_host_event(Request::new(event)).await }).await?;
         }
         Ok(())
     }

@@ -95,9 +95,9 @@ impl Site {
                 (to, version) == (state, number),
                 "the history of {name} has {to} V{version} for {state} V{number}"
             );
-            let told =
+            let leaks =
                 [&entry.reason].into_iter().chain(&entry.snapshot).any(|text| text.contains(crate::logs::SECRET));
-            ensure!(!told, "the history of {name} has a secret");
+            ensure!(!leaks, "the history of {name} has a secret");
             let seen = entry.snapshot.as_deref().map(serde_json::from_str::<serde_json::Value>).transpose()?;
             let is_stale = seen.is_some_and(|seen| seen["state"]["path"] != entry.from.as_str());
             ensure!(!is_stale, "{name} went from {} to {to} by a decision for another state", entry.from);
@@ -117,7 +117,7 @@ impl Site {
                 let has_booted = host.rented.as_ref().is_some_and(|(_, before)| boots > *before);
                 ensure!(has_booted, "{name} is ready for its tenant, but was not restarted");
                 let id = instance.id.to_string();
-                let runs_it = |config: &crate::machines::Config| config.instance_id.iter().any(|of| of.value == id);
+                let runs_it = |config: &crate::config::Config| config.instance_id.iter().any(|of| of.value == id);
                 let is_served = dpus().any(|dpu| dpu.given.first().is_some_and(runs_it));
                 ensure!(is_served, "{name} is ready for its tenant, but no DPU has acknowledged the instance");
                 self.count("instances ready");

@@ -17,7 +17,7 @@ use crate::{site::Site, storage::Storage, trace::Trace};
 const STACK_BYTES: usize = 32 << 20;
 
 /// Time that may be spent on shortening a simulation.
-const PATIENCE: Duration = Duration::from_secs(60);
+const SHRINK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A simulation: a seed, and which of its steps happen. Each step has its own random numbers, so that others can be left
 /// out.
@@ -82,10 +82,10 @@ impl Plan {
 
     fn simulate_with(&self, trace: Trace) -> Outcome {
         let plan = self.clone();
-        let told = trace.clone();
+        let shared = trace.clone();
         let simulated = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
             let mut step = None;
-            let done = plan.run(&told, &mut step);
+            let done = plan.run(&shared, &mut step);
             done.err().map(|error| (step, format!("{error:#}")))
         });
         let joined =
@@ -127,7 +127,7 @@ impl Plan {
             self.steps.retain(|number| number <= step);
             self.settles = false;
         }
-        let (mut size, end) = (self.steps.len().div_ceil(2), Instant::now() + PATIENCE);
+        let (mut size, end) = (self.steps.len().div_ceil(2), Instant::now() + SHRINK_TIMEOUT);
         while size > 0 && Instant::now() < end {
             let (mut start, before) = (0, self.steps.len());
             while start < self.steps.len() && Instant::now() < end {

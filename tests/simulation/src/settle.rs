@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 
-use crate::{machines::versions, site::Site};
+use crate::{config::versions, site::Site};
 
 /// Simulated time by which everything has to be in order.
 const LIMIT: Duration = Duration::from_secs(4 * 3_600);

@@ -3,7 +3,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    future::ready,
     ops::Range,
     rc::Rc,
     sync::Arc,
@@ -11,7 +10,7 @@ use std::{
 };
 
 use anyhow::{Context as _, Result, ensure};
-use controller::{Evaluated, network::SiteNetwork};
+use controller::network::SiteNetwork;
 use fastrand::Rng;
 use proto::{
     forge::DpuNetworkStatus,
@@ -27,7 +26,7 @@ use crate::{
     database::{Database, Pause},
     hbn::Hbn,
     logs,
-    machines::{Dpu, Host, System, Told},
+    machines::{Dpu, Host, Instruction, System},
     process::{DHCP_FILE, Process},
     storage::Storage,
     trace::Trace,
@@ -39,9 +38,7 @@ const HOSTS: usize = 3;
 /// DPUs of each.
 const DPUS: usize = 2;
 /// Operations that can be begun within one another.
-const DEEPEST: usize = 2;
-/// Longest time between two evaluations of a host.
-const SWEEP: Duration = Duration::from_secs(600);
+const MAX_DEPTH: usize = 2;
 
 /// The whole site.
 pub(crate) struct Site {
@@ -71,6 +68,10 @@ pub(crate) struct Site {
     /// Who is in the middle of something.
     pub(crate) busy: BTreeSet<String>,
     pub(crate) depth: usize,
+    /// How often an operation has come between the parts of another.
+    pub(crate) interleavings: u64,
+    /// Since when the scheduler's next job has waited.
+    pub(crate) queued_since: Option<Duration>,
     network: Arc<SiteNetwork>,
     storage: Rc<Storage>,
     pauses: mpsc::UnboundedReceiver<Pause>,
@@ -106,10 +107,10 @@ impl Site {
             power_losses: 0,
             rented: None,
             next_look: Duration::ZERO,
-            evaluation: Duration::ZERO,
+            lost_events: None,
         });
-        let dpus = (1..=HOSTS).flat_map(|n| (0..DPUS).map(move |place| (n, place))).map(|(n, place)| {
-            let (id, name) = (testbed::dpu_id(n, place), testbed::dpu_name(n, place));
+        let dpus = (1..=HOSTS).flat_map(|n| (0..DPUS).map(move |index| (n, index))).map(|(n, index)| {
+            let (id, name) = (testbed::dpu_id(n, index), testbed::dpu_name(n, index));
             let dir = storage.dir().join(&name);
             Ok(Dpu {
                 agent: Process::new(&id, &dir, rng.u32(..4) > 0)?,
@@ -118,18 +119,18 @@ impl Site {
                 id,
                 name,
                 host: n - 1,
-                told: Told::Nothing,
+                instruction: Instruction::Nothing,
                 has_cut_off: false,
                 given: Vec::new(),
                 ran: BTreeSet::new(),
                 echoes: Vec::new(),
-                has_news: false,
+                has_update: false,
                 lacked_room: false,
                 boots: 0,
                 is_plain: false,
                 next_pass: Duration::ZERO,
                 pass_began: Duration::ZERO,
-                troubled_until: Duration::ZERO,
+                disturbed_until: Duration::ZERO,
                 full_until: Duration::ZERO,
                 cut_until: Duration::ZERO,
             })
@@ -156,6 +157,8 @@ impl Site {
             instances: 0,
             busy: BTreeSet::new(),
             depth: 0,
+            interleavings: 0,
+            queued_since: None,
             network,
             storage,
             checked_at: None,
@@ -214,11 +217,12 @@ impl Site {
             };
             // While the site is read into memory, all others would wait for that.
             if self.faults > 0
-                && self.depth < DEEPEST
+                && self.depth < MAX_DEPTH
                 && self.chance(12)
                 && self.controller.store.hosts_in_memory().is_some()
             {
                 self.depth += 1;
+                self.interleavings += 1;
                 let between = Box::pin(self.act()).await;
                 self.depth -= 1;
                 between?;
@@ -226,52 +230,7 @@ impl Site {
             let _ = pause.send(());
         };
         database.set_pausing(before);
-        self.take_marks().await;
         Ok(done)
-    }
-
-    /// Hosts that the controller marked are evaluated next.
-    async fn take_marks(&mut self) {
-        let mut marked = Vec::new();
-        loop {
-            tokio::select! {
-                biased;
-                more = self.controller.dirty.take() => marked.extend(more),
-                more = self.controller.dirty.take_routine() => marked.extend(more),
-                () = ready(()) => break,
-            }
-        }
-        let now = self.clock.elapsed();
-        for host in self.hosts.iter_mut().filter(|host| marked.contains(&host.id)) {
-            host.evaluation = host.evaluation.min(now);
-        }
-    }
-
-    /// One evaluation of a host by the rules.
-    pub(crate) async fn evaluate(&mut self, at: usize) -> Result<()> {
-        let (id, name) = (self.hosts[at].id.clone(), self.hosts[at].name.clone());
-        let who = format!("evaluation of {name}");
-        if self.controller.database.is_killed() || !self.busy.insert(who.clone()) {
-            self.hosts[at].evaluation = self.after(1..2).max(self.down_until);
-            return Ok(());
-        }
-        self.hosts[at].evaluation = self.clock.elapsed() + SWEEP;
-        let reconciler = self.controller.reconciler.clone();
-        self.count("evaluations");
-        let done = self.call(async move { reconciler.evaluate(&id).await }).await?;
-        let rest = match &done {
-            Ok(Evaluated::Moved | Evaluated::Conflict) => Duration::ZERO,
-            Ok(Evaluated::Stays(rest)) => rest.unwrap_or(SWEEP),
-            Ok(Evaluated::Gone) => SWEEP,
-            Err(_) => Duration::from_secs(5),
-        };
-        if !matches!(done, Ok(Evaluated::Stays(_) | Evaluated::Moved | Evaluated::Gone)) || self.depth > 0 {
-            self.say(&who, &format!("{done:?}"));
-        }
-        let host = &mut self.hosts[at];
-        host.evaluation = host.evaluation.min(self.clock.elapsed() + rest);
-        self.busy.remove(&who);
-        Ok(())
     }
 
     /// After a step: a killed controller starts again, machines boot, and everything is compared with the rules of safety.
@@ -312,9 +271,8 @@ impl Site {
         self.controller.store.close().await;
         let database = Arc::new(Database::new(self.sender.clone()));
         self.controller = Controller::start(&self.storage, &self.network, &self.machines, database).await?;
-        self.read_at = None;
-        let now = self.clock.elapsed();
-        self.hosts.iter_mut().for_each(|host| host.evaluation = now);
+        (self.read_at, self.queued_since) = (None, None);
+        self.hosts.iter_mut().for_each(|host| host.lost_events = None);
         Ok(())
     }
 

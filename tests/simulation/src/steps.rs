@@ -6,12 +6,12 @@ use anyhow::Result;
 
 use crate::{machines::System, site::Site};
 
-/// Somebody with a time at which they act.
+/// Who can be due.
 #[derive(Debug, Clone, Copy)]
 enum Actor {
     Agent(usize),
     Host(usize),
-    Evaluation(usize),
+    Scheduler,
 }
 
 impl Site {
@@ -58,17 +58,16 @@ impl Site {
     /// Time passes until somebody is due, who then acts.
     pub(crate) async fn next_actor(&mut self) -> Result<()> {
         let agents = self.dpus.iter().enumerate().map(|(at, dpu)| (dpu.next_pass, Actor::Agent(at)));
-        let hosts = self.hosts.iter().enumerate();
-        let looks = hosts.clone().map(|(at, host)| (host.next_look, Actor::Host(at)));
-        let evaluations = hosts.map(|(at, host)| (host.evaluation, Actor::Evaluation(at)));
-        let Some((due, actor)) = evaluations.chain(agents).chain(looks).min_by_key(|(due, _)| *due) else {
-            return Ok(());
-        };
+        let looks = self.hosts.iter().enumerate().map(|(at, host)| (host.next_look, Actor::Host(at)));
+        let Some((mut due, mut actor)) = agents.chain(looks).min_by_key(|(due, _)| *due) else { return Ok(()) };
+        if self.schedule_until(due).await {
+            (due, actor) = (self.clock.elapsed(), Actor::Scheduler);
+        }
         self.clock.pass(due.saturating_sub(self.clock.elapsed()) + Duration::from_millis(self.rng.u64(1..900)));
         match actor {
             Actor::Agent(at) => self.agent_pass(at).await,
             Actor::Host(at) => self.host_looks(at).await,
-            Actor::Evaluation(at) => self.evaluate(at).await,
+            Actor::Scheduler => self.evaluate().await,
         }
     }
 

@@ -13,7 +13,7 @@ use proto::{
 };
 use tonic::Request;
 
-use crate::{logs::SECRET, machines::Versions, site::Site};
+use crate::{config::Versions, logs::SECRET, site::Site};
 
 /// Tenant organizations.
 pub(crate) const TENANTS: [&str; 2] = ["amber", "blue"];
@@ -45,13 +45,13 @@ impl Site {
         if own.is_empty() {
             return None;
         }
-        // Mostly wishes that can be fulfilled: one kind of VPC, and another segment for each port.
+        // Mostly requests that can be fulfilled: one kind of VPC, and another segment for each port.
         let (first, is_careful) = (self.rng.usize(..own.len()), self.rng.u32(..5) > 0);
         let kind = own[first].0;
         let own: Vec<_> = own.into_iter().filter(|(its, _)| *its == kind || !is_careful).collect();
         let (mut interfaces, mut what) = (Vec::new(), Vec::new());
-        for (place, function) in [(0, None), (0, Some(0)), (0, Some(1)), (1, None), (1, Some(0))] {
-            if (place, function) != (0, None) && self.rng.u32(..4) != 0 {
+        for (index, function) in [(0, None), (0, Some(0)), (0, Some(1)), (1, None), (1, Some(0))] {
+            if (index, function) != (0, None) && self.rng.u32(..4) != 0 {
                 continue;
             }
             let (_, prefix) = own[(first + interfaces.len()) % own.len()];
@@ -62,10 +62,10 @@ impl Site {
                 virtual_function_id: function,
                 network_details: Some(NetworkDetails::VpcPrefixId(prefix.id.into())),
                 device: Some("BlueField".to_owned()),
-                device_instance: place,
+                device_instance: index,
                 ..Default::default()
             });
-            what.push(format!("{} on DPU {place}", prefix.prefix));
+            what.push(format!("{} on DPU {index}", prefix.prefix));
         }
         let config = InstanceConfig {
             tenant: Some(TenantConfig { tenant_organization_id: tenant.to_owned(), ..Default::default() }),

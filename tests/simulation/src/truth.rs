@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use controller::store::{Address, HostRecord, Store, Vpc};
 use proto::{ConfigVersion, MachineId};
 
-use crate::machines::Config;
+use crate::config::Config;
 use prost::Message as _;
 
 /// The database at one moment.

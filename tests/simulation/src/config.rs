@@ -1,0 +1,15 @@
+//! The configuration of a DPU, as all models see it.
+
+use std::sync::Arc;
+
+use proto::forge::ManagedHostNetworkConfigResponse;
+
+/// A configuration as the controller sent it.
+pub(crate) type Config = Arc<ManagedHostNetworkConfigResponse>;
+
+/// Versions of the host's network and of the instance's; the second is empty on the admin network.
+pub(crate) type Versions = (String, String);
+
+pub(crate) fn versions(config: &Config) -> Versions {
+    (config.managed_host_config_version.clone(), config.instance_network_config_version.clone())
+}

@@ -1,0 +1,49 @@
+//! Operators replace the active rule pack.
+
+use anyhow::{Result, ensure};
+use proto::site::site_server::Site as _;
+use tonic::Request;
+
+use crate::{packs::Pack, site::Site};
+
+impl Site {
+    /// One of the packs that are not active, and the active one.
+    pub(crate) fn other_and_active_pack(&mut self) -> Result<[&'static Pack; 2]> {
+        let mut packs = Pack::all()?.each_ref();
+        packs.sort_by_key(|pack| pack.rules.hash() == self.controller.rules.current().hash());
+        Ok([packs[self.rng.usize(..2)], packs[2]])
+    }
+
+    /// An operator applies another pack, and the former one again if that fails.
+    pub(crate) async fn swap_rules(&mut self) -> Result<()> {
+        // A second operator would wait for the first.
+        if !self.busy.insert("rules".to_owned()) {
+            return Ok(());
+        }
+        if self.fails(30) {
+            self.plan_fault(3);
+        }
+        for pack in self.other_and_active_pack()? {
+            let (what, operators) = (format!("the {} rules", pack.name), self.controller.operators.clone());
+            match self.call(async move { operators.apply_rules(Request::new(pack.request())).await }).await? {
+                Err(status) => self.refused(&format!("applying {what}"), &status)?,
+                Ok(answer) if !answer.get_ref().applied => {
+                    let answer = answer.into_inner();
+                    let has_cause = !answer.stranded.is_empty() || answer.refusal.starts_with("a canary");
+                    ensure!(has_cause, "{what} are refused: {answer:?}");
+                    self.say(&format!("{what} are refused"), &answer.refusal);
+                    break;
+                }
+                Ok(_) => {
+                    self.say(&format!("{what} are applied"), "");
+                    self.count("rule packs swapped");
+                    let next = self.watch(Pack::last_active(&self.controller.store)).await?.name;
+                    ensure!(next == pack.name, "{what} are shown as applied, but a restart brings the {next} ones");
+                    break;
+                }
+            }
+        }
+        self.busy.remove("rules");
+        Ok(())
+    }
+}
