@@ -185,7 +185,7 @@ async fn add_instance(
         device: None,
         device_instance: 0,
     };
-    let vpcs = std::batch::from_ref(vpc);
+    let vpcs = std::slice::from_ref(vpc);
     let instance = Instance {
         id,
         host: host.clone(),
