@@ -3,7 +3,7 @@
 
 use super::ActionError;
 use crate::{
-    network::{desired_services, first_unconverged},
+    network::{Unconfirmed, desired_services, unconfirmed_network},
     store::HostRecord,
 };
 
@@ -12,13 +12,12 @@ use crate::{
 /// # Errors
 /// [`ActionError::Held`] with the first DPU that may still use it, and why.
 pub(super) fn check_former_network(record: &HostRecord) -> Result<(), ActionError> {
-    let Some(instance) = &record.instance else { return Ok(()) };
-    if let Some(place) = instance.missing_dpus(&record.dpus).first() {
-        let why = "is not known, so nobody reports that it has released them".to_owned();
-        return Err(ActionError::Held { dpu: format!("at place {place}"), why });
-    }
-    match first_unconverged(record) {
-        Some((dpu, why)) => Err(ActionError::Held { dpu: dpu.name.clone(), why: why.to_string() }),
+    match record.instance.as_ref().and_then(|_| unconfirmed_network(record)) {
+        Some(Unconfirmed::MissingDpu(place)) => {
+            let why = "is not known, so nobody reports that it has released them".to_owned();
+            Err(ActionError::Held { dpu: format!("at place {place}"), why })
+        }
+        Some(Unconfirmed::Dpu(dpu, why)) => Err(ActionError::Held { dpu: dpu.name.clone(), why: why.to_string() }),
         None => Ok(()),
     }
 }

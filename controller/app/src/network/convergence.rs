@@ -80,6 +80,30 @@ pub fn runs_its_part(record: &HostRecord, dpu: &Dpu, instance: &Instance) -> boo
         && (desired.is_none() || config.is_none_or(|config| config == instance.config_version))
 }
 
+/// Whether an instance has all the DPUs that it needs, and each DPU of its host runs its part of it.
+#[must_use]
+pub fn runs_instance(record: &HostRecord, instance: &Instance) -> bool {
+    instance.missing_dpus(&record.dpus).is_empty() && record.dpus.iter().all(|dpu| runs_its_part(record, dpu, instance))
+}
+
+/// Why a host's network is not confirmed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unconfirmed<'a> {
+    /// Its instance needs a DPU at this position, which the site does not know: nobody can confirm for it.
+    MissingDpu(u32),
+    /// This DPU does not run its desired versions.
+    Dpu(&'a Dpu, Unconverged),
+}
+
+/// Why a host's DPUs may still run an earlier network; `None` once all have confirmed the desired one.
+#[must_use]
+pub fn unconfirmed_network(record: &HostRecord) -> Option<Unconfirmed<'_>> {
+    let missing = record.instance.as_ref().and_then(|instance| instance.missing_dpus(&record.dpus).first().copied());
+    missing
+        .map(Unconfirmed::MissingDpu)
+        .or_else(|| first_unconverged(record).map(|(dpu, why)| Unconfirmed::Dpu(dpu, why)))
+}
+
 /// The first DPU of a host that has not converged. The host's network is checked on all DPUs before the instance's.
 pub fn first_unconverged(record: &HostRecord) -> Option<(&Dpu, Unconverged)> {
     let all = || record.dpus.iter().filter_map(|dpu| Some((dpu, unconverged(record, dpu)?)));

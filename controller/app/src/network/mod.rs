@@ -30,7 +30,10 @@ pub use addresses::{is_host_address, overlap};
 pub use admission::{DesiredInterface, InterfaceFault, desired_interfaces, requested_prefixes};
 pub use adopt::{AdoptError, adopt_settings};
 pub use allocate::allocate_interfaces;
-pub use convergence::{NetworkVersions, first_unconverged, runs_instance_network, runs_its_part, unconverged};
+pub use convergence::{
+    NetworkVersions, Unconfirmed, first_unconverged, runs_instance, runs_instance_network, runs_its_part,
+    unconfirmed_network, unconverged,
+};
 pub use desired::{DesiredInput, desired_config};
 pub use dpu_addresses::give_dpu_addresses;
 pub use extension_services::{DesiredService, desired_services};

@@ -6,7 +6,11 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use ipnet::IpNet;
 
-use super::{VpcError, addresses::after, first_unconverged};
+use super::{
+    VpcError,
+    addresses::after,
+    convergence::{Unconfirmed, unconfirmed_network},
+};
 use crate::store::{Address, HostRecord, Instance, StoreError, Tx, UpdateStage, Used, Vpc, VpcPrefix};
 
 /// Goes through the addresses in a VPC that somebody has, from the lowest on.
@@ -110,11 +114,11 @@ pub(super) async fn holder(tx: &mut Tx, vpc: &Vpc, change: &str) -> Result<Optio
 
 /// A DPU that may still run a former configuration, in words for people.
 fn unconfirmed(instance: &Instance, record: &HostRecord) -> Option<String> {
-    if let Some(place) = instance.missing_dpus(&record.dpus).first() {
-        return Some(format!("the DPU at place {place} of host {}", record.host.name));
+    let is_changing = instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Promoted);
+    match unconfirmed_network(record) {
+        Some(Unconfirmed::MissingDpu(place)) => Some(format!("the DPU at place {place} of host {}", record.host.name)),
+        _ if is_changing => Some(format!("host {}, whose network is being changed,", record.host.name)),
+        Some(Unconfirmed::Dpu(dpu, _)) => Some(format!("DPU {}", dpu.name)),
+        None => None,
     }
-    if instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Promoted) {
-        return Some(format!("host {}, whose network is being changed,", record.host.name));
-    }
-    first_unconverged(record).map(|(dpu, _)| format!("DPU {}", dpu.name))
 }
