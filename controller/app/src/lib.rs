@@ -1,12 +1,15 @@
 //! What a site does: operations, the reconciler, actions and rule packs.
 
 pub mod act;
+pub mod dpu_health;
+
 pub mod explanation;
 pub mod facts;
 pub mod firmware;
 pub mod inventory;
 pub mod leaf_certificate;
 pub mod network;
+pub mod ops;
 pub mod reconcile;
 pub mod rule_packs;
 pub mod site;
@@ -31,6 +34,6 @@ pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
 pub use trouble::Trouble;
 
-use fleet::{InstanceId, VpcId, VpcPrefixId, config, ids};
+use fleet::{InstanceId, VpcId, VpcPrefixId, config};
 use store::{self, DirtyHosts};
 use types::Timestamp;

@@ -8,8 +8,9 @@ use store::{DirtyHosts, Store};
 
 use crate::{
     network::SiteNetwork,
+    ops::Operations,
     reconcile::{ReconcileSettings, Reconciler},
-    rule_packs::{Judge, RulePackError, RulePacks, RuleSettings},
+    rule_packs::{RulePackError, RulePacks, RuleQueries, RuleSettings},
 };
 
 /// A store with its rules and networks. All parts that are made from it decide by the same rules and switches, and what
@@ -83,8 +84,14 @@ impl Site {
 
     /// Queries to the active rules.
     #[must_use]
-    pub fn rule_queries(&self) -> Judge {
-        Judge::new(Arc::clone(self.packs.rules()), self.switches().clone())
+    pub fn rule_queries(&self) -> RuleQueries {
+        RuleQueries::new(Arc::clone(self.packs.rules()), self.switches().clone())
+    }
+
+    /// The use cases that interfaces call.
+    #[must_use]
+    pub fn operations(&self) -> Operations {
+        Operations::new(self.store.clone(), self.network.clone(), self.rule_queries(), self.dirty.clone())
     }
 
     /// The default settings of a reconciler, with this site's switches.

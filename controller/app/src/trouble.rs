@@ -1,6 +1,6 @@
 //! Which hosts need a person, and the gist of why. Lists, `sitectl top` and the page all group by these. Pure.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 use proto::site::HostSummary;
 use rules::{RuleSet, StateKind};
@@ -12,7 +12,7 @@ use crate::{Timestamp, store::HostRecord};
 const LASTING: Duration = Duration::from_secs(60);
 
 /// Limit for a gist, in words.
-const MOST_WORDS: usize = 24;
+const MAX_WORDS: usize = 24;
 
 /// Why a host needs attention, the worst first. A host counts only for the first that applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -56,8 +56,32 @@ impl Trouble {
     }
 }
 
+/// What the hosts that are listed together as needing attention have in common.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct AttentionGroup {
+    /// Why they need it.
+    pub trouble: Trouble,
+    /// The gist of their reason, or their state if they have none.
+    pub reason: String,
+}
+
+impl AttentionGroup {
+    /// The group of a host that needs attention.
+    #[must_use]
+    pub fn of(host: &HostSummary) -> Option<Self> {
+        let reason = if host.gist.is_empty() { &host.state } else { &host.gist };
+        Trouble::of(host).map(|trouble| Self { trouble, reason: reason.clone() })
+    }
+
+    /// Sorts a group of so many hosts: the worst trouble first, and within it the largest group.
+    #[must_use]
+    pub fn rank(&self, hosts: usize) -> (Trouble, Reverse<usize>) {
+        (self.trouble, Reverse(hosts))
+    }
+}
+
 /// Adds `trouble` and `gist` to a summary. `withheld_by` is the cause of `withheld` that hosts can have in common.
-pub fn judged(
+pub fn with_trouble(
     host: HostSummary,
     record: &HostRecord,
     withheld_by: &str,
@@ -95,17 +119,17 @@ fn lasting_alerts(record: &HostRecord, now: Timestamp) -> BTreeSet<&str> {
 /// A reason without its details, and without what is only true of one host: its names, and the addresses of its BMCs.
 fn gist(reason: &str, is_name: impl Fn(&str) -> bool) -> String {
     let (mut gist, mut last) = (String::with_capacity(reason.len()), "");
-    for word in reason.split_ascii_whitespace().take(MOST_WORDS) {
+    for word in reason.split_ascii_whitespace().take(MAX_WORDS) {
         let bare = word.trim_end_matches([';', ':']);
         let is_own = is_name(bare.trim_matches(|letter: char| !letter.is_alphanumeric())) || bare.starts_with("http");
-        let shown = if is_own { "…" } else { bare };
-        if shown != last {
-            gist.extend([if gist.is_empty() { "" } else { " " }, shown]);
+        let kept = if is_own { "…" } else { bare };
+        if kept != last {
+            gist.extend([if gist.is_empty() { "" } else { " " }, kept]);
         }
         if bare.len() < word.len() {
             break;
         }
-        last = shown;
+        last = kept;
     }
     gist
 }

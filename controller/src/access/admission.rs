@@ -4,7 +4,7 @@ use std::{future::pending, time::Duration};
 
 use tonic::{Request, Status};
 
-use super::Gatekeeper;
+use super::gatekeeper::Gatekeeper;
 use crate::listen::PeerInfo;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

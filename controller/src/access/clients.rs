@@ -1,10 +1,10 @@
-//! Maps the names in a certificate to a [`Caller`], by the patterns of `[access]`. For the gatekeeper and the issuer.
+//! Maps the names in a certificate to a [`Role`], by the patterns of `[access]`. For the gatekeeper and the issuer.
 
 use std::{borrow::Cow, collections::BTreeSet, fmt};
 
+use app::ops::{Role, WorkScope};
 use proto::MachineId;
 
-use super::{Caller, caller::WorkScope};
 use crate::listen::certificate::Names;
 use crate::{Access, act};
 
@@ -24,7 +24,7 @@ const MACHINE_ID: &str = "{machine_id}";
 pub(crate) struct Clients {
     /// The parts of the URI before and after the machine's id.
     machines: Vec<(String, String)>,
-    others: Vec<(Caller, Pattern)>,
+    others: Vec<(Role, Pattern)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,9 +52,9 @@ impl Clients {
         }
         let mut others = Vec::new();
         for (list, patterns, caller) in [
-            ("operators", &access.operators, Caller::Operator),
-            ("tenants", &access.tenants, Caller::Tenant),
-            ("observers", &access.observers, Caller::Observer),
+            ("operators", &access.operators, Role::Operator),
+            ("tenants", &access.tenants, Role::Tenant),
+            ("observers", &access.observers, Role::Observer),
         ] {
             for pattern in patterns {
                 let fault = |fault| AccessFault::new(list, pattern, fault);
@@ -63,7 +63,7 @@ impl Clients {
         }
         for (pattern, work) in &access.services {
             let owner = Pattern::read(pattern).map_err(|fault| AccessFault::new("services", pattern, fault))?;
-            others.push((Caller::Service(scope(work)?), owner));
+            others.push((Role::Service(scope(work)?), owner));
         }
         Ok(Self { machines, others })
     }
@@ -75,7 +75,7 @@ impl Clients {
 
     /// The owner of a certificate with these names. A machine's certificate gives no other role, whatever other names
     /// it has.
-    pub(super) fn caller(&self, names: &Names) -> Result<Caller, UnknownClient> {
+    pub(super) fn role(&self, names: &Names) -> Result<Role, UnknownClient> {
         let unknown = || UnknownClient(names.shown());
         if names.unreadable {
             return Err(unknown());
@@ -90,15 +90,15 @@ impl Clients {
         if let Some(id) = machines.next() {
             // A certificate that names two machines identifies neither.
             let alone = machines.next().is_none();
-            return id.parse().ok().filter(|_| alone).map(Caller::Machine).ok_or_else(unknown);
+            return id.parse().ok().filter(|_| alone).map(Role::Machine).ok_or_else(unknown);
         }
         let mut roles = self.others.iter().filter(|(_, pattern)| pattern.fits(names)).map(|(caller, _)| caller);
         let first = roles.next().ok_or_else(unknown)?.clone();
-        Ok(roles.fold(first, Caller::and))
+        Ok(roles.fold(first, Role::and))
     }
 
     pub(super) fn has_service_for(&self, action: &str) -> bool {
-        self.others.iter().any(|(role, _)| matches!(role, Caller::Service(scope) if scope.actions.contains(action)))
+        self.others.iter().any(|(role, _)| matches!(role, Role::Service(scope) if scope.actions.contains(action)))
     }
 }
 
@@ -172,11 +172,11 @@ mod tests {
             ..Access::default()
         };
         let work = ["dpf.acknowledge_reboot", "dpf.delete", "dpf.register", "dpf.reprovision", "script.start"];
-        let service = |observes| Some(Caller::Service(WorkScope { actions: work.into(), observes }));
+        let service = |observes| Some(Role::Service(WorkScope { actions: work.into(), observes }));
         let clients = Clients::new(&access).unwrap();
         let id = format!("fm100ds{:0>52}", 7);
         let uri = format!("spiffe://forge.local/forge-system/machine/{id}");
-        let machine = Caller::Machine(id.parse().unwrap());
+        let machine = Role::Machine(id.parse().unwrap());
         for (names, caller) in [
             (names(&[&uri], &[]), Some(machine.clone())),
             (names(&["https://elsewhere", &uri], &["operators"]), Some(machine)),
@@ -186,30 +186,30 @@ mod tests {
             (Names { unreadable: true, ..names(&[&uri], &["operators"]) }, None),
             (names(&["spiffe://forge.local/forge-system/machine/"], &[]), None),
             (names(&[&uri.replace("forge.local", "other.local")], &[]), None),
-            (names(&[], &["staff", "operators"]), Some(Caller::Operator)),
+            (names(&[], &["staff", "operators"]), Some(Role::Operator)),
             (names(&[], &["Operators"]), None),
-            (names(&["spiffe://forge.local/tenants/acme"], &[]), Some(Caller::Tenant)),
+            (names(&["spiffe://forge.local/tenants/acme"], &[]), Some(Role::Tenant)),
             (names(&["spiffe://forge.local/tenantsx"], &["tenants"]), None),
-            (names(&[], &["observers"]), Some(Caller::Observer)),
+            (names(&[], &["observers"]), Some(Role::Observer)),
             (names(&[], &["dpf"]), service(false)),
             (names(&[], &["dpf", "observers"]), service(true)),
-            (names(&[], &["dpf", "operators"]), Some(Caller::Operator)),
+            (names(&[], &["dpf", "operators"]), Some(Role::Operator)),
             (names(&[], &[]), None),
         ] {
-            assert_eq!(clients.caller(&names).ok(), caller, "{names:?}");
+            assert_eq!(clients.role(&names).ok(), caller, "{names:?}");
         }
     }
 
     #[test]
     fn a_client_without_a_role_hears_what_its_certificate_says() {
         let clients = Clients::new(&Access::default()).unwrap();
-        let told = |names: &Names| clients.caller(names).unwrap_err().to_string();
+        let message = |names: &Names| clients.role(names).unwrap_err().to_string();
         let role = "the controller's [access] gives that no role";
         assert_eq!(
-            told(&names(&["spiffe://x/y"], &["guests"])),
+            message(&names(&["spiffe://x/y"], &["guests"])),
             format!("the client's certificate names spiffe://x/y, OU=guests: {role}")
         );
-        assert!(told(&names(&[], &[])).contains("names neither a URI nor an organisational unit: "));
+        assert!(message(&names(&[], &[])).contains("names neither a URI nor an organisational unit: "));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Signs new certificates for machines that identify themselves. Called by `api/forge/renew` alone.
+//! Signs new certificates for machines that identify themselves. Called by `api/forge/certificates` alone.
 
 use std::{
     collections::HashMap,
@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use app::ops::Role;
 use proto::MachineId;
 use rcgen::{ExtendedKeyUsagePurpose, KeyPair, PublicKeyData, SanType, SubjectPublicKeyInfo};
 use rustls::{
@@ -21,7 +22,7 @@ use x509_cert::{
     der::{Decode as _, Encode as _, EncodePem as _, Reader as _, SliceReader, asn1::UintRef, pem::LineEnding},
 };
 
-use super::{Caller, Clients, RefusedCertificates};
+use super::{clients::Clients, refused::RefusedCertificates};
 use crate::leaf_certificate;
 use crate::listen::certificate::Names;
 use crate::{IssuerFiles, Timestamp};
@@ -122,28 +123,28 @@ impl Issuer {
             return Err(IssuerFault::NoTime);
         }
         let (pem, key) = (read(&files.cert)?, read(&files.key)?);
-        let key = KeyPair::from_pem(&key).map_err(wrong(&files.key))?;
+        let key = KeyPair::from_pem(&key).map_err(file_error(&files.key))?;
         // Only the certificates are sent to machines, as the file may also contain the key.
         let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
-        let chain = chain.map_err(wrong(&files.cert))?;
-        let own = chain.first().ok_or_else(|| wrong(&files.cert)("it holds no certificate"))?;
-        let authority = rcgen::Issuer::from_ca_cert_der(own, key).map_err(wrong(&files.cert))?;
+        let chain = chain.map_err(file_error(&files.cert))?;
+        let own = chain.first().ok_or_else(|| file_error(&files.cert)("it holds no certificate"))?;
+        let authority = rcgen::Issuer::from_ca_cert_der(own, key).map_err(file_error(&files.cert))?;
         let certificates = chain.iter().map(|one| Certificate::from_der(one)).collect::<Result<Vec<_>, _>>();
-        let certificates = certificates.map_err(wrong(&files.cert))?;
+        let certificates = certificates.map_err(file_error(&files.cert))?;
         let end = certificates.iter().map(|one| one.tbs_certificate().validity().not_after.to_unix_duration()).min();
         let pem = certificates.iter().map(|one| one.to_pem(LineEnding::LF)).collect::<Result<_, _>>();
         let mut roots = RootCertStore::empty();
         for root in CertificateDer::pem_slice_iter(read(client_ca)?.as_bytes()) {
-            roots.add(root.map_err(wrong(client_ca))?).map_err(wrong(client_ca))?;
+            roots.add(root.map_err(file_error(client_ca))?).map_err(file_error(client_ca))?;
         }
         let provider = Arc::new(ring::default_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
         let issuer = Self {
             authority,
-            pem: pem.map_err(wrong(&files.cert))?,
+            pem: pem.map_err(file_error(&files.cert))?,
             chain,
             end: end.unwrap_or_default(),
-            verifier: verifier.map_err(wrong(client_ca))?,
+            verifier: verifier.map_err(file_error(client_ca))?,
             clients,
             refused: None,
             valid: DAY * u32::from(files.valid_days),
@@ -218,8 +219,8 @@ impl Issuer {
         self.verifier
             .verify_client_cert(certificate, &self.chain, UnixTime::since_unix_epoch(at))
             .map_err(|fault| strange(&fault))?;
-        match self.clients.caller(&Names::of(certificate)) {
-            Ok(Caller::Machine(machine)) => Ok(machine),
+        match self.clients.role(&Names::of(certificate)) {
+            Ok(Role::Machine(machine)) => Ok(machine),
             Ok(other) => Err(strange(&format_args!("it is that of {other}"))),
             Err(unknown) => Err(strange(&unknown)),
         }
@@ -264,7 +265,7 @@ impl Issuer {
 }
 
 fn read(path: &Path) -> Result<String, IssuerFault> {
-    types::read_text(path, 1 << 20).map_err(wrong(path))
+    types::read_text(path, 1 << 20).map_err(file_error(path))
 }
 
 /// Size of an RSA key in bits; `None` for another kind of key.
@@ -287,7 +288,7 @@ fn rsa_bits(key: &x509_cert::spki::SubjectPublicKeyInfoOwned) -> Option<usize> {
     Some((modulus.len() * 8).saturating_sub(zeros))
 }
 
-fn wrong<E: fmt::Display>(path: &Path) -> impl Fn(E) -> IssuerFault {
+fn file_error<E: fmt::Display>(path: &Path) -> impl Fn(E) -> IssuerFault {
     move |fault| IssuerFault::File { path: path.to_owned(), fault: fault.to_string() }
 }
 

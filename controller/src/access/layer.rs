@@ -1,139 +1,39 @@
-//! The gatekeeper, a layer around all services: authenticates the caller, limits its calls in flight, and refuses calls
-//! that its role does not permit.
+//! The gatekeeper as a layer around all services: limits the calls in flight of each client, and gives each call that
+//! it admits its [`Caller`].
 
 use std::{
     future::{Future, ready},
     pin::Pin,
-    sync::Arc,
     task::{Context, Poll},
 };
 
+use app::ops::{Caller, Role};
 use proto::MachineKind;
+use store::Author;
 use tonic::{Code, Status, codegen::http, metadata::MetadataMap};
 use tower::{Layer, Service};
-use tracing::{Instrument as _, info, info_span};
+use tracing::{Instrument as _, Span, info_span};
 use uuid::Uuid;
 
-use super::{
-    Admission, Caller, Clients, RefusedCertificates, refuse,
-    share::{InFlight, Shares},
-};
-use crate::{
-    Timestamp,
-    listen::{PeerInfo, Rated, is_of_this_machine},
-    store::{self, Author},
-};
+use super::{admission::Admission, gatekeeper::Gatekeeper, methods::permission_for, refusal::refuse, share::InFlight};
+use crate::listen::PeerInfo;
 
 /// Longest name of an author, and longest reason, in characters.
-const LONGEST_TEXT: usize = 500;
-
-/// The health service, which any client may call, e.g. a load balancer.
-pub(crate) const HEALTH_SERVICE: &str = "/grpc.health.v1.Health/";
-
-/// Passes permitted calls to the services, with their [`Caller`].
-#[derive(Debug, Clone)]
-pub(crate) struct Gatekeeper {
-    /// `None` if clients need no certificates.
-    clients: Option<Arc<Clients>>,
-    refused: Option<Arc<RefusedCertificates>>,
-    shares: Shares,
-    refusals: Arc<Rated>,
-    requires_reasons: bool,
-}
-
-impl Gatekeeper {
-    /// With `clients`, certificates determine the roles; without, everybody may do everything.
-    pub(crate) fn new(clients: Option<Clients>, refused: Option<Arc<RefusedCertificates>>) -> Self {
-        Self {
-            clients: clients.map(Arc::new),
-            refused,
-            shares: Shares::default(),
-            refusals: Arc::default(),
-            requires_reasons: false,
-        }
-    }
-
-    /// Whether operators have to give a reason for each change.
-    pub(crate) fn requiring_reasons(self, requires_reasons: bool) -> Self {
-        Self { requires_reasons, ..self }
-    }
-
-    fn caller<Q>(&self, request: &http::Request<Q>) -> Result<Caller, Status> {
-        let Some(clients) = &self.clients else { return Ok(Caller::Anybody) };
-        let path = request.uri().path();
-        if path.starts_with(HEALTH_SERVICE) {
-            return Ok(Caller::Anybody);
-        }
-        let caller = self.known(clients, request.extensions().get::<PeerInfo>())?;
-        if caller.may_call(path) {
-            Ok(caller)
-        } else {
-            Err(Status::permission_denied(format!("{caller} may not call {path}")))
-        }
-    }
-}
-
-impl Gatekeeper {
-    /// Whether a connection is an operator's: by its certificate or, if clients need none, by its address.
-    pub(crate) fn is_operator(&self, peer: &PeerInfo) -> bool {
-        match &self.clients {
-            Some(clients) => matches!(self.known(clients, Some(peer)), Ok(Caller::Operator)),
-            None => is_of_this_machine(peer),
-        }
-    }
-
-    /// Whether a service may do the work of an action. Without certificates, anybody may.
-    pub(crate) fn is_served(&self, action: &str) -> bool {
-        self.clients.as_ref().is_none_or(|clients| clients.has_service_for(action))
-    }
-
-    /// A warning for each line of `access.refused` that revokes nothing.
-    pub(crate) fn invalid_revocations(&self) -> Vec<String> {
-        self.refused.as_ref().map(|refused| refused.invalid_lines()).unwrap_or_default()
-    }
-
-    /// Why a client that was admitted no longer is.
-    pub(super) fn refusal(&self, peer: &PeerInfo) -> Option<Status> {
-        self.known(self.clients.as_deref()?, Some(peer)).err()
-    }
-
-    fn known(&self, clients: &Clients, peer: Option<&PeerInfo>) -> Result<Caller, Status> {
-        let Some(names) = peer.and_then(|peer| peer.names.as_ref()) else { return Ok(Caller::Nobody) };
-        // TLS checks this only when a connection is opened, which can stay open for long.
-        if names.end.is_some_and(|end| Timestamp::now().since_epoch() > end) {
-            return Err(Status::permission_denied("the client's certificate has expired"));
-        }
-        if self.refused.as_ref().is_some_and(|refused| refused.has(names)) {
-            return Err(Status::permission_denied("the client's certificate is refused here"));
-        }
-        clients.caller(names).map_err(|unknown| Status::permission_denied(unknown.to_string()))
-    }
-
-    /// Logs a refused call, with limits for the number and length of lines.
-    fn log(&self, path: &str, peer: Option<&PeerInfo>, refusal: &Status) {
-        if let Some(times) = self.refusals.now() {
-            let call: String = path.chars().take(80).collect();
-            let refusal: String = refusal.message().chars().take(200).collect();
-            let client = peer.and_then(|peer| peer.names.as_ref()).map(|names| format!("{:.200}", names.owner()));
-            let address = peer.map(|peer| peer.address.to_string());
-            info!(call, client, address, refusal, times, "a call was refused");
-        }
-    }
-}
+const MAX_TEXT_CHARS: usize = 500;
 
 /// Who a call changes the site for, if it is a person or a tenants' service.
-fn author_of<Q>(caller: &Caller, peer: Option<&PeerInfo>, request: &http::Request<Q>) -> Option<Author> {
+fn author_of<Q>(role: &Role, peer: Option<&PeerInfo>, request: &http::Request<Q>) -> Option<Author> {
     let path = request.uri().path();
-    if !caller.is_author_of(path) {
+    if !role.is_audited(permission_for(path)) {
         return None;
     }
     let metadata = MetadataMap::from_headers(request.headers().clone());
     let text = |name| {
         let bytes = metadata.get_bin(name)?.to_bytes().ok()?;
-        Some(String::from_utf8_lossy(&bytes).chars().take(LONGEST_TEXT).collect::<String>())
+        Some(String::from_utf8_lossy(&bytes).chars().take(MAX_TEXT_CHARS).collect::<String>())
     };
     let certified = peer.and_then(|peer| peer.names.as_ref()).map(|names| names.owner());
-    let name = certified.or_else(|| text(proto::AUTHOR)).unwrap_or_else(|| caller.to_string());
+    let name = certified.or_else(|| text(proto::AUTHOR)).unwrap_or_else(|| role.to_string());
     let call = path.rsplit('/').next().unwrap_or(path).to_owned();
     let is_id =
         |id: &&str| (1..=64).contains(&id.len()) && id.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-');
@@ -142,22 +42,25 @@ fn author_of<Q>(caller: &Caller, peer: Option<&PeerInfo>, request: &http::Reques
     Some(Author { name, call, reason: text(proto::REASON).unwrap_or_default(), needs_reason: false, request })
 }
 
-/// Answers a call on behalf of its author. Its log lines and its response have the id of the request.
-async fn on_behalf<A, E>(
-    author: Author,
+/// What the log lines and the response of an author's call have: the id of the request.
+fn trace_of(author: &Author) -> (Span, Option<http::HeaderValue>) {
+    let span = info_span!("request", id = %author.request, call = author.call, by = author.name);
+    (span, http::HeaderValue::from_str(&author.request).ok())
+}
+
+async fn traced<A, E>(
+    (span, id): (Span, Option<http::HeaderValue>),
     answer: impl Future<Output = Result<http::Response<A>, E>>,
 ) -> Result<http::Response<A>, E> {
-    let span = info_span!("request", id = %author.request, call = author.call, by = author.name);
-    let id = http::HeaderValue::from_str(&author.request);
-    let mut response = store::by(Some(author), answer).instrument(span).await?;
-    response.headers_mut().extend(id.ok().map(|id| (http::HeaderName::from_static(proto::REQUEST_ID), id)));
+    let mut response = answer.instrument(span).await?;
+    response.headers_mut().extend(id.map(|id| (http::HeaderName::from_static(proto::REQUEST_ID), id)));
     Ok(response)
 }
 
 /// A call in flight, with its permit.
 struct WithPermit<F> {
     answer: F,
-    _place: InFlight,
+    _permit: InFlight,
 }
 
 impl<S> Layer<S> for Gatekeeper {
@@ -192,38 +95,38 @@ where
 
     fn call(&mut self, mut request: http::Request<Q>) -> Self::Future {
         let peer = request.extensions().get::<PeerInfo>().cloned();
-        let admitted = self.gatekeeper.caller(&request).and_then(|caller| {
-            let too_many = |most| {
-                Status::resource_exhausted(format!("{caller} has {most} calls in flight: wait for their answers"))
-            };
-            self.gatekeeper.shares.take(&caller, peer.as_ref()).map_err(too_many).map(|place| (caller, place))
+        let admitted = self.gatekeeper.role(&request).and_then(|role| {
+            let too_many =
+                |max| Status::resource_exhausted(format!("{role} has {max} calls in flight: wait for their answers"));
+            self.gatekeeper.shares.take(&role, peer.as_ref()).map_err(too_many).map(|permit| (role, permit))
         });
         match admitted {
-            Ok((caller, place)) => {
-                let is_host = matches!(&caller, Caller::Machine(id) if id.kind() != MachineKind::Dpu);
-                let needs_reason = self.gatekeeper.requires_reasons && caller != Caller::Tenant;
-                let author = author_of(&caller, peer.as_ref(), &request).map(|one| Author { needs_reason, ..one });
+            Ok((role, permit)) => {
+                let is_host = matches!(&role, Role::Machine(id) if id.kind() != MachineKind::Dpu);
+                let needs_reason = self.gatekeeper.requires_reasons && role != Role::Tenant;
+                let author = author_of(&role, peer.as_ref(), &request).map(|one| Author { needs_reason, ..one });
                 // Machines have no streams, and make most calls.
-                if !matches!(caller, Caller::Machine(_)) {
+                if !matches!(role, Role::Machine(_)) {
                     request.extensions_mut().insert(Admission(peer.map(|peer| (self.gatekeeper.clone(), peer))));
                 }
-                request.extensions_mut().insert(caller);
-                let held = WithPermit { answer: self.inner.call(request), _place: place };
-                if let Some(author) = author {
+                let trace = author.as_ref().map(trace_of);
+                request.extensions_mut().insert(Caller::new(role, author));
+                let call = WithPermit { answer: self.inner.call(request), _permit: permit };
+                if let Some(trace) = trace {
                     return Box::pin(async move {
-                        let WithPermit { answer, _place } = held;
-                        on_behalf(author, answer).await
+                        let WithPermit { answer, _permit } = call;
+                        traced(trace, answer).await
                     });
                 }
                 if !is_host {
                     return Box::pin(async move {
-                        let WithPermit { answer, _place } = held;
+                        let WithPermit { answer, _permit } = call;
                         answer.await
                     });
                 }
                 // Software on a host must not find out what exists, and NOT_FOUND has a special meaning for machines.
                 Box::pin(async move {
-                    let WithPermit { answer, _place } = held;
+                    let WithPermit { answer, _permit } = call;
                     let answer = answer.await?;
                     let code = answer.headers().get("grpc-status").map(|code| Code::from_bytes(code.as_bytes()));
                     match code {

@@ -1,30 +1,32 @@
 //! Authentication and authorisation of gRPC clients.
 //!
 //! The names in a client's certificate determine its role: a machine of the site, an operator, a tenants' service, an
-//! observer or another service. A layer around all services refuses calls that the role does not permit; handlers also
-//! refuse machines that call on behalf of another one. A refusal is never NOT_FOUND, which makes a DPU isolate its
-//! host.
+//! observer or another service. A layer around all services refuses calls that the role does not permit; operations
+//! check that again, and refuse machines that call on behalf of another one. A refusal is never NOT_FOUND, which makes
+//! a DPU isolate its host.
 //!
 //! This module also renews machines' certificates. TLS refuses expired ones, so their owners connect without a
 //! certificate, send the expired one in the call, and get a new one for the same key.
 
 mod admission;
-mod caller;
+
 mod clients;
+mod gatekeeper;
 mod issuer;
 mod layer;
+mod methods;
 mod page_logins;
 mod refusal;
 mod refused;
 mod share;
 
 pub(crate) use admission::Admission;
-pub(crate) use caller::Caller;
+
 pub use clients::AccessFault;
 pub(crate) use clients::Clients;
+pub(crate) use gatekeeper::{Gatekeeper, HEALTH_SERVICE};
 pub use issuer::IssuerFault;
 pub(crate) use issuer::{Issued, Issuer, RenewalRefusal};
-pub(crate) use layer::{Gatekeeper, HEALTH_SERVICE};
 pub(crate) use page_logins::PageLogins;
 pub(crate) use refusal::refuse;
 pub(crate) use refused::RefusedCertificates;

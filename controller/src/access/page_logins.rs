@@ -1,8 +1,8 @@
 //! Logins to the web page, for operators whose browsers have no client certificate.
 //!
 //! An operator gets a token over gRPC. It is in a link, where histories and proxies can see it, so it works once and
-//! only for a short time: the browser exchanges it for the secret of a session. Both are kept as hashes, in memory, with
-//! the names of the certificate that asked for them, so that they end when that is revoked or expires.
+//! only for a short time: the browser exchanges it for the secret of a session. Both are kept as hashes, in memory,
+//! with the names of the certificate that asked for them, so that they end when that is revoked or expires.
 
 use std::{
     collections::VecDeque,
@@ -16,7 +16,7 @@ use uuid::Uuid;
 use crate::{Timestamp, listen::PeerInfo};
 
 /// Limit for tokens and sessions together. A new one beyond it ends the oldest.
-const MOST: usize = 1_000;
+const MAX_LOGINS: usize = 1_000;
 
 /// The tokens and sessions of the web page.
 #[derive(Debug, Default)]
@@ -45,8 +45,8 @@ impl PageLogins {
     pub(crate) fn begin_session(&self, token: &str, now: Timestamp) -> Option<String> {
         let login = {
             let mut logins = self.current(now);
-            let place = place(&logins, token, false)?;
-            logins.remove(place)?
+            let position = position(&logins, token, false)?;
+            logins.remove(position)?
         };
         Some(self.add(true, login.owner, now.after(Self::SESSION_TIME)))
     }
@@ -54,13 +54,13 @@ impl PageLogins {
     /// The client that a session belongs to.
     pub(crate) fn owner(&self, secret: &str, now: Timestamp) -> Option<PeerInfo> {
         let logins = self.current(now);
-        logins.get(place(&logins, secret, true)?).map(|login| login.owner.clone())
+        logins.get(position(&logins, secret, true)?).map(|login| login.owner.clone())
     }
 
     fn add(&self, is_session: bool, owner: PeerInfo, end: Timestamp) -> String {
         let secret = format!("{}{}", Uuid::new_v4().simple(), Uuid::new_v4().simple());
         let mut logins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if logins.len() == MOST {
+        if logins.len() == MAX_LOGINS {
             logins.pop_front();
         }
         logins.push_back(Login { hash: Sha256::digest(&secret).into(), is_session, owner, end });
@@ -75,7 +75,7 @@ impl PageLogins {
 }
 
 /// Hashes are compared, so the time that this takes says nothing about a secret.
-fn place(logins: &VecDeque<Login>, secret: &str, is_session: bool) -> Option<usize> {
+fn position(logins: &VecDeque<Login>, secret: &str, is_session: bool) -> Option<usize> {
     let hash: [u8; 32] = Sha256::digest(secret).into();
     logins.iter().position(|login| login.hash == hash && login.is_session == is_session)
 }

@@ -6,15 +6,15 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
+use app::ops::Role;
 use proto::MachineId;
 
-use super::Caller;
 use crate::listen::PeerInfo;
 
 /// Limits for calls in flight: of a machine, of a service, and of an address if clients need no certificates.
-const OF_A_MACHINE: usize = 8;
-const OF_A_SERVICE: usize = 64;
-const OF_AN_ADDRESS: usize = 256;
+const MAX_PER_MACHINE: usize = 8;
+const MAX_PER_SERVICE: usize = 64;
+const MAX_PER_ADDRESS: usize = 256;
 
 /// Calls in flight by client.
 #[derive(Debug, Clone, Default)]
@@ -40,21 +40,21 @@ impl Shares {
     ///
     /// # Errors
     /// The client's limit, if it is reached.
-    pub(super) fn take(&self, caller: &Caller, peer: Option<&PeerInfo>) -> Result<InFlight, usize> {
+    pub(super) fn take(&self, caller: &Role, peer: Option<&PeerInfo>) -> Result<InFlight, usize> {
         let address = peer.map(|peer| peer.address.ip());
         let certificate = peer.and_then(|peer| peer.names.as_ref()).map(|names| names.fingerprint);
-        let (client, most) = match caller {
+        let (client, max) = match caller {
             // Operators must always be able to inspect the site.
-            Caller::Operator => return Ok(InFlight { shares: self.clone(), client: None }),
-            Caller::Machine(id) => (Client::Machine(id.clone()), OF_A_MACHINE),
-            Caller::Tenant | Caller::Observer | Caller::Service(_) => (Client::Service(certificate), OF_A_SERVICE),
-            Caller::Nobody => (Client::Address(address), OF_A_MACHINE),
-            Caller::Anybody => (Client::Address(address), OF_AN_ADDRESS),
+            Role::Operator => return Ok(InFlight { shares: self.clone(), client: None }),
+            Role::Machine(id) => (Client::Machine(id.clone()), MAX_PER_MACHINE),
+            Role::Tenant | Role::Observer | Role::Service(_) => (Client::Service(certificate), MAX_PER_SERVICE),
+            Role::Nobody => (Client::Address(address), MAX_PER_MACHINE),
+            Role::Anybody => (Client::Address(address), MAX_PER_ADDRESS),
         };
         let mut shares = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let calls = shares.entry(client.clone()).or_default();
-        if *calls >= most {
-            return Err(most);
+        if *calls >= max {
+            return Err(max);
         }
         *calls += 1;
         Ok(InFlight { shares: self.clone(), client: Some(client) })
@@ -80,7 +80,7 @@ mod tests {
     #[test]
     fn each_client_has_its_share_and_operators_have_no_limit() {
         let shares = Shares::default();
-        let machine = |n: u8| Caller::Machine(format!("fm100ds{n:0>52}").parse().unwrap());
+        let machine = |n: u8| Role::Machine(format!("fm100ds{n:0>52}").parse().unwrap());
         let mut held: Vec<_> = (0..8).map(|_| shares.take(&machine(1), None).unwrap()).collect();
         assert_eq!(shares.take(&machine(1), None).err(), Some(8));
         shares.take(&machine(2), None).unwrap();
@@ -89,12 +89,12 @@ mod tests {
         let peer = PeerInfo { address: "192.0.2.1:9".parse().unwrap(), names: None };
         let address = Some(&peer);
         let service = |byte: u8| PeerInfo { names: Some(Arc::new(Names::of(&[byte]))), ..peer.clone() };
-        held.extend((0..64).map(|_| shares.take(&Caller::Observer, Some(&service(1))).unwrap()));
-        assert_eq!(shares.take(&Caller::Observer, Some(&service(1))).err(), Some(64));
-        shares.take(&Caller::Observer, Some(&service(2))).unwrap();
-        held.extend((0..256).map(|_| shares.take(&Caller::Anybody, address).unwrap()));
-        assert_eq!(shares.take(&Caller::Anybody, address).err(), Some(256));
-        held.extend((0..1000).map(|_| shares.take(&Caller::Operator, address).unwrap()));
+        held.extend((0..64).map(|_| shares.take(&Role::Observer, Some(&service(1))).unwrap()));
+        assert_eq!(shares.take(&Role::Observer, Some(&service(1))).err(), Some(64));
+        shares.take(&Role::Observer, Some(&service(2))).unwrap();
+        held.extend((0..256).map(|_| shares.take(&Role::Anybody, address).unwrap()));
+        assert_eq!(shares.take(&Role::Anybody, address).err(), Some(256));
+        held.extend((0..1000).map(|_| shares.take(&Role::Operator, address).unwrap()));
         drop(held);
         assert!(shares.0.lock().unwrap().is_empty());
     }

@@ -4,13 +4,19 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
+use app::{
+    state_map::StateCounts,
+    trouble::{AttentionGroup, Trouble},
+};
 use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
 use serde::Serialize;
+use store::HostRecord;
 use tokio::sync::Mutex;
 use tonic::{Request, Status};
+use types::Timestamp;
 
-use super::{PageSources, live::pause_after, pages::unavailable, parts::clipped};
-use crate::{Timestamp, Trouble, state_map::StateCounts, store::HostRecord};
+use super::{pacing::pause_after, parts::clipped};
+use crate::api::site::SiteService;
 
 /// Hosts that are listed with one call.
 const PAGE_SIZE: u32 = 1_000;
@@ -20,8 +26,8 @@ const PAGE_SIZE: u32 = 1_000;
 pub(super) struct Census {
     pub(super) at: Timestamp,
     pub(super) states: StateCounts,
-    /// By trouble and the gist of the reason; in each, the host that has been in its state longest comes first.
-    pub(super) groups: BTreeMap<(Trouble, String), Vec<TroubledHost>>,
+    /// In each, the host that has been in its state longest comes first.
+    pub(super) groups: BTreeMap<AttentionGroup, Vec<TroubledHost>>,
 }
 
 /// A host that needs attention.
@@ -39,24 +45,26 @@ pub(super) struct TroubledHost {
 #[derive(Default)]
 pub(super) struct CensusCache(Mutex<Option<(Arc<Census>, Instant)>>);
 
-impl PageSources {
-    pub(super) async fn census(&self) -> Result<Arc<Census>, Status> {
-        let mut last = self.census.0.lock().await;
+impl CensusCache {
+    pub(super) async fn get(&self, site: &SiteService) -> Result<Arc<Census>, Status> {
+        let mut last = self.0.lock().await;
         let began = Instant::now();
         if let Some((census, _)) = last.as_ref().filter(|(_, until)| began < *until) {
             return Ok(Arc::clone(census));
         }
-        let census = Arc::new(self.count().await?);
+        let census = Arc::new(Census::take(site).await?);
         *last = Some((Arc::clone(&census), began + pause_after(began.elapsed())));
         Ok(census)
     }
+}
 
-    async fn count(&self) -> Result<Census, Status> {
-        let cache = self.store.cached().await.map_err(unavailable)?;
+impl Census {
+    async fn take(site: &SiteService) -> Result<Self, Status> {
+        let cache = site.ops().cached().await.map_err(|error| Status::unavailable(error.to_string()))?;
         let (mut census, mut page_token) = (Census { at: Timestamp::now(), ..Census::default() }, String::new());
         loop {
             let request = ListHostsRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };
-            let page = self.site.list_hosts(Request::new(request)).await?.into_inner();
+            let page = site.list_hosts(Request::new(request)).await?.into_inner();
             for host in page.hosts {
                 let Some(record) = host.machine_id.parse().ok().and_then(|id| cache.host(&id)) else { continue };
                 census.add(host, &record);
@@ -71,13 +79,11 @@ impl PageSources {
         }
         Ok(census)
     }
-}
 
-impl Census {
     fn add(&mut self, host: HostSummary, record: &HostRecord) {
-        let trouble = Trouble::of(&host);
-        self.states.add(&host.state, trouble);
-        let Some(trouble) = trouble else { return };
+        let group = AttentionGroup::of(&host);
+        self.states.add(&host.state, group.as_ref().map(|group| group.trouble));
+        let Some(AttentionGroup { trouble, reason: gist }) = group else { return };
         let reason = match (trouble, &record.life.failure) {
             (Trouble::NeedsOperator, Some(failure)) => format!("{}; {}", failure.cause, host.reason),
             (Trouble::Withheld, _) => host.withheld,
@@ -85,8 +91,7 @@ impl Census {
             (Trouble::Alerting, _) => String::new(),
             _ => host.reason,
         };
-        let gist = clipped(if host.gist.is_empty() { &host.state } else { &host.gist }, 160);
-        self.groups.entry((trouble, gist)).or_default().push(TroubledHost {
+        self.groups.entry(AttentionGroup { trouble, reason: clipped(&gist, 160) }).or_default().push(TroubledHost {
             name: host.name,
             state: host.state,
             state_since: host.state_since,

@@ -5,15 +5,15 @@ use maud::{DOCTYPE, PreEscaped, html};
 use tonic::{Code, Status};
 use types::printable;
 
-use super::{command::Command, pages::View, parts::clock, route::Route};
+use super::{command::Command, parts::clock, route::Route, view::View};
 use crate::Timestamp;
 
 const SECTIONS: [&str; 8] = ["Fleet", "Attention", "Hosts", "Rules", "Instances", "Pools", "Events", "Certificates"];
 
-type Shown<'a> = Result<&'a (dyn View + 'static), &'a Status>;
+type Loaded<'a> = Result<&'a (dyn View + 'static), &'a Status>;
 
-pub(super) fn http_status(fault: &Status) -> StatusCode {
-    match fault.code() {
+pub(super) fn http_status(error: &Status) -> StatusCode {
+    match error.code() {
         Code::NotFound | Code::FailedPrecondition => StatusCode::NOT_FOUND,
         Code::InvalidArgument => StatusCode::BAD_REQUEST,
         // Not 401, which needs a scheme that browsers can ask their user for.
@@ -23,12 +23,12 @@ pub(super) fn http_status(fault: &Status) -> StatusCode {
     }
 }
 
-fn title(view: Shown<'_>) -> String {
-    view.map_or_else(|fault| http_status(fault).canonical_reason().unwrap_or_default().to_owned(), View::title)
+fn title(view: Loaded<'_>) -> String {
+    view.map_or_else(|error| http_status(error).canonical_reason().unwrap_or_default().to_owned(), View::title)
 }
 
 /// The content of `<main>`. Characters that would reorder or hide the text around them are escaped here, once for all.
-pub(super) fn content(view: Shown<'_>) -> String {
+pub(super) fn content(view: Loaded<'_>) -> String {
     let now = Timestamp::now();
     let content = html! {
         h1 { (title(view)) }
@@ -37,9 +37,9 @@ pub(super) fn content(view: Shown<'_>) -> String {
                 (view.html(now))
                 footer { "As of " (clock(&view.read_at().unwrap_or(now).to_string())) ". All times are UTC." }
             }
-            Err(fault) => {
-                p.notice.bad { (fault.message()) }
-                @if fault.code() == Code::Unauthenticated {
+            Err(error) => {
+                p.notice.bad { (error.message()) }
+                @if error.code() == Code::Unauthenticated {
                     (Command::new("ui login").html("Prints a link that logs this browser in"))
                 }
             }
@@ -48,9 +48,9 @@ pub(super) fn content(view: Shown<'_>) -> String {
     printable(&content.into_string())
 }
 
-pub(super) fn document(route: &Route, view: Shown<'_>) -> String {
+pub(super) fn document(route: &Route, view: Loaded<'_>) -> String {
     // A wrong address stays wrong, but a controller that is in trouble can recover.
-    let is_live = view.map_or_else(|fault| http_status(fault).is_server_error(), |_| true);
+    let is_live = view.map_or_else(|error| http_status(error).is_server_error(), |_| true);
     let document = html! {
         (DOCTYPE)
         html lang="en" {

@@ -9,16 +9,7 @@ use std::{
 use axum::response::{IntoResponse, Response, Sse, sse::Event};
 use futures_util::stream::unfold;
 
-use super::{Ui, admission::Visitor, frame, route::Route};
-
-const SHORTEST_PAUSE: Duration = Duration::from_secs(2);
-/// `live.js` takes a longer silence than twice this for a lost connection.
-const LONGEST_PAUSE: Duration = Duration::from_secs(20);
-
-/// How long to wait before repeating work that took so long, so that watching takes about a tenth of a core at most.
-pub(super) fn pause_after(work: Duration) -> Duration {
-    (work * 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)
-}
+use super::{admission::Visitor, frame, pacing::pause_after, route::Route, viewer::Ui};
 
 /// Sends the page's content until the browser leaves. One whose login ends gets the refusal instead.
 pub(super) fn stream(ui: Arc<Ui>, visitor: Visitor, route: Route) -> Response {

@@ -10,12 +10,17 @@ mod command;
 mod frame;
 mod live;
 mod map_cache;
+mod pacing;
 mod pages;
 mod parts;
 mod route;
+mod sources;
+mod view;
+mod viewer;
 
-use std::{path::PathBuf, sync::Arc};
+use std::sync::Arc;
 
+use app::state_map::MAP_STYLE;
 use axum::{
     Extension, Router,
     extract::State,
@@ -28,15 +33,13 @@ use tonic::Status;
 use types::printable;
 
 pub(crate) use admission::Admission;
+pub(crate) use sources::PageSources;
 
-use crate::{
-    Config, ForgeService, SiteService, listen::PeerInfo, rule_packs::RulePacks, state_map::MAP_STYLE, store::Store,
-};
+use crate::listen::PeerInfo;
 use admission::Visitor;
-use census::CensusCache;
-use map_cache::MapCache;
-use pages::View;
 use route::{Filters, Route};
+use view::View;
+use viewer::Ui;
 
 /// Nothing runs or loads that is not one of this server's own files, and no other site can frame or embed anything.
 const HEADERS: [(&str, &str); 5] = [
@@ -50,41 +53,6 @@ const HEADERS: [(&str, &str); 5] = [
     ("referrer-policy", "no-referrer"),
     ("cache-control", "no-store"),
 ];
-
-/// What the pages are read from.
-pub(crate) struct PageSources {
-    site: SiteService,
-    forge: ForgeService,
-    store: Store,
-    packs: Arc<RulePacks>,
-    /// Files with certificates, by their key in the configuration.
-    certificates: Vec<(&'static str, PathBuf)>,
-    census: CensusCache,
-    maps: MapCache,
-}
-
-struct Ui {
-    sources: PageSources,
-    admission: Admission,
-}
-
-impl PageSources {
-    pub(crate) fn new(
-        config: &Config,
-        site: SiteService,
-        forge: ForgeService,
-        store: Store,
-        packs: Arc<RulePacks>,
-    ) -> Self {
-        let files = [
-            ("tls.cert", config.tls.as_ref().map(|tls| &tls.cert)),
-            ("tls.client_ca", config.tls.as_ref().and_then(|tls| tls.client_ca.as_ref())),
-            ("issuer.cert", config.issuer.as_ref().map(|issuer| &issuer.cert)),
-        ];
-        let certificates = files.into_iter().filter_map(|(key, file)| Some((key, file?.clone()))).collect();
-        Self { site, forge, store, packs, certificates, census: CensusCache::default(), maps: MapCache::default() }
-    }
-}
 
 /// All that is served. Requests need the [`PeerInfo`] of their connection.
 pub(crate) fn router(sources: PageSources, admission: Admission) -> Router {
@@ -127,25 +95,12 @@ async fn page(
     respond(&route, ui.view(&visitor, &route).await)
 }
 
-impl Ui {
-    /// A page, if the visitor may still see it and this controller still knows the site.
-    async fn view(&self, visitor: &Visitor, route: &Route) -> Result<Box<dyn View>, Status> {
-        self.admission.admit(visitor)?;
-        if !self.sources.store.lead().is_held() {
-            return Err(Status::unavailable(
-                "This controller has lost its lock on the database: another may be active.",
-            ));
-        }
-        pages::load(&self.sources, route).await
-    }
-}
-
 fn respond(route: &Route, view: Result<Box<dyn View>, Status>) -> Response {
     let status = view.as_ref().map_or_else(frame::http_status, |_| StatusCode::OK);
     if !route.is_json {
         return (status, Html(frame::document(route, view.as_deref()))).into_response();
     }
     let json = view.and_then(|view| view.json().map_err(|error| Status::internal(error.to_string())));
-    let json = json.unwrap_or_else(|fault| serde_json::json!({ "error": fault.message() }).to_string());
+    let json = json.unwrap_or_else(|error| serde_json::json!({ "error": error.message() }).to_string());
     (status, [(header::CONTENT_TYPE, "application/json")], printable(&json)).into_response()
 }

@@ -20,8 +20,8 @@ pub(super) fn span(time: Duration) -> String {
     let seconds = time.as_secs();
     let units = [(seconds / 86_400, "d"), (seconds / 3_600 % 24, "h"), (seconds / 60 % 60, "min"), (seconds % 60, "s")];
     let largest = units.into_iter().skip_while(|(number, unit)| *number == 0 && *unit != "s").take(2).enumerate();
-    let said = largest.filter(|(place, (number, _))| *place == 0 || *number > 0);
-    said.map(|(_, (number, unit))| format!("{number} {unit}")).collect::<Vec<_>>().join(" ")
+    let parts = largest.filter(|(index, (number, _))| *index == 0 || *number > 0);
+    parts.map(|(_, (number, unit))| format!("{number} {unit}")).collect::<Vec<_>>().join(" ")
 }
 
 pub(super) fn seconds(seconds: u64) -> String {
@@ -44,8 +44,8 @@ pub(super) fn ago(time: &str, now: Timestamp) -> Markup {
 }
 
 /// The beginning of a text of others, so that the size of a page does not depend on them.
-pub(super) fn clipped(text: &str, most: usize) -> String {
-    crate::listen::truncate(text, most, 0)
+pub(super) fn clipped(text: &str, max: usize) -> String {
+    crate::listen::truncate(text, max, 0)
 }
 
 pub(super) fn hosts(number: u64) -> String {

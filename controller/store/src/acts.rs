@@ -1,7 +1,7 @@
 //! Who changed what, and why. A transaction on behalf of a person or a tenants' service records it with its changes, so
 //! that there is no change without its author. Calls of machines, and what the rules decide, have none.
 
-use std::{collections::BTreeSet, future::Future};
+use std::collections::BTreeSet;
 
 use proto::MachineId;
 use uuid::Uuid;
@@ -13,10 +13,6 @@ use super::{
     row::{Row, micros},
 };
 use crate::Timestamp;
-
-tokio::task_local! {
-    static AUTHOR: Option<Author>;
-}
 
 /// On whose behalf a call changes the site.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -69,16 +65,6 @@ pub struct Act {
 /// Machines for whose hosts a change is recorded. A larger one would hold other writers up, and is recorded once.
 const MOST_MACHINES: usize = 3_000;
 
-/// Runs a call on behalf of an author, or of nobody.
-pub async fn by<F: Future>(author: Option<Author>, call: F) -> F::Output {
-    AUTHOR.scope(author, call).await
-}
-
-/// The author of the present call, for [`by`] in a task that finishes it.
-pub fn author() -> Option<Author> {
-    AUTHOR.try_with(Clone::clone).ok().flatten()
-}
-
 static ADD: BatchStatement = BatchStatement {
     text: "INSERT INTO acts (id, at, host, author, what, reason, method) SELECT * FROM $rows",
     doing: "recording who changed something",
@@ -86,14 +72,25 @@ static ADD: BatchStatement = BatchStatement {
 };
 
 impl Tx {
+    /// Sets on whose behalf it changes the site. Its commit then records an audit event.
+    pub fn set_author(&mut self, author: Option<&Author>) {
+        self.author = author.cloned().map(Box::new);
+    }
+
+    /// On whose behalf it changes the site.
+    #[must_use]
+    pub fn author(&self) -> Option<&Author> {
+        self.author.as_deref()
+    }
+
     /// Describes the change for [`Act::what`].
     pub fn describe(&mut self, what: impl Into<String>) {
         self.what = what.into();
     }
 
-    /// Records the change, if it has an author.
-    pub(super) async fn record_act(&mut self) -> Result<()> {
-        let Some(author) = author() else { return Ok(()) };
+    /// Records the change if it has an author, and returns its description then.
+    pub(super) async fn record_act(&mut self) -> Result<Option<String>> {
+        let Some(author) = self.author.take() else { return Ok(None) };
         author.check_reason()?;
         let what = if self.what.is_empty() { author.call.clone() } else { std::mem::take(&mut self.what) };
         let mut hosts = BTreeSet::new();
@@ -114,7 +111,8 @@ impl Tx {
             // It can wait for the rows of other writers.
             Ok([only]) => self.inner.write(only).await,
             Err(several) => self.inner.write_all(&several).await,
-        }
+        }?;
+        Ok(Some(what))
     }
 
     /// Name of the host with this id, or of this DPU's host. A deleted one is still known in memory.

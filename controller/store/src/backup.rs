@@ -13,7 +13,6 @@ use sqlx::{AnyConnection, Connection as _};
 use super::{
     Author, Inspected, Store, StoreError,
     backup_logins::{Merge, copy_checked, restore_external},
-    by,
     file::{ENDINGS, with_ending},
     login_generation::lost_since,
     row::Row,
@@ -182,7 +181,8 @@ pub(super) async fn mark(store: &Store, what: String, who: &str, reason: &str) -
     let mut tx = store.write().await?;
     tx.mark_restored(Timestamp::now()).await?;
     tx.describe(what);
-    by(Some(Author { name: who.to_owned(), reason: reason.to_owned(), ..Author::default() }), tx.commit()).await
+    tx.set_author(Some(&Author { name: who.to_owned(), reason: reason.to_owned(), ..Author::default() }));
+    tx.commit().await
 }
 
 /// The files of the database and of the logins.

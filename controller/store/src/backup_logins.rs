@@ -9,7 +9,7 @@ use std::{
 use super::{
     Author, BackupError, Copied, Store,
     backup::{LOGINS, NewBackup, at, directory_of, mark, site_in},
-    by, check_login_file,
+    check_login_file,
     credentials::Logins,
     login_file::{if_found, parse, text_of, write_private},
     login_file_of,
@@ -45,7 +45,8 @@ pub async fn restore_logins(config: &Config, saved: &Path, who: &str, reason: &s
         let copied = bring_back(config, Some(saved))?;
         let mut tx = store.write().await?;
         tx.describe(format!("restored the logins of BMCs from {}", saved.display()));
-        by(Some(Author { name: who.to_owned(), reason: reason.to_owned(), ..Author::default() }), tx.commit()).await?;
+        tx.set_author(Some(&Author { name: who.to_owned(), reason: reason.to_owned(), ..Author::default() }));
+        tx.commit().await?;
         Ok::<_, BackupError>(copied)
     };
     let done = done.await;

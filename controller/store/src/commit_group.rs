@@ -245,6 +245,7 @@ impl Store {
                 logins: Logins::new(),
                 touched: group.finished.touched,
                 what: String::new(),
+                author: None,
                 cache: Some(group.cache),
             };
             let changed = tx.read_changes().await?;

@@ -85,11 +85,6 @@ static RENEW: BatchStatement = BatchStatement {
     refusal: Some(|host| StoreError::conflict("instance on host", host)),
 };
 
-/// The author of the present call, or else this one.
-pub(super) fn named(author: &str) -> String {
-    super::author().map_or_else(|| author.to_owned(), |caller| caller.name)
-}
-
 fn entry(
     statement: &'static BatchStatement,
     instance: &Instance,
@@ -118,7 +113,12 @@ fn entry(
 }
 
 impl Tx {
-    /// Adds an entry to the history of an instance as it is now. `author` counts if the call has none by name.
+    /// The name of its author, or `fallback` if it has none.
+    pub(super) fn author_name_or<'a>(&'a self, fallback: &'a str) -> &'a str {
+        self.author().map_or(fallback, |author| &author.name)
+    }
+
+    /// Adds an entry to the history of an instance as it is now. `author` counts if the transaction has none.
     ///
     /// # Errors
     /// If the database fails.
@@ -129,7 +129,8 @@ impl Tx {
         author: &str,
         now: Timestamp,
     ) -> Result<()> {
-        self.inner.write(entry(&ADD, instance, cause, &named(author), now)?).await?;
+        let row = entry(&ADD, instance, cause, self.author_name_or(author), now)?;
+        self.inner.write(row).await?;
         self.inner.write(TRIM.row(&instance.host).int(KEPT)).await
     }
 

@@ -88,7 +88,7 @@ use std::sync::Arc;
 
 pub use actions::{Action, ActionStatus};
 pub use acts::Act;
-pub use acts::{Author, author, by};
+pub use acts::Author;
 pub use addresses::{Address, AddressPool};
 pub use backup::{BackupError, Copied, back_up, note_restored, restore};
 pub use backup_logins::{back_up_logins, restore_external, restore_logins};
@@ -167,21 +167,24 @@ pub struct Tx {
     touched: Touched,
     /// Description of the change, for its record.
     what: String,
+    /// On whose behalf it changes the site.
+    author: Option<Box<Author>>,
     /// `None` for a reader, if the site was not needed in memory yet.
     cache: Option<Arc<SiteCache>>,
 }
 
 impl Tx {
+    /// Lets its rows wait for those of other writers, as after [`Store::write_batched`]. Call it before the first write.
+    pub fn batch_rows(&mut self) {
+        self.inner.batch();
+    }
+
     /// Commits all writes of the transaction.
     ///
     /// # Errors
     /// If the database fails; then nothing was written. [`StoreError::Gone`] if the database's file was removed.
     pub async fn commit(mut self) -> Result<()> {
-        let mut act = None;
-        if let TxConnection::Shared(_) = self.inner {
-            act = author().map(|author| if self.what.is_empty() { author.call } else { self.what.clone() });
-            self.record_act().await?;
-        }
+        let act = self.record_act().await?;
         self.confirm().await?;
         if let Some(what) = act {
             tracing::info!(what, "the site was changed");

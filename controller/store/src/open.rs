@@ -192,7 +192,6 @@ impl Store {
     /// # Errors
     /// [`StoreError::Unavailable`] if it does not get the lock in time.
     pub async fn write(&self) -> Result<Tx> {
-        self.check_pause()?;
         self.before_transaction().await;
         Ok(self.writer(self.seat(false).await?))
     }
@@ -204,7 +203,7 @@ impl Store {
     /// [`StoreError::Unavailable`] if it does not get the lock in time.
     pub async fn write_batched(&self) -> Result<Tx> {
         let mut tx = self.write().await?;
-        tx.inner.batch();
+        tx.batch_rows();
         Ok(tx)
     }
 
@@ -213,7 +212,6 @@ impl Store {
     /// # Errors
     /// [`StoreError::Unavailable`] if it does not get the lock in time.
     pub async fn write_alone(&self) -> Result<(Tx, Arc<SiteCache>)> {
-        self.check_pause()?;
         self.before_transaction().await;
         let seat = self.seat(true).await?;
         let site = Arc::clone(seat.cache());
@@ -239,6 +237,7 @@ impl Store {
             logins: Logins::new(),
             touched: Touched::default(),
             what: String::new(),
+            author: None,
         }
     }
 
@@ -285,6 +284,7 @@ impl Store {
             logins: Logins::new(),
             touched: Touched::default(),
             what: String::new(),
+            author: None,
             cache: self.cache.load_full(),
         })
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Result, Tx, author,
+    Result, Tx,
     error::failed,
     row::{Row, micros, to_json},
 };
@@ -86,12 +86,12 @@ impl Tx {
         rows.map_err(failed("listing rule packs"))?.iter().map(|row| Row(row).text("hash")).collect()
     }
 
-    /// Activates a stored pack, on behalf of the present call's author.
+    /// Activates a stored pack, on behalf of the transaction's author.
     ///
     /// # Errors
     /// If the pack is not stored.
     pub async fn use_pack(&mut self, hash: &str, now: Timestamp) -> Result<()> {
-        let author = author().unwrap_or_default();
+        let author = self.author().cloned().unwrap_or_default();
         sqlx::query(
             "INSERT INTO rule_pack_uses (number, hash, at, author, message) \
              SELECT COALESCE(MAX(number), 0) + 1, CAST($1 AS TEXT), CAST($2 AS BIGINT), CAST($3 AS TEXT), \

@@ -6,9 +6,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use super::{
-    DirtyHosts, Instance, Result, Store, Tx, batch::BatchStatement, error::failed, instance_history::named, row::Row,
-};
+use super::{DirtyHosts, Instance, Result, Store, Tx, batch::BatchStatement, error::failed, row::Row};
 use crate::{InstanceId, Timestamp};
 
 /// So many get their versions in the transaction of the change.
@@ -36,7 +34,7 @@ impl Tx {
         author: &str,
         now: Timestamp,
     ) -> Result<()> {
-        let author = named(author);
+        let author = self.author_name_or(author).to_owned();
         if instances.len() <= AT_ONCE {
             return self.renew_instances(instances, cause, &author, now).await;
         }

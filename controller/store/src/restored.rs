@@ -15,34 +15,13 @@ use std::{
 use proto::{ConfigVersion, MachineId};
 use tokio::sync::watch;
 
-use super::{Result, Store, StoreError, Tx, author, error::failed};
+use super::{Author, Result, Store, StoreError, Tx, error::failed};
 use crate::Timestamp;
 
 /// Site note with the time of the restore, in microseconds; empty once the site was resumed.
 const RESTORED: &str = "restored_at";
 /// Site note with the time of the newest network version in the backup, in microseconds.
 const NEWEST: &str = "restored_newest_version";
-
-/// Calls that may write during the pause: those that put the site in order, and those that only store a wish.
-const PERMITTED: [&str; 17] = [
-    "AcceptDpu",
-    "AddHosts",
-    "CreateEnrolmentToken",
-    "ForgetDpu",
-    "InsertMachineHealthReport",
-    "InsertRackReport",
-    "LabelHost",
-    "PutReport",
-    "ReleaseInstance",
-    "RemoveMachineHealthReport",
-    "RemoveRackReport",
-    "RequestHost",
-    "RequestHostIf",
-    "RestoreHost",
-    "ResumeSite",
-    "RevokeEnrolmentTokens",
-    "SetManagedHostQuarantineState",
-];
 
 /// Unknown DPUs that are remembered.
 const MOST_UNKNOWN: usize = 1_000;
@@ -113,22 +92,19 @@ impl Store {
     }
 
     /// Ends the pause; `what` describes that for the record.
-    pub async fn resume(&self, what: String) -> Result<()> {
+    pub async fn resume(&self, author: Option<&Author>, what: String) -> Result<()> {
         let mut tx = self.write().await?;
         tx.put_site_note(RESTORED, "").await?;
+        tx.set_author(author);
         tx.describe(what);
         tx.commit().await?;
         self.pause.since.send_replace(None);
         Ok(())
     }
 
-    /// Refuses a write of a person or a tenants' service that has to wait for the end of the pause.
+    /// Refuses a change that has to wait for the end of the pause.
     pub fn check_pause(&self) -> Result<()> {
-        let has_to_wait = |call: &str| !call.is_empty() && !PERMITTED.contains(&call);
-        match self.paused_since() {
-            Some(_) if author().is_some_and(|author| has_to_wait(&author.call)) => Err(StoreError::Paused),
-            _ => Ok(()),
-        }
+        if self.paused_since().is_some() { Err(StoreError::Paused) } else { Ok(()) }
     }
 
     /// Remembers an unknown DPU, which may have been added after the backup.

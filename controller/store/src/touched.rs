@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use proto::MachineId;
+use proto::{MachineId, MachineKind};
 
 use super::{HostRecord, PoolChange, Tx, Vpc, commit_group::TxConnection, transaction::SharedTransaction};
 use crate::{VpcId, VpcPrefixId};
@@ -120,6 +120,18 @@ impl Tx {
     /// Hosts and DPUs that this transaction has changed.
     pub fn changed_machines(&self) -> Vec<MachineId> {
         self.touched.machines.keys().cloned().collect()
+    }
+
+    /// Hosts whose records this transaction has changed, or those of their DPUs. The reconciler has to decide them again.
+    #[must_use]
+    pub fn hosts_to_reconcile(&self) -> BTreeSet<MachineId> {
+        let changed = self.touched.machines.iter().filter(|(_, parts)| !parts.is_empty());
+        let host_of = |(machine, _): (&MachineId, _)| match machine.kind() {
+            // A new DPU is not in memory yet, but has changed its host, too.
+            MachineKind::Dpu => Some(self.cache.as_ref()?.host_of_dpu(machine)?.host.id.clone()),
+            MachineKind::Host | MachineKind::PredictedHost => Some(machine.clone()),
+        };
+        changed.filter_map(host_of).collect()
     }
 
     /// The connection for a statement that changes any data of a host or DPU.

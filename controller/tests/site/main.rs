@@ -19,6 +19,7 @@ mod lists;
 mod login_file;
 mod network;
 mod nico_agent;
+mod operations;
 mod packs;
 mod reconcile;
 mod replication;

@@ -46,14 +46,18 @@ impl RuleSet {
         alerts
     }
 
+    /// The classifications that prevent this.
+    pub fn classifications_preventing(&self, what: Prevented) -> impl Iterator<Item = &str> {
+        self.views.prevents.iter().filter(move |(prevented, _)| *prevented == what).map(|(_, class)| &**class)
+    }
+
     /// The first alert that prevents this, with the classification that does. A report that cannot be composed
     /// might hide such an alert, so it counts as one.
     #[must_use]
     pub fn prevented_by(&self, what: Prevented, snapshot: &Snapshot) -> Option<(HealthAlert, &str)> {
         let env = self.env(snapshot);
         let alerts = self.reports.merged_alerts(ReportRef { report: self.views.judged_by?, dpu: None }, &env);
-        let prevents = self.views.prevents.iter().filter(|(prevented, _)| *prevented == what);
-        let classes: Vec<&str> = prevents.map(|(_, class)| &**class).collect();
+        let classes: Vec<&str> = self.classifications_preventing(what).collect();
         let Ok(alerts) = alerts else {
             let message = "a condition of the health report needs a fact that is unknown, or fails: check that the \
                            configuration sets all switches in [site]";

@@ -212,10 +212,10 @@ pub async fn end_work_of(
 
 #[cfg(test)]
 mod tests {
+    use fleet::ids::WorkOrderId;
     use proto::ConfigVersion;
 
     use super::*;
-    use crate::{ids::WorkOrderId, store};
 
     const SECOND: Duration = Duration::from_secs(1);
 

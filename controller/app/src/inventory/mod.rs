@@ -13,7 +13,7 @@ use tracing::info;
 use crate::{
     Timestamp,
     network::{SiteNetwork, give_dpu_addresses},
-    store::{Added, DpuNumbers, HostRecord, NewHost, SiteCache, Store, StoreError},
+    store::{Added, Author, DpuNumbers, HostRecord, NewHost, SiteCache, Store, StoreError},
 };
 
 use known::{KnownMachines, ToDo};
@@ -53,21 +53,23 @@ pub async fn add_hosts(
     hosts: &[NewHost],
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
-    add_hosts_under(None, store, site, hosts, now).await
+    add_hosts_under(None, None, store, site, hosts, now).await
 }
 
-/// [`add_hosts`] while `rules` move the hosts.
+/// [`add_hosts`] while `rules` move the hosts, on behalf of an author.
 ///
 /// # Errors
 /// Also as for [`check_dpus_in_time`].
 pub async fn add_hosts_under(
     rules: Option<RulesOf<'_>>,
+    author: Option<&Author>,
     store: &Store,
     site: Option<&SiteNetwork>,
     hosts: &[NewHost],
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
     let (mut tx, site_before) = store.write_alone().await?;
+    tx.set_author(author);
     // After a restore, DPUs that the backup lacks may still use the addresses that look free.
     let site = site.filter(|_| store.paused_since().is_none());
     if let Some(rules) = rules {
@@ -101,6 +103,7 @@ pub async fn add_hosts_under(
             tx.commit().await?;
             info!(added = place * SLICE, of = new.len(), "hosts are being added");
             tx = store.write().await?;
+            tx.set_author(author);
         }
         tx.add_new_hosts(slice, now).await?;
         tx.describe(described(slice.len(), if place == 0 { others.len() } else { 0 }));

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use proto::{MachineId, MachineKind};
+use proto::MachineId;
 use rules::{RuleSet, Snapshot};
 use store::{Author, HostRecord, Outcome, OutcomeKind, StoreError, Transition};
 use tracing::warn;
@@ -59,10 +59,10 @@ async fn expire_reports(context: &Context, host: &MachineId) -> Result<(), Store
     // Another host of the rack may have been first.
     if !sources.is_empty() {
         tx.describe(format!("health: removed the report of `{}`", sources.join("`, `")));
-        let mut others = tx.changed_machines();
-        others.retain(|machine| machine.kind() != MachineKind::Dpu && machine != host);
-        others.sort_unstable();
-        store::by(Some(Author::controller("it has expired")), tx.commit()).await?;
+        let mut others = tx.hosts_to_reconcile();
+        others.remove(host);
+        tx.set_author(Some(&Author::controller("it has expired")));
+        tx.commit().await?;
         context.dirty.mark_many(others);
     }
     Ok(())

@@ -156,7 +156,7 @@ impl Worker {
     ) {
         let (counters, host) = (&self.context.counters, &record.host.id);
         counters.overdue(host, (until_overdue == Some(Duration::ZERO)).then_some(&record.life.state));
-        counters.withheld(host, rule_packs::is_withheld(rules, record, snapshot));
+        counters.withheld(host, rule_packs::unallocatable(rules, record, snapshot).is_some());
         counters.undeclared(host, rule_packs::undeclared(rules, record).len());
     }
 

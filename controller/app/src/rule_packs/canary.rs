@@ -15,7 +15,7 @@ use super::{
 use crate::{
     Timestamp, facts,
     inventory::Selector,
-    store::{self, CanaryEnd, CanaryOutcome, CanaryPlan, PackFile, StoreError, StoredCanary, StoredPack, Tx},
+    store::{Author, CanaryEnd, CanaryOutcome, CanaryPlan, PackFile, StoreError, StoredCanary, StoredPack, Tx},
 };
 
 /// Hosts of a canary. Each is evaluated with both packs every few seconds.
@@ -51,6 +51,7 @@ impl RulePacks {
     /// dry run, the pack then decides the hosts that `selector`, which is that of the plan, matches now.
     pub async fn start_canary(
         &self,
+        author: Option<&Author>,
         proposal: Proposal,
         selector: &Selector,
         plan: CanaryPlan,
@@ -70,7 +71,7 @@ impl RulePacks {
             count => return Err(CanaryError::TooManyHosts(count)),
         }
         let (mut verdict, rules) = self.judge(&proposal).await?;
-        self.note_offer(&verdict, rules.as_ref());
+        self.note_offer(author, &verdict, rules.as_ref());
         if verdict.hash == choice.active.hash() {
             return Err(CanaryError::AlreadyActive);
         }
@@ -80,7 +81,8 @@ impl RulePacks {
             return Ok(Verdict { refusal: Some(objection), ..verdict });
         }
         let hosts: BTreeSet<_> = hosts.iter().map(|record| record.host.id.clone()).collect();
-        let (started_at, author) = (Timestamp::now(), store::author().unwrap_or_default());
+        self.store.check_pause()?;
+        let (started_at, Author { name, reason, .. }) = (Timestamp::now(), author.cloned().unwrap_or_default());
         let excused = hosts.iter().filter_map(|host| site.current(host)).filter(|record| {
             own_trouble(record, &facts::snapshot(record, &self.settings.switches, started_at), &choice.active).is_some()
         });
@@ -93,11 +95,11 @@ impl RulePacks {
             hosts,
             excused,
             started_at,
-            author: author.name,
-            message: author.reason,
+            author: name,
+            message: reason,
             end: None,
         };
-        to_the_end(self.clone().begin(turn, rules, proposal.files, stored)).await??;
+        to_the_end(self.clone().begin(turn, author.cloned(), rules, proposal.files, stored)).await??;
         info!(hash = verdict.hash, hosts = verdict.canary_hosts.len(), "a canary has started");
         Ok(Verdict { applied: true, ..verdict })
     }
@@ -106,11 +108,13 @@ impl RulePacks {
     async fn begin(
         self,
         turn: Turn,
+        author: Option<Author>,
         rules: Arc<RuleSet>,
         files: Vec<PackFile>,
         mut stored: StoredCanary,
     ) -> Result<(), StoreError> {
         let (mut tx, site) = self.store.write_alone().await?;
+        tx.set_author(author.as_ref());
         stored.number = tx.canaries(1).await?.pop().map_or(1, |last| last.number + 1);
         tx.describe(format!("started a canary of rules {:.12} on `{}`", stored.hash, stored.plan.selector));
         tx.put_pack(&StoredPack { hash: stored.hash.clone(), files, stored_at: stored.started_at }).await?;
@@ -120,14 +124,21 @@ impl RulePacks {
     }
 
     /// Ends the running canary now.
-    pub async fn end_canary(&self, outcome: CanaryOutcome) -> Result<(), CanaryError> {
-        to_the_end(self.clone().end(self.turn().await?, outcome)).await?
+    pub async fn end_canary(&self, author: Option<&Author>, outcome: CanaryOutcome) -> Result<(), CanaryError> {
+        self.store.check_pause()?;
+        to_the_end(self.clone().end(self.turn().await?, author.cloned(), outcome)).await?
     }
 
-    pub(super) async fn end(self, turn: Turn, outcome: CanaryOutcome) -> Result<(), CanaryError> {
+    pub(super) async fn end(
+        self,
+        turn: Turn,
+        author: Option<Author>,
+        outcome: CanaryOutcome,
+    ) -> Result<(), CanaryError> {
         let choice = self.rules.choice();
         let canary = choice.canary.as_ref().filter(|canary| canary.is_running()).ok_or(CanaryError::NotRunning)?;
         let (mut tx, site) = self.store.write_alone().await?;
+        tx.set_author(author.as_ref());
         let rules = Arc::clone(&canary.rules);
         if outcome == CanaryOutcome::Promoted {
             let stranded = stranded_by(&site, &rules);
@@ -150,13 +161,13 @@ impl RulePacks {
     }
 }
 
-/// Records that the present call's author ends a canary.
+/// Records that the transaction's author ends a canary.
 pub(super) async fn store_end(
     tx: &mut Tx,
     running: &StoredCanary,
     outcome: CanaryOutcome,
 ) -> Result<StoredCanary, StoreError> {
-    let author = store::author().unwrap_or_default();
+    let author = tx.author().cloned().unwrap_or_default();
     let end = CanaryEnd { outcome, at: Timestamp::now(), author: author.name, reason: author.reason };
     let ended = StoredCanary { end: Some(end), ..running.clone() };
     tx.describe(format!("{} the canary of rules {:.12}", outcome.as_str(), running.hash));

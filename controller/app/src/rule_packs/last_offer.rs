@@ -5,7 +5,8 @@ use std::sync::{Arc, OnceLock, PoisonError};
 use rules::{Change, RuleSet};
 
 use super::{RulePacks, Verdict};
-use crate::{Timestamp, store};
+use crate::Timestamp;
+use store::Author;
 
 /// Hosts that are kept of each list in a verdict.
 const MOST_HOSTS: usize = 100;
@@ -41,9 +42,9 @@ impl RulePacks {
         self.rules.last_offer.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    pub(super) fn note_offer(&self, verdict: &Verdict, rules: Option<&Arc<RuleSet>>) {
+    pub(super) fn note_offer(&self, author: Option<&Author>, verdict: &Verdict, rules: Option<&Arc<RuleSet>>) {
         let (author, changed_hosts, mut verdict) =
-            (store::author().unwrap_or_default(), verdict.changes.len(), verdict.clone());
+            (author.cloned().unwrap_or_default(), verdict.changes.len(), verdict.clone());
         verdict.changes = verdict.changes.drain(..).take(MOST_HOSTS).collect();
         verdict.stranded = verdict.stranded.drain(..).take(MOST_HOSTS).collect();
         let offer = LastOffer {

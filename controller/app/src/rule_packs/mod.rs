@@ -6,14 +6,15 @@
 //! without `force`.
 
 mod active_rules;
+mod availability;
 mod canary;
 mod decision_log;
 mod difference;
 mod draw;
 mod files;
-mod judge;
 mod last_offer;
 mod offload;
+mod queries;
 mod replay;
 mod shadow;
 mod start;
@@ -27,14 +28,14 @@ use rules::{LoadOptions, RuleSet};
 use tracing::{info, warn};
 
 pub use active_rules::{ActiveRules, Offers};
+pub use availability::{Availability, Blocker, unallocatable};
 pub use canary::CanaryError;
 pub use decision_log::DecisionLog;
 pub use difference::{Changed, Reworded};
 pub use draw::draw_faults;
 pub use files::{PackReadError, load_pack_dir, load_pack_files, read_pack_dir, tests_digest};
-pub use judge::Judge;
-pub use judge::{Availability, is_withheld, undeclared, without_timer};
 pub use last_offer::LastOffer;
+pub use queries::{Judge, RuleQueries, undeclared, without_timer};
 pub use replay::{ReplayError, Replayed};
 pub use start::RulePackError;
 pub use touched::POLL_TIMEOUT;
@@ -42,7 +43,7 @@ pub use watch::{CanaryHost, CanaryProgress};
 
 use crate::{
     DirtyHosts, Timestamp,
-    store::{PackFile, SiteCache, Store, StoreError, StoredPack, Tx},
+    store::{Author, PackFile, SiteCache, Store, StoreError, StoredPack, Tx},
 };
 use active_rules::PackChoice;
 use offload::{RejectedPack, examine, offload};
@@ -164,9 +165,14 @@ impl RulePacks {
     /// # Errors
     /// If the database fails; then nothing changed.
     pub async fn apply(&self, proposal: Proposal) -> Result<Verdict, StoreError> {
+        self.apply_as(None, proposal).await
+    }
+
+    /// The same on behalf of an author, who has to wait for the end of a pause.
+    pub(crate) async fn apply_as(&self, author: Option<&Author>, proposal: Proposal) -> Result<Verdict, StoreError> {
         let turn = self.turn().await?;
         let (verdict, rules) = self.judge(&proposal).await?;
-        self.note_offer(&verdict, rules.as_ref());
+        self.note_offer(author, &verdict, rules.as_ref());
         if proposal.dry_run {
             return Ok(verdict);
         }
@@ -174,9 +180,13 @@ impl RulePacks {
         if let Some(objection) = verdict.objection.clone().filter(|_| !proposal.force) {
             return Ok(self.refused(Verdict { refusal: Some(objection), ..verdict }));
         }
+        if author.is_some() {
+            self.store.check_pause()?;
+        }
         if rules.hash() == self.rules.current().hash() {
             // The same rules may have other tests.
             let mut tx = self.store.write().await?;
+            tx.set_author(author);
             let (hash, files) = (rules.hash().to_owned(), proposal.files);
             tx.describe(format!("activated rules {hash:.12}"));
             tx.put_pack(&StoredPack { hash, files, stored_at: Timestamp::now() }).await?;
@@ -184,7 +194,8 @@ impl RulePacks {
             self.rules.took();
             return Ok(Verdict { applied: true, ..verdict });
         }
-        let stranded = switch::to_the_end(self.clone().activate(turn, rules, proposal.files)).await??;
+        let stranded =
+            switch::to_the_end(self.clone().activate(turn, author.cloned(), rules, proposal.files)).await??;
         if !stranded.is_empty() {
             let refusal = Some(lacking(&stranded));
             return Ok(self.refused(Verdict { stranded, refusal, ..verdict }));
@@ -194,8 +205,15 @@ impl RulePacks {
     }
 
     /// Activates rules, unless a host has since entered a state that they lack.
-    async fn activate(self, turn: Turn, rules: Arc<RuleSet>, files: Vec<PackFile>) -> Result<Stranded, StoreError> {
+    async fn activate(
+        self,
+        turn: Turn,
+        author: Option<Author>,
+        rules: Arc<RuleSet>,
+        files: Vec<PackFile>,
+    ) -> Result<Stranded, StoreError> {
         let (mut tx, site) = self.store.write_alone().await?;
+        tx.set_author(author.as_ref());
         let stranded = stranded_by(&site, &rules);
         if !stranded.is_empty() {
             return Ok(stranded);

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     DirtyHosts,
-    store::{self, Author, CanaryOutcome, PackFile, Store, StoreError, StoredCanary, StoredPack},
+    store::{Author, CanaryOutcome, PackFile, Store, StoreError, StoredCanary, StoredPack},
 };
 
 /// Why a controller cannot start with rules.
@@ -167,7 +167,7 @@ impl RulePacks {
         };
         if let Some(why) = obstacle.filter(|_| stored.end.is_none()) {
             warn!(hash = stored.hash, why, "the canary is reverted");
-            stored = store::by(Some(Author::controller(why)), self.revert_unstarted(&stored)).await?;
+            stored = self.revert_unstarted(&stored, why).await?;
         }
         let canary = rules.ok().map(|rules| Arc::new(Canary::new(rules, stored)));
         self.rules.swap(PackChoice { active, canary });
@@ -175,8 +175,9 @@ impl RulePacks {
     }
 
     /// Ends a canary that decides no host in this process.
-    async fn revert_unstarted(&self, running: &StoredCanary) -> Result<StoredCanary, StoreError> {
+    async fn revert_unstarted(&self, running: &StoredCanary, why: &str) -> Result<StoredCanary, StoreError> {
         let mut tx = self.store.write().await?;
+        tx.set_author(Some(&Author::controller(why)));
         let ended = super::canary::store_end(&mut tx, running, CanaryOutcome::Reverted).await?;
         tx.commit().await?;
         Ok(ended)

@@ -8,7 +8,7 @@ use tracing::warn;
 use super::{PackChoice, RulePacks, touched::touched_hosts};
 use crate::{
     Timestamp,
-    store::{self, Author, SiteCache, StoreError, Tx},
+    store::{Author, SiteCache, StoreError, Tx},
 };
 
 /// What is known of the commit of the last change.
@@ -28,8 +28,7 @@ impl RulePacks {
     pub(super) async fn turn(&self) -> Result<Turn, StoreError> {
         let mut turn = Arc::clone(&self.permit).lock_owned().await;
         if *turn == LastCommit::Failed {
-            let author = Author::controller("the database did not confirm it");
-            store::by(Some(author), self.undo_in_database()).await?;
+            self.undo_in_database().await?;
             *turn = LastCommit::Answered;
         }
         Ok(turn)
@@ -66,6 +65,7 @@ impl RulePacks {
             return tx.confirm().await;
         }
         warn!("a change of rules that failed is in the database, and is undone there");
+        tx.set_author(Some(&Author::controller("the database did not confirm it")));
         tx.describe("undid the last change of rules");
         if !has_active {
             tx.use_pack(choice.active.hash(), Timestamp::now()).await?;
@@ -82,6 +82,6 @@ impl RulePacks {
 pub(super) async fn to_the_end<T: Send + 'static>(
     change: impl Future<Output = T> + Send + 'static,
 ) -> Result<T, StoreError> {
-    let ended = tokio::spawn(store::by(store::author(), change)).await;
+    let ended = tokio::spawn(change).await;
     ended.map_err(|error| StoreError::Failed { doing: "changing the rules", fault: error.to_string() })
 }

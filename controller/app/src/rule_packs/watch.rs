@@ -14,7 +14,7 @@ use tracing::warn;
 use super::{CanaryError, PackChoice, RulePacks, stranded_by, switch::to_the_end};
 use crate::{
     Timestamp, facts,
-    store::{self, Author, CanaryOutcome, HostRecord, OutcomeKind, StoreError, StoredCanary},
+    store::{Author, CanaryOutcome, HostRecord, OutcomeKind, StoreError, StoredCanary},
 };
 
 /// A canary whose pack decides hosts.
@@ -193,7 +193,7 @@ impl RulePacks {
         } else {
             warn!(hash = canary.stored.hash, why, "the canary is reverted");
         }
-        let ending = store::by(Some(Author::controller(why)), self.clone().end(turn, outcome));
+        let ending = self.clone().end(turn, Some(Author::controller(why)), outcome);
         match to_the_end(ending).await? {
             Err(CanaryError::Store(error)) => Err(error),
             // A host has just entered a state that the pack lacks, which the next look finds.

@@ -1,15 +1,9 @@
 //! The smaller calls of NICo's own agent, `forge-dpu-agent`.
 
-use std::net::IpAddr;
-
+use app::ops::{Caller, OpError, invalid};
 use proto::forge;
-use tonic::Status;
 
-use super::{ForgeService, answer::from_store, fields::invalid};
-use crate::{
-    access::Caller,
-    store::{Dpu, HostRecord},
-};
+use super::service::ForgeService;
 
 impl ForgeService {
     /// What agents may know about the site itself.
@@ -17,30 +11,15 @@ impl ForgeService {
         forge::RuntimeConfig { sitename: self.nico_agent.site_name.clone() }
     }
 
-    /// Interfaces of hosts behind their DPUs, by id and address. A DPU sees only the one behind itself.
     pub(super) async fn interfaces(
         &self,
         caller: &Caller,
-        query: forge::InterfaceSearchQuery,
-    ) -> Result<forge::InterfaceList, Status> {
-        let address: Option<IpAddr> = match query.ip.as_deref().filter(|text| !text.is_empty()) {
-            Some(text) => Some(text.parse().map_err(|_| invalid("ip", "is no IP address"))?),
-            None => None,
-        };
-        let cache = self.store.cached().await.map_err(from_store)?;
-        let records = match caller {
-            Caller::Machine(dpu) => cache.host_of_dpu(dpu).into_iter().collect(),
-            _ => cache.all(),
-        };
-        let wanted = |record: &HostRecord, dpu: &Dpu| {
-            caller.speaks_of(&dpu.id).is_ok()
-                && query.id.as_ref().is_none_or(|id| id.value == dpu.host_interface_id)
-                && address.is_none_or(|address| record.numbers_of(&dpu.id).admin_address == Some(address))
-        };
-        let of_host = |record: &HostRecord| -> Vec<forge::MachineInterface> {
-            record.dpus.iter().filter(|dpu| wanted(record, dpu)).map(|dpu| interface(record, dpu)).collect()
-        };
-        Ok(forge::InterfaceList { interfaces: records.iter().flat_map(|record| of_host(record)).collect() })
+        query: &forge::InterfaceSearchQuery,
+    ) -> Result<forge::InterfaceList, OpError> {
+        let address = query.ip.as_deref().filter(|text| !text.is_empty()).map(str::parse).transpose();
+        let address = address.map_err(|_| invalid("ip", "is no IP address"))?;
+        let id = query.id.as_ref().map(|id| id.value.as_str());
+        Ok(forge::InterfaceList { interfaces: self.ops.host_interfaces(caller, id, address).await? })
     }
 
     /// Whether an agent is to install another version of itself. Never fails, as that would have it reinstall itself.
@@ -57,18 +36,5 @@ impl ForgeService {
             package_version: other.unwrap_or_default(),
             server_version: env!("CARGO_PKG_VERSION").to_owned(),
         }
-    }
-}
-
-fn interface(record: &HostRecord, dpu: &Dpu) -> forge::MachineInterface {
-    let address = record.numbers_of(&dpu.id).admin_address;
-    forge::MachineInterface {
-        id: Some(proto::common::MachineInterfaceId { value: dpu.host_interface_id.clone() }),
-        attached_dpu_machine_id: Some((&dpu.id).into()),
-        machine_id: Some((&record.host.id).into()),
-        hostname: record.host.name.clone(),
-        primary_interface: dpu.primary(),
-        mac_address: if dpu.primary() { record.host.mac.clone() } else { String::new() },
-        address: address.iter().map(ToString::to_string).collect(),
     }
 }

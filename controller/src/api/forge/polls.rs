@@ -19,8 +19,8 @@ use tonic::{
 use tonic_prost::ProstDecoder;
 use tower::Service;
 
-use super::ForgeService;
-use crate::access::Caller;
+use super::service::ForgeService;
+use crate::api::call::caller_of;
 
 const POLL: &str = "/forge.Forge/GetManagedHostNetworkConfig";
 
@@ -64,7 +64,7 @@ impl Service<http::Request<Body>> for ForgeWire {
         Box::pin(async move {
             let service = &*service;
             let poll = tower::service_fn(|request: Request<ManagedHostNetworkConfigRequest>| async move {
-                service.network_config(&Caller::of(&request), request.get_ref(), request.metadata()).await
+                service.network_config(&caller_of(&request), request.get_ref(), request.metadata()).await
             });
             Ok(Grpc::new(AsEncoded).max_decoding_message_size(MAX_MESSAGE_BYTES).unary(poll, request).await)
         })

@@ -1,19 +1,19 @@
-//! Lists held addresses and pools, and releases those of deleted owners.
+//! Lists allocated addresses and pools.
 
 use std::net::IpAddr;
 
-use proto::site;
-use tonic::Status;
-
-use super::{SiteService, answer::from_store, summary::time};
-use crate::{
+use app::{
     network::{PoolUse, pool_uses},
-    store::{Address, SiteCache},
+    ops::{OpError, invalid},
 };
+use proto::site;
+use store::{Address, SiteCache};
+
+use super::{service::SiteService, summary::time_text};
 
 impl SiteService {
-    pub(super) async fn addresses(&self) -> Result<site::ListAddressesResponse, Status> {
-        let site = self.store.cached().await.map_err(from_store)?;
+    pub(super) async fn addresses(&self) -> Result<site::ListAddressesResponse, OpError> {
+        let site = self.ops.cached().await?;
         let mut addresses = Vec::from_iter(site.addresses());
         addresses.sort_by_key(|held| held.pool);
         let view = |held: Address| site::Address {
@@ -21,16 +21,14 @@ impl SiteService {
             pool: held.pool.to_string(),
             owner: name_of(&site, &held.owner).unwrap_or(held.owner),
             since: held.since.to_string(),
-            forgotten_at: time(held.forgotten_at),
+            forgotten_at: time_text(held.forgotten_at),
         };
         Ok(site::ListAddressesResponse { addresses: addresses.into_iter().map(view).collect() })
     }
 
-    pub(super) async fn pools(&self) -> Result<site::ListPoolsResponse, Status> {
-        let network = self.network.as_deref().ok_or_else(|| {
-            Status::failed_precondition("the site has no network settings: give a site file with `network`")
-        })?;
-        let site = self.store.cached().await.map_err(from_store)?;
+    pub(super) async fn pools(&self) -> Result<site::ListPoolsResponse, OpError> {
+        let network = self.ops.network()?;
+        let site = self.ops.cached().await?;
         let view = |pool: PoolUse| site::Pool {
             pool: pool.pool,
             vpc: pool.vpc.unwrap_or_default(),
@@ -43,27 +41,10 @@ impl SiteService {
         let pools = pool_uses(&site, network);
         Ok(site::ListPoolsResponse { pools: pools.into_iter().map(view).collect() })
     }
+}
 
-    /// Releases an address of an owner that was deleted. Addresses of existing owners are released only once their DPUs
-    /// have confirmed it.
-    pub(super) async fn free_address(&self, request: site::ReleaseAddressRequest) -> Result<(), Status> {
-        let fault = |_| Status::invalid_argument(format!("address: `{}` is no IP address", request.address));
-        let wanted: IpAddr = request.address.parse().map_err(fault)?;
-        let mut tx = self.store.write().await.map_err(from_store)?;
-        let Some(held) = tx.address(wanted).await.map_err(from_store)? else {
-            return Err(Status::not_found(format!("nobody holds address {wanted}")));
-        };
-        if !tx.release_forgotten(wanted).await.map_err(from_store)? {
-            return Err(Status::failed_precondition(format!(
-                "address {wanted} is held by {}, which still exists",
-                held.owner
-            )));
-        }
-        tx.describe(format!("released address {wanted}"));
-        tx.commit().await.map_err(from_store)?;
-        tracing::info!(address = %wanted, owner = held.owner, "address released by an operator");
-        Ok(())
-    }
+pub(super) fn parse_address(text: &str) -> Result<IpAddr, OpError> {
+    text.parse().map_err(|_| invalid("address", format_args!("`{text}` is no IP address")))
 }
 
 /// The name of the host, DPU or instance with this id, if it exists and has one.

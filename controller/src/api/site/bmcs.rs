@@ -1,25 +1,25 @@
 //! What BMCs have reported, for operators.
 
+use app::{ops::OpError, reconcile::BmcQuery};
 use proto::site;
-use serde_json::Value;
-use tonic::Status;
+use store::{Bmc, Finding, FindingId};
 
-use super::{SiteService, answer::from_store};
-use crate::{
-    BmcQuery,
-    store::{Bmc, Finding, FindingId},
+use super::{
+    results::{results_to_proto, value_text},
+    service::SiteService,
 };
 
 impl SiteService {
-    pub(super) async fn bmcs(&self, request: site::HostBmcsRequest) -> Result<site::HostBmcs, Status> {
-        let mut record = self.store.cached().await.and_then(|site| site.find(&request.host)).map_err(from_store)?;
+    pub(super) async fn bmcs(&self, request: site::HostBmcsRequest) -> Result<site::HostBmcs, OpError> {
+        let mut record = self.ops.cached().await?.find(&request.host)?;
         if request.ask {
             let bmc_query = self.bmc_query.as_ref();
-            let bmc_query = bmc_query.ok_or_else(|| Status::unavailable("this controller does not call BMCs"))?;
-            let told = bmc_query.ask(&record).await;
-            record.findings.extend(told);
+            let bmc_query =
+                bmc_query.ok_or_else(|| OpError::Unavailable("this controller does not call BMCs".to_owned()))?;
+            let refreshed = bmc_query.ask(&record).await;
+            record.findings.extend(refreshed);
         }
-        let results = if request.ask { Vec::new() } else { super::results::shown(&record) };
+        let results = if request.ask { Vec::new() } else { results_to_proto(&record) };
         let host = (&record.host.name, &record.host.id, &record.host.bmc);
         let machines = [host].into_iter().chain(record.dpus.iter().map(|dpu| (&dpu.name, &dpu.id, &dpu.bmc)));
         let machines = machines.filter(|(_, _, bmc)| !bmc.url.is_empty());
@@ -33,8 +33,8 @@ impl SiteService {
 
 fn answers(machine: &str, bmc: &Bmc, found: &[Finding], results: &[site::ActionResult]) -> site::BmcAnswers {
     let one = |id: FindingId| found.iter().find(|finding| finding.is(id));
-    let fault = one(FindingId::BMC_FAULT).map(|fault| (reasons_for_missing(&text(&fault.value)), fault.at));
-    let fault = fault.filter(|(fault, _)| !fault.is_empty());
+    let error = one(FindingId::BMC_FAULT).map(|error| (reasons_for_missing(&value_text(&error.value)), error.at));
+    let error = error.filter(|(error, _)| !error.is_empty());
     // BIOS differences from before an action that changes them are stale.
     let is_current = one(rules::Bmc::bios_setup.into()).or(one(rules::Dpu::bios_setup.into())).is_some();
     let differences = one(FindingId::BIOS_DIFFERENCES).filter(|_| is_current);
@@ -52,14 +52,14 @@ fn answers(machine: &str, bmc: &Bmc, found: &[Finding], results: &[site::ActionR
         bios_differences: differences
             .and_then(|found| serde_json::from_value(found.value.clone()).ok())
             .unwrap_or_default(),
-        fault_since: fault.as_ref().map(|(_, at)| at.to_string()).unwrap_or_default(),
-        fault: fault.map(|(fault, _)| fault).unwrap_or_default(),
+        fault_since: error.as_ref().map(|(_, at)| at.to_string()).unwrap_or_default(),
+        fault: error.map(|(error, _)| error).unwrap_or_default(),
     }
 }
 
 /// Reasons for missing answers, without differing BIOS settings, which have a list of their own.
-fn reasons_for_missing(faults: &str) -> String {
-    faults.split("; ").filter(|fault| !fault.starts_with("BIOS setting ")).collect::<Vec<_>>().join("; ")
+fn reasons_for_missing(errors: &str) -> String {
+    errors.split("; ").filter(|error| !error.starts_with("BIOS setting ")).collect::<Vec<_>>().join("; ")
 }
 
 /// A finding from a BMC, or about a job or task there.
@@ -70,16 +70,6 @@ fn answer(found: &Finding) -> Option<site::BmcAnswer> {
         ("observed", name) if !found.is(FindingId::BMC_FAULT) && !found.is(FindingId::BIOS_DIFFERENCES) => name,
         _ => return None,
     };
-    let (value, learned_at) = (text(&found.value), found.at.to_string());
+    let (value, learned_at) = (value_text(&found.value), found.at.to_string());
     Some(site::BmcAnswer { name: name.to_owned(), value, learned_at, belongs_to: String::new() })
-}
-
-/// A finding's value for people.
-pub(super) fn text(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        Value::Array(parts) => parts.iter().map(text).collect::<Vec<_>>().join(", "),
-        other => other.to_string(),
-    }
 }

@@ -1,28 +1,27 @@
 //! `ExplainHost`: the decision for a host, arm by arm, with the facts that it read.
 
-use app::explanation;
+use app::{explanation::explanation, facts, ops::OpError, rule_packs::unallocatable};
 use proto::site;
-use tonic::Status;
+use store::{ActionStatus, Dpu, HELD_SOURCE, HostRecord};
+use types::Timestamp;
 
-use super::{SiteService, answer::from_store, results, summary, work};
-use crate::{
-    Timestamp, facts,
-    store::{ActionStatus, Dpu, HELD_SOURCE, HostRecord},
-};
+use super::{results::results_to_proto, service::SiteService, summary, work::work_of_host};
 
 impl SiteService {
-    pub(super) async fn explain(&self, request: site::HostRef) -> Result<site::Explanation, Status> {
-        let record = self.store.cached().await.and_then(|site| site.find(&request.host)).map_err(from_store)?;
+    pub(super) async fn explain(&self, request: site::HostRef) -> Result<site::Explanation, OpError> {
+        let record = self.ops.cached().await?.find(&request.host)?;
         let rules = self.packs.rules().of(&record);
-        let snapshot = facts::snapshot(&record, &self.switches, Timestamp::now());
+        let snapshot = self.ops.queries().snapshot(&record, Timestamp::now());
         let mut answer = site::Explanation {
             host: record.host.name.clone(),
             machine_id: record.host.id.to_string(),
             action_error: action_error(&record),
-            withheld: self.judge().withheld(&record, &snapshot).unwrap_or_default(),
-            undeclared: self.judge().undeclared(&record),
+            withheld: unallocatable(&rules, &record, &snapshot)
+                .map(|blocker| blocker.describe(&record))
+                .unwrap_or_default(),
+            undeclared: self.ops.queries().undeclared(&record),
             canary: rules.hash() != self.packs.rules().current().hash(),
-            work: work::of_host(&record),
+            work: work_of_host(&record),
             config_errors: config_errors(&record),
             ..explanation(rules.explain(&snapshot), &snapshot, rules.hash())
         };
@@ -31,13 +30,19 @@ impl SiteService {
         if !answer.reason.is_empty() && stored.starts_with(&answer.reason) {
             answer.reason.clone_from(stored);
         }
-        // No rule reads the alert of a held DPU, but it means that the DPU does not run the desired configuration.
+        // No rule reads the alert of a fenced DPU, but it means that the DPU does not run the desired configuration.
         let held = summary::alerts(&record).into_iter().filter(|alert| alert.source == HELD_SOURCE);
-        let untold: Vec<_> = held.filter(|alert| !answer.alerts.contains(alert)).collect();
-        answer.alerts.extend(untold);
-        let mut results = results::shown(&record);
+        let unlisted: Vec<_> = held.filter(|alert| !answer.alerts.contains(alert)).collect();
+        answer.alerts.extend(unlisted);
+        let mut results = results_to_proto(&record);
         results.retain(|result| answer.arms.iter().flat_map(|arm| &arm.facts).any(|read| read.name == result.name));
         Ok(site::Explanation { results, ..answer })
+    }
+
+    pub(super) async fn host_snapshot(&self, host: &str) -> Result<site::HostSnapshot, OpError> {
+        let record = self.ops.cached().await?.find(host)?;
+        let snapshot = facts::compact(&self.ops.queries().snapshot(&record, Timestamp::now()));
+        Ok(site::HostSnapshot { host: record.host.name, snapshot })
     }
 }
 

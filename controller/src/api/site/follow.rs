@@ -2,30 +2,30 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use app::ops::{Caller, OpError};
+use fleet::ids::WorkOrderId;
 use proto::site;
+use store::{WorkOrder, WorkResult};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
+use types::Timestamp;
 
-use super::{SiteService, answer::from_store, host_watch::LAST_MESSAGE, work};
-use crate::{
-    Timestamp,
-    access::{Admission, Caller},
-    ids::WorkOrderId,
-    store::{StoreError, WorkOrder, WorkResult},
+use super::{
+    host_watch::LAST_MESSAGE_TIMEOUT,
+    service::{MAX_FOLLOWERS, SiteService},
+    work::{work_of_record, work_to_proto},
 };
-
-/// Limit for open streams.
-pub(super) const MAX_FOLLOWERS: usize = 256;
+use crate::{access::Admission, api::call::site_status};
 
 /// Size of a stream's buffer, in orders.
-const UNREAD: usize = 16;
+const BUFFER_SIZE: usize = 16;
 
 /// Longest time between two reads of the orders, even without a change.
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+const MAX_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Limit for a stream, so that a forgotten one frees its place.
-const LONGEST_STREAM: Duration = Duration::from_secs(3_600);
+/// Limit for a stream, so that a forgotten one frees its permit.
+const MAX_STREAM_DURATION: Duration = Duration::from_secs(3_600);
 
 /// What a client of `FollowWork` reads.
 pub(super) type WorkStream = tonic::codegen::BoxStream<site::WorkOrder>;
@@ -35,23 +35,23 @@ impl SiteService {
         &self,
         caller: Caller,
         admission: Admission,
-        wanted: site::ListWorkRequest,
-    ) -> Result<WorkStream, Status> {
-        let place = Arc::clone(&self.followers).try_acquire_owned();
-        let place = place.map_err(|_| {
-            Status::resource_exhausted(format!("{MAX_FOLLOWERS} clients follow work orders: wait for one to end"))
+        host: String,
+    ) -> Result<WorkStream, OpError> {
+        let permit = Arc::clone(&self.followers).try_acquire_owned();
+        let permit = permit.map_err(|_| {
+            OpError::Exhausted(format!("{MAX_FOLLOWERS} clients follow work orders: wait for one to end"))
         })?;
-        // Reports faults of the request before the stream begins.
-        work::open(&*self.store.cached().await.map_err(from_store)?, &caller, &wanted)?;
-        let (sender, receiver) = mpsc::channel(UNREAD);
+        // Reports errors of the request before the stream begins.
+        self.ops.open_work(&caller, &host).await?;
+        let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
         let mut stop = self.stop.clone();
-        let subscriber = Subscriber { service: self.clone(), caller, wanted, sent: BTreeMap::new(), sender };
+        let subscriber = Subscriber { service: self.clone(), caller, host, sent: BTreeMap::new(), sender };
         tokio::spawn(async move {
-            let (_place, sender) = (place, subscriber.sender.clone());
+            let (_permit, sender) = (permit, subscriber.sender.clone());
             tokio::select! {
                 () = subscriber.run() => {}
-                refusal = admission.lost() => drop(sender.send_timeout(Err(refusal), LAST_MESSAGE).await),
-                () = tokio::time::sleep(LONGEST_STREAM) => {}
+                refusal = admission.lost() => drop(sender.send_timeout(Err(refusal), LAST_MESSAGE_TIMEOUT).await),
+                () = tokio::time::sleep(MAX_STREAM_DURATION) => {}
                 // If the sender is gone, this never ends the stream.
                 true = async { stop.wait_for(|stopped| *stopped).await.is_ok() } => {}
             }
@@ -63,7 +63,8 @@ impl SiteService {
 struct Subscriber {
     service: SiteService,
     caller: Caller,
-    wanted: site::ListWorkRequest,
+    /// Name or id of the one host to follow; empty for all.
+    host: String,
     /// Open orders as they were last sent, and whether they were taken.
     sent: BTreeMap<WorkOrderId, (WorkOrder, bool)>,
     sender: mpsc::Sender<Result<site::WorkOrder, Status>>,
@@ -72,64 +73,60 @@ struct Subscriber {
 impl Subscriber {
     /// Sends changes until the client disconnects or the database fails.
     async fn run(mut self) {
-        let mut changes = self.service.store.work_changes();
+        let mut changes = self.service.ops.work_changes();
         loop {
             changes.mark_unchanged();
             let now = Timestamp::now();
-            match self.news(now).await {
-                Ok(news) => {
-                    for order in news {
+            match self.changed_orders(now).await {
+                Ok(changed) => {
+                    for order in changed {
                         // A client that has disconnected is noticed below.
                         let _ = self.sender.send(Ok(order)).await;
                     }
                 }
-                Err(fault) => {
-                    let _ = self.sender.send(Err(fault)).await;
+                Err(error) => {
+                    let _ = self.sender.send(Err(site_status(error))).await;
                     return;
                 }
             }
             // Leases expire without a change of a row.
             let leases = self.sent.values().filter_map(|(order, _)| order.holder(now));
-            let pause = leases.map(|lease| lease.until.since(now)).min().unwrap_or(LONGEST_PAUSE);
+            let pause = leases.map(|lease| lease.until.since(now)).min().unwrap_or(MAX_INTERVAL);
             tokio::select! {
                 () = self.sender.closed() => return,
                 _ = changes.changed() => {}
-                () = tokio::time::sleep(pause.min(LONGEST_PAUSE)) => {}
+                () = tokio::time::sleep(pause.min(MAX_INTERVAL)) => {}
             }
         }
     }
 
     /// Every order that has changed since it was last sent.
-    async fn news(&mut self, now: Timestamp) -> Result<Vec<site::WorkOrder>, Status> {
-        let site = self.service.store.cached().await.map_err(from_store)?;
-        let mut news = Vec::new();
+    async fn changed_orders(&mut self, now: Timestamp) -> Result<Vec<site::WorkOrder>, OpError> {
+        let mut changed = Vec::new();
         let mut former = std::mem::take(&mut self.sent);
-        for (order, record) in work::open(&site, &self.caller, &self.wanted)? {
+        for (order, record) in self.service.ops.open_work(&self.caller, &self.host).await? {
             let is_taken = order.holder(now).is_some();
             let (id, state) = (order.id, (order, is_taken));
             if former.remove(&id).as_ref() != Some(&state) {
-                news.push(work::of_record(&state.0, &record, now));
+                changed.push(work_of_record(&state.0, &record, now));
             }
             self.sent.insert(id, state);
         }
         if former.is_empty() {
-            return Ok(news);
+            return Ok(changed);
         }
         // Only the database has how they ended.
-        let mut tx = self.service.store.read().await.map_err(from_store)?;
-        for (order, _) in former.into_values() {
-            news.push(match tx.find_work(&order.id.to_string()).await {
-                Ok(ended) => work::shown(&mut tx, &ended, now).await?,
-                // It was deleted with its host.
-                Err(StoreError::Missing { .. }) => site::WorkOrder {
-                    id: order.id.to_string(),
-                    action: order.line.name,
-                    status: WorkResult::Withdrawn.to_string(),
-                    ..site::WorkOrder::default()
-                },
-                Err(error) => return Err(from_store(error)),
-            });
-        }
-        Ok(news)
+        let former: Vec<_> = former.into_values().map(|(order, _)| order).collect();
+        let ended = self.service.ops.ended_work(&self.caller, &former).await?;
+        changed.extend(former.into_iter().zip(ended).map(|(order, ended)| match ended {
+            Some(ended) => work_to_proto(ended),
+            None => site::WorkOrder {
+                id: order.id.to_string(),
+                action: order.line.name,
+                status: WorkResult::Withdrawn.to_string(),
+                ..site::WorkOrder::default()
+            },
+        }));
+        Ok(changed)
     }
 }

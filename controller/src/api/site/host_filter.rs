@@ -2,19 +2,21 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use proto::site;
-use tonic::Status;
-
-use super::{SiteService, answer::invalid, summary};
-use crate::{
-    Timestamp, facts,
+use app::{
+    explanation::seen_alert,
+    facts,
     inventory::Selector,
-    rule_packs::Availability,
-    store::{HostRecord, SiteCache},
+    ops::{OpError, check_length, invalid},
+    rule_packs::{Availability, Blocker, unallocatable},
 };
+use proto::site;
+use store::{HostRecord, SiteCache};
+use types::Timestamp;
+
+use super::{service::SiteService, summary};
 
 /// Bytes of a text that is compared with many hosts.
-const LONGEST_TEXT: usize = 256;
+const MAX_TEXT_BYTES: usize = 256;
 
 /// The conditions of a request, checked. Texts that match in any case are in lower case.
 pub(super) struct HostFilter {
@@ -41,18 +43,16 @@ impl HostFilter {
 }
 
 impl SiteService {
-    pub(super) fn host_filter(&self, request: &site::ListHostsRequest) -> Result<HostFilter, Status> {
+    pub(super) fn host_filter(&self, request: &site::ListHostsRequest) -> Result<HostFilter, OpError> {
         for (field, text) in [("state", &request.state_prefix), ("reason", &request.reason), ("alert", &request.alert)]
         {
-            if text.len() > LONGEST_TEXT {
-                return Err(invalid(field, format_args!("is longer than {LONGEST_TEXT} bytes")));
-            }
+            check_length(field, text, MAX_TEXT_BYTES)?;
         }
         if !request.state_prefix.is_empty() {
-            check_state(&request.state_prefix, &self.judge().states())?;
+            check_state(&request.state_prefix, &self.ops.queries().states())?;
         }
         if !request.alert.is_empty() {
-            check_alert(&request.alert, &self.packs.rules().current(), self.store.known_site().as_deref())?;
+            check_alert(&request.alert, &self.packs.rules().current(), self.ops.cached_now().as_deref())?;
         }
         Ok(HostFilter {
             name_prefix: request.name_prefix.clone(),
@@ -80,30 +80,28 @@ impl SiteService {
         let matches = (host.above_sla || !filter.above_limit)
             && (filter.reason.is_empty() || has_reason(&host.reason) || has_reason(&host.withheld))
             && (filter.alert.is_empty() || names.into_iter().any(|name| name.eq_ignore_ascii_case(&filter.alert)))
-            && !(filter.not_allocatable && self.judge().availability(&record, false) == Availability::Free);
+            && !(filter.not_allocatable && self.ops.queries().availability(&record, false) == Availability::Free);
         matches.then_some(host)
     }
 
     /// A host with what its rules say of it, and its alerts, including those that the rules raise.
     pub(super) fn summary_and_alerts(&self, record: &HostRecord) -> (site::HostSummary, Vec<site::Alert>) {
-        let (rules, judge) = (self.packs.rules().of(record), self.judge());
-        let now = Timestamp::now();
-        let snapshot = facts::snapshot(record, &self.switches, now);
+        let (rules, now) = (self.packs.rules().of(record), Timestamp::now());
+        let snapshot = self.ops.queries().snapshot(record, now);
         let mut alerts = summary::alerts(record);
-        alerts.extend(rules.raised_alerts(&snapshot).into_iter().map(app::explanation::seen_alert));
-        let withheld = judge.withheld(record, &snapshot);
-        let withheld_by = match withheld.as_ref().map(|_| judge.availability(record, false)) {
-            Some(Availability::Withheld(cause)) => cause,
-            _ => String::new(),
-        };
+        alerts.extend(rules.raised_alerts(&snapshot).into_iter().map(seen_alert));
+        let blocker = unallocatable(&rules, record, &snapshot);
         let host = site::HostSummary {
             above_sla: facts::is_overdue(&snapshot, &rules),
             sla_seconds: rules.sla(&snapshot).and_then(|limit| u64::try_from(limit).ok()).unwrap_or_default(),
-            withheld: withheld.unwrap_or_default(),
+            withheld: blocker.as_ref().map(|blocker| blocker.describe(record)).unwrap_or_default(),
             alerts: BTreeSet::from_iter(alerts.iter().map(|alert| &alert.probe)).into_iter().cloned().collect(),
             ..summary::host(record)
         };
-        (app::trouble::judged(host, record, &withheld_by, &rules, now), alerts)
+        (
+            app::trouble::with_trouble(host, record, &blocker.map(Blocker::cause).unwrap_or_default(), &rules, now),
+            alerts,
+        )
     }
 }
 
@@ -112,8 +110,9 @@ fn starts_with(state: &str, prefix: &str) -> bool {
     state.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix))
 }
 
-/// Refuses a name that is close to a declared one, unless a host has it: agents can report probes that are not declared.
-fn check_alert(name: &str, rules: &rules::RuleSet, site: Option<&SiteCache>) -> Result<(), Status> {
+/// Refuses a name that is close to a declared one, unless a host has it: agents can report probes that are not
+/// declared.
+fn check_alert(name: &str, rules: &rules::RuleSet, site: Option<&SiteCache>) -> Result<(), OpError> {
     let declared = || rules.probes().chain(rules.classifications());
     let is_it = |known: &str| known.eq_ignore_ascii_case(name);
     let has_it = |record: Arc<HostRecord>| {
@@ -132,7 +131,7 @@ fn check_alert(name: &str, rules: &rules::RuleSet, site: Option<&SiteCache>) -> 
 }
 
 /// Refuses a prefix that no state has: a typing error must not look like a site without such hosts.
-fn check_state(prefix: &str, states: &BTreeSet<String>) -> Result<(), Status> {
+fn check_state(prefix: &str, states: &BTreeSet<String>) -> Result<(), OpError> {
     if states.iter().any(|state| starts_with(state, prefix)) {
         return Ok(());
     }
@@ -146,5 +145,5 @@ fn check_state(prefix: &str, states: &BTreeSet<String>) -> Result<(), Status> {
         Some((_, path)) => format!(", did you mean `{path}`?"),
         None => format!("; they start with {}", Vec::from_iter(tops.iter().copied()).join(", ")),
     };
-    Err(Status::invalid_argument(format!("no state starts with `{}`{hint}", prefix.escape_default())))
+    Err(OpError::InvalidArgument(format!("no state starts with `{}`{hint}", prefix.escape_default())))
 }

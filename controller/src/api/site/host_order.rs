@@ -2,16 +2,15 @@
 
 use std::{str::FromStr, sync::Arc};
 
+use app::ops::{OpError, invalid};
 use proto::site;
-use tonic::Status;
+use store::{HostRecord, SiteCache};
 
 use super::{
-    SiteService,
-    answer::{from_store, invalid},
     host_filter::HostFilter,
-    page::{SEARCHED_PER_PLACE, page_of},
+    page::{SCANNED_PER_ENTRY, page_of},
+    service::SiteService,
 };
-use crate::store::{HostRecord, SiteCache};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum HostOrder {
@@ -22,9 +21,9 @@ enum HostOrder {
 }
 
 impl FromStr for HostOrder {
-    type Err = Status;
+    type Err = OpError;
 
-    fn from_str(text: &str) -> Result<Self, Status> {
+    fn from_str(text: &str) -> Result<Self, OpError> {
         match text {
             "" | "name" => Ok(Self::Name),
             "state" => Ok(Self::State),
@@ -36,7 +35,7 @@ impl FromStr for HostOrder {
 }
 
 impl HostOrder {
-    /// A host's place in the order, which is also the token of the page after it.
+    /// A host's position in the order, which is also the token of the page after it.
     fn key(self, record: &HostRecord) -> String {
         let name = &record.host.name;
         match self {
@@ -55,10 +54,10 @@ impl HostOrder {
             let key = filter.may_match(&record).then(|| self.key(&record));
             hosts.extend(key.filter(|key| key.as_str() > token).map(|key| (key, record)));
         }
-        let most = size.saturating_mul(SEARCHED_PER_PLACE).saturating_add(1);
-        if size > 0 && most < hosts.len() {
-            hosts.select_nth_unstable_by(most, |one, other| one.0.cmp(&other.0));
-            hosts.truncate(most);
+        let max = size.saturating_mul(SCANNED_PER_ENTRY).saturating_add(1);
+        if size > 0 && max < hosts.len() {
+            hosts.select_nth_unstable_by(max, |one, other| one.0.cmp(&other.0));
+            hosts.truncate(max);
         }
         hosts.sort_unstable_by(|one, other| one.0.cmp(&other.0));
         hosts.into_iter().map(|(_, record)| record).collect()
@@ -66,8 +65,8 @@ impl HostOrder {
 }
 
 impl SiteService {
-    pub(super) async fn list(&self, request: site::ListHostsRequest) -> Result<site::ListHostsResponse, Status> {
-        let site = self.store.cached().await.map_err(from_store)?;
+    pub(super) async fn list(&self, request: site::ListHostsRequest) -> Result<site::ListHostsResponse, OpError> {
+        let site = self.ops.cached().await?;
         let (filter, order) = (self.host_filter(&request)?, request.order.parse::<HostOrder>()?);
         let (token, size) = (request.page_token.as_str(), request.page_size);
         let view = |record: &HostRecord| self.matching(&filter, &site, record);

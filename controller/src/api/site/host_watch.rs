@@ -1,8 +1,8 @@
 //! `WatchHosts`: streams a list of hosts, and then its changes.
 //!
-//! Writers do nothing for it. Each stream looks once a second for records in memory that were replaced, so a slow client
-//! gets fewer, newer messages and needs no queue. What changes by time alone, such as an exceeded time limit, is found by
-//! looking at some hosts again in turn.
+//! Writers do nothing for it. Each stream looks once a second for records in memory that were replaced, so a slow
+//! client gets fewer, newer messages and needs no queue. What changes by time alone, such as an exceeded time limit, is
+//! found by looking at some hosts again in turn.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -11,34 +11,33 @@ use std::{
     time::Duration,
 };
 
+use app::ops::OpError;
 use prost::Message as _;
 use proto::{MachineId, site};
+use store::{HostRecord, SiteCache};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-use super::{SiteService, answer::from_store, host_filter::HostFilter};
-use crate::{
-    access::Admission,
-    store::{HostRecord, SiteCache},
+use super::{
+    host_filter::HostFilter,
+    service::{MAX_WATCHERS, SiteService},
 };
+use crate::{access::Admission, api::call::site_status};
 
-/// Limit for open streams.
-pub(super) const MAX_WATCHERS: usize = 16;
-
-const PAUSE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Hosts that are looked at again in each round although their record is the same.
-const IN_TURN: usize = 1_000;
+const RECHECKED_PER_ROUND: usize = 1_000;
 
 /// Hosts in one message.
-const BATCH: usize = 1_000;
+const BATCH_SIZE: usize = 1_000;
 
 /// How long a client that is refused has to read why.
-pub(super) const LAST_MESSAGE: Duration = Duration::from_secs(10);
+pub(super) const LAST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Limit for a stream, so that a forgotten one frees its place.
-const LONGEST_STREAM: Duration = Duration::from_secs(3_600);
+/// Limit for a stream, so that a forgotten one frees its permit.
+const MAX_STREAM_DURATION: Duration = Duration::from_secs(3_600);
 
 /// What a client of `WatchHosts` reads.
 pub(super) type HostStream = tonic::codegen::BoxStream<site::HostChanges>;
@@ -48,21 +47,21 @@ impl SiteService {
         &self,
         request: &site::ListHostsRequest,
         admission: Admission,
-    ) -> Result<HostStream, Status> {
+    ) -> Result<HostStream, OpError> {
         let filter = self.host_filter(request)?;
-        let place = Arc::clone(&self.watchers).try_acquire_owned().map_err(|_| {
-            Status::resource_exhausted(format!("{MAX_WATCHERS} clients watch hosts: wait for one to end"))
-        })?;
+        let permit = Arc::clone(&self.watchers)
+            .try_acquire_owned()
+            .map_err(|_| OpError::Exhausted(format!("{MAX_WATCHERS} clients watch hosts: wait for one to end")))?;
         let (sender, receiver) = mpsc::channel(1);
         let mut stop = self.stop.clone();
         let mut watcher = Watcher { service: self.clone(), filter, seen: HashMap::new(), round: 0, sender };
         tokio::spawn(async move {
-            let (_place, sender) = (place, watcher.sender.clone());
+            let (_permit, sender) = (permit, watcher.sender.clone());
             tokio::select! {
-                Err(fault) = watcher.run() => drop(sender.send_timeout(Err(fault), PAUSE).await),
-                refusal = admission.lost() => drop(sender.send_timeout(Err(refusal), LAST_MESSAGE).await),
+                Err(error) = watcher.run() => drop(sender.send_timeout(Err(site_status(error)), INTERVAL).await),
+                refusal = admission.lost() => drop(sender.send_timeout(Err(refusal), LAST_MESSAGE_TIMEOUT).await),
                 () = sender.closed() => {}
-                () = tokio::time::sleep(LONGEST_STREAM) => {}
+                () = tokio::time::sleep(MAX_STREAM_DURATION) => {}
                 // If the sender is gone, this never ends the stream.
                 true = async { stop.wait_for(|stopped| *stopped).await.is_ok() } => {}
             }
@@ -90,11 +89,11 @@ struct SeenHost {
 
 impl Watcher {
     /// Sends changes until the database fails.
-    async fn run(&mut self) -> Result<(), Status> {
-        let (mut turn, mut revisions) = (String::new(), [None; 2]);
+    async fn run(&mut self) -> Result<(), OpError> {
+        let (mut cursor, mut revisions) = (String::new(), [None; 2]);
         loop {
-            let site = self.service.store.cached().await.map_err(from_store)?;
-            let again: HashSet<_> = site.next_in_turn(&mut turn, IN_TURN).into_iter().collect();
+            let site = self.service.ops.cached().await?;
+            let again: HashSet<_> = site.next_in_turn(&mut cursor, RECHECKED_PER_ROUND).into_iter().collect();
             let mut changes = site::HostChanges::default();
             let is_first = self.round == 0;
             // Twice for each revision, which rises just before its records can be read.
@@ -102,7 +101,7 @@ impl Watcher {
             let is_still = revisions == [revision; 2];
             revisions = [revisions[1], revision];
             if is_still {
-                self.look_at(
+                self.compare_all(
                     &site,
                     again.iter().filter_map(|host| site.host(host)).collect::<Vec<_>>(),
                     &again,
@@ -111,7 +110,7 @@ impl Watcher {
                 .await;
             } else {
                 self.round += 1;
-                self.look_at(&site, site.after(""), &again, &mut changes).await;
+                self.compare_all(&site, site.after(""), &again, &mut changes).await;
                 let deleted = self.seen.extract_if(|_, seen| seen.round != self.round);
                 changes.gone.extend(deleted.filter(|(_, seen)| seen.sent.is_some()).map(|(host, _)| host.to_string()));
             }
@@ -119,11 +118,11 @@ impl Watcher {
             if is_first || changes != site::HostChanges::default() {
                 self.send(site::HostChanges { more: false, ..changes }).await;
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(INTERVAL).await;
         }
     }
 
-    async fn look_at(
+    async fn compare_all(
         &mut self,
         site: &SiteCache,
         hosts: impl IntoIterator<Item = Arc<HostRecord>>,
@@ -134,7 +133,7 @@ impl Watcher {
             // DPUs must not wait for a long list.
             tokio::task::consume_budget().await;
             self.compare(site, &record, again.contains(&record.host.id), changes);
-            if changes.changed.len() + changes.gone.len() >= BATCH {
+            if changes.changed.len() + changes.gone.len() >= BATCH_SIZE {
                 let part = std::mem::replace(changes, site::HostChanges { more: true, ..Default::default() });
                 self.send(site::HostChanges { more: true, ..part }).await;
             }

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::store::{HostRecord, SiteCache};
+use store::{HostRecord, SiteCache};
 
-/// Hosts that are looked at for each place of a page, so that a search for a few costs no more on a large site.
-pub(super) const SEARCHED_PER_PLACE: usize = 20;
+/// Hosts that are looked at for each entry of a page, so that a search for a few costs no more on a large site.
+pub(super) const SCANNED_PER_ENTRY: usize = 20;
 
 /// Views of the next `size` wanted hosts by name, or of all for 0, and the token of the page after them.
 pub(super) async fn page<T>(
@@ -18,7 +18,7 @@ pub(super) async fn page<T>(
     page_of(site.after(token), size, |record| record.host.name.clone(), view).await
 }
 
-/// The same of hosts in any order. `view` has none for those that are not wanted; `token` names a host's place.
+/// The same of hosts in any order. `view` has none for those that are not wanted; `token` names a host's position.
 pub(super) async fn page_of<T>(
     hosts: impl Iterator<Item = Arc<HostRecord>>,
     size: u32,
@@ -30,8 +30,7 @@ pub(super) async fn page_of<T>(
         // DPUs must not wait for a long list.
         tokio::task::consume_budget().await;
         let view = view(&record);
-        if size > 0 && ((view.is_some() && views.len() == size) || searched == size.saturating_mul(SEARCHED_PER_PLACE))
-        {
+        if size > 0 && ((view.is_some() && views.len() == size) || searched == size.saturating_mul(SCANNED_PER_ENTRY)) {
             return (views, last.as_deref().map(token).unwrap_or_default());
         }
         views.extend(view);

@@ -1,31 +1,19 @@
 //! `LoginToPage`: where the web page is, and a token for it.
 
-use std::{net::SocketAddr, sync::Arc};
-
+use app::ops::OpError;
 use proto::site;
-use tonic::Status;
+use types::Timestamp;
 
-use super::SiteService;
-use crate::{Timestamp, access::PageLogins, listen::PeerInfo};
-
-/// How the web page is reached.
-#[derive(Debug, Clone)]
-pub(crate) struct PageEntrance {
-    pub(crate) address: SocketAddr,
-    pub(crate) tls: bool,
-    /// `None` if clients need no certificates, and so the page no login.
-    pub(crate) logins: Option<Arc<PageLogins>>,
-}
+use super::service::SiteService;
+use crate::{access::PageLogins, listen::PeerInfo};
 
 impl SiteService {
-    /// Also lets operators log in to the web page, if there is one.
-    pub(crate) fn with_page(self, page: Option<PageEntrance>) -> Self {
-        Self { page, ..self }
-    }
-
-    pub(super) fn page_login(&self, peer: Option<&PeerInfo>) -> Result<site::PageLogin, Status> {
-        let none =
-            || Status::failed_precondition("this controller serves no page: set `ui_listen` in its configuration");
+    pub(super) fn page_login(&self, peer: Option<&PeerInfo>) -> Result<site::PageLogin, OpError> {
+        let none = || {
+            OpError::FailedPrecondition(
+                "this controller serves no page: set `ui_listen` in its configuration".to_owned(),
+            )
+        };
         let page = self.page.as_ref().ok_or_else(none)?;
         let mut login = site::PageLogin { address: page.address.to_string(), tls: page.tls, ..Default::default() };
         if let Some((logins, peer)) = page.logins.as_ref().zip(peer) {

@@ -1,38 +1,24 @@
-//! Applies, rolls back, lists and shows rule packs, and lists the facts.
+//! Rule packs on the wire: their history, files, verdicts and replays, and the facts that they can read.
 
+use app::rule_packs::{CanaryProgress, Changed, Replayed, Reworded, Verdict};
 use proto::site;
 use rules::fact_dictionary;
-use tonic::Status;
+use store::{PackFile, PackUse, StoredCanary};
 
-use super::{
-    SiteService,
-    answer::{from_store, invalid},
-    canary,
-};
-use crate::{
-    rule_packs::{CanaryProgress, Changed, Proposal, Reworded, Verdict},
-    store::PackFile,
-};
-
-/// Limits for a pack's files and bytes.
-const MAX_FILES: usize = 256;
-const MAX_BYTES: usize = 8 << 20;
-/// Limit for listed uses of packs.
-const MAX_USES: u32 = 100;
-/// The same for canaries, each of which is read with its hosts.
-const MAX_CANARIES: u32 = 20;
+use super::{canary::canary_to_proto, service::SiteService, summary::time_text};
 
 impl SiteService {
-    pub(super) async fn rule_packs(&self) -> Result<site::ListRulePacksResponse, Status> {
-        let mut tx = self.store.read().await.map_err(from_store)?;
-        let uses = tx.pack_uses(MAX_USES).await.map_err(from_store)?;
-        let canaries = tx.canaries(MAX_CANARIES).await.map_err(from_store)?;
-        let canaries = canaries.into_iter().map(CanaryProgress::of).map(canary::view).collect();
+    pub(super) fn packs_to_proto(
+        &self,
+        uses: Vec<PackUse>,
+        canaries: Vec<StoredCanary>,
+    ) -> site::ListRulePacksResponse {
+        let canaries = canaries.into_iter().map(CanaryProgress::of).map(canary_to_proto).collect();
         let rules = self.packs.rules().current();
         let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         let (states, arms, gates) = rules.size();
-        let view = |(place, used): (usize, crate::store::PackUse)| {
-            let in_force = place == 0 && used.hash == rules.hash();
+        let view = |(index, used): (usize, PackUse)| {
+            let in_force = index == 0 && used.hash == rules.hash();
             let mut pack = site::RulePack {
                 loaded_at: used.at.to_string(),
                 hash: used.hash,
@@ -47,66 +33,31 @@ impl SiteService {
             }
             pack
         };
-        Ok(site::ListRulePacksResponse { packs: uses.into_iter().enumerate().map(view).collect(), canaries })
-    }
-
-    pub(super) async fn rule_pack(&self, start: &str) -> Result<site::RulePackFiles, Status> {
-        let mut hashes = match start {
-            "" => vec![self.packs.rules().current().hash().to_owned()],
-            _ => self.store.read().await.map_err(from_store)?.pack_hashes().await.map_err(from_store)?,
-        };
-        hashes.retain(|hash| hash.starts_with(start));
-        let hash =
-            hashes.pop().ok_or_else(|| Status::not_found(format!("no pack of the site has the hash {start:.80}")))?;
-        if !hashes.is_empty() {
-            return Err(invalid("hash", format!("several packs have a hash that starts with {start}")));
-        }
-        let files = self.packs.files_of(&hash).await.map_err(from_store)?;
-        let files = files.into_iter().map(|file| site::RuleFile { path: file.path, text: file.text }).collect();
-        Ok(site::RulePackFiles { hash, files })
-    }
-
-    pub(super) async fn apply(&self, request: site::ApplyRulesRequest) -> Result<site::ApplyRulesResponse, Status> {
-        let proposal = proposal(request)?;
-        Ok(answer(self.packs.apply(proposal).await.map_err(from_store)?))
-    }
-
-    pub(super) async fn rollback(
-        &self,
-        request: site::RollbackRulesRequest,
-    ) -> Result<site::ApplyRulesResponse, Status> {
-        let files = self.packs.files_of(&request.hash).await.map_err(from_store)?;
-        let proposal = Proposal { files, dry_run: request.dry_run, force: request.force, onto: String::new() };
-        Ok(answer(self.packs.apply(proposal).await.map_err(from_store)?))
+        site::ListRulePacksResponse { packs: uses.into_iter().enumerate().map(view).collect(), canaries }
     }
 }
 
-pub(super) fn proposal(request: site::ApplyRulesRequest) -> Result<Proposal, Status> {
-    let bytes: usize = request.files.iter().map(|file| file.path.len() + file.text.len()).sum();
-    if request.files.len() > MAX_FILES || bytes > MAX_BYTES {
-        let limit = format!("files: more than {MAX_FILES} files or {MAX_BYTES} bytes");
-        return Err(Status::invalid_argument(limit));
-    }
-    let files = request.files.into_iter().map(|file| PackFile { path: file.path, text: file.text }).collect();
-    Ok(Proposal { files, dry_run: request.dry_run, force: request.force, onto: request.onto })
+pub(super) fn files_to_proto(hash: String, files: Vec<PackFile>) -> site::RulePackFiles {
+    let files = files.into_iter().map(|file| site::RuleFile { path: file.path, text: file.text }).collect();
+    site::RulePackFiles { hash, files }
 }
 
-pub(super) fn change(Changed { host, state, before, after, why }: Changed) -> site::DecisionChange {
+fn change_to_proto(Changed { host, state, before, after, why }: Changed) -> site::DecisionChange {
     site::DecisionChange { host, state, before, after, why }
 }
 
-pub(super) fn reworded(Reworded { before, after, hosts }: Reworded) -> site::RewordedReason {
+fn rewording_to_proto(Reworded { before, after, hosts }: Reworded) -> site::RewordedReason {
     site::RewordedReason { before, after, hosts: u32::try_from(hosts).unwrap_or(u32::MAX) }
 }
 
-pub(super) fn answer(verdict: Verdict) -> site::ApplyRulesResponse {
+pub(super) fn verdict_to_proto(verdict: Verdict) -> site::ApplyRulesResponse {
     let stranded = |(name, state): (String, String)| site::HostSummary { name, state, ..Default::default() };
     site::ApplyRulesResponse {
         applied: verdict.applied,
         hash: verdict.hash,
         hosts_evaluated: verdict.hosts_evaluated,
-        changes: verdict.changes.into_iter().map(change).collect(),
-        reworded: verdict.reworded.into_iter().map(reworded).collect(),
+        changes: verdict.changes.into_iter().map(change_to_proto).collect(),
+        reworded: verdict.reworded.into_iter().map(rewording_to_proto).collect(),
         stranded: verdict.stranded.into_iter().map(stranded).collect(),
         faults: verdict.faults,
         refusal: verdict.refusal.unwrap_or_default(),
@@ -116,8 +67,36 @@ pub(super) fn answer(verdict: Verdict) -> site::ApplyRulesResponse {
     }
 }
 
+pub(super) fn replay_to_proto(done: Replayed, is_first_only: bool) -> site::ReplayRulesResponse {
+    let differences = done.differences.into_iter().map(|(at, changed)| site::ReplayDifference {
+        at: at.to_string(),
+        later: done.hosts.get(&changed.host).filter(|_| is_first_only).map_or(0, |count| count.saturating_sub(1)),
+        change: Some(change_to_proto(changed)),
+    });
+
+    site::ReplayRulesResponse {
+        hash: done.hash,
+        decisions: done.decisions,
+        hosts: done.hosts.len() as u64,
+        different_decisions: done.hosts.values().sum(),
+        different_hosts: done.hosts.values().filter(|count| **count > 0).count() as u64,
+        differences: differences.collect(),
+        reworded: done.reworded.into_iter().map(rewording_to_proto).collect(),
+        undecidable_decisions: done.undecidable,
+        unrecorded: done
+            .unrecorded
+            .into_iter()
+            .map(|(name, decisions)| site::UnrecordedFact { name, decisions })
+            .collect(),
+        decisions_of_other_packs: done.of_other_packs,
+        lost_decisions: done.lost,
+        recorded_since: time_text(done.recorded_since),
+        stopped_at: time_text(done.stopped_at),
+    }
+}
+
 /// The fact dictionary.
-pub(super) fn facts() -> site::ListFactsResponse {
+pub(super) fn facts_to_proto() -> site::ListFactsResponse {
     let fact = |fact: &rules::Fact| site::Fact {
         name: format!("{}.{}", fact.area, fact.name),
         r#type: if fact.optional { format!("{}, may be absent", fact.kind) } else { fact.kind.to_string() },

@@ -1,17 +1,16 @@
 //! Hosts and DPUs as operators see them, from rows. Pure.
 
-use std::collections::HashMap;
-
-use app::explanation::alert;
-use proto::site;
-
-use crate::{
-    Timestamp, facts,
+use app::{
+    dpu_health::is_dpu_healthy,
+    explanation::alert,
     network::{NetworkVersions, unconverged},
-    store::{AppliedReport, Dpu, Host, HostRecord, OutcomeKind, Request},
+    ops::host_labels,
 };
+use proto::site;
+use store::{AppliedReport, Dpu, HostRecord, OutcomeKind, Request};
+use types::Timestamp;
 
-pub(super) fn time(at: Option<Timestamp>) -> String {
+pub(super) fn time_text(at: Option<Timestamp>) -> String {
     at.map(|at| at.to_string()).unwrap_or_default()
 }
 
@@ -24,7 +23,8 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         OutcomeKind::Wait => "wait",
         OutcomeKind::Error => "error",
     };
-    let ready = record.dpus.iter().filter(|dpu| is_healthy(record, dpu) && unconverged(record, dpu).is_none()).count();
+    let ready =
+        record.dpus.iter().filter(|dpu| is_dpu_healthy(record, dpu) && unconverged(record, dpu).is_none()).count();
     site::HostSummary {
         name: record.host.name.clone(),
         machine_id: record.host.id.to_string(),
@@ -39,7 +39,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         quarantined: record.host.quarantine.is_some(),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
-        labels: labels(&record.host),
+        labels: host_labels(&record.host),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
         requests: record.requests.iter().map(request).collect(),
         ..site::HostSummary::default()
@@ -54,18 +54,6 @@ fn request(request: &Request) -> site::PendingRequest {
     }
 }
 
-pub(super) fn labels(host: &Host) -> HashMap<String, String> {
-    host.all_labels().into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
-}
-
-/// A DPU that could not apply its configuration is not healthy, even if all its probes succeed.
-fn is_healthy(record: &HostRecord, dpu: &Dpu) -> bool {
-    let reports = || record.health.get(&dpu.id).into_iter().flatten().map(|applied| &applied.report);
-    reports().any(|report| report.source == facts::AGENT_SOURCE)
-        && reports().all(|report| report.alerts.is_empty())
-        && record.observations.get(&dpu.id).is_none_or(|seen| seen.network_error.is_none())
-}
-
 pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
     let seen = record.observations.get(&dpu.id);
     let text = |version: Option<proto::ConfigVersion>| version.map(|version| version.to_string()).unwrap_or_default();
@@ -77,13 +65,13 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
         primary: dpu.primary(),
         loopback_ip: record.numbers_of(&dpu.id).loopback.map(|loopback| loopback.to_string()).unwrap_or_default(),
         agent_version: seen.and_then(|seen| seen.agent_version.clone()).unwrap_or_default(),
-        last_report: time(seen.map(|seen| seen.observed_at)),
+        last_report: time_text(seen.map(|seen| seen.observed_at)),
         desired_network_config_version: text(desired.host),
         applied_network_config_version: text(observed.host),
         desired_instance_network_config_version: text(desired.instance),
         applied_instance_network_config_version: text(observed.instance),
         network_config_error: seen.and_then(|seen| seen.network_error.clone()).unwrap_or_default(),
-        healthy: is_healthy(record, dpu),
+        healthy: is_dpu_healthy(record, dpu),
         alerts: machine_alerts(record, &dpu.id, &dpu.name),
     }
 }

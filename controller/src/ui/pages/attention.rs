@@ -1,21 +1,21 @@
 //! The hosts that need a person, grouped by why: the worst trouble first, and within it the largest group.
 
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use serde::Serialize;
 use tonic::Status;
 
-use super::View;
 use crate::{
     Timestamp, Trouble,
     ui::{
-        PageSources,
         census::TroubledHost,
         parts::{
             ROWS, ago, clipped, filter_form, host_link, hosts, next_page, next_row, state_link, table, trouble_badge,
         },
         route::Filters,
+        sources::PageSources,
+        view::View,
     },
 };
 
@@ -61,19 +61,19 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Atte
         host.state.starts_with(filters.get("state")) && is("rack", &host.rack) && is("tenant", &host.tenant)
     };
     let mut found: Vec<_> = (census.groups.iter())
-        .filter(|((trouble, reason), _)| is("trouble", trouble.name()) && is("reason", reason))
+        .filter(|(group, _)| is("trouble", group.trouble.name()) && is("reason", &group.reason))
         .map(|(key, hosts)| (key, hosts.iter().filter(is_wanted).collect::<Vec<_>>()))
         .filter(|(_, hosts)| !hosts.is_empty())
         .collect();
-    found.sort_by_key(|((trouble, _), hosts)| (*trouble, Reverse(hosts.len())));
+    found.sort_by_key(|(group, hosts)| group.rank(hosts.len()));
     let (first_group, first_host, listed, next) = match found.as_slice() {
         [(_, hosts)] => (0, from, ROWS, next_row(from, hosts.len())),
         groups if from.saturating_add(GROUPS) < groups.len() => (from, 0, EXAMPLES, (from + GROUPS).to_string()),
         _ => (from, 0, EXAMPLES, String::new()),
     };
-    let groups = found.iter().skip(first_group).take(GROUPS).map(|((trouble, reason), hosts)| Group {
-        trouble: *trouble,
-        reason: reason.clone(),
+    let groups = found.iter().skip(first_group).take(GROUPS).map(|(group, hosts)| Group {
+        trouble: group.trouble,
+        reason: group.reason.clone(),
         count: hosts.len() as u64,
         racks: hosts.iter().map(|host| &host.rack).filter(|rack| !rack.is_empty()).collect::<BTreeSet<_>>().len(),
         with_tenant: hosts.iter().filter(|host| !host.tenant.is_empty()).count(),

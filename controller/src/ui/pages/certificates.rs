@@ -7,14 +7,14 @@ use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 use serde::Serialize;
 use tonic::Status;
 
-use super::{View, unavailable};
 use crate::{
     Timestamp,
     listen::certificate::Names,
     ui::{
-        PageSources,
         parts::{ROWS, expiry, host_link, next_page, next_row, table},
         route::Filters,
+        sources::PageSources,
+        view::{View, unavailable},
     },
 };
 
@@ -55,16 +55,16 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Cert
     let (mut ends, mut dpus_unknown) = (Vec::new(), 0);
     for record in cache.after("") {
         tokio::task::consume_budget().await;
-        for (place, dpu) in record.dpus.iter().enumerate() {
+        for (index, dpu) in record.dpus.iter().enumerate() {
             match record.observations.get(&dpu.id).and_then(|seen| seen.certificate_expiry) {
-                Some(end) => ends.push((end, record.clone(), place)),
+                Some(end) => ends.push((end, record.clone(), index)),
                 None => dpus_unknown += 1,
             }
         }
     }
     ends.sort_by_key(|(end, ..)| *end);
-    let dpus = ends.iter().skip(from).take(ROWS).map(|(end, record, place)| OfDpu {
-        dpu: record.dpus[*place].name.clone(),
+    let dpus = ends.iter().skip(from).take(ROWS).map(|(end, record, index)| OfDpu {
+        dpu: record.dpus[*index].name.clone(),
         host: record.host.name.clone(),
         end: *end,
     });

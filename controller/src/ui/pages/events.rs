@@ -5,14 +5,14 @@ use proto::site::{Act, ListActsRequest, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
 
-use super::View;
 use crate::{
     Timestamp,
     ui::{
-        PageSources,
         command::Command,
         parts::{ROWS, ago, clipped, clock, filter_form, host_link, table},
         route::Filters,
+        sources::PageSources,
+        view::View,
     },
 };
 

@@ -7,14 +7,14 @@ use rules::StatePath;
 use serde::Serialize;
 use tonic::Status;
 
-use super::{View, unavailable};
 use crate::{
     Timestamp, Trouble,
     state_map::{MapLayout, StateCount, StateCounts},
     ui::{
-        PageSources,
         parts::{EXPIRES_SOON, badge, bar, clipped, expiry, hosts, pack_link, state_link, table, trouble_title},
         route::{Filters, link},
+        sources::PageSources,
+        view::{View, unavailable},
     },
 };
 

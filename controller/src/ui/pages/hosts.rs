@@ -5,13 +5,13 @@ use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
 
-use super::View;
 use crate::{
     Timestamp, Trouble,
     ui::{
-        PageSources,
         parts::{ROWS, ago, clipped, filter_form, host_link, next_page, state_link, table, trouble_badge},
         route::Filters,
+        sources::PageSources,
+        view::View,
     },
 };
 

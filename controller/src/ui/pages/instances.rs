@@ -5,13 +5,13 @@ use proto::forge::{InstancesByIdsRequest, forge_server::Forge as _};
 use serde::Serialize;
 use tonic::{Request, Status};
 
-use super::{View, unavailable};
 use crate::{
     Timestamp,
     ui::{
-        PageSources,
         parts::{ROWS, ago, badge, clipped, filter_form, host_link, next_page, state_link, table},
         route::Filters,
+        sources::PageSources,
+        view::{View, unavailable},
     },
 };
 

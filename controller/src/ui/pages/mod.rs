@@ -12,34 +12,15 @@ mod rules;
 mod source;
 
 use maud::{Markup, html};
-use serde::Serialize;
+
 use tonic::Status;
+use types::Timestamp;
 
-use super::{PageSources, route::Route};
-use crate::{Timestamp, store::StoreError};
-
-/// What a page shows.
-pub(super) trait View: Json + Send + Sync {
-    fn title(&self) -> String;
-
-    fn html(&self, now: Timestamp) -> Markup;
-
-    /// When it was read, if that was not just now.
-    fn read_at(&self) -> Option<Timestamp> {
-        None
-    }
-}
-
-/// Serialisation for trait objects.
-pub(super) trait Json {
-    fn json(&self) -> serde_json::Result<String>;
-}
-
-impl<T: Serialize> Json for T {
-    fn json(&self) -> serde_json::Result<String> {
-        serde_json::to_string(self)
-    }
-}
+use super::{
+    route::Route,
+    sources::PageSources,
+    view::{Json, View},
+};
 
 /// Reads the page that a route names.
 pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn View>, Status> {
@@ -90,8 +71,4 @@ impl View for DuringPause {
     fn read_at(&self) -> Option<Timestamp> {
         self.view.read_at()
     }
-}
-
-pub(super) fn unavailable(error: StoreError) -> Status {
-    Status::unavailable(error.to_string())
 }

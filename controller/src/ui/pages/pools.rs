@@ -5,14 +5,14 @@ use proto::site::{ListPoolsRequest, Pool, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
 
-use super::View;
 use crate::{
     Timestamp,
     ui::{
-        PageSources,
         command::Command,
         parts::{ROWS, bar, filter_form, next_page, next_row, table},
         route::Filters,
+        sources::PageSources,
+        view::View,
     },
 };
 

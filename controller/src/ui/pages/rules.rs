@@ -8,19 +8,19 @@ use rules::{Change, ChangeKind};
 use serde::Serialize;
 use tonic::{Code, Request, Status};
 
-use super::View;
 use crate::{
     Timestamp,
     rule_packs::LastOffer,
     ui::{
-        PageSources,
         command::Command,
         parts::{ROWS, ago, badge, bar, clipped, clock, host_link, hosts, pack_link, seconds, state_link, table},
+        sources::PageSources,
+        view::View,
     },
 };
 
 /// Entries of the history, of a diff and of a list of faults that are shown.
-const MOST: usize = 20;
+const MAX_LISTED: usize = 20;
 
 #[derive(Serialize)]
 pub(super) struct Rules {
@@ -55,7 +55,7 @@ struct Offer {
 
 pub(super) async fn load(sources: &PageSources) -> Result<Rules, Status> {
     let mut packs = sources.site.list_rule_packs(Request::new(ListRulePacksRequest {})).await?.into_inner().packs;
-    packs.truncate(MOST);
+    packs.truncate(MAX_LISTED);
     let mut canary = match sources.site.get_canary(Request::new(CanaryRequest {})).await {
         Err(none) if none.code() == Code::NotFound => None,
         canary => Some(canary?.into_inner()),
@@ -92,13 +92,13 @@ fn offer(offer: &LastOffer) -> Offer {
         reason: offer.reason.clone(),
         refusal: verdict.refusal.clone(),
         objection: verdict.objection.clone(),
-        faults: verdict.faults.iter().take(MOST).map(|fault| clipped(fault, 1_500)).collect(),
+        faults: verdict.faults.iter().take(MAX_LISTED).map(|fault| clipped(fault, 1_500)).collect(),
         differences: offer.diff().len(),
-        diff: offer.diff().iter().take(MOST).cloned().collect(),
+        diff: offer.diff().iter().take(MAX_LISTED).cloned().collect(),
         hosts_evaluated: verdict.hosts_evaluated,
         hosts_changed: offer.changed_hosts,
         changes: changes.collect(),
-        stranded: verdict.stranded.iter().take(MOST).cloned().collect(),
+        stranded: verdict.stranded.iter().take(MAX_LISTED).cloned().collect(),
     }
 }
 

@@ -5,20 +5,20 @@ use proto::site::{GetRulePackRequest, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
 
-use super::View;
 use crate::{
     Timestamp,
     ui::{
-        PageSources,
         command::Command,
         parts::clipped,
         route::{Filters, link},
+        sources::PageSources,
+        view::View,
     },
 };
 
 /// Lines of a file that are shown, and their characters in all.
-const MOST_LINES: usize = 2_000;
-const MOST_LETTERS: usize = 100_000;
+const MAX_LINES: usize = 2_000;
+const MAX_CHARS: usize = 100_000;
 
 #[derive(Serialize)]
 pub(super) struct Source {
@@ -32,7 +32,7 @@ pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Sou
     let (request, file) = (GetRulePackRequest { hash: filters.get("hash").to_owned() }, filters.get("file").to_owned());
     let pack = sources.site.get_rule_pack(Request::new(request)).await?.into_inner();
     let text = match pack.files.iter().find(|known| known.path == file) {
-        Some(found) => clipped(&found.text, MOST_LETTERS),
+        Some(found) => clipped(&found.text, MAX_CHARS),
         None if file.is_empty() => String::new(),
         None => return Err(Status::not_found(format!("This pack has no file `{file:.80}`."))),
     };
@@ -53,7 +53,7 @@ impl View for Source {
                 } @else {
                     p { a href=(address("")) { "All files" } }
                     ol.source {
-                        @for (number, line) in (1..=MOST_LINES).zip(self.text.lines()) {
+                        @for (number, line) in (1..=MAX_LINES).zip(self.text.lines()) {
                             li id={ "L" (number) } { (line.replace('\t', "    ")) }
                         }
                     }

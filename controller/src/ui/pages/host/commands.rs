@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Suggestions that are shown.
-const MOST: usize = 8;
+const MAX_SUGGESTIONS: usize = 8;
 
 /// A command, and what it is for.
 pub(super) type Suggestion = (Command, &'static str);
@@ -48,7 +48,7 @@ pub(super) fn suggestions(record: &HostRecord, detail: &HostDetail, trouble: Opt
         removals(machine, record.health.get(id).map(Vec::as_slice).unwrap_or_default());
     }
     removals(&format!("rack/{}", record.host.rack.as_deref().unwrap_or_default()), &record.rack_health);
-    all.truncate(MOST);
+    all.truncate(MAX_SUGGESTIONS);
     all
 }
 

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Sessions that are shown; those that are down come first.
-const MOST_PROBES: usize = 16;
+const MAX_PROBES: usize = 16;
 
 #[derive(Serialize)]
 pub(super) struct DpuCard {
@@ -44,7 +44,7 @@ impl DpuCard {
         let probed = |family: &str| -> Vec<Probed> {
             let down = report.iter().flat_map(|report| &report.alerts).map(|it| (&it.id, &it.target, false));
             let up = report.iter().flat_map(|report| report.successes.iter()).map(|it| (&it.id, &it.target, true));
-            let all = down.chain(up).filter(|(probe, ..)| probe.starts_with(family)).take(MOST_PROBES);
+            let all = down.chain(up).filter(|(probe, ..)| probe.starts_with(family)).take(MAX_PROBES);
             all.map(|(_, target, up)| Probed { target: clipped(target.as_deref().unwrap_or("server"), 64), up })
                 .collect()
         };

@@ -10,18 +10,19 @@ use proto::site::{Alert, Explanation, HostDetail, HostHistoryRequest, HostRef, H
 use serde::Serialize;
 use tonic::{Request, Status};
 
-use super::{View, unavailable};
 use crate::{
     Timestamp, Trouble,
+    api::site_status,
     ui::{
-        PageSources,
         parts::{ago, badge, clipped, pack_link, seconds, state_link, table, trouble_badge},
         route::link,
+        sources::PageSources,
+        view::{View, unavailable},
     },
 };
 
 /// Alerts that are shown.
-const MOST_ALERTS: usize = 30;
+const MAX_ALERTS: usize = 30;
 
 #[derive(Serialize)]
 pub(super) struct HostPage {
@@ -47,7 +48,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     let record = match cache.find_machine(name) {
         Some(record) => record,
         None => {
-            let deleted = sources.site.deletion_of(name).await;
+            let deleted = sources.site.ops().deleted_host_error(name).await.map(site_status);
             return Err(deleted.unwrap_or_else(|| Status::not_found(format!("There is no host `{name:.80}`."))));
         }
     };
@@ -58,7 +59,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         sources.site.get_host_history(Request::new(HostHistoryRequest { host, ..Default::default() })).await?;
     let (summary, now) = (detail.summary.take().unwrap_or_default(), Timestamp::now());
     let actions = std::mem::take(&mut detail.actions);
-    detail.alerts.truncate(MOST_ALERTS);
+    detail.alerts.truncate(MAX_ALERTS);
     let trouble = Trouble::of(&summary);
     Ok(HostPage {
         verdict: verdict(&explanation),

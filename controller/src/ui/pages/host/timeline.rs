@@ -57,9 +57,9 @@ pub(super) fn entries(
         states.push(entry(&host.state_since, "state", &host.state, ""));
     }
     let mut end = now;
-    for (place, state) in states.iter_mut().enumerate() {
+    for (index, state) in states.iter_mut().enumerate() {
         let began = timestamp(&state.at).unwrap_or(end);
-        let limit_seconds = match place {
+        let limit_seconds = match index {
             0 => (host.sla_seconds > 0).then_some(host.sla_seconds),
             _ => rules.fixed_sla(&state.what.as_str().into()).and_then(|limit| u64::try_from(limit).ok()),
         };

@@ -10,9 +10,9 @@ use crate::ui::{
 };
 
 /// Arms that are shown: the last ones, which decide. A state of DPUs has its arms once for each.
-const MOST_ARMS: usize = 60;
-const MOST_FACTS: usize = 12;
-const MOST_LINES: usize = 12;
+const MAX_ARMS: usize = 60;
+const MAX_FACTS: usize = 12;
+const MAX_LINES: usize = 12;
 
 /// An arm as it is written, followed by its gate if it has one.
 pub(super) fn rule_text(rules: &RuleSet, arm: &ArmTrace) -> String {
@@ -28,13 +28,13 @@ fn excerpt(text: &str, line: usize) -> String {
     let indent = |line: &str| line.len() - line.trim_start_matches([' ', '\t']).len();
     let mut lines = text.lines().skip(line.saturating_sub(1));
     let first = lines.next().unwrap_or_default();
-    let rest = lines.take_while(|line| indent(line) > indent(first)).take(MOST_LINES);
+    let rest = lines.take_while(|line| indent(line) > indent(first)).take(MAX_LINES);
     let all = std::iter::once(first).chain(rest).map(|line| line[indent(first)..].replace('\t', "    "));
     all.collect::<Vec<_>>().join("\n")
 }
 
 pub(super) fn html(seen: &Explanation, texts: &[String]) -> Markup {
-    let arms = seen.arms.iter().zip(texts).skip(seen.arms.len().saturating_sub(MOST_ARMS));
+    let arms = seen.arms.iter().zip(texts).skip(seen.arms.len().saturating_sub(MAX_ARMS));
     let (before, deciding): (Vec<_>, Vec<_>) =
         arms.partition(|(arm, _)| ["skipped", "passed"].contains(&arm.result.as_str()));
     let list = |arms: &[(&ArmTrace, &String)]| {
@@ -65,7 +65,7 @@ fn arm(arm: &ArmTrace, text: &str, hash: &str) -> Markup {
             a href={ (link("/rules/source", &[("hash", hash), ("file", file)])) "#L" (line) } { (arm.at) }
             pre { (text) }
             ul {
-                @for fact in arm.facts.iter().take(MOST_FACTS) {
+                @for fact in arm.facts.iter().take(MAX_FACTS) {
                     li {
                         code { (clipped(&fact.name, 120)) " = " strong { (clipped(&fact.value, 160)) } }
                         @if !fact.dpu.is_empty() { span.muted { " on " (fact.dpu) } }

@@ -1,0 +1,225 @@
+//! Allocates named hosts: checks that the rules allow it, and allocates the addresses, in one transaction.
+
+use std::sync::Arc;
+
+use fleet::InstanceId;
+use proto::{ConfigVersion, MachineId, MachineKind, forge};
+use rules::Prevented;
+use store::{HostRecord, Instance, StoreError, Tx, Vpc};
+use types::Timestamp;
+
+use super::{
+    caller::{Caller, Permission, Role},
+    context::Operations,
+    error::{OpError, invalid, invalid_fields},
+    fields::{instance_id, machine_id, short_text},
+    instance_config::{check_config, check_group, check_metadata},
+    instance_features::{check_features, check_interfaces_serve},
+    instance_services::{change_services, wanted_services},
+    tenant_view::tenant_view,
+};
+use crate::{
+    network::{SiteNetwork, allocate_interfaces, desired_interfaces, requested_prefixes},
+    rule_packs::{Availability, Blocker},
+};
+
+/// Instances that can be allocated together: nobody else can write meanwhile.
+const MAX_BATCH_SIZE: usize = 256;
+
+/// A request whose fields are valid by themselves.
+#[derive(Clone)]
+struct Allocation {
+    host: MachineId,
+    /// If the caller has chosen one.
+    id: Option<InstanceId>,
+    /// If the host has to be of one.
+    instance_type: Option<String>,
+    tenant: String,
+    config: forge::InstanceConfig,
+    network: forge::InstanceNetworkConfig,
+    metadata: forge::Metadata,
+    allow_unhealthy: bool,
+}
+
+/// A new instance with what its tenant is shown of its host.
+struct Allocated {
+    instance: Instance,
+    record: HostRecord,
+    vpcs: Vec<Vpc>,
+}
+
+impl Operations {
+    /// Creates an instance on the host that the request names.
+    ///
+    /// # Errors
+    /// [`OpError::HostTaken`] or [`OpError::Unallocatable`] if it is the host that prevents it.
+    pub async fn allocate_instance(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceAllocationRequest,
+    ) -> Result<forge::Instance, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        let (wanted, site) = (self.allocation(request)?, self.network()?);
+        let mut repeated = false;
+        loop {
+            let (wanted, rules, accepted) = (wanted.clone(), self.queries.rules_hash(), self.accepted_host(&wanted));
+            let mut tx = self.begin(caller).await?.batched();
+            let accepted = accepted
+                .filter(|(stored, _)| tx.is_current(stored) && self.queries.rules_hash() == rules)
+                .map(|(_, record)| record);
+            let allocated = self.allocate_in(&mut tx, caller, site, wanted, accepted, Timestamp::now()).await?;
+            tx.describe(format!("allocated instance {}", allocated.instance.id));
+            match tx.commit().await {
+                // Somebody has changed the database directly. What is in memory has been read again since.
+                Err(OpError::Store(StoreError::Taken { .. })) if !repeated => repeated = true,
+                done => return done.map(|()| self.view_allocated(allocated)),
+            }
+        }
+    }
+
+    /// Allocates all instances or none.
+    ///
+    /// # Errors
+    /// [`OpError::InBatch`] with the first request that cannot be fulfilled.
+    pub async fn allocate_instances(
+        &self,
+        caller: &Caller,
+        requests: Vec<forge::InstanceAllocationRequest>,
+    ) -> Result<Vec<forge::Instance>, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        if requests.len() > MAX_BATCH_SIZE {
+            return Err(invalid("instance_requests", format_args!("more than {MAX_BATCH_SIZE} instances")));
+        }
+        let at = |index: usize, error: OpError| OpError::InBatch { index, error: Box::new(error) };
+        let wanted = requests.into_iter().enumerate();
+        let wanted = wanted.map(|(index, one)| self.allocation(one).map_err(|refusal| at(index, refusal)));
+        let wanted = wanted.collect::<Result<Vec<_>, _>>()?;
+        let (site, now) = (self.network()?, Timestamp::now());
+        let mut allocated = Vec::with_capacity(wanted.len());
+        let mut tx = self.begin(caller).await?;
+        for (index, one) in wanted.into_iter().enumerate() {
+            let one = self.allocate_in(&mut tx, caller, site, one, None, now).await;
+            allocated.push(one.map_err(|refusal| at(index, refusal))?);
+        }
+        tx.describe(format!("allocated {} instances", allocated.len()));
+        tx.commit().await?;
+        Ok(allocated.into_iter().map(|one| self.view_allocated(one)).collect())
+    }
+
+    fn allocation(&self, request: forge::InstanceAllocationRequest) -> Result<Allocation, OpError> {
+        let host = machine_id("machine_id", request.machine_id.as_ref())?;
+        if host.kind() != MachineKind::Host {
+            return Err(invalid("machine_id", format_args!("`{host}` is not a host")));
+        }
+        let config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        let tenant = check_config(&config)?;
+        check_features(&config, None, &self.delegated)?;
+        let network = config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
+        let metadata = check_metadata(request.metadata.unwrap_or_default())?;
+        let id = request.instance_id.as_ref().map(|id| instance_id("instance_id", Some(id))).transpose()?;
+        let instance_type = request.instance_type_id.filter(|wanted| !wanted.is_empty());
+        let instance_type = instance_type.map(|wanted| short_text("instance_type_id", &wanted)).transpose()?;
+        let allow_unhealthy = request.allow_unhealthy_machine;
+        Ok(Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy })
+    }
+
+    /// The host if the rules accept it now, as it is stored and with its last reports. They are asked before the
+    /// transaction, in which all writers would wait for them.
+    fn accepted_host(&self, wanted: &Allocation) -> Option<(Arc<HostRecord>, HostRecord)> {
+        let site = self.store.known_site()?;
+        let (stored, record) = (site.host(&wanted.host)?, site.current(&wanted.host)?);
+        self.allocation_refusal(&record, wanted.allow_unhealthy).is_none().then_some((stored, record))
+    }
+
+    /// `accepted` is from [`Self::accepted_host`], if neither the host nor the rules have changed since.
+    async fn allocate_in(
+        &self,
+        tx: &mut Tx,
+        caller: &Caller,
+        site: &SiteNetwork,
+        wanted: Allocation,
+        accepted: Option<HostRecord>,
+        now: Timestamp,
+    ) -> Result<Allocated, OpError> {
+        let Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy } = wanted;
+        let is_accepted = accepted.is_some();
+        let record = match accepted {
+            Some(record) => record,
+            None => tx.host_record(&host).await.map_err(|error| match error {
+                StoreError::Missing { .. } => OpError::NotFound(format!("the site does not know host {host}")),
+                error => OpError::Store(error),
+            })?,
+        };
+        let of_host = &record.host.instance_type;
+        if let Some(wanted) = instance_type.filter(|wanted| Some(wanted) != of_host.as_ref()) {
+            let has = of_host.as_ref().map_or_else(|| "no type".to_owned(), |has| format!("type `{has}`"));
+            return Err(invalid("instance_type_id", format_args!("the host has {has}, not `{wanted}`")));
+        }
+        if let Some(instance) = &record.instance {
+            return Err(OpError::HostTaken { host, instance: instance.id });
+        }
+        if !is_accepted && let Some(refusal) = self.allocation_refusal(&record, allow_unhealthy) {
+            let reason = self.refusal_for(caller, &record, Prevented::Allocation, refusal);
+            return Err(OpError::Unallocatable { host, reason });
+        }
+        if let Some(id) = id
+            && let Some(held) = tx.addresses_of(&id.to_string()).await?.first()
+        {
+            // The id of an existing instance, or of a deleted one that DPUs may still run.
+            return Err(OpError::AlreadyExists(format!("instance_id: {id} holds address {} already", held.address)));
+        }
+        let id = id.unwrap_or_else(|| InstanceId::at(now));
+        check_group(tx, &config, &tenant).await?;
+        let services = wanted_services(tx, &config, &tenant, &record).await?;
+        let vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
+        let interfaces =
+            desired_interfaces(site, &network, &vpcs, &tenant, &record).map_err(|all| invalid_fields(&all))?;
+        let interfaces = allocate_interfaces(tx, site, &vpcs, id, &interfaces, &[], now).await?;
+        let mut instance = Instance {
+            id,
+            host,
+            tenant,
+            instance_type_id: of_host.clone(),
+            config,
+            metadata,
+            config_version: ConfigVersion::first(now.micros()),
+            desired_instance_version: ConfigVersion::first(now.micros()),
+            interfaces,
+            network_update: None,
+            services: None,
+            created_at: now,
+            deletion_requested_at: None,
+            phone_home_at: None,
+        };
+        check_interfaces_serve(&instance.config, &instance, None)?;
+        change_services(&mut instance, services, now);
+        tx.add_instance(&instance).await?;
+        tx.note_instance(&instance, "created", &caller.to_string(), now).await?;
+        let record = HostRecord { instance: Some(instance.clone()), ..record };
+        Ok(Allocated { instance, record, vpcs })
+    }
+
+    /// What the tenant sees of an instance that is stored now.
+    fn view_allocated(&self, Allocated { instance, record, vpcs }: Allocated) -> forge::Instance {
+        tenant_view(instance, &record, &vpcs, false, &self.queries)
+    }
+
+    /// Why the host cannot be allocated now. A missing primary DPU is left to the admission of the network, whose error
+    /// names the field.
+    fn allocation_refusal(&self, record: &HostRecord, allow_unhealthy: bool) -> Option<String> {
+        match self.queries.availability(record, allow_unhealthy) {
+            Availability::Free | Availability::Unallocatable(Blocker::NoPrimaryDpu) => None,
+            Availability::Unallocatable(blocker) => Some(blocker.describe(record)),
+            Availability::Busy(reason) => Some(reason),
+        }
+    }
+
+    /// Why a host is refused, in words for the caller: a tenants' service does not read the operators'.
+    pub(super) fn refusal_for(&self, caller: &Caller, record: &HostRecord, what: Prevented, refusal: String) -> String {
+        if !matches!(caller.role(), Role::Tenant) {
+            return refusal;
+        }
+        let message = self.queries.tenant_message(what, record).filter(|message| !message.is_empty());
+        message.unwrap_or_else(|| "its state or its health prevents that now".to_owned())
+    }
+}

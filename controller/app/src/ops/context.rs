@@ -1,0 +1,118 @@
+//! What all operations work with, and the one way in which they change the site.
+
+use std::{
+    collections::BTreeSet,
+    ops::{Deref, DerefMut},
+    sync::Arc,
+};
+
+use fleet::OthersFulfil;
+use store::{DirtyHosts, SiteCache, Store, Tx};
+
+use super::{caller::Caller, error::OpError, host_claims::HostClaims};
+use crate::{network::SiteNetwork, rule_packs::RuleQueries};
+
+/// The operations of a site. Clones share their state.
+#[derive(Clone)]
+pub struct Operations {
+    pub(super) store: Store,
+    pub(super) network: Option<Arc<SiteNetwork>>,
+    pub(super) queries: RuleQueries,
+    pub(super) dirty: DirtyHosts,
+    /// Features of instances that other systems on the site provide.
+    pub(super) delegated: Arc<BTreeSet<OthersFulfil>>,
+    pub(super) claims: Arc<HostClaims>,
+}
+
+impl Operations {
+    /// Works on a database, and marks the hosts that change in `dirty`. Without network settings no DPU can be
+    /// configured and no instance allocated.
+    #[must_use]
+    pub fn new(store: Store, network: Option<Arc<SiteNetwork>>, queries: RuleQueries, dirty: DirtyHosts) -> Self {
+        Self { store, network, queries, dirty, delegated: Arc::default(), claims: Arc::default() }
+    }
+
+    /// Also accepts features of instances that other systems on the site provide.
+    #[must_use]
+    pub fn delegating(self, features: BTreeSet<OthersFulfil>) -> Self {
+        Self { delegated: Arc::new(features), ..self }
+    }
+
+    /// The site in memory, for the lists and views of operators. Whoever serves those checks for that role.
+    pub async fn cached(&self) -> Result<Arc<SiteCache>, OpError> {
+        Ok(self.store.cached().await?)
+    }
+
+    /// The same, unless it has to be read from the database first.
+    #[must_use]
+    pub fn cached_now(&self) -> Option<Arc<SiteCache>> {
+        self.store.known_site()
+    }
+
+    /// What the rules say about hosts.
+    #[must_use]
+    pub fn queries(&self) -> &RuleQueries {
+        &self.queries
+    }
+
+    /// The network settings, or the error for a site that has none.
+    pub fn network(&self) -> Result<&SiteNetwork, OpError> {
+        self.network.as_deref().ok_or_else(|| {
+            OpError::FailedPrecondition("the site has no network settings: give a site file with `network`".to_owned())
+        })
+    }
+
+    /// Begins a change on behalf of the caller. It is refused while the site is paused after a restore.
+    pub(super) async fn begin(&self, caller: &Caller) -> Result<Change<'_>, OpError> {
+        self.store.check_pause()?;
+        self.begin_even_if_paused(caller).await
+    }
+
+    /// Begins a change that a paused site accepts too: one that repairs the site, or only stores a report or a request.
+    pub(super) async fn begin_even_if_paused(&self, caller: &Caller) -> Result<Change<'_>, OpError> {
+        let mut tx = self.store.write().await?;
+        tx.set_author(caller.author());
+        Ok(Change { tx, dirty: &self.dirty })
+    }
+}
+
+/// The write transaction of an operation. It is rolled back when dropped without [`Change::commit`].
+pub(super) struct Change<'a> {
+    tx: Tx,
+    dirty: &'a DirtyHosts,
+}
+
+impl Change<'_> {
+    /// Lets its rows be written together with those of other callers. For the most frequent changes.
+    pub(super) fn batched(mut self) -> Self {
+        self.tx.batch_rows();
+        self
+    }
+
+    /// Commits with the audit event of the caller, and has the reconciler decide every host that has changed.
+    pub(super) async fn commit(self) -> Result<(), OpError> {
+        let hosts = self.tx.hosts_to_reconcile();
+        self.tx.commit().await?;
+        self.dirty.mark_many(hosts);
+        Ok(())
+    }
+
+    /// Ends without a change or an audit event, once what it has read is committed.
+    pub(super) async fn confirm(self) -> Result<(), OpError> {
+        Ok(self.tx.confirm().await?)
+    }
+}
+
+impl Deref for Change<'_> {
+    type Target = Tx;
+
+    fn deref(&self) -> &Tx {
+        &self.tx
+    }
+}
+
+impl DerefMut for Change<'_> {
+    fn deref_mut(&mut self) -> &mut Tx {
+        &mut self.tx
+    }
+}

@@ -1,0 +1,84 @@
+//! Evidence that the machines of a host in decommissioning no longer get addresses by DHCP.
+
+use std::collections::BTreeMap;
+
+use store::{ActionStatus, EventKind, Finding, FindingId, HostRecord, Tx};
+use types::Timestamp;
+
+use super::error::OpError;
+use crate::{
+    act,
+    facts::{DhcpReport, DhcpReports},
+};
+
+/// Records that DHCP was refused to a MAC, as decommissioning requires; for a certain work order, if `request` names
+/// one.
+pub(super) async fn record_dhcp_suppressed(
+    tx: &mut Tx,
+    record: &HostRecord,
+    arguments: &BTreeMap<String, String>,
+    now: Timestamp,
+) -> Result<(), OpError> {
+    if let Some(request) = arguments.get("request") {
+        let order = tx.find_work(request).await?;
+        if order.host != record.host.id || !act::is_latest_suppression(record, &order.line) {
+            let error =
+                format!("order {} does not ask for addresses of {} to be refused now", order.id, record.host.name);
+            return Err(OpError::FailedPrecondition(error));
+        }
+        let mac = arguments.get("mac").map(String::as_str).unwrap_or_default();
+        let mut bmcs = std::iter::once(&record.host.bmc).chain(record.dpus.iter().map(|dpu| &dpu.bmc));
+        if bmcs.any(|bmc| bmc.mac.eq_ignore_ascii_case(mac)) != (order.line.name == act::SUPPRESS_BMC_DHCP) {
+            return Err(OpError::InvalidArgument(format!(
+                "`{}` is not for MAC `{}`",
+                order.line.name,
+                mac.escape_default()
+            )));
+        }
+    }
+    record_mac(tx, record, arguments, DhcpReport::Refused(now.micros()), now).await.map(drop)
+}
+
+/// Records an operator's statement that a MAC of a host in decommissioning never uses DHCP. The journal keeps who made
+/// it, and why.
+pub(super) async fn record_dhcp_unused(
+    tx: &mut Tx,
+    record: &HostRecord,
+    arguments: &BTreeMap<String, String>,
+    now: Timestamp,
+) -> Result<(), OpError> {
+    let text = |name: &str| arguments.get(name).cloned().unwrap_or_default();
+    let (reason, by) = (text("reason"), text("by"));
+    let statement = format!("{reason} ({by})");
+    let mac = record_mac(tx, record, arguments, DhcpReport::Unused { reason, by }, now).await?;
+    let (host, version, kind) = (&record.host.id, record.life.version, EventKind::DhcpUnused.to_string());
+    let number = tx.intend_action(host, version, &kind, &mac, &serde_json::json!({}), now).await;
+    tx.finish_action(host, number?, ActionStatus::Done, &statement, now).await.map_err(OpError::Store)
+}
+
+/// Stores a report about one of the host's MACs. Returns the MAC.
+async fn record_mac(
+    tx: &mut Tx,
+    record: &HostRecord,
+    arguments: &BTreeMap<String, String>,
+    report: DhcpReport,
+    now: Timestamp,
+) -> Result<String, OpError> {
+    let host = &record.host;
+    let mac = arguments.get("mac").map(|mac| mac.to_ascii_lowercase()).unwrap_or_default();
+    let of_dpus = record.dpus.iter().flat_map(|dpu| [&dpu.oob_mac, &dpu.bmc.mac]);
+    let mut known = of_dpus.chain([&host.mac, &host.bmc.mac]).chain(host.oob_macs.iter().flatten());
+    if mac.is_empty() || !known.any(|known| known.eq_ignore_ascii_case(&mac)) {
+        return Err(OpError::InvalidArgument(format!("{} has no MAC address `{}`", host.name, mac.escape_default())));
+    }
+    if !record.actions.iter().any(|line| act::is_suppression(&line.name)) {
+        let error = format!("{} does not leave management: nobody waits for its addresses to end", record.host.name);
+        return Err(OpError::FailedPrecondition(error));
+    }
+    let known = record.finding(&host.id, FindingId::DHCP_ACKNOWLEDGED).map(|finding| finding.value.clone());
+    let mut reports: DhcpReports = known.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default();
+    reports.insert(mac.clone(), report);
+    let value = serde_json::to_value(reports).map_err(|error| OpError::Internal(error.to_string()))?;
+    tx.put_finding(&host.id, &Finding::new(FindingId::DHCP_ACKNOWLEDGED, value, now)).await?;
+    Ok(mac)
+}

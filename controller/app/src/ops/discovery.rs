@@ -1,0 +1,214 @@
+//! Calls of the discovery image (scout) on a host or a DPU, as calls about its work order: asking for a task takes the
+//! order, and a result ends it. A result counts only for an open order that the image has taken.
+
+use std::collections::BTreeMap;
+
+use proto::{
+    MachineId, common,
+    forge::{self, machine_cleanup_info::CleanupResult},
+};
+use rules::ScoutTask;
+use store::{Event, EventKind, HostRecord, StoreError, WorkLease, WorkOrder};
+use types::Timestamp;
+
+use super::{
+    caller::{Caller, Permission},
+    context::{Change, Operations},
+    error::{OpError, invalid},
+    fields::check_description,
+};
+use crate::act;
+
+/// The image as the holder of a lease.
+const IMAGE: &str = "the discovery image";
+
+impl Operations {
+    /// The task that a machine's image has to do now, with its order. Writes only to take the order.
+    pub async fn take_image_task(
+        &self,
+        caller: &Caller,
+        id: &MachineId,
+    ) -> Result<Option<(WorkOrder, ScoutTask)>, OpError> {
+        caller.require(Permission::RunDiscovery)?;
+        caller.authorize_for(id)?;
+        let site = self.store.cached().await?;
+        let record = site.current(id).ok_or_else(|| OpError::Store(StoreError::missing("host", id)))?;
+        if *id == record.host.id {
+            site.polled(id.as_str(), Timestamp::now());
+            if self.queries.misses_image(&record) {
+                self.dirty.mark(id.clone());
+            }
+        }
+        // After a restore, the order may have been done long ago.
+        let work = leased(&record, id).filter(|_| self.store.paused_since().is_none());
+        if work.as_ref().is_none_or(|(order, _)| record.work.contains(order)) {
+            return Ok(work);
+        }
+        let (mut tx, record) = self.begin_for_machine(caller, id).await?;
+        let work = leased(&record, id);
+        if let Some((order, _)) = &work {
+            tx.store_work(order).await?;
+            tx.commit().await?;
+        }
+        Ok(work)
+    }
+
+    /// Records that an image has reported the hardware. It may do so unasked when it starts, which only shows that it
+    /// runs.
+    pub async fn image_discovered(&self, caller: &Caller, id: &MachineId) -> Result<(), OpError> {
+        caller.require(Permission::RunDiscovery)?;
+        let (tx, record) = self.begin_for_machine(caller, id).await?;
+        if let Some((order, ScoutTask::Discover)) = taken(&record, id) {
+            end_order(tx, order, None).await?;
+        } else {
+            let kind = if *id == record.host.id { EventKind::Seen } else { EventKind::Booted };
+            record_event(tx, id, kind, BTreeMap::new()).await?;
+        }
+        Ok(())
+    }
+
+    /// Records a restart. The image that had the order is gone with it, so its lease ends.
+    pub async fn image_rebooted(&self, caller: &Caller, id: &MachineId) -> Result<(), OpError> {
+        caller.require(Permission::RunDiscovery)?;
+        let (mut tx, record) = self.begin_for_machine(caller, id).await?;
+        if let Some((order, _)) = taken(&record, id) {
+            let lease =
+                order.lease.clone().map(|lease| WorkLease { until: lease.until.min(Timestamp::now()), ..lease });
+            tx.store_work(&WorkOrder { lease, progress: String::new(), ..order.clone() }).await?;
+        }
+        let kind = if *id == record.host.id { EventKind::Rebooted } else { EventKind::Booted };
+        record_event(tx, id, kind, BTreeMap::new()).await?;
+        Ok(())
+    }
+
+    /// Ends a host's cleanup. One with a failed step has failed, even if the image reports success.
+    pub async fn image_cleaned(
+        &self,
+        caller: &Caller,
+        id: &MachineId,
+        request: &forge::MachineCleanupInfo,
+    ) -> Result<(), OpError> {
+        caller.require(Permission::ReportHostResults)?;
+        let ok = CleanupResult::Ok as i32;
+        let steps = [
+            ("nvme", &request.nvme),
+            ("ram", &request.ram),
+            ("mem_overwrite", &request.mem_overwrite),
+            ("ib", &request.ib),
+            ("hdd", &request.hdd),
+        ];
+        let mut errors = Vec::new();
+        for (name, step) in steps {
+            if let Some(step) = step.as_ref().filter(|step| step.result != ok) {
+                check_description(name, &step.message)?;
+                errors.push(format!("{name}: {}", step.message));
+            }
+        }
+        let error = (!errors.is_empty() || request.result != ok).then(|| errors.join("; "));
+        let (tx, record) = self.begin_for_machine(caller, id).await?;
+        end_order(tx, taken_by_host(&record, id, ScoutTask::Clean)?, error.as_deref()).await?;
+        Ok(())
+    }
+
+    /// Ends a host's validation; as failed if there is an `error`.
+    pub async fn image_validated(
+        &self,
+        caller: &Caller,
+        id: &MachineId,
+        validation: Option<&common::MachineValidationId>,
+        error: Option<&str>,
+    ) -> Result<(), OpError> {
+        caller.require(Permission::ReportHostResults)?;
+        check_description("machine_validation_error", error.unwrap_or_default())?;
+        let (tx, record) = self.begin_for_machine(caller, id).await?;
+        let order = taken_by_host(&record, id, ScoutTask::Validate)?;
+        if validation != Some(&validation_id(order)) {
+            return Err(OpError::FailedPrecondition(format!(
+                "validation_id: is not that of {}'s last",
+                record.host.name
+            )));
+        }
+        end_order(tx, order, error).await?;
+        Ok(())
+    }
+
+    /// Records an error for people, who see it with the order. The image may still complete the work.
+    pub async fn image_failed(&self, caller: &Caller, id: &MachineId, error: &str) -> Result<(), OpError> {
+        caller.require(Permission::RunDiscovery)?;
+        check_description("error", error)?;
+        let arguments = BTreeMap::from([("error".to_owned(), error.to_owned())]);
+        let (mut tx, record) = self.begin_for_machine(caller, id).await?;
+        if let Some((order, _)) = taken(&record, id) {
+            tx.store_work(&WorkOrder { progress: error.to_owned(), ..order.clone() }).await?;
+        }
+        record_event(tx, id, EventKind::ScoutError, arguments).await?;
+        let host = &record.host.name;
+        tracing::warn!(%host, error = %error.escape_debug(), "the discovery image reports a fault");
+        Ok(())
+    }
+
+    /// Begins a change for a machine that the caller may report for, with its host's record.
+    async fn begin_for_machine(&self, caller: &Caller, id: &MachineId) -> Result<(Change<'_>, HostRecord), OpError> {
+        caller.authorize_for(id)?;
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let record = tx.record_of_machine(id).await?;
+        Ok((tx, record))
+    }
+}
+
+/// Ends an order: as done, or as failed if there is an error.
+async fn end_order(mut tx: Change<'_>, order: &WorkOrder, error: Option<&str>) -> Result<(), OpError> {
+    let now = Timestamp::now();
+    match error {
+        None => act::work_is_done(&mut tx, order, now).await,
+        Some("") => act::work_has_failed(&mut tx, order, "the discovery image does not say why", now).await,
+        Some(error) => act::work_has_failed(&mut tx, order, error, now).await,
+    }?;
+    tx.commit().await
+}
+
+async fn record_event(
+    mut tx: Change<'_>,
+    machine: &MachineId,
+    kind: EventKind,
+    arguments: BTreeMap<String, String>,
+) -> Result<(), OpError> {
+    tx.put_event(machine, &Event { kind, at: Timestamp::now(), arguments }).await?;
+    tx.commit().await
+}
+
+/// The machine's order as it is once its image has it; `None` if there is none, or somebody else has it. The image
+/// cannot extend a lease, so it gets one until the deadline.
+fn leased(record: &HostRecord, machine: &MachineId) -> Option<(WorkOrder, ScoutTask)> {
+    let (order, task) = act::image_order(record, machine)?;
+    let lease = act::lease(order, IMAGE, order.limit, Timestamp::now()).ok()?;
+    Some((WorkOrder { lease: Some(lease), ..order.clone() }, task))
+}
+
+/// The machine's open order, if its image was the last to take it.
+fn taken<'a>(record: &'a HostRecord, machine: &MachineId) -> Option<(&'a WorkOrder, ScoutTask)> {
+    act::image_order(record, machine)
+        .filter(|(order, _)| order.lease.as_ref().is_some_and(|lease| lease.holder == IMAGE))
+}
+
+/// The order that a host's result is for. Refuses DPUs, and results that nobody waits for, e.g. late ones.
+fn taken_by_host<'a>(record: &'a HostRecord, machine: &MachineId, task: ScoutTask) -> Result<&'a WorkOrder, OpError> {
+    if *machine != record.host.id {
+        return Err(invalid("machine_id", format_args!("`{machine}` is a DPU, not a host")));
+    }
+    taken(record, machine).filter(|(_, taken)| *taken == task).map(|(order, _)| order).ok_or_else(|| {
+        let (name, life) = (&record.host.name, &record.life);
+        OpError::FailedPrecondition(format!(
+            "{name} was not told to {} since it is in {} ({}), or that order has ended: ask for the next task",
+            task.name(),
+            life.state,
+            life.version
+        ))
+    })
+}
+
+/// A validation is known by its order.
+#[must_use]
+pub fn validation_id(order: &WorkOrder) -> common::MachineValidationId {
+    common::MachineValidationId { value: order.id.to_string() }
+}

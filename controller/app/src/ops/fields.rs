@@ -1,0 +1,75 @@
+//! Parses and checks fields of requests: ids, versions, short texts. An error names its field.
+
+use std::fmt::Display;
+
+use fleet::InstanceId;
+use proto::{ConfigVersion, MachineId, MachineKind, common};
+
+use super::error::{OpError, invalid};
+
+/// Limit for names, ids and sources, in bytes.
+const MAX_NAME_BYTES: usize = 256;
+
+/// Limit for descriptions, in bytes.
+const MAX_DESCRIPTION_BYTES: usize = 4_096;
+
+/// Limit for the names that operators give to VPCs, groups, services and racks, in bytes.
+const MAX_RESOURCE_NAME_BYTES: usize = 63;
+
+/// The id of a host or a DPU.
+pub fn machine_id(field: &str, id: Option<&common::MachineId>) -> Result<MachineId, OpError> {
+    let id = id.filter(|id| !id.id.is_empty()).ok_or_else(|| invalid(field, "is missing"))?;
+    MachineId::try_from(id).map_err(|error| invalid(field, error))
+}
+
+/// The id of a DPU.
+pub fn dpu_id(field: &str, id: Option<&common::MachineId>) -> Result<MachineId, OpError> {
+    let id = machine_id(field, id)?;
+    if id.kind() == MachineKind::Dpu { Ok(id) } else { Err(invalid(field, format_args!("`{id}` is not a DPU"))) }
+}
+
+/// The id of an instance.
+pub fn instance_id(field: &str, id: Option<&common::InstanceId>) -> Result<InstanceId, OpError> {
+    let id = id.filter(|id| !id.value.is_empty()).ok_or_else(|| invalid(field, "is missing"))?;
+    id.value.parse().map_err(|error| invalid(field, error))
+}
+
+/// An optional version. An empty text counts as absent; an invalid one is refused.
+pub fn optional_version(field: &str, text: Option<&str>) -> Result<Option<ConfigVersion>, OpError> {
+    text.filter(|text| !text.is_empty()).map(|text| text.parse().map_err(|error| invalid(field, error))).transpose()
+}
+
+/// A short text without control characters.
+pub(super) fn short_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, OpError> {
+    check_length(field, text, MAX_NAME_BYTES)?;
+    if text.chars().any(char::is_control) {
+        return Err(invalid(field, "has control characters"));
+    }
+    Ok(text.to_owned())
+}
+
+/// A short text that is not empty.
+pub(super) fn required_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, OpError> {
+    if text.trim().is_empty() { Err(invalid(field, "is missing")) } else { short_text(field, text) }
+}
+
+/// Checks a text for people, which may have several lines.
+pub(super) fn check_description(field: &str, text: &str) -> Result<(), OpError> {
+    check_length(field, text, MAX_DESCRIPTION_BYTES)
+}
+
+/// Refuses a text of more than `max` bytes.
+pub fn check_length(field: &(impl Display + ?Sized), text: &str, max: usize) -> Result<(), OpError> {
+    if text.len() > max { Err(invalid(field, format_args!("is longer than {max} bytes"))) } else { Ok(()) }
+}
+
+/// Checks the name of a VPC, a group, a service, a rack or a tenant.
+pub(super) fn check_name(field: &str, text: &str) -> Result<(), OpError> {
+    if text.is_empty() || text.len() > MAX_RESOURCE_NAME_BYTES || text.chars().any(char::is_control) {
+        return Err(invalid(
+            field,
+            format!("must have 1 to {MAX_RESOURCE_NAME_BYTES} bytes without control characters"),
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,110 @@
+//! What has happened: audit events, and the journals and transitions of hosts, including deleted ones.
+
+use std::{collections::HashMap, time::Duration};
+
+use proto::site;
+use store::{Act, Action, DeletedHost, HostRecord, RequestKind, StoreError, TransitionRecord};
+use types::Timestamp;
+
+use super::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::OpError,
+};
+
+/// Audit events that are listed at most, and unless the request says otherwise.
+const MAX_AUDIT_EVENTS: u32 = 1_000;
+const DEFAULT_LIMIT: u32 = 50;
+/// Limit for journal lines and transitions in a response.
+const MAX_LINES: u32 = 250;
+
+/// Audit events that are listed with a host.
+const RECENT_AUDIT_EVENTS: u32 = 5;
+
+/// A host with what was last done to it.
+#[derive(Debug, Clone)]
+pub struct HostDetails {
+    /// The host as it is now.
+    pub record: HostRecord,
+    /// The last lines of its journal.
+    pub actions: Vec<Action>,
+    /// Its last audit events.
+    pub audit_events: Vec<Act>,
+}
+
+impl Operations {
+    /// The audit events that match a filter, newest first.
+    pub async fn audit_events(&self, caller: &Caller, request: &site::ListActsRequest) -> Result<Vec<Act>, OpError> {
+        caller.require(Permission::Operate)?;
+        let since = match request.since_seconds {
+            0 => Timestamp::default(),
+            seconds => Timestamp::now().before(Duration::from_secs(seconds)),
+        };
+        let limit = if request.limit == 0 { DEFAULT_LIMIT } else { request.limit.min(MAX_AUDIT_EVENTS) };
+        let mut tx = self.store.read_for_list().await?;
+        Ok(tx.acts_of_kind(&request.host, &request.author, &request.kind, since, limit).await?)
+    }
+
+    /// A host by id or name. The error for a deleted one says so.
+    pub async fn host_details(&self, caller: &Caller, host: &str) -> Result<HostDetails, OpError> {
+        caller.require(Permission::Operate)?;
+        let record = match self.store.cached().await?.find(host) {
+            Ok(record) => record,
+            Err(missing) => return Err(self.deleted_host_error(host).await.unwrap_or(OpError::Store(missing))),
+        };
+        let mut tx = self.store.read().await?;
+        let actions = tx.actions(&record.host.id, MAX_LINES).await?;
+        let audit_events = tx.acts(&record.host.name, "", Timestamp::default(), RECENT_AUDIT_EVENTS).await?;
+        Ok(HostDetails { record, actions, audit_events })
+    }
+
+    /// The last transitions and audit events of a host, which may be deleted. A `limit` of 0 means the default.
+    pub async fn host_history(
+        &self,
+        caller: &Caller,
+        id_or_name: &str,
+        limit: u32,
+    ) -> Result<(Vec<TransitionRecord>, Vec<Act>), OpError> {
+        caller.require(Permission::Operate)?;
+        let mut tx = self.store.read_for_list().await?;
+        let (id, name) = match tx.find_host(id_or_name).await {
+            Ok(host) => (host.id, host.name),
+            // The audit events of a deleted host are kept.
+            Err(missing @ StoreError::Missing { .. }) => {
+                let mut deleted = tx.deleted_hosts().await?.into_iter();
+                let host = deleted.find(|host| host.name == id_or_name || host.id.as_str() == id_or_name);
+                host.map(|host| (host.id, host.name)).ok_or(missing)?
+            }
+            Err(error) => return Err(OpError::Store(error)),
+        };
+        let limit = if limit == 0 { DEFAULT_LIMIT } else { limit.min(MAX_LINES) };
+        Ok((tx.history(&id, limit).await?, tx.acts(&name, "", Timestamp::default(), limit).await?))
+    }
+
+    /// The deleted hosts, each with the audit event of the request to delete it, if there is one.
+    pub async fn deleted_hosts(&self, caller: &Caller) -> Result<Vec<(DeletedHost, Option<Act>)>, OpError> {
+        caller.require(Permission::Operate)?;
+        let mut tx = self.store.read_for_list().await?;
+        let hosts = tx.deleted_hosts().await?;
+        let what = format!("requested {}", RequestKind::ForceDelete);
+        let mut requests: HashMap<_, Vec<_>> = HashMap::new();
+        for event in tx.acts_on_deleted_hosts(&what).await? {
+            requests.entry(event.host.clone()).or_default().push(event);
+        }
+        let with_request = |host: DeletedHost| {
+            // Another host can have had the name since.
+            let request =
+                requests.get(&host.name).and_then(|all| all.iter().rfind(|event| event.at <= host.at)).cloned();
+            (host, request)
+        };
+        Ok(hosts.into_iter().map(with_request).collect())
+    }
+
+    /// The error for a host that is not there, if it was deleted. For the views of operators.
+    pub async fn deleted_host_error(&self, id_or_name: &str) -> Option<OpError> {
+        let mut deleted = self.store.read_for_list().await.ok()?.deleted_hosts().await.ok()?.into_iter();
+        let DeletedHost { name, at, .. } = deleted.find(|host| [host.id.as_str(), &host.name].contains(&id_or_name))?;
+        let message = format!("there is no host `{name}`: it was deleted at {at}; see `sitectl host history {name}`");
+        Some(OpError::NotFound(message))
+    }
+}

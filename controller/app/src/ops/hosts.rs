@@ -1,0 +1,122 @@
+//! Adds, labels and restores hosts.
+
+use std::collections::HashMap;
+
+use proto::site;
+use store::{Host, HostRecord, Labels};
+use types::Timestamp;
+
+use super::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::{OpError, invalid, invalid_fields},
+};
+use crate::{
+    inventory::{AddedHosts, add_hosts_under},
+    site_file::check_hosts,
+};
+
+/// Limit for hosts in one request.
+const MAX_HOSTS: usize = 10_000;
+
+impl Operations {
+    /// Adds hosts, or updates known ones.
+    pub async fn add_hosts(&self, caller: &Caller, specs: &[site::HostSpec]) -> Result<AddedHosts, OpError> {
+        caller.require(Permission::Operate)?;
+        if specs.len() > MAX_HOSTS {
+            return Err(OpError::InvalidArgument(format!("hosts: more than {MAX_HOSTS} at once")));
+        }
+        let rules = self.queries.rules().current();
+        let hosts = check_hosts(specs, rules.initial()).map_err(|errors| invalid_fields(&errors))?;
+        if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
+            let error = format!("host `{}`: the rules have no state `{}` to start in", host.name, host.state);
+            return Err(OpError::InvalidArgument(error));
+        }
+        let deleted = self.store.read().await?.deleted_hosts().await?;
+        if let Some(host) = deleted.iter().find(|deleted| hosts.iter().any(|host| host.id == deleted.id)) {
+            return Err(OpError::FailedPrecondition(format!(
+                "host {} ({}) was deleted at {}: `sitectl host restore {}` lets it come back",
+                host.name, host.id, host.at, host.name
+            )));
+        }
+        let mut tx = self.store.read().await?;
+        for host in hosts.iter().filter(|host| host.has_logins()) {
+            if tx.logins_are_deleted(&host.id).await? {
+                return Err(OpError::FailedPrecondition(format!(
+                    "host {} has left management, and its BMCs get no logins again: leave them out, or start again \
+                     with `sitectl host request {0} force_delete` and `sitectl host restore {0}`",
+                    host.name
+                )));
+            }
+        }
+        drop(tx);
+        let rules_of = |record: &HostRecord| self.queries.rules().of(record);
+        let counts = add_hosts_under(
+            Some(&rules_of),
+            caller.author(),
+            &self.store,
+            self.network.as_deref(),
+            &hosts,
+            Timestamp::now(),
+        )
+        .await?;
+        // Many hosts take several transactions, which the inventory commits itself.
+        self.dirty.mark_many(hosts.into_iter().map(|host| host.id));
+        Ok(counts)
+    }
+
+    /// Allows a deleted host to be added again.
+    pub async fn restore_host(&self, caller: &Caller, id_or_name: &str) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let host = tx.restore_host(id_or_name).await?;
+        tx.describe(format!("allowed host {id_or_name} again"));
+        tx.commit().await?;
+        tracing::info!(host = %host.name, id = %host.id, "a deleted host may be added again");
+        Ok(())
+    }
+
+    /// Sets and removes operators' labels of a host, and returns the host with them.
+    pub async fn label_host(&self, caller: &Caller, request: &site::LabelHostRequest) -> Result<Host, OpError> {
+        caller.require(Permission::Operate)?;
+        if request.set.is_empty() && request.remove.is_empty() {
+            return Err(invalid("set", "name a label to set or to remove"));
+        }
+        let set = Labels::new(request.set.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+        let set = set.map_err(|error| invalid("set", error))?;
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let mut host = tx.find_host(&request.host).await?;
+        for key in &request.remove {
+            Labels::check_word(key).map_err(|error| invalid("remove", error))?;
+            match (host.operator_labels.get(key), host.labels.get(key)) {
+                (Some(_), _) => {}
+                (None, None) => return Err(OpError::NotFound(format!("{} has no label `{key}`", host.name))),
+                (None, Some(_)) => {
+                    return Err(OpError::FailedPrecondition(format!(
+                        "label `{key}` of {} is from the site file or `sitectl host add`: remove it there",
+                        host.name
+                    )));
+                }
+            }
+        }
+        let former = host_labels(&host);
+        let kept = host.operator_labels.pairs().filter(|(key, _)| !request.remove.iter().any(|gone| gone == key));
+        host.operator_labels = Labels::new(kept.chain(set.pairs())).map_err(|error| invalid("set", error))?;
+        let labels = host_labels(&host);
+        let change = |key: &str| {
+            let [before, after] = [&former, &labels].map(|labels| labels.get(key).map_or("none", String::as_str));
+            format!("label {key}: {before} → {after}")
+        };
+        let keys = request.remove.iter().map(String::as_str).chain(set.pairs().map(|(key, _)| key));
+        tx.describe(keys.map(change).collect::<Vec<_>>().join(", "));
+        tx.set_operator_labels(&host.id, &host.operator_labels).await?;
+        tx.commit().await?;
+        Ok(host)
+    }
+}
+
+/// All labels of a host: those of its description, and those of operators.
+#[must_use]
+pub fn host_labels(host: &Host) -> HashMap<String, String> {
+    host.all_labels().into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+}

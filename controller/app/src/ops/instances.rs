@@ -1,0 +1,134 @@
+//! Finds instances and their history, and records that one has booted.
+
+use fleet::{InstanceId, VpcId};
+use proto::{MachineId, common, forge};
+use store::{Instance, InstanceChange, SiteCache, Tx, Vpc};
+use types::Timestamp;
+
+use super::{
+    caller::{Caller, Permission, Role},
+    context::Operations,
+    error::{OpError, invalid},
+    fields::instance_id,
+    tenant_view::{tenant_view, terminated},
+};
+
+/// Limit for instances in one request.
+const MAX_INSTANCES: usize = 1_000;
+
+/// How long a released instance is shown as terminated, in microseconds.
+const VISIBLE_AFTER_RELEASE: u64 = 10 * 60 * 1_000_000;
+
+/// An instance that a request names.
+pub(super) async fn known_instance(tx: &mut Tx, id: InstanceId) -> Result<Instance, OpError> {
+    let found = tx.instance(id).await?;
+    found.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))
+}
+
+impl Operations {
+    /// The instances that match a filter, oldest first.
+    pub async fn find_instance_ids(
+        &self,
+        caller: &Caller,
+        filter: &forge::InstanceSearchFilter,
+    ) -> Result<Vec<InstanceId>, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        let vpc: Option<VpcId> =
+            filter.vpc_id.as_deref().map(|text| text.parse().map_err(|error| invalid("vpc_id", error))).transpose()?;
+        let hosts = self.store.cached().await?.all();
+        let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
+        let mut found: Vec<_> = instances.filter(|instance| matches(filter, vpc, instance)).collect();
+        found.sort_by_key(|instance| (instance.created_at, instance.id.to_string()));
+        Ok(found.into_iter().map(|instance| instance.id).collect())
+    }
+
+    /// Instances by id. Unknown ids are omitted, and the instances that have just been released come last.
+    pub async fn find_instances(
+        &self,
+        caller: &Caller,
+        ids: &[common::InstanceId],
+    ) -> Result<Vec<forge::Instance>, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        if ids.len() > MAX_INSTANCES {
+            return Err(invalid("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
+        }
+        let cache = self.store.cached().await?;
+        let (mut instances, mut gone) = (Vec::new(), Vec::new());
+        for (index, id) in ids.iter().enumerate() {
+            let id = instance_id(&format!("instance_ids[{index}]"), Some(id))?;
+            match cache.host_of_instance(id).and_then(|host| self.instance_on(&cache, &host)) {
+                Some(instance) => instances.push(instance),
+                None => gone.push(id),
+            }
+        }
+        if !gone.is_empty() {
+            let since = Timestamp::from_micros(Timestamp::now().micros().saturating_sub(VISIBLE_AFTER_RELEASE));
+            let mut tx = self.store.read().await?;
+            let released = tx.released_instances(&gone, since).await?;
+            instances.extend(released.into_iter().map(terminated));
+        }
+        Ok(instances)
+    }
+
+    /// The instance on a host, given the host or one of its DPUs.
+    pub async fn instance_of_machine(
+        &self,
+        caller: &Caller,
+        machine: &MachineId,
+    ) -> Result<Option<forge::Instance>, OpError> {
+        caller.require(Permission::RunDpuAgent)?;
+        caller.authorize_for(machine)?;
+        Ok(self.instance_on(&*self.store.cached().await?, machine))
+    }
+
+    /// The history of an instance, which may be gone, newest first.
+    pub async fn instance_history(&self, caller: &Caller, id: InstanceId) -> Result<Vec<InstanceChange>, OpError> {
+        caller.require(Permission::Operate)?;
+        let history = self.store.read_for_list().await?.instance_history(id).await?;
+        if history.is_empty() {
+            return Err(OpError::NotFound(format!("nothing is known of an instance {id}")));
+        }
+        Ok(history)
+    }
+
+    /// Records that the tenant's operating system is up, and returns the recorded time.
+    pub async fn phone_home(&self, caller: &Caller, id: InstanceId) -> Result<Timestamp, OpError> {
+        caller.require(Permission::RunDpuAgent)?;
+        let now = Timestamp::now();
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let found = tx.instance(id).await?;
+        if let Role::Machine(dpu) = caller.role() {
+            let dpu_host = tx.dpu(dpu).await?.map(|dpu| dpu.host);
+            if dpu_host.is_none() || found.as_ref().map(|instance| &instance.host) != dpu_host.as_ref() {
+                return Err(OpError::PermissionDenied(format!("{caller} carries no instance {id}")));
+            }
+        }
+        let mut instance = found.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))?;
+        instance.phone_home_at = Some(now);
+        tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+        tx.commit().await?;
+        Ok(now)
+    }
+
+    fn instance_on(&self, cache: &SiteCache, machine: &MachineId) -> Option<forge::Instance> {
+        let networks = cache.networks();
+        let record = cache.current(machine)?;
+        let instance = record.instance.clone()?;
+        let vpcs: Vec<Vpc> = networks.of(&instance).0.into_iter().cloned().collect();
+        let is_due = networks.is_renewal_due(instance.id);
+        Some(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
+    }
+}
+
+fn matches(filter: &forge::InstanceSearchFilter, vpc: Option<VpcId>, instance: &Instance) -> bool {
+    let tenant = filter.tenant_org_id.as_ref().is_none_or(|tenant| *tenant == instance.tenant);
+    let in_vpc = vpc.is_none_or(|vpc| instance.interfaces.iter().any(|interface| interface.vpc == vpc));
+    let kind = filter.instance_type_id.as_ref().is_none_or(|kind| Some(kind) == instance.instance_type_id.as_ref());
+    let label = filter.label.as_ref().is_none_or(|wanted| {
+        instance.metadata.labels.iter().any(|label| {
+            (wanted.key.is_empty() || label.key == wanted.key)
+                && (wanted.value.is_none() || label.value == wanted.value)
+        })
+    });
+    tenant && in_vpc && kind && label
+}

@@ -1,0 +1,63 @@
+//! The use cases of a site, one method of [`Operations`] each, one topic a file. Every interface calls these, so
+//! admission, versions and permissions are decided here and nowhere else.
+//!
+//! An operation takes its [`Caller`], requires a [`Permission`] of it, and returns an [`OpError`]. One that changes the
+//! site does so between `Operations::begin` and `Change::commit`, in `context`: these respect the pause after a
+//! restore, record the audit event, and hand the changed hosts to the reconciler. Operations never move a host to
+//! another state; the rules do.
+//!
+//! To add one: declare its call in `proto/`, write the method in its topic's file here, and call it from the service's
+//! `handlers.rs` in the daemon. `quarantine` is a short example.
+
+mod addresses;
+mod allocate;
+mod arguments;
+mod caller;
+mod context;
+mod dhcp_evidence;
+mod discovery;
+mod dpu_config;
+mod dpu_report;
+mod dpus;
+mod enrolment;
+mod error;
+mod event;
+mod extension_service;
+mod fencing;
+mod fields;
+mod health;
+mod health_report;
+mod history;
+mod host_claims;
+mod hosts;
+mod instance_config;
+mod instance_features;
+mod instance_services;
+mod instances;
+mod interface_view;
+mod packs;
+mod placement;
+mod quarantine;
+mod reach;
+mod release;
+mod request;
+mod results;
+mod resume;
+mod security_group;
+mod tenant_view;
+mod update;
+mod vpc;
+mod work;
+
+pub use caller::{Caller, Permission, Role, WorkScope};
+pub use context::Operations;
+pub use discovery::validation_id;
+pub use dpu_config::{ConfigPoll, DpuConfig};
+pub use enrolment::IssuedToken;
+pub use error::{OpError, invalid};
+pub use fencing::RunningVersions;
+pub use fields::{check_length, dpu_id, instance_id, machine_id, optional_version};
+pub use health::StoredReport;
+pub use history::HostDetails;
+pub use hosts::host_labels;
+pub use work::{WorkDetails, names_segments, reportable_facts};

@@ -1,0 +1,108 @@
+//! Allocates any host: chooses a free one, or says in one sentence why there is none.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use proto::forge;
+use store::{Author, HostRecord};
+
+use super::{
+    caller::{Caller, Permission, Role},
+    context::Operations,
+    error::OpError,
+};
+use crate::rule_packs::Availability;
+
+/// Hosts that look free and may refuse the request before the search ends: each try takes the writer.
+const MAX_REFUSALS: usize = 100;
+
+/// Causes that an answer names.
+const MAX_CAUSES: usize = 5;
+
+/// The hosts that are free but were not allocated.
+#[derive(Default)]
+struct SkippedHosts {
+    states: BTreeSet<String>,
+    causes: BTreeMap<String, usize>,
+}
+
+impl Operations {
+    /// Allocates the first host by name that fits the request and that a tenant can get.
+    pub async fn allocate_any_host(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceAllocationRequest,
+    ) -> Result<forge::Instance, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        // These would be the refusals of each host.
+        self.store.check_pause()?;
+        caller.author().into_iter().try_for_each(Author::check_reason)?;
+        let site = self.store.cached().await?;
+        let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
+        for stored in site.after("") {
+            // DPUs must not wait for a long search.
+            tokio::task::consume_budget().await;
+            let id = &stored.host.id;
+            let Some(record) = fits(&stored, &request).then(|| site.current(id)).flatten() else { continue };
+            let cause = match self.queries.availability(&record, request.allow_unhealthy_machine) {
+                Availability::Busy(_) => continue,
+                Availability::Unallocatable(blocker) => blocker.cause(),
+                Availability::Free => {
+                    let Some(_claim) = self.claims.claim(id) else { continue };
+                    let named = forge::InstanceAllocationRequest { machine_id: Some(id.into()), ..request.clone() };
+                    let refusal = match self.allocate_instance(caller, named).await {
+                        Err(OpError::HostTaken { .. }) => continue,
+                        Err(refusal @ (OpError::Unallocatable { .. } | OpError::FailedPrecondition(_))) => refusal,
+                        done => return done,
+                    };
+                    refusals += 1;
+                    if refusals == MAX_REFUSALS {
+                        return Err(refusal);
+                    }
+                    match refusal {
+                        OpError::Unallocatable { reason, .. } => format!("the host cannot be allocated: {reason}"),
+                        other => other.to_string(),
+                    }
+                }
+            };
+            skipped.states.insert(record.life.state.to_string());
+            *skipped.causes.entry(cause).or_default() += 1;
+        }
+        // States and numbers of hosts are the operators'.
+        let skipped = if *caller.role() == Role::Tenant { SkippedHosts::default() } else { skipped };
+        Err(OpError::FailedPrecondition(skipped.describe(&request)))
+    }
+}
+
+/// Whether a host has no instance, and has the type and the DPUs that a request needs.
+fn fits(record: &HostRecord, request: &forge::InstanceAllocationRequest) -> bool {
+    let network = request.config.as_ref().and_then(|config| config.network.as_ref());
+    let positions = network.iter().flat_map(|network| &network.interfaces).map(|one| one.device_instance as usize);
+    record.instance.is_none()
+        && wanted_type(request).is_none_or(|wanted| record.host.instance_type.as_deref() == Some(wanted))
+        && record.dpu_positions().is_none() == network.is_some_and(|network| network.auto)
+        && positions.max().is_none_or(|last| last == 0 || last < record.dpus.len())
+}
+
+fn wanted_type(request: &forge::InstanceAllocationRequest) -> Option<&str> {
+    request.instance_type_id.as_deref().filter(|wanted| !wanted.is_empty())
+}
+
+impl SkippedHosts {
+    fn describe(self, request: &forge::InstanceAllocationRequest) -> String {
+        let of_type = if wanted_type(request).is_some() { " of that type" } else { "" };
+        let hosts: usize = self.causes.values().sum();
+        if hosts == 0 {
+            return format!("no host{of_type} that fits the request is free");
+        }
+        let mut causes = Vec::from_iter(self.causes);
+        causes.sort_by_key(|(_, hosts)| Reverse(*hosts));
+        let more = if causes.len() > MAX_CAUSES { ", …" } else { "" };
+        let causes: Vec<_> =
+            causes.iter().take(MAX_CAUSES).map(|(cause, hosts)| format!("{hosts} × {cause}")).collect();
+        let states = Vec::from_iter(self.states).join(" or ");
+        format!("none of {hosts} {states} hosts{of_type} can be allocated: {}{more}", causes.join(", "))
+    }
+}

@@ -1,0 +1,104 @@
+//! An instance as its tenant sees it, from stored rows and the rules. Pure.
+
+use proto::forge;
+use rules::{Prevented, TenantState};
+use store::{HostRecord, Instance, InstanceChange, Vpc};
+
+use super::interface_view::interface_statuses;
+use crate::{
+    network::{desired_services, runs_instance, unconfirmed_network},
+    rule_packs::RuleQueries,
+};
+
+/// An instance as tenants see it. Only what the DPUs have confirmed counts as applied, and nothing while it
+/// `is_due` for a new version.
+pub(super) fn tenant_view(
+    instance: Instance,
+    record: &HostRecord,
+    vpcs: &[Vpc],
+    is_due: bool,
+    queries: &RuleQueries,
+) -> forge::Instance {
+    let pending = unsynced(&instance, record, is_due, queries);
+    let sync = |is_synced| if is_synced { forge::SyncState::Synced } else { forge::SyncState::Pending } as i32;
+    let network_sync = sync(pending.is_none());
+    let pending = pending.or_else(|| unconfirmed_service(&instance, record));
+    let (interfaces, other_interfaces) = interface_statuses(&instance, record, vpcs, is_due);
+    let (state, details) = tenant_state(record, queries, pending.as_deref());
+    forge::Instance {
+        id: Some(instance.id.into()),
+        machine_id: Some((&instance.host).into()),
+        status: Some(forge::InstanceStatus {
+            tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
+            network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
+            configs_synced: sync(pending.is_none()),
+        }),
+        network_config_version: instance.desired_instance_version.to_string(),
+        config_version: instance.config_version.to_string(),
+        dpu_extension_service_version: instance.extension_service_version().to_string(),
+        metadata: Some(instance.metadata),
+        instance_type_id: instance.instance_type_id,
+        config: Some(instance.config),
+        ..Default::default()
+    }
+}
+
+/// A released instance, from the last entry of its history.
+pub(super) fn terminated(last: InstanceChange) -> forge::Instance {
+    let tenant = forge::InstanceTenantStatus { state: forge::TenantState::Terminated.into(), ..Default::default() };
+    forge::Instance {
+        id: Some(last.instance.into()),
+        machine_id: Some((&last.host).into()),
+        status: Some(forge::InstanceStatus { tenant: Some(tenant), ..Default::default() }),
+        network_config_version: last.desired_instance_version.to_string(),
+        config_version: last.config_version.to_string(),
+        config: Some(last.config),
+        ..Default::default()
+    }
+}
+
+/// State of an instance as its tenant sees it, with details if needed. It is never ready while a config is pending,
+/// whatever the rules say.
+fn tenant_state(record: &HostRecord, queries: &RuleQueries, pending: Option<&str>) -> (forge::TenantState, String) {
+    let (state, detail) = queries.tenant_sees(record);
+    let state = match state {
+        TenantState::Ready | TenantState::Repairing if pending.is_some() => forge::TenantState::Configuring,
+        TenantState::Ready => forge::TenantState::Ready,
+        TenantState::Provisioning => forge::TenantState::Provisioning,
+        TenantState::Configuring => forge::TenantState::Configuring,
+        TenantState::Terminating => forge::TenantState::Terminating,
+        TenantState::Terminated => forge::TenantState::Terminated,
+        TenantState::Failed => forge::TenantState::Failed,
+        TenantState::Updating => forge::TenantState::Updating,
+        TenantState::Repairing => forge::TenantState::Repairing,
+        TenantState::Invalid => {
+            return (forge::TenantState::Invalid, "the site's operators have to look at the host".to_owned());
+        }
+    };
+    (state, if detail.is_empty() { pending.unwrap_or_default().to_owned() } else { detail })
+}
+
+/// Why the instance's network does not count as applied, in words for its tenant: names of DPUs and the text of alerts
+/// are the operators'.
+fn unsynced(instance: &Instance, record: &HostRecord, is_due: bool, queries: &RuleQueries) -> Option<String> {
+    if instance.network_update.is_some() {
+        return Some("the network is being changed".to_owned());
+    }
+    let unconfirmed = is_due
+        || record.host.use_admin_network
+        || unconfirmed_network(record).is_some()
+        || !runs_instance(record, instance);
+    if unconfirmed {
+        return Some("the network has not confirmed the configuration yet".to_owned());
+    }
+    let message = queries.tenant_message(Prevented::Readiness, record)?;
+    Some(if message.is_empty() { "the host is not healthy".to_owned() } else { message })
+}
+
+/// The first extension service that does not run or has not ended on all DPUs, in words for its tenant.
+fn unconfirmed_service(instance: &Instance, record: &HostRecord) -> Option<String> {
+    desired_services(&record.host, Some(instance)).into_iter().find_map(|desired| {
+        let (_, wait) = desired.unconfirmed(record)?;
+        Some(format!("extension service `{}` {wait}", desired.service.name))
+    })
+}

@@ -1,0 +1,119 @@
+//! Changes a running instance; its DPUs have to confirm it.
+
+use proto::forge;
+use store::{Instance, NetworkUpdate, UpdateStage};
+use types::Timestamp;
+
+use super::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::{OpError, invalid, invalid_fields},
+    fields::{instance_id, optional_version},
+    instance_config::{check_config, check_group, check_metadata},
+    instance_features::{check_features, check_interfaces_serve},
+    instance_services::{change_services, wanted_services},
+    instances::known_instance,
+    tenant_view::tenant_view,
+};
+use crate::network::{allocate_interfaces, desired_interfaces, requested_prefixes};
+
+impl Operations {
+    /// Records a changed config. A changed network becomes a network update: its new addresses are allocated at once,
+    /// in addition to the current ones; the rules activate the update and release the former addresses.
+    pub async fn update_instance(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceConfigUpdateRequest,
+    ) -> Result<forge::Instance, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        let id = instance_id("instance_id", request.instance_id.as_ref())?;
+        let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
+        let config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        let tenant = check_config(&config)?;
+        let network = config.network.as_ref().ok_or_else(|| invalid("config.network", "is missing"))?;
+        let metadata = request.metadata.map(check_metadata).transpose()?;
+        let site = self.network()?;
+        let now = Timestamp::now();
+        let mut tx = self.begin(caller).await?;
+        let mut instance = known_instance(&mut tx, id).await?;
+        let refuse = |error: String| Err(OpError::FailedPrecondition(error));
+        if let Some(wanted) = wanted_version.filter(|wanted| *wanted != instance.config_version) {
+            return refuse(format!("instance {id} is at config version {}, not {wanted}", instance.config_version));
+        }
+        if instance.deletion_requested_at.is_some() {
+            return refuse(format!("instance {id} is being deleted"));
+        }
+        if tenant != instance.tenant {
+            return Err(invalid("config.tenant.tenant_organization_id", "must stay as it is"));
+        }
+        check_features(&config, Some(&instance.config), &self.delegated)?;
+        check_group(&mut tx, &config, &tenant).await?;
+        let mut prefixes = requested_prefixes(network);
+        prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
+        let vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
+        let before = instance.clone();
+        if instance.config.network.as_ref() != Some(network) {
+            if instance.network_update.is_some() {
+                return refuse(format!("a network update of instance {id} is under way"));
+            }
+            let record = tx.host_record(&instance.host).await?;
+            let wanted =
+                desired_interfaces(site, network, &vpcs, &tenant, &record).map_err(|all| invalid_fields(&all))?;
+            let present = &instance.interfaces;
+            let interfaces = allocate_interfaces(&mut tx, site, &vpcs, id, &wanted, present, now).await?;
+            if interfaces != instance.interfaces {
+                instance.network_update =
+                    Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
+            }
+        }
+        check_interfaces_serve(&config, &instance, Some(&before))?;
+        if instance.config.dpu_extension_services != config.dpu_extension_services {
+            let record = tx.host_record(&instance.host).await?;
+            change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);
+        }
+        let metadata = metadata.unwrap_or_else(|| instance.metadata.clone());
+        let changed = instance.config != config || instance.metadata != metadata;
+        let (read_config_version, read_instance_version) = (instance.config_version, instance.desired_instance_version);
+        if changed {
+            if confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config) {
+                instance.desired_instance_version = read_instance_version.next(now.micros());
+            }
+            let cause = format!("changed {}", changed_fields(&instance, &config, &metadata).join(", "));
+            instance.config = config;
+            instance.metadata = metadata;
+            instance.config_version = read_config_version.next(now.micros());
+            tx.store_instance(&instance, read_config_version, read_instance_version).await?;
+            tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
+        }
+        let record = tx.host_record(&instance.host).await?;
+        let is_due = self.store.known_site().is_none_or(|site| site.networks().is_renewal_due(id));
+        let [before, after] = [read_config_version, instance.config_version].map(|version| version.number());
+        tx.describe(format!("changed instance {id}: config V{before} → V{after}"));
+        tx.commit().await?;
+        Ok(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
+    }
+}
+
+/// Names of what differs from the present instance.
+fn changed_fields(
+    instance: &Instance,
+    config: &forge::InstanceConfig,
+    metadata: &forge::Metadata,
+) -> Vec<&'static str> {
+    let before = &instance.config;
+    let fields = [
+        ("tenant", before.tenant != config.tenant),
+        ("os", before.os != config.os),
+        ("network", before.network != config.network),
+        ("network_security_group_id", before.network_security_group_id != config.network_security_group_id),
+        ("dpu_extension_services", before.dpu_extension_services != config.dpu_extension_services),
+        ("metadata", instance.metadata != *metadata),
+    ];
+    fields.into_iter().filter(|(_, differs)| *differs).map(|(field, _)| field).collect()
+}
+
+/// The parts of a config, besides its interfaces, that DPUs apply and therefore have to confirm.
+fn confirmed_by_dpus(config: &forge::InstanceConfig) -> (Option<&str>, Option<&str>) {
+    let hostname = config.tenant.as_ref().and_then(|tenant| tenant.hostname.as_deref());
+    (config.network_security_group_id.as_deref(), hostname.filter(|name| !name.is_empty()))
+}

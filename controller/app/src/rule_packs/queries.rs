@@ -1,0 +1,219 @@
+//! Questions about a host that its rules answer, apart from its next state. For requests that need an immediate
+//! response.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use proto::site;
+use rules::{Decision, Prevented, RuleSet, Snapshot, TenantState};
+use store::{HELD_SOURCE, HealthReport, HostRecord, Request};
+use types::Timestamp;
+
+use super::{
+    active_rules::ActiveRules,
+    availability::{Availability, availability, describe_alert},
+};
+use crate::facts;
+
+/// Answers questions about a host by the rules that decide it, for requests that need an immediate response.
+#[derive(Debug, Clone)]
+pub struct RuleQueries {
+    rules: Arc<ActiveRules>,
+    switches: rules::Site,
+}
+
+/// Another name of [`RuleQueries`].
+pub type Judge = RuleQueries;
+
+impl RuleQueries {
+    /// `switches` are the same as the reconciler's.
+    #[must_use]
+    pub fn new(rules: Arc<ActiveRules>, switches: rules::Site) -> Self {
+        Self { rules, switches }
+    }
+
+    /// Identifies the rules that answer now.
+    pub fn rules_hash(&self) -> String {
+        let choice = self.rules.choice();
+        match &choice.canary {
+            Some(canary) => format!("{} {} {}", choice.active.hash(), canary.stored.number, canary.is_running()),
+            None => choice.active.hash().to_owned(),
+        }
+    }
+
+    /// The rules that answer.
+    pub(crate) fn rules(&self) -> &ActiveRules {
+        &self.rules
+    }
+
+    /// What the rules see of a host.
+    #[must_use]
+    pub fn snapshot(&self, host: &HostRecord, now: Timestamp) -> Snapshot {
+        facts::snapshot(host, &self.switches, now)
+    }
+
+    /// Whether a tenant can get the host now. `allow_unhealthy` ignores alerts.
+    #[must_use]
+    pub fn availability(&self, host: &HostRecord, allow_unhealthy: bool) -> Availability {
+        availability(&self.rules.of(host), host, self.snapshot_now(host), allow_unhealthy)
+    }
+
+    /// The classifications for the alert of a fenced DPU: those that keep its host from tenants and from counting as
+    /// ready.
+    pub(crate) fn fencing_classifications(&self, host: &HostRecord) -> Vec<String> {
+        let rules = self.rules.of(host);
+        let all = [Prevented::Allocation, Prevented::Readiness].map(|what| rules.classifications_preventing(what));
+        BTreeSet::from_iter(all.into_iter().flatten()).into_iter().map(str::to_owned).collect()
+    }
+
+    /// The states that hosts can be in: those of the active rules and of a canary's.
+    pub fn states(&self) -> BTreeSet<String> {
+        let choice = self.rules.choice();
+        let of_canary = choice.canary.iter().flat_map(|canary| canary.rules.states());
+        choice.active.states().chain(of_canary).map(ToString::to_string).collect()
+    }
+
+    /// Why a request to the host has no effect now; `ask` sets or withdraws it.
+    pub fn ignores(&self, host: &HostRecord, ask: fn(&mut rules::Requests, bool)) -> Option<String> {
+        let rules = self.rules.of(host);
+        let mut snapshot = self.snapshot_now(host);
+        ask(&mut snapshot.requests, false);
+        let before = rules.decision(&snapshot);
+        ask(&mut snapshot.requests, true);
+        if rules.decision(&snapshot) != before {
+            return None;
+        }
+        let instance = if host.instance.is_some() { " with an instance" } else { "" };
+        Some(format!("the rules do not do that in state {}{instance}", snapshot.state.path))
+    }
+
+    /// Whether the host's lifecycle is ending, and neither its state nor a later one serves this request.
+    pub fn never_serves(&self, host: &HostRecord, request: &Request) -> bool {
+        let rules = self.rules.of(host);
+        let with =
+            |requests| without_timer(rules.decision(&self.snapshot_now(&HostRecord { requests, ..host.clone() }))).0;
+        rules.is_ending(&host.life.state) && with(Vec::new()) == with(vec![request.clone()])
+    }
+
+    /// What the rules want of the host's discovery image now.
+    pub fn image_task(&self, host: &HostRecord) -> Option<rules::ScoutTask> {
+        self.rules.of(host).scout_task(&self.snapshot_now(host), None)
+    }
+
+    /// Probes and classifications in the host's reports that the rules do not declare, with their places.
+    pub fn undeclared(&self, host: &HostRecord) -> Vec<String> {
+        undeclared(&self.rules.of(host), host)
+    }
+
+    /// Marks names in alerts that the rules do not declare.
+    pub fn mark_undeclared(&self, host: &HostRecord, alerts: &mut [site::Alert]) {
+        let rules = self.rules.of(host);
+        for alert in alerts.iter_mut().filter(|alert| alert.source != HELD_SOURCE) {
+            let probe = Some(&alert.probe).filter(|probe| !declares_probe(&rules, probe));
+            let classes = alert.classifications.iter().filter(|class| !declares_classification(&rules, class));
+            alert.undeclared = probe.into_iter().chain(classes).cloned().collect();
+        }
+    }
+
+    /// Refuses a report that names a probe or classification which the host's rules do not declare. A report without a
+    /// host, that of a rack, can be meant for the hosts of a canary or for the others.
+    pub fn check_names(&self, host: Option<&HostRecord>, report: &HealthReport) -> Result<(), String> {
+        let choice = self.rules.choice();
+        match (host, &choice.canary) {
+            (Some(host), _) => check_names(choice.of(host), report),
+            (None, Some(canary)) if check_names(&canary.rules, report).is_ok() => Ok(()),
+            (None, _) => check_names(&choice.active, report),
+        }
+    }
+
+    /// Why a tenant cannot release the host now.
+    pub fn release_refusal(&self, host: &HostRecord) -> Option<String> {
+        let rules = self.rules.of(host);
+        let (alert, classification) = rules.prevented_by(Prevented::Release, &self.snapshot_now(host))?;
+        Some(describe_alert(host, &alert, classification))
+    }
+
+    /// What the host's tenant may know of the first alert that prevents something; empty if the alert says nothing to
+    /// tenants.
+    pub fn tenant_message(&self, what: Prevented, host: &HostRecord) -> Option<String> {
+        let rules = self.rules.of(host);
+        let (alert, _) = rules.prevented_by(what, &self.snapshot_now(host))?;
+        Some(alert.tenant_message.unwrap_or_default())
+    }
+
+    /// Whether a sign of life of the host's discovery image changes what the rules decide. The first one does: from
+    /// then on, it can fall silent.
+    pub fn misses_image(&self, host: &HostRecord) -> bool {
+        let (rules, mut snapshot) = (self.rules.of(host), self.snapshot_now(host));
+        let (before, _) = without_timer(rules.decision(&snapshot));
+        let is_first = snapshot.host.scout_seen_at.replace(snapshot.now).is_none();
+        is_first || without_timer(rules.decision(&snapshot)).0 != before
+    }
+
+    /// The state that the tenant of the host's instance sees, with a reason if the state is not enough.
+    pub fn tenant_sees(&self, host: &HostRecord) -> (TenantState, String) {
+        let rules = self.rules.of(host);
+        let (state, detail) = rules.tenant_sees(&self.snapshot_now(host));
+        (state, detail.to_owned())
+    }
+
+    fn snapshot_now(&self, host: &HostRecord) -> Snapshot {
+        self.snapshot(host, Timestamp::now())
+    }
+}
+
+fn check_names(rules: &RuleSet, report: &HealthReport) -> Result<(), String> {
+    let unknown = |what: &str, name: &str, known: Vec<&str>| {
+        let name: String = name.chars().take(80).collect();
+        Err(format!("the rules declare no {what} `{}`{}", name.escape_default(), types::did_you_mean(&name, &known)))
+    };
+    for alert in &report.alerts {
+        if !declares_probe(rules, &alert.id) {
+            return unknown("probe", &alert.id, rules.probes().collect());
+        }
+        for class in &alert.classifications {
+            if !declares_classification(rules, class) {
+                return unknown("classification", class, rules.classifications().collect());
+            }
+        }
+    }
+    Ok(())
+}
+
+fn declares_probe(rules: &RuleSet, name: &str) -> bool {
+    rules.probes().any(|known| known == name)
+}
+
+fn declares_classification(rules: &RuleSet, name: &str) -> bool {
+    rules.classifications().any(|known| known == name)
+}
+
+/// Names in stored reports that the rules do not declare. DPUs may be of another release than the rules.
+pub fn undeclared(rules: &RuleSet, host: &HostRecord) -> Vec<String> {
+    let mut found = Vec::new();
+    for (machine, reports) in &host.health {
+        let name = host.dpus.iter().find(|dpu| dpu.id == *machine).map_or(&host.host.name, |dpu| &dpu.name);
+        // The controller's own reports do not need declared names.
+        let of_others = reports.iter().filter(|applied| applied.report.source != HELD_SOURCE);
+        for alert in of_others.flat_map(|applied| &applied.report.alerts) {
+            if !declares_probe(rules, &alert.id) {
+                found.push(format!("probe {} of {name}", alert.id));
+            }
+            for class in &alert.classifications {
+                if !declares_classification(rules, class) {
+                    found.push(format!("classification {class} of {} of {name}", alert.id));
+                }
+            }
+        }
+    }
+    found
+}
+
+/// A decision, and apart from it the seconds after which it can change.
+pub fn without_timer(mut decision: Decision) -> (Decision, Option<i64>) {
+    let timer = match &mut decision {
+        Decision::Wait(wait) => wait.recheck_after.take(),
+        Decision::Error(fault) => fault.recheck_after.take(),
+        Decision::Go(_) | Decision::Delete(_) => None,
+    };
+    (decision, timer)
+}

@@ -1,0 +1,90 @@
+//! The permission that each gRPC method needs, so that the gatekeeper refuses a call before its message is read.
+
+use app::ops::Permission;
+
+use super::refusal::UPGRADE_CHECK;
+
+/// The permission for a method, given by its path. One that is not listed is for operators only.
+pub(super) fn permission_for(path: &str) -> Permission {
+    match path {
+        "/forge.Forge/GetManagedHostNetworkConfig"
+        | "/forge.Forge/RecordDpuNetworkStatus"
+        | "/forge.Forge/UpdateInstancePhoneHomeLastContact"
+        | UPGRADE_CHECK
+        | "/forge.Forge/FindInterfaces"
+        | "/forge.Forge/FindInstanceByMachineID"
+        | "/forge.Forge/SignMachineIdentity"
+        | "/forge.Forge/UpdateAgentReportedInventory"
+        | "/forge.Forge/GetNextRemediationForMachine"
+        | "/forge.Forge/RemediationApplied" => Permission::RunDpuAgent,
+        "/forge.Forge/Version" => Permission::ReadVersion,
+        "/forge.Forge/RenewMachineCertificate" | "/forge.Forge/DiscoverMachine" => Permission::GetCertificate,
+        "/forge.Forge/ForgeAgentControl"
+        | "/forge.Forge/DiscoveryCompleted"
+        | "/forge.Forge/RebootCompleted"
+        | "/forge.Forge/ReportForgeScoutError" => Permission::RunDiscovery,
+        "/forge.Forge/CleanupMachineCompleted" | "/forge.Forge/MachineValidationCompleted" => {
+            Permission::ReportHostResults
+        }
+        "/forge.Forge/AllocateInstance"
+        | "/forge.Forge/AllocateInstances"
+        | "/forge.Forge/ReleaseInstance"
+        | "/forge.Forge/UpdateInstanceConfig"
+        | "/forge.Forge/FindInstanceIds"
+        | "/forge.Forge/FindInstancesByIds" => Permission::ManageInstances,
+        "/site.Site/ReportHostEvent" => Permission::ReportEvents,
+        "/forge.Forge/ListMachineHealthReports"
+        | "/forge.Forge/InsertMachineHealthReport"
+        | "/forge.Forge/RemoveMachineHealthReport"
+        | "/site.Site/ListRackReports"
+        | "/site.Site/InsertRackReport"
+        | "/site.Site/RemoveRackReport" => Permission::ReportHealth,
+        "/site.Site/ListWork" | "/site.Site/GetWork" | "/site.Site/TakeWork" | "/site.Site/ReportWork" => {
+            Permission::DoWork
+        }
+        "/site.Site/FollowWork" => Permission::FollowWork,
+        _ => Permission::Operate,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use app::ops::{Role, WorkScope};
+
+    use super::*;
+
+    #[test]
+    fn each_caller_has_calls_of_its_own() {
+        let machine = |letter: char| Role::Machine(format!("fm100{letter}s{:0>52}", 1).parse().unwrap());
+        let (dpu, host) = (machine('d'), machine('h'));
+        let service = Role::Service(WorkScope { actions: ["script.start"].into(), observes: false });
+        for (path, may) in [
+            ("/forge.Forge/Version", [true, true, true, true, true, false, true]),
+            ("/forge.Forge/GetManagedHostNetworkConfig", [true, false, false, false, true, false, false]),
+            ("/forge.Forge/RecordDpuNetworkStatus", [true, false, false, false, true, false, false]),
+            ("/forge.Forge/AllocateInstance", [false, false, true, false, true, false, false]),
+            ("/forge.Forge/AllocateInstances", [false, false, true, false, true, false, false]),
+            ("/forge.Forge/GetAllManagedHostNetworkStatus", [false, false, false, false, true, false, false]),
+            ("/forge.Forge/SetManagedHostQuarantineState", [false, false, false, false, true, false, false]),
+            ("/forge.Forge/InsertMachineHealthReport", [false, false, false, true, true, false, false]),
+            ("/forge.Forge/RenewMachineCertificate", [true, false, false, false, true, true, false]),
+            ("/forge.Forge/DiscoverMachine", [true, false, false, false, true, true, false]),
+            ("/forge.Forge/FindInterfaces", [true, false, false, false, true, false, false]),
+            ("/site.Site/ReportHostEvent", [false, true, false, true, true, false, false]),
+            ("/forge.Forge/CleanupMachineCompleted", [false, true, false, false, true, false, false]),
+            ("/site.Site/InsertRackReport", [false, false, false, true, true, false, false]),
+            ("/site.Site/PutExtensionService", [false, false, false, false, true, false, false]),
+            ("/site.Site/LoginToPage", [false, false, false, false, true, false, false]),
+            ("/site.Site/ForgetDpu", [false, false, false, false, true, false, false]),
+            ("/site.Site/ApplyRules", [false, false, false, false, true, false, false]),
+            (
+                "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+                [false, false, false, false, true, false, false],
+            ),
+            ("/site.Site/TakeWork", [false, true, false, false, true, false, true]),
+        ] {
+            let callers = [&dpu, &host, &Role::Tenant, &Role::Observer, &Role::Operator, &Role::Nobody, &service];
+            assert_eq!(callers.map(|caller| caller.has(permission_for(path))), may, "{path}");
+        }
+    }
+}

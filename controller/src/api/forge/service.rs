@@ -1,0 +1,55 @@
+//! The state of the site protocol's server.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use app::{network::SiteNetwork, ops::Operations, rule_packs::RuleQueries};
+use fleet::{NicoAgent, OthersFulfil};
+use store::{DirtyHosts, Store};
+
+use crate::{access::Issuer, listen::Rated};
+
+/// The site protocol's server.
+#[derive(Clone)]
+pub struct ForgeService {
+    pub(super) ops: Operations,
+    pub(super) issuer: Option<Arc<Issuer>>,
+    pub(super) nico_agent: Arc<NicoAgent>,
+    /// Limits log lines about DPUs that got no certificate.
+    pub(super) refusals: Arc<Rated>,
+}
+
+impl ForgeService {
+    /// Serves from a database. Without network settings no DPU can be configured and no instance allocated.
+    #[must_use]
+    pub fn new(store: Store, site: Option<Arc<SiteNetwork>>, queries: RuleQueries, dirty: DirtyHosts) -> Self {
+        Self::calling(Operations::new(store, site, queries, dirty))
+    }
+
+    /// Serves a site.
+    #[must_use]
+    pub fn of(site: &app::Site) -> Self {
+        Self::calling(site.operations())
+    }
+
+    fn calling(ops: Operations) -> Self {
+        Self { ops, issuer: None, nico_agent: Arc::default(), refusals: Arc::default() }
+    }
+
+    /// Also signs machines' certificates, if there is an issuer.
+    #[must_use]
+    pub(crate) fn signing(self, issuer: Option<Arc<Issuer>>) -> Self {
+        Self { issuer, ..self }
+    }
+
+    /// Also tells NICo's own agents what the site wants of them.
+    #[must_use]
+    pub fn with_nico_agent(self, settings: NicoAgent) -> Self {
+        Self { nico_agent: Arc::new(settings), ..self }
+    }
+
+    /// Accepts features of instances that other systems on the site provide.
+    #[must_use]
+    pub fn with_others(self, fulfil: BTreeSet<OthersFulfil>) -> Self {
+        Self { ops: self.ops.delegating(fulfil), ..self }
+    }
+}

@@ -1,0 +1,403 @@
+//! The calls of the operator interface: each parses its request, calls one operation or reads one view, and converts
+//! the result.
+
+use std::time::Duration;
+
+use app::{
+    inventory::AddedHosts,
+    ops::{IssuedToken, OpError, StoredReport, host_labels, invalid},
+};
+use proto::site::{self, site_server::Site};
+use store::{AppliedReport, Author, CanaryOutcome, Networks};
+use tonic::{Request, Response, Status, async_trait};
+
+use super::{
+    addresses::parse_address,
+    canary::canary_to_proto,
+    extension_services::service_to_proto,
+    follow::WorkStream,
+    host_watch::HostStream,
+    hosts::{audit_events_to_proto, deleted_hosts_to_proto, history_to_proto},
+    instances::instance_history_to_proto,
+    rule_packs::{facts_to_proto, files_to_proto, replay_to_proto, verdict_to_proto},
+    security_groups::group_to_proto,
+    service::SiteService,
+    summary::time_text,
+    vpcs::{segment_to_proto, vpc_to_proto},
+    work::{open_work_to_proto, work_to_proto},
+};
+use crate::{
+    access::Admission,
+    api::{
+        call::{caller_of, site_status, split},
+        health_reports::reports_to_proto,
+        issuer::no_issuer,
+    },
+    listen::PeerInfo,
+};
+
+type SiteResult<T> = Result<Response<T>, Status>;
+
+fn respond<T>(result: Result<T, OpError>) -> SiteResult<T> {
+    result.map(Response::new).map_err(site_status)
+}
+
+#[async_trait]
+impl Site for SiteService {
+    async fn add_hosts(&self, request: Request<site::AddHostsRequest>) -> SiteResult<site::AddHostsResponse> {
+        let (caller, request) = split(request);
+        let counts = self.ops.add_hosts(&caller, &request.hosts).await;
+        respond(counts.map(|AddedHosts { added, changed, unchanged }| site::AddHostsResponse {
+            added,
+            changed,
+            unchanged,
+        }))
+    }
+
+    async fn list_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<site::ListHostsResponse> {
+        respond(self.list(request.into_inner()).await)
+    }
+
+    async fn watch_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<HostStream> {
+        respond(self.stream_hosts(request.get_ref(), Admission::of(&request)))
+    }
+
+    async fn list_deleted_hosts(&self, request: Request<()>) -> SiteResult<site::DeletedHosts> {
+        let caller = caller_of(&request);
+        respond(self.ops.deleted_hosts(&caller).await.map(deleted_hosts_to_proto))
+    }
+
+    async fn label_host(&self, request: Request<site::LabelHostRequest>) -> SiteResult<site::HostLabels> {
+        let (caller, request) = split(request);
+        let host = self.ops.label_host(&caller, &request).await;
+        respond(host.map(|host| site::HostLabels { labels: host_labels(&host) }))
+    }
+
+    async fn get_host(&self, request: Request<site::HostRef>) -> SiteResult<site::HostDetail> {
+        let (caller, request) = split(request);
+        respond(self.ops.host_details(&caller, &request.host).await.map(|details| self.details_to_proto(details)))
+    }
+
+    async fn get_host_bmcs(&self, request: Request<site::HostBmcsRequest>) -> SiteResult<site::HostBmcs> {
+        respond(self.bmcs(request.into_inner()).await)
+    }
+
+    async fn explain_host(&self, request: Request<site::HostRef>) -> SiteResult<site::Explanation> {
+        respond(self.explain(request.into_inner()).await)
+    }
+
+    async fn get_host_history(&self, request: Request<site::HostHistoryRequest>) -> SiteResult<site::HostHistory> {
+        let (caller, request) = split(request);
+        let history = self.ops.host_history(&caller, &request.host, request.limit).await;
+        respond(history.map(|(transitions, events)| history_to_proto(transitions, events, request.with_snapshots)))
+    }
+
+    async fn request_host(&self, request: Request<site::HostRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.request_host(&caller, request, None).await)
+    }
+
+    async fn request_host_if(&self, request: Request<site::PlannedRequest>) -> SiteResult<()> {
+        let (caller, mut plan) = split(request);
+        respond(self.ops.request_host(&caller, plan.request.take().unwrap_or_default(), Some(&plan)).await)
+    }
+
+    async fn report_host_event(&self, request: Request<site::HostEvent>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        let kind = request.kind.clone();
+        respond(self.ops.report_event(&caller, request).await.inspect_err(|error| self.log_stale_event(&kind, error)))
+    }
+
+    async fn list_work(&self, request: Request<site::ListWorkRequest>) -> SiteResult<site::ListWorkResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.open_work(&caller, &request.host).await.map(|orders| open_work_to_proto(&orders)))
+    }
+
+    async fn follow_work(&self, request: Request<site::ListWorkRequest>) -> SiteResult<WorkStream> {
+        respond(self.follow(caller_of(&request), Admission::of(&request), request.into_inner().host).await)
+    }
+
+    async fn get_work(&self, request: Request<site::WorkRef>) -> SiteResult<site::WorkOrder> {
+        let (caller, request) = split(request);
+        respond(self.ops.work_order(&caller, &request.order).await.map(work_to_proto))
+    }
+
+    async fn take_work(&self, request: Request<site::TakeWorkRequest>) -> SiteResult<site::WorkOrder> {
+        let (caller, request) = split(request);
+        respond(self.ops.take_work(&caller, &request).await.map(work_to_proto))
+    }
+
+    async fn report_work(&self, request: Request<site::WorkReport>) -> SiteResult<site::WorkOrder> {
+        let (caller, request) = split(request);
+        respond(self.ops.report_work(&caller, request).await.map(work_to_proto))
+    }
+
+    async fn list_dpus(&self, request: Request<site::ListDpusRequest>) -> SiteResult<site::ListDpusResponse> {
+        respond(self.dpus(request.into_inner()).await)
+    }
+
+    async fn forget_dpu(&self, request: Request<site::ForgetDpuRequest>) -> SiteResult<site::ForgetDpuResponse> {
+        let (caller, request) = split(request);
+        let agent_version = self.ops.remove_dpu(&caller, &request.dpu).await.map_err(site_status)?;
+        respond(Ok(site::ForgetDpuResponse { isolates: agent_version.starts_with(proto::AGENT), agent_version }))
+    }
+
+    async fn create_enrolment_token(
+        &self,
+        request: Request<site::CreateTokenRequest>,
+    ) -> SiteResult<site::CreatedToken> {
+        let (caller, request) = split(request);
+        if !self.signs_certificates {
+            return respond(Err(no_issuer()));
+        }
+        let (dpus, valid) = (request.dpus.unwrap_or_default(), Duration::from_secs(request.valid_seconds));
+        let issued = self.ops.create_enrolment_token(&caller, &dpus, valid).await;
+        respond(issued.map(|IssuedToken { token, expires_at, dpus }| site::CreatedToken {
+            token: token.reveal(),
+            expires_at: expires_at.to_string(),
+            dpus,
+        }))
+    }
+
+    async fn revoke_enrolment_tokens(&self, request: Request<site::DpuChoice>) -> SiteResult<site::RevokedTokens> {
+        let (caller, request) = split(request);
+        respond(self.ops.revoke_enrolment_tokens(&caller, &request).await.map(|dpus| site::RevokedTokens { dpus }))
+    }
+
+    async fn accept_dpu(&self, request: Request<site::AcceptDpuRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.accept_dpu(&caller, &request.dpu).await)
+    }
+
+    async fn restore_host(&self, request: Request<site::HostRef>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.restore_host(&caller, &request.host).await)
+    }
+
+    async fn resume_site(&self, request: Request<site::ResumeSiteRequest>) -> SiteResult<site::ResumeSiteResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.resume_site(&caller, &request).await)
+    }
+
+    async fn create_vpc(&self, request: Request<site::CreateVpcRequest>) -> SiteResult<site::Vpc> {
+        let (caller, request) = split(request);
+        respond(self.ops.create_vpc(&caller, &request).await.map(|vpc| vpc_to_proto(vpc, &Networks::default())))
+    }
+
+    async fn list_vpcs(&self, _: Request<site::ListVpcsRequest>) -> SiteResult<site::ListVpcsResponse> {
+        respond(self.vpcs().await)
+    }
+
+    async fn delete_vpc(&self, request: Request<site::DeleteVpcRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.delete_vpc(&caller, &request.vpc).await)
+    }
+
+    async fn peer_vpcs(&self, request: Request<site::PeerVpcsRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.peer_vpcs(&caller, &request).await)
+    }
+
+    async fn set_vpc_source_check(&self, request: Request<site::SetVpcSourceCheckRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.set_source_check(&caller, &request).await)
+    }
+
+    async fn explain_reach(&self, request: Request<site::ReachRequest>) -> SiteResult<site::Reach> {
+        let (caller, request) = split(request);
+        respond(self.ops.explain_reach(&caller, request).await)
+    }
+
+    async fn put_security_group(&self, request: Request<site::SecurityGroup>) -> SiteResult<site::SecurityGroup> {
+        let (caller, request) = split(request);
+        respond(self.ops.put_security_group(&caller, request).await.map(group_to_proto))
+    }
+
+    async fn list_security_groups(
+        &self,
+        _: Request<site::ListSecurityGroupsRequest>,
+    ) -> SiteResult<site::ListSecurityGroupsResponse> {
+        respond(self.groups().await)
+    }
+
+    async fn delete_security_group(&self, request: Request<site::DeleteSecurityGroupRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.delete_security_group(&caller, &request.name).await)
+    }
+
+    async fn attach_security_group(&self, request: Request<site::AttachSecurityGroupRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        let group = Some(request.group.as_str()).filter(|name| !name.is_empty());
+        respond(self.ops.attach_security_group(&caller, &request.vpc, group).await)
+    }
+
+    async fn create_segment(&self, request: Request<site::CreateSegmentRequest>) -> SiteResult<site::Segment> {
+        let (caller, request) = split(request);
+        respond(self.ops.create_segment(&caller, &request).await.map(|segment| segment_to_proto(&segment)))
+    }
+
+    async fn delete_segment(
+        &self,
+        request: Request<site::DeleteSegmentRequest>,
+    ) -> SiteResult<site::DeleteSegmentResponse> {
+        let (caller, request) = split(request);
+        let held = self.ops.delete_segment(&caller, request).await;
+        respond(held.map(|held| site::DeleteSegmentResponse { held: held.unwrap_or_default() }))
+    }
+
+    async fn put_extension_service(
+        &self,
+        request: Request<site::PutExtensionServiceRequest>,
+    ) -> SiteResult<site::ExtensionService> {
+        let (caller, request) = split(request);
+        respond(self.ops.put_extension_service(&caller, request).await.map(|service| service_to_proto(&service)))
+    }
+
+    async fn list_extension_services(
+        &self,
+        _: Request<site::ListExtensionServicesRequest>,
+    ) -> SiteResult<site::ListExtensionServicesResponse> {
+        respond(self.services().await)
+    }
+
+    async fn delete_extension_service(&self, request: Request<site::DeleteExtensionServiceRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.delete_extension_service(&caller, &request.service).await)
+    }
+
+    async fn put_report(&self, request: Request<site::PutReportRequest>) -> SiteResult<site::PutReportResponse> {
+        let (caller, request) = split(request);
+        let stored = self.ops.put_operator_report(&caller, request).await;
+        respond(stored.map(|StoredReport { source, replaced, expires_at }| site::PutReportResponse {
+            source,
+            replaced,
+            expires_at: time_text(expires_at),
+        }))
+    }
+
+    async fn list_report_expiries(&self, request: Request<site::ReportSubject>) -> SiteResult<site::ReportExpiries> {
+        let (caller, request) = split(request);
+        let reports = self.ops.reports_on(&caller, &request.subject).await;
+        let expiry = |AppliedReport { report, .. }| Some((report.source, report.expires_at?.to_string()));
+        respond(
+            reports
+                .map(|reports| site::ReportExpiries { expires_at: reports.into_iter().filter_map(expiry).collect() }),
+        )
+    }
+
+    async fn get_caller(&self, request: Request<()>) -> SiteResult<site::CallerTerms> {
+        let caller = caller_of(&request);
+        let Author { name, needs_reason, .. } = caller.author().cloned().unwrap_or_default();
+        respond(Ok(site::CallerTerms { name, needs_reason, pause: self.ops.pause_notice().unwrap_or_default() }))
+    }
+
+    async fn insert_rack_report(&self, request: Request<site::InsertRackReportRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.insert_rack_report(&caller, &request.rack, request.health_report_entry).await)
+    }
+
+    async fn remove_rack_report(&self, request: Request<site::RemoveRackReportRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.remove_rack_report(&caller, &request.rack, &request.source).await)
+    }
+
+    async fn list_rack_reports(
+        &self,
+        request: Request<site::ListRackReportsRequest>,
+    ) -> SiteResult<proto::forge::ListHealthReportResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.rack_reports(&caller, &request.rack).await.map(reports_to_proto))
+    }
+
+    async fn get_instance_history(&self, request: Request<site::InstanceRef>) -> SiteResult<site::InstanceHistory> {
+        let (caller, request) = split(request);
+        let id = request.instance_id.parse().map_err(|error| site_status(invalid("instance_id", error)))?;
+        respond(self.ops.instance_history(&caller, id).await.and_then(instance_history_to_proto))
+    }
+
+    async fn list_addresses(&self, _: Request<site::ListAddressesRequest>) -> SiteResult<site::ListAddressesResponse> {
+        respond(self.addresses().await)
+    }
+
+    async fn list_pools(&self, _: Request<site::ListPoolsRequest>) -> SiteResult<site::ListPoolsResponse> {
+        respond(self.pools().await)
+    }
+
+    async fn release_address(&self, request: Request<site::ReleaseAddressRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        let address = parse_address(&request.address).map_err(site_status)?;
+        respond(self.ops.release_address(&caller, address).await)
+    }
+
+    async fn list_rule_packs(
+        &self,
+        request: Request<site::ListRulePacksRequest>,
+    ) -> SiteResult<site::ListRulePacksResponse> {
+        let caller = caller_of(&request);
+        respond(self.ops.pack_history(&caller).await.map(|(uses, canaries)| self.packs_to_proto(uses, canaries)))
+    }
+
+    async fn get_rule_pack(&self, request: Request<site::GetRulePackRequest>) -> SiteResult<site::RulePackFiles> {
+        let (caller, request) = split(request);
+        let pack = self.ops.pack_files(&caller, &self.packs, &request.hash).await;
+        respond(pack.map(|(hash, files)| files_to_proto(hash, files)))
+    }
+
+    async fn login_to_page(&self, request: Request<site::PageLoginRequest>) -> SiteResult<site::PageLogin> {
+        respond(self.page_login(request.extensions().get::<PeerInfo>()))
+    }
+
+    async fn list_facts(&self, _: Request<site::ListFactsRequest>) -> SiteResult<site::ListFactsResponse> {
+        Ok(Response::new(facts_to_proto()))
+    }
+
+    async fn list_acts(&self, request: Request<site::ListActsRequest>) -> SiteResult<site::ListActsResponse> {
+        let (caller, request) = split(request);
+        let events = self.ops.audit_events(&caller, &request).await;
+        respond(events.map(|events| site::ListActsResponse { acts: audit_events_to_proto(events) }))
+    }
+
+    async fn apply_rules(&self, request: Request<site::ApplyRulesRequest>) -> SiteResult<site::ApplyRulesResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.apply_rules(&caller, &self.packs, request).await.map(verdict_to_proto))
+    }
+
+    async fn replay_rules(&self, request: Request<site::ReplayRulesRequest>) -> SiteResult<site::ReplayRulesResponse> {
+        let (caller, request) = split(request);
+        let is_of_all_hosts = request.host.is_empty();
+        let replayed = self.ops.replay_rules(&caller, &self.packs, self.decisions.as_ref(), request).await;
+        respond(replayed.map(|replayed| replay_to_proto(replayed, is_of_all_hosts)))
+    }
+
+    async fn get_host_snapshot(&self, request: Request<site::HostRef>) -> SiteResult<site::HostSnapshot> {
+        respond(self.host_snapshot(&request.get_ref().host).await)
+    }
+
+    async fn rollback_rules(
+        &self,
+        request: Request<site::RollbackRulesRequest>,
+    ) -> SiteResult<site::ApplyRulesResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.roll_back_rules(&caller, &self.packs, &request).await.map(verdict_to_proto))
+    }
+
+    async fn start_canary(&self, request: Request<site::StartCanaryRequest>) -> SiteResult<site::ApplyRulesResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.start_canary(&caller, &self.packs, request).await.map(verdict_to_proto))
+    }
+
+    async fn get_canary(&self, request: Request<site::CanaryRequest>) -> SiteResult<site::Canary> {
+        let caller = caller_of(&request);
+        respond(self.ops.canary(&caller, &self.packs).await.map(canary_to_proto))
+    }
+
+    async fn promote_canary(&self, request: Request<site::CanaryRequest>) -> SiteResult<site::Canary> {
+        let caller = caller_of(&request);
+        respond(self.ops.end_canary(&caller, &self.packs, CanaryOutcome::Promoted).await.map(canary_to_proto))
+    }
+
+    async fn abort_canary(&self, request: Request<site::CanaryRequest>) -> SiteResult<site::Canary> {
+        let caller = caller_of(&request);
+        respond(self.ops.end_canary(&caller, &self.packs, CanaryOutcome::Aborted).await.map(canary_to_proto))
+    }
+}

@@ -1,0 +1,122 @@
+//! The state of the operator interface's server.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use app::{
+    network::SiteNetwork,
+    ops::Operations,
+    reconcile::BmcQuery,
+    rule_packs::{DecisionLog, RulePacks, RuleQueries},
+};
+use store::{DirtyHosts, Store};
+use tokio::sync::{Semaphore, watch};
+
+use crate::{access::PageLogins, listen::Rated};
+
+/// Limits for open streams of work orders and of hosts.
+pub(super) const MAX_FOLLOWERS: usize = 256;
+pub(super) const MAX_WATCHERS: usize = 16;
+
+/// How the web page is reached.
+#[derive(Debug, Clone)]
+pub(crate) struct PageEntrance {
+    pub(crate) address: SocketAddr,
+    pub(crate) tls: bool,
+    /// `None` if clients need no certificates, and so the page no login.
+    pub(crate) logins: Option<Arc<PageLogins>>,
+}
+
+/// The operator interface's server.
+#[derive(Clone)]
+pub struct SiteService {
+    pub(super) ops: Operations,
+    pub(super) packs: Arc<RulePacks>,
+    /// Limits log lines about late events.
+    pub(super) ignored: Arc<Rated>,
+    /// Permits for streams of work orders.
+    pub(super) followers: Arc<Semaphore>,
+    /// Permits for streams of hosts.
+    pub(super) watchers: Arc<Semaphore>,
+    /// `None` if this controller does not call BMCs.
+    pub(super) bmc_query: Option<BmcQuery>,
+    /// Whether DPUs can get certificates from this controller.
+    pub(super) signs_certificates: bool,
+    /// `None` if this controller serves no web page.
+    pub(super) page: Option<PageEntrance>,
+    /// `None` if this controller records no decisions.
+    pub(super) decisions: Option<Arc<DecisionLog>>,
+    pub(super) stop: watch::Receiver<bool>,
+}
+
+impl SiteService {
+    /// Serves from a database. `switches` are the site's switches that rules see, the same as the reconciler's.
+    #[must_use]
+    pub fn new(
+        store: Store,
+        network: Option<Arc<SiteNetwork>>,
+        packs: Arc<RulePacks>,
+        switches: rules::Site,
+        dirty: DirtyHosts,
+    ) -> Self {
+        let queries = RuleQueries::new(Arc::clone(packs.rules()), switches);
+        Self::calling(Operations::new(store, network, queries, dirty), packs)
+    }
+
+    /// Serves a site.
+    #[must_use]
+    pub fn of(site: &app::Site) -> Self {
+        Self::calling(site.operations(), Arc::clone(site.packs()))
+    }
+
+    fn calling(ops: Operations, packs: Arc<RulePacks>) -> Self {
+        let followers = Arc::new(Semaphore::new(MAX_FOLLOWERS));
+        let watchers = Arc::new(Semaphore::new(MAX_WATCHERS));
+        let (_, stop) = watch::channel(false);
+        Self {
+            ops,
+            packs,
+            ignored: Arc::default(),
+            followers,
+            watchers,
+            bmc_query: None,
+            signs_certificates: false,
+            page: None,
+            decisions: None,
+            stop,
+        }
+    }
+
+    /// Also reads from BMCs when operators request it.
+    #[must_use]
+    pub fn asking(self, bmc_query: BmcQuery) -> Self {
+        Self { bmc_query: Some(bmc_query), ..self }
+    }
+
+    /// Also creates tokens for DPUs, if the controller signs their certificates.
+    #[must_use]
+    pub(crate) fn enrolling(self, signs_certificates: bool) -> Self {
+        Self { signs_certificates, ..self }
+    }
+
+    /// Also replays the decisions of this log.
+    #[must_use]
+    pub fn replaying(self, decisions: Option<Arc<DecisionLog>>) -> Self {
+        Self { decisions, ..self }
+    }
+
+    /// Ends open streams once `stop` is true.
+    #[must_use]
+    pub fn until(self, stop: watch::Receiver<bool>) -> Self {
+        Self { stop, ..self }
+    }
+
+    /// Also lets operators log in to the web page, if there is one.
+    pub(crate) fn with_page(self, page: Option<PageEntrance>) -> Self {
+        Self { page, ..self }
+    }
+
+    /// The operations that it serves, for the web page.
+    pub(crate) fn ops(&self) -> &Operations {
+        &self.ops
+    }
+}

@@ -1,0 +1,48 @@
+//! What the pages are read from.
+
+use std::{path::PathBuf, sync::Arc};
+
+use app::rule_packs::RulePacks;
+use fleet::Config;
+use store::Store;
+use tonic::Status;
+
+use super::{
+    census::{Census, CensusCache},
+    map_cache::MapCache,
+};
+use crate::api::{forge::ForgeService, site::SiteService};
+
+/// What the pages are read from.
+pub(crate) struct PageSources {
+    pub(super) site: SiteService,
+    pub(super) forge: ForgeService,
+    pub(super) store: Store,
+    pub(super) packs: Arc<RulePacks>,
+    /// Files with certificates, by their key in the configuration.
+    pub(super) certificates: Vec<(&'static str, PathBuf)>,
+    census: CensusCache,
+    pub(super) maps: MapCache,
+}
+
+impl PageSources {
+    pub(crate) fn new(
+        config: &Config,
+        site: SiteService,
+        forge: ForgeService,
+        store: Store,
+        packs: Arc<RulePacks>,
+    ) -> Self {
+        let files = [
+            ("tls.cert", config.tls.as_ref().map(|tls| &tls.cert)),
+            ("tls.client_ca", config.tls.as_ref().and_then(|tls| tls.client_ca.as_ref())),
+            ("issuer.cert", config.issuer.as_ref().map(|issuer| &issuer.cert)),
+        ];
+        let certificates = files.into_iter().filter_map(|(key, file)| Some((key, file?.clone()))).collect();
+        Self { site, forge, store, packs, certificates, census: CensusCache::default(), maps: MapCache::default() }
+    }
+
+    pub(super) async fn census(&self) -> Result<Arc<Census>, Status> {
+        self.census.get(&self.site).await
+    }
+}
