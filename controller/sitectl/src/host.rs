@@ -29,8 +29,8 @@ use crate::{
     output::{Format, clock, fields, instant, table},
     pair, terminal, work,
 };
-pub(crate) use columns::{Column, host_lines, tone};
-pub(crate) use groups::{GroupBy, group, group_lines};
+pub(crate) use columns::{Column, host_lines};
+pub(crate) use groups::{GroupBy, attention_groups, group, group_lines};
 pub(crate) use list::FilterArgs;
 pub(crate) use watch::Watch;
 

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use crate::{
     connect::Controller,
     failure::Failure,
-    host::{Column, FilterArgs, GroupBy, Watch, group, group_lines, host_lines, tone},
+    host::{Column, FilterArgs, GroupBy, Watch, attention_groups, group, group_lines, host_lines},
     output::{Format, instant},
     terminal::{self, Tone},
 };
@@ -85,7 +85,7 @@ fn screen(hosts: &[HostSummary], pause: &str, width: Option<u16>, height: u16, n
     let mut lines = vec![(Tone::Heading, totals)];
     lines.extend((!pause.is_empty()).then(|| (Tone::Trouble, pause.to_owned())));
     let mut room = usize::from(height).saturating_sub(FRAME_LINES + lines.len() - 1);
-    let attention = group(hosts.iter().filter(|host| tone(host) != Tone::Plain), GroupBy::Reason);
+    let attention = attention_groups(hosts);
     let states = group(hosts, GroupBy::State);
     for (title, groups, by, parts) in
         [("Need attention", attention, GroupBy::Reason, 3), ("States", states, GroupBy::State, 2)]

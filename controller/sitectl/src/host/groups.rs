@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, time::SystemTime};
 
+use app::trouble::AttentionGroup;
 use proto::site::HostSummary;
 use serde::Serialize;
 
@@ -60,7 +61,24 @@ pub(crate) fn group<'a>(hosts: impl IntoIterator<Item = &'a HostSummary>, by: Gr
     for host in hosts {
         members.entry(by.key(host)).or_default().push(host);
     }
-    let sum = |(key, hosts): (String, Vec<&HostSummary>)| Group {
+    let mut groups: Vec<_> = members.into_iter().map(|(key, hosts)| summarize(key, &hosts)).collect();
+    groups.sort_by_key(|group| Reverse(group.count));
+    groups
+}
+
+/// The hosts that need attention, grouped and sorted as on the page.
+pub(crate) fn attention_groups(hosts: &[HostSummary]) -> Vec<Group> {
+    let mut members: BTreeMap<AttentionGroup, Vec<&HostSummary>> = BTreeMap::new();
+    for (group, host) in hosts.iter().filter_map(|host| Some((AttentionGroup::of(host)?, host))) {
+        members.entry(group).or_default().push(host);
+    }
+    let mut members = Vec::from_iter(members);
+    members.sort_by_key(|(group, hosts)| group.rank(hosts.len()));
+    members.into_iter().map(|(group, hosts)| summarize(group.reason, &hosts)).collect()
+}
+
+fn summarize(key: String, hosts: &[&HostSummary]) -> Group {
+    Group {
         key,
         count: hosts.len(),
         above_limit: hosts.iter().filter(|host| host.above_sla).count(),
@@ -76,10 +94,7 @@ pub(crate) fn group<'a>(hosts: impl IntoIterator<Item = &'a HostSummary>, by: Gr
             .into_iter()
             .find(|worst| hosts.iter().any(|host| tone(host) == *worst))
             .unwrap_or(Tone::Plain),
-    };
-    let mut groups: Vec<_> = members.into_iter().map(sum).collect();
-    groups.sort_by_key(|group| Reverse(group.count));
-    groups
+    }
 }
 
 /// A heading, and one line for each group.
@@ -99,4 +114,24 @@ pub(crate) fn group_lines(groups: &[Group], by: GroupBy, width: Option<u16>, now
     let headers = ["HOSTS", "LATE", "WITHHELD", "LONGEST", "NAMES", by.header()];
     let tones = std::iter::once(Tone::Heading).chain(groups.iter().map(|group| group.tone));
     tones.zip(grid(&headers, groups.iter().map(row).collect(), width, Overflow::Cut)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_that_need_attention_are_grouped_by_trouble_and_reason_the_worst_first() {
+        let host = |(trouble, gist): (&str, &str)| HostSummary {
+            state: "Failed".into(),
+            trouble: trouble.into(),
+            gist: gist.into(),
+            ..Default::default()
+        };
+        let late = ("above_limit", "no power");
+        let hosts = [late, late, ("error", "no power"), ("needs_operator", ""), ("", "no power")].map(host);
+        let groups = attention_groups(&hosts);
+        let found: Vec<_> = groups.iter().map(|group| (group.key.as_str(), group.count)).collect();
+        assert_eq!(found, [("Failed", 1), ("no power", 1), ("no power", 2)]);
+    }
 }
