@@ -57,9 +57,13 @@ macro_rules! on_the_wire {
 }
 
 id!(InstanceId, "instance", "Id of an instance: a tenant's use of one host.");
+
 id!(VpcId, "VPC", "Id of a VPC.");
+
 id!(VpcPrefixId, "VPC prefix", "Id of a prefix of a VPC.");
+
 id!(ExtensionServiceId, "extension service", "Id of an extension service, the same for all its versions.");
+
 id!(WorkOrderId, "work order", "Id of a work order: work that a service of the site has to do.");
 
 impl InstanceId {

@@ -1,10 +1,27 @@
 //! What a site is: its records, networks and settings.
 
+mod cache;
 pub mod config;
 pub mod ids;
+pub mod network;
+mod records;
 
+pub use cache::{
+    CacheWriter, DueSlices, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate, UnknownHost, Used,
+    used_by,
+};
 pub use config::{
     Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
     NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, has_password,
 };
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
+pub use records::{
+    Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu, DpuLife,
+    DpuNumbers, Event, EventKind, ExtensionService, FailureRecord, Finding, FindingId, HELD_SOURCE, HOST_MAC,
+    HeldVersions, Holdings, Host, HostRecord, Instance, InstanceInterface, InstanceServices, LabelError, Labels, Life,
+    MachineAddress, NamedOrigin, NetworkUpdate, NewDpu, NewHost, NumberPool, OOB_MACS, Observation, ObservationDetails,
+    Origin, Origins, Outcome, OutcomeKind, PoolId, PortFunction, Quarantine, Request, RequestKind, SecurityGroup,
+    SecurityRule, Shared, Stay, TrafficAction, TrafficDirection, TrafficProtocol, Transition, TransitionRecord,
+    UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease, WorkOrder, WorkResult, addresses_of,
+    addresses_of_host,
+};

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use fleet::UnknownHost;
+
 /// Why a call to the store failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum StoreError {
@@ -116,16 +118,25 @@ impl StoreError {
         matches!(self, Self::Unavailable { .. } | Self::Conflict { .. })
     }
 
+    /// [`StoreError::Missing`].
     pub fn missing(what: &'static str, id: impl fmt::Display) -> Self {
         Self::Missing { what, id: id.to_string() }
     }
 
+    /// [`StoreError::Conflict`].
     pub fn conflict(what: &'static str, id: impl fmt::Display) -> Self {
         Self::Conflict { what, id: id.to_string() }
     }
 
+    /// [`StoreError::Taken`].
     pub fn taken(what: &'static str, id: impl fmt::Display) -> Self {
         Self::Taken { what, id: id.to_string() }
+    }
+}
+
+impl From<UnknownHost> for StoreError {
+    fn from(UnknownHost(id): UnknownHost) -> Self {
+        Self::Missing { what: "host", id }
     }
 }
 
@@ -180,6 +191,9 @@ pub(super) fn taken_or_failed(
 ) -> impl FnOnce(sqlx::Error) -> StoreError {
     move |error| if is_taken(&error) { StoreError::taken(what, id) } else { failed(doing)(error) }
 }
+
+/// What calls to the store return.
+pub type Result<T> = std::result::Result<T, StoreError>;
 
 #[cfg(test)]
 mod tests {

@@ -2,17 +2,15 @@
 
 use std::{collections::BTreeSet, fmt};
 
+use fleet::{
+    Address, AddressPool, Instance, NumberPool, Virtualization, Vpc,
+    network::{SiteNetwork, is_host_address, overlap},
+};
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
+use store::{Store, Tx};
 
-use super::{
-    SiteNetwork,
-    addresses::{is_host_address, overlap},
-};
-use crate::{
-    Timestamp,
-    store::{Address, AddressPool, Instance, NumberPool, Store, StoreError, Tx, Virtualization, Vpc},
-};
+use crate::{Timestamp, store::StoreError};
 
 /// Why changed settings cannot be applied.
 #[derive(Debug, thiserror::Error)]

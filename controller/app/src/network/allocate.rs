@@ -2,19 +2,16 @@
 
 use std::net::IpAddr;
 
+use fleet::{
+    AddressPool, Holdings, InstanceInterface, NumberPool, Virtualization, Vpc,
+    network::{Attachment, DesiredInterface, SiteNetwork, Usable},
+};
 use ipnet::IpNet;
+use store::Tx;
 use uuid::Uuid;
 
-use super::{
-    AddressError, DesiredInterface, SiteNetwork,
-    addresses::{Usable, give_address},
-    link::Attachment,
-    pools::used_up,
-};
-use crate::{
-    InstanceId, Timestamp, VpcPrefixId,
-    store::{AddressPool, Holdings, InstanceInterface, NumberPool, StoreError, Tx, Virtualization, Vpc},
-};
+use super::{AddressError, addresses::give_address, pools::used_up};
+use crate::{InstanceId, Timestamp, VpcPrefixId, store::StoreError};
 
 /// Allocates the addresses of an instance's `wanted` interfaces. An interface that is unchanged among `present` keeps
 /// its address; addresses of removed ones stay held until they are released.

@@ -1,17 +1,18 @@
 //! Gives DPUs what they need before they can be configured: a loopback, an address of the host on the admin network, and
 //! an AS number and a second tunnel endpoint if the site needs them.
 
+use fleet::{
+    AddressPool, NumberPool,
+    network::{SiteNetwork, Usable},
+};
 use proto::MachineId;
+use store::Tx;
 
 use super::{
-    SiteNetwork,
-    addresses::{self, Usable, give_addresses},
+    addresses::{self, give_addresses},
     pools::{free_numbers, used_up},
 };
-use crate::{
-    Timestamp,
-    store::{AddressPool, NumberPool, StoreError, Tx},
-};
+use crate::{Timestamp, store::StoreError};
 
 /// Gives each of the DPUs what it lacks: the lowest free ones, in the order of the DPUs. If there are not enough, the
 /// last DPUs get none, and cannot be configured until there are.

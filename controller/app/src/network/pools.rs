@@ -2,7 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use crate::store::{Holdings, NumberPool, StoreError, Tx};
+use fleet::{Holdings, NumberPool};
+use store::Tx;
+
+use crate::store::StoreError;
 
 /// Why no number was allocated.
 #[derive(Debug, thiserror::Error)]
@@ -70,7 +73,8 @@ pub(super) fn used_up(pool: NumberPool, range: &RangeInclusive<u32>, holdings: H
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Timestamp, store::Store};
+    use crate::Timestamp;
+    use store::Store;
 
     #[tokio::test]
     async fn the_lowest_free_number_is_next() {

@@ -1,19 +1,20 @@
 //! Adds layer-2 segments to VPCs and deletes them. All DPUs in a VPC and in its peers let its prefixes through, so they
 //! have to confirm both.
 
+use fleet::{
+    NumberPool, Used, Vpc, VpcPrefix,
+    network::{Attachment, SiteNetwork},
+};
 use ipnet::IpNet;
+use store::Tx;
 
 use super::{
-    SiteNetwork, VpcError,
-    link::Attachment,
     pools::next_number,
     vpc::{check_free, renew_networks},
+    vpc_error::VpcError,
     vpc_holders::{hold, holder},
 };
-use crate::{
-    Timestamp, VpcPrefixId,
-    store::{NumberPool, StoreError, Tx, Used, Vpc, VpcPrefix},
-};
+use crate::{Timestamp, VpcPrefixId, store::StoreError};
 
 /// Adds a segment with one prefix, or with an IPv4 and an IPv6 prefix.
 pub async fn create_segment(

@@ -4,14 +4,15 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use ipnet::IpNet;
-
-use super::{
-    VpcError,
-    addresses::after,
-    convergence::{Unconfirmed, unconfirmed_network},
+use fleet::{
+    Address, HostRecord, Instance, UpdateStage, Used, Vpc, VpcPrefix,
+    network::{Unconfirmed, after, unconfirmed_network},
 };
-use crate::store::{Address, HostRecord, Instance, StoreError, Tx, UpdateStage, Used, Vpc, VpcPrefix};
+use ipnet::IpNet;
+use store::Tx;
+
+use super::vpc_error::VpcError;
+use crate::store::StoreError;
 
 /// Goes through the addresses in a VPC that somebody has, from the lowest on.
 struct AddressesIn {

@@ -43,7 +43,12 @@ impl Operations {
         Ok(self.store.cached().await?)
     }
 
-    /// The same, unless it has to be read from the database first.
+    /// The record of the host with this machine id or name, for the same views.
+    pub async fn host_record(&self, id_or_name: &str) -> Result<fleet::HostRecord, OpError> {
+        Ok(self.cached().await?.find(id_or_name)?)
+    }
+
+    /// The site in memory, unless it has to be read from the database first.
     #[must_use]
     pub fn cached_now(&self) -> Option<Arc<SiteCache>> {
         self.store.known_site()

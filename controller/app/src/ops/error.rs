@@ -93,6 +93,12 @@ pub(super) fn invalid_fields(errors: &[impl Display]) -> OpError {
     OpError::InvalidArgument(errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
 }
 
+impl From<fleet::UnknownHost> for OpError {
+    fn from(error: fleet::UnknownHost) -> Self {
+        Self::Store(error.into())
+    }
+}
+
 impl From<AddressError> for OpError {
     fn from(error: AddressError) -> Self {
         match error {

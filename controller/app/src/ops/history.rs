@@ -50,7 +50,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let record = match self.store.cached().await?.find(host) {
             Ok(record) => record,
-            Err(missing) => return Err(self.deleted_host_error(host).await.unwrap_or(OpError::Store(missing))),
+            Err(missing) => return Err(self.deleted_host_error(host).await.unwrap_or(missing.into())),
         };
         let mut tx = self.store.read().await?;
         let actions = tx.actions(&record.host.id, MAX_LINES).await?;

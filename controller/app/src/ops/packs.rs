@@ -164,7 +164,7 @@ impl Operations {
         let name = known.as_ref().map_or(&request.host, |record| &record.host.name);
         let host = Some(name.clone()).filter(|_| !request.host.is_empty());
         match (packs.replay(log, files, since, host).await, known) {
-            (Ok(done), Err(unknown)) if !request.host.is_empty() && done.decisions == 0 => Err(OpError::Store(unknown)),
+            (Ok(done), Err(unknown)) if !request.host.is_empty() && done.decisions == 0 => Err(unknown.into()),
             (Ok(done), _) => Ok(done),
             (Err(ReplayError::Store(error)), _) => Err(OpError::Store(error)),
             (Err(errors @ ReplayError::Faults(_)), _) => {

@@ -1,6 +1,6 @@
 //! The `network` part of the site file: pools, prefixes and numbers that must not overlap.
 
-use std::{net::IpAddr, ops::RangeInclusive, str::FromStr};
+use std::{net::IpAddr, ops::RangeInclusive};
 
 use ipnet::IpNet;
 use proto::site;
@@ -28,18 +28,6 @@ const MAX_VLAN: u32 = 4094;
 const ASNS: RangeInclusive<u32> = 1..=u32::MAX;
 /// IPv6 needs 1280; ports of switches and DPUs carry 9216.
 const MTUS: RangeInclusive<u32> = 1280..=9216;
-
-impl FromStr for Isolation {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        match text {
-            "mutual" => Ok(Self::Mutual),
-            "open" => Ok(Self::Open),
-            _ => Err("expected mutual or open"),
-        }
-    }
-}
 
 /// `None` if something is missing or wrong, which is recorded.
 pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {

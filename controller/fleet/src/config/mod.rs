@@ -1,6 +1,7 @@
 //! The daemon's configuration: a TOML file, parsed and checked as a whole before anything starts.
 
 mod command;
+mod error;
 mod passwords;
 mod replay;
 mod sections;
@@ -15,9 +16,11 @@ use std::{
 use serde::Deserialize;
 use types::read_text;
 
+use self::error::{MAX_BYTES, read_fault};
+
 pub use command::{CommandFault, password_from};
-pub use passwords::has_password;
-pub use passwords::without_passwords;
+pub use error::ConfigError;
+pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
 pub use sections::{
     Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, Timing, Tls,
@@ -119,30 +122,6 @@ pub struct Config {
     /// Limits by name; they override those of the rule pack.
     #[serde(default)]
     pub rule_limits: BTreeMap<String, i64>,
-}
-
-/// Why a config file is refused.
-#[derive(Debug, thiserror::Error)]
-pub enum ConfigError {
-    /// It cannot be read.
-    #[error("cannot read {path}: {fault}")]
-    Read {
-        /// Path of the file, as it was configured.
-        path: String,
-        /// Why.
-        fault: String,
-    },
-    /// It has invalid content.
-    #[error("{path}: {fault}")]
-    Wrong {
-        /// Path of the file, as it was configured.
-        path: String,
-        /// All errors, one per line.
-        fault: String,
-    },
-    /// The UEFI password cannot be determined.
-    #[error("bmc.uefi_password_command: {0}")]
-    UefiPassword(String),
 }
 
 impl Default for Config {
@@ -302,13 +281,6 @@ fn unknown_key(path: &str, message: &str) -> Option<String> {
     let (name, known) = message.strip_prefix("unknown field `")?.split_once('`')?;
     let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
     Some(format!("{path}: unknown key{}", types::did_you_mean(name, &known)))
-}
-
-/// Maximum size of a configuration file in bytes.
-const MAX_BYTES: u64 = 1 << 20;
-
-fn read_fault(path: &Path, error: &std::io::Error) -> ConfigError {
-    ConfigError::Read { path: path.display().to_string(), fault: error.to_string() }
 }
 
 fn default_rules_changed_share() -> f64 {

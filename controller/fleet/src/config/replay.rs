@@ -21,10 +21,12 @@ impl Default for ReplayLimits {
 }
 
 impl ReplayLimits {
+    /// How long decisions are kept.
     pub fn age(self) -> Duration {
         Duration::from_secs(u64::from(self.days) * 86_400)
     }
 
+    /// How much room they may take.
     pub fn bytes(self) -> i64 {
         i64::from(self.megabytes) << 20
     }

@@ -11,7 +11,10 @@ use ipnet::IpNet;
 use serde::Deserialize;
 use types::read_text;
 
-use super::{ConfigError, MAX_BYTES, password_from, read_fault};
+use super::{
+    command::password_from,
+    error::{ConfigError, MAX_BYTES, read_fault},
+};
 
 /// Desired firmware.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]

@@ -11,7 +11,7 @@ use super::{
 
 impl SiteService {
     pub(super) async fn bmcs(&self, request: site::HostBmcsRequest) -> Result<site::HostBmcs, OpError> {
-        let mut record = self.ops.cached().await?.find(&request.host)?;
+        let mut record = self.ops.host_record(&request.host).await?;
         if request.ask {
             let bmc_query = self.bmc_query.as_ref();
             let bmc_query =

@@ -9,7 +9,7 @@ use super::{results::results_to_proto, service::SiteService, summary, work::work
 
 impl SiteService {
     pub(super) async fn explain(&self, request: site::HostRef) -> Result<site::Explanation, OpError> {
-        let record = self.ops.cached().await?.find(&request.host)?;
+        let record = self.ops.host_record(&request.host).await?;
         let rules = self.packs.rules().of(&record);
         let snapshot = self.ops.queries().snapshot(&record, Timestamp::now());
         let mut answer = site::Explanation {
@@ -40,7 +40,7 @@ impl SiteService {
     }
 
     pub(super) async fn host_snapshot(&self, host: &str) -> Result<site::HostSnapshot, OpError> {
-        let record = self.ops.cached().await?.find(host)?;
+        let record = self.ops.host_record(host).await?;
         let snapshot = facts::compact(&self.ops.queries().snapshot(&record, Timestamp::now()));
         Ok(site::HostSnapshot { host: record.host.name, snapshot })
     }

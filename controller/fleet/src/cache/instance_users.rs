@@ -1,0 +1,62 @@
+//! An index of the instances that use a VPC, a security group or an extension service.
+
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+
+use ahash::{HashMap, HashSet};
+use proto::MachineId;
+
+use crate::{
+    ids::{ExtensionServiceId, VpcId},
+    records::Instance,
+};
+
+/// Something that instances use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Used<'a> {
+    /// By a current, former or future interface.
+    Vpc(VpcId),
+    /// As their own, instead of their VPCs' groups.
+    Group(&'a str),
+    /// In any version, unless they have removed it.
+    Service(ExtensionServiceId),
+}
+
+/// All that an instance uses.
+pub fn used_by(instance: &Instance) -> impl Iterator<Item = Used<'_>> {
+    let vpcs = instance.all_interfaces().map(|interface| Used::Vpc(interface.vpc));
+    let group = instance.own_group();
+    let services = instance.services.iter().flat_map(|all| &all.wanted).map(|service| Used::Service(service.id));
+    vpcs.chain(group.map(Used::Group)).chain(services)
+}
+
+/// Hosts by the hash of what their instances use.
+#[derive(Debug, Default)]
+pub(super) struct InstanceUsers(HashMap<u64, HashSet<MachineId>>);
+
+impl InstanceUsers {
+    pub(super) fn replace(&mut self, host: &MachineId, former: Option<&Instance>, new: Option<&Instance>) {
+        let [former, new] = [former, new].map(|instance| move || instance.into_iter().flat_map(used_by));
+        if former().eq(new()) {
+            return;
+        }
+        for hash in former().map(hash_of) {
+            if self.0.get_mut(&hash).is_some_and(|hosts| hosts.remove(host) && hosts.is_empty()) {
+                self.0.remove(&hash);
+            }
+        }
+        for hash in new().map(hash_of) {
+            self.0.entry(hash).or_default().insert(host.clone());
+        }
+    }
+
+    /// The hosts of all instances that use it, and perhaps others.
+    pub(super) fn of(&self, used: Used<'_>) -> impl Iterator<Item = &MachineId> {
+        self.0.get(&hash_of(used)).into_iter().flatten()
+    }
+}
+
+pub(super) fn hash_of(unique: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    unique.hash(&mut hasher);
+    hasher.finish()
+}

@@ -1,0 +1,20 @@
+//! The site in memory. The database is authoritative; this is a cache of all that is read often.
+//!
+//! [`SiteCache`] reads it. Only the holder of its [`CacheWriter`], which is the store, publishes changes.
+
+mod hosts;
+mod instance_users;
+mod kept_answers;
+mod multiset;
+mod networks;
+mod pools;
+mod site_cache;
+mod stats;
+mod writer;
+
+pub use instance_users::{Used, used_by};
+pub use networks::{DueSlices, Networks};
+pub use pools::PoolChange;
+pub use site_cache::{RackReports, SiteCache, UnknownHost};
+pub use stats::SiteStats;
+pub use writer::{CacheWriter, SiteUpdate};

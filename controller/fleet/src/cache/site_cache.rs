@@ -1,0 +1,270 @@
+//! The site's hosts, networks and pools in memory, exactly as the database has them, for everything that is read often.
+//!
+//! The database stays authoritative: writers note which machines they change; whoever commits for them reads those again
+//! before, and publishes them here afterwards, before the next transaction begins. A crash in between loses nothing, as the
+//! next start reads the database. Only the times of a DPU's last unchanged report and of a discovery image's last poll are
+//! newer here than there.
+
+use std::{
+    collections::BTreeMap,
+    net::IpAddr,
+    ops::Bound,
+    sync::{
+        Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use arc_swap::ArcSwap;
+use proto::MachineId;
+use types::Timestamp;
+
+use super::{
+    hosts::KnownHosts, instance_users::Used, kept_answers::KeptAnswers, networks::Networks, pools::KnownPools,
+    stats::SiteStats,
+};
+use crate::{
+    ids::InstanceId,
+    records::{Address, AppliedReport, ExtensionService, Holdings, HostRecord, MachineAddress, PoolId},
+};
+
+/// Hosts or addresses that are taken under one lock, so that nobody waits long for it.
+const UNDER_ONE_LOCK: usize = 256;
+
+/// Hosts and networks of the site.
+#[derive(Debug, Default)]
+pub struct SiteCache {
+    pub(super) hosts: RwLock<KnownHosts>,
+    pub(super) networks: RwLock<Networks>,
+    pub(super) pools: RwLock<KnownPools>,
+    pub(super) racks: RwLock<RackReports>,
+    pub(super) services: ArcSwap<Vec<ExtensionService>>,
+    /// Encoded answers to polls.
+    pub answers: KeptAnswers,
+    /// Rises with each change.
+    pub(super) revision: AtomicU64,
+}
+
+/// No host has this id or name.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("there is no host `{0}`")]
+pub struct UnknownHost(pub String);
+
+impl SiteCache {
+    pub(super) fn read(&self) -> RwLockReadGuard<'_, KnownHosts> {
+        self.hosts.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn write(&self) -> RwLockWriteGuard<'_, KnownHosts> {
+        self.hosts.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Differs after each change. It rises just before the change can be read.
+    pub fn revision(&self) -> u64 {
+        self.revision.load(Ordering::Relaxed)
+    }
+
+    /// A host's record. Its DPUs' last reports can be older than they are, see [`SiteCache::current`].
+    pub fn host(&self, id: &MachineId) -> Option<Arc<HostRecord>> {
+        self.read().records.get(id).cloned()
+    }
+
+    /// The record of a DPU's host.
+    pub fn host_of_dpu(&self, dpu: &MachineId) -> Option<Arc<HostRecord>> {
+        self.host_with_revision(dpu).map(|(record, _)| record)
+    }
+
+    /// The same, with the revision of the site in which it last changed.
+    pub fn host_with_revision(&self, dpu: &MachineId) -> Option<(Arc<HostRecord>, u64)> {
+        self.read().dpus.get(dpu).map(|known| (Arc::clone(&known.host), known.revision))
+    }
+
+    /// A host's record, given its id or that of one of its DPUs.
+    pub fn host_of(&self, machine: &MachineId) -> Option<Arc<HostRecord>> {
+        self.host(machine).or_else(|| self.host_of_dpu(machine))
+    }
+
+    /// The same with the times of the last reports.
+    pub fn current(&self, machine: &MachineId) -> Option<HostRecord> {
+        // Under one lock: the time of a newer report must not be put on an older one.
+        let known = self.read();
+        let record = known.records.get(machine).or_else(|| Some(&known.dpus.get(machine)?.host))?;
+        let mut record = HostRecord::clone(record);
+        known.set_report_times(&mut record);
+        Some(record)
+    }
+
+    /// The record of the host with this machine id, or otherwise with this name, with the times of the last reports.
+    pub fn find(&self, id_or_name: &str) -> Result<HostRecord, UnknownHost> {
+        let is_host = |record: &HostRecord| [record.host.id.as_str(), &record.host.name].contains(&id_or_name);
+        let found = self.find_machine(id_or_name).filter(is_host);
+        found.ok_or_else(|| UnknownHost(id_or_name.escape_default().to_string()))
+    }
+
+    /// The same, which can also be the id or name of one of its DPUs.
+    pub fn find_machine(&self, id_or_name: &str) -> Option<HostRecord> {
+        let by_id = id_or_name.parse().ok().and_then(|id| self.current(&id));
+        by_id.or_else(|| self.current(&self.with_name(id_or_name)?))
+    }
+
+    /// The host that has this name, or a DPU with it.
+    fn with_name(&self, name: &str) -> Option<MachineId> {
+        let known = self.read();
+        let of_dpu = || known.with(name).filter(|record| record.names().any(|known| known == name));
+        known.by_name.get(name).or_else(of_dpu).map(|record| record.host.id.clone())
+    }
+
+    /// Whether a host or DPU has this name.
+    pub fn has_name(&self, name: &str) -> bool {
+        self.with_name(name).is_some()
+    }
+
+    /// Name of the machine that has an address, with its field, if it is one of the `wanted` ones.
+    pub fn owner_of(&self, address: &MachineAddress, wanted: impl Fn(&MachineId) -> bool) -> Option<String> {
+        let known = self.read();
+        let HostRecord { host, dpus, .. } = &**known.with(address)?;
+        let dpus = dpus.iter().map(|dpu| (&dpu.id, &dpu.name, dpu.addresses()));
+        let mut machines = std::iter::once((&host.id, &host.name, host.addresses())).chain(dpus);
+        machines.find_map(|(id, name, addresses)| {
+            let (field, _) = addresses.into_iter().find(|(_, own)| own == address).filter(|_| wanted(id))?;
+            Some(format!("{name} ({field})"))
+        })
+    }
+
+    /// The records of all hosts, in any order. Their DPUs' last reports can be older than they are.
+    pub fn all(&self) -> Vec<Arc<HostRecord>> {
+        self.read().records.values().cloned().collect()
+    }
+
+    /// The same by name, from after this name on. They are taken as they are needed, so not all at the same time.
+    pub fn after(&self, name: &str) -> impl Iterator<Item = Arc<HostRecord>> + use<'_> {
+        let mut last = name.to_owned();
+        let slices = std::iter::from_fn(move || {
+            let known = self.read();
+            let rest = known.by_name.range::<str, _>((Bound::Excluded(last.as_str()), Bound::Unbounded));
+            let slice: Vec<_> = rest.take(UNDER_ONE_LOCK).map(|(_, record)| Arc::clone(record)).collect();
+            last.clone_from(&slice.last()?.host.name);
+            Some(slice)
+        });
+        slices.flatten()
+    }
+
+    /// The next hosts of an endless round over all, each at most once; `last` keeps the place.
+    pub fn next_in_turn(&self, last: &mut String, most: usize) -> Vec<MachineId> {
+        let before = self.after("").take_while(|record| record.host.name <= *last);
+        let hosts: Vec<_> = self.after(last).chain(before).take(most).collect();
+        *last = hosts.last().map(|record| record.host.name.clone()).unwrap_or_default();
+        hosts.iter().map(|record| record.host.id.clone()).collect()
+    }
+
+    /// The host of an instance.
+    pub fn host_of_instance(&self, id: InstanceId) -> Option<MachineId> {
+        self.read().instances.get(&id).cloned()
+    }
+
+    /// The host whose instance holds an address.
+    pub fn holder_of(&self, address: IpAddr) -> Option<Arc<HostRecord>> {
+        self.host(&self.host_of_instance(self.address(address)?.owner.parse().ok()?)?)
+    }
+
+    /// The records of the hosts whose instances use something, and perhaps of others.
+    pub fn hosts_using(&self, used: Used<'_>) -> Vec<Arc<HostRecord>> {
+        let known = self.read();
+        known.users.of(used).filter_map(|host| known.records.get(host).cloned()).collect()
+    }
+
+    /// The counts of the site, with the DPUs that have reported since then.
+    pub fn stats(&self, since: Timestamp) -> SiteStats {
+        SiteStats { pools: self.holdings(), ..self.read().stats(since) }
+    }
+
+    fn pools(&self) -> RwLockReadGuard<'_, KnownPools> {
+        self.pools.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// How much of each pool is in use.
+    pub fn holdings(&self) -> BTreeMap<PoolId, Holdings> {
+        self.pools().counts()
+    }
+
+    /// An address, if it is in use.
+    pub fn address(&self, address: IpAddr) -> Option<Address> {
+        self.pools().from(Bound::Included(address)).next().filter(|held| held.address == address)
+    }
+
+    /// The addresses in use, in their order. They are taken as they are needed, so not all at the same time.
+    pub fn addresses(&self) -> impl Iterator<Item = Address> + use<'_> {
+        let mut first = Bound::Unbounded;
+        let slices = std::iter::from_fn(move || {
+            let slice: Vec<_> = self.pools().from(first).take(UNDER_ONE_LOCK).collect();
+            first = Bound::Excluded(slice.last()?.address);
+            Some(slice)
+        });
+        slices.flatten()
+    }
+
+    /// The health reports on a rack, by source.
+    pub fn rack_reports(&self, rack: &str) -> Vec<AppliedReport> {
+        self.racks.read().unwrap_or_else(PoisonError::into_inner).get(rack).cloned().unwrap_or_default()
+    }
+
+    /// All extension services by name, the oldest version first.
+    pub fn services(&self) -> Arc<Vec<ExtensionService>> {
+        self.services.load_full()
+    }
+
+    /// The records of the hosts that have open work orders, in any order.
+    pub fn hosts_with_work(&self) -> Vec<Arc<HostRecord>> {
+        let known = self.read();
+        known.with_work.iter().filter_map(|host| known.records.get(host).cloned()).collect()
+    }
+
+    /// Ids of all hosts.
+    pub fn host_ids(&self) -> Vec<MachineId> {
+        self.read().records.keys().cloned().collect()
+    }
+
+    /// Records that a DPU has reported the same as last time.
+    pub fn reported(&self, dpu: &str, now: Timestamp) {
+        self.read().reported(dpu, now);
+    }
+
+    /// The DPUs that have reported, each with the time of its last report and its host's record.
+    pub fn last_reports(&self) -> Vec<(MachineId, Timestamp, Arc<HostRecord>)> {
+        self.read()
+            .dpus
+            .iter()
+            .filter_map(|(dpu, known)| Some((dpu.clone(), known.reported_at()?, Arc::clone(&known.host))))
+            .collect()
+    }
+
+    /// Records that a host's discovery image has asked for work. Any other id is ignored.
+    pub fn polled(&self, host: &str, now: Timestamp) {
+        let known = self.read();
+        if let Some(polled) = known.polls.get(host) {
+            polled.fetch_max(now.micros(), Ordering::Relaxed);
+        } else if let Some(host) = known.records.get(host).map(|record| record.host.id.clone()) {
+            drop(known);
+            self.write().polls.insert(host, now.micros().into());
+        }
+    }
+
+    /// The earliest among the last reports of a host's DPUs.
+    pub fn oldest_report(&self, host: &MachineId) -> Option<Timestamp> {
+        let known = self.read();
+        known.records.get(host)?.dpus.iter().filter_map(|dpu| known.dpus.get(&dpu.id)?.reported_at()).min()
+    }
+
+    /// Sets the times of the last reports in a record from the database.
+    pub fn set_report_times(&self, record: &mut HostRecord) {
+        self.read().set_report_times(record);
+    }
+
+    /// VPCs and security groups. Writers wait while this is held.
+    pub fn networks(&self) -> RwLockReadGuard<'_, Networks> {
+        self.networks.read().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The reports on each rack, by source.
+pub type RackReports = BTreeMap<String, Vec<AppliedReport>>;

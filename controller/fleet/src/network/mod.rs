@@ -1,0 +1,33 @@
+//! Networks, as pure functions of the records: which interfaces a request may have, each DPU's desired configuration,
+//! whether the DPUs run it, and who may reach whom.
+
+mod admission;
+mod convergence;
+mod desired;
+mod extension_services;
+mod intercept;
+mod link;
+mod older_agents;
+mod pool_use;
+mod port_group;
+mod prefixes;
+mod reach;
+mod security_rules;
+mod settings;
+mod walls;
+
+pub use admission::{DesiredInterface, InterfaceFault, desired_interfaces, requested_prefixes};
+pub use convergence::{
+    NetworkVersions, Unconfirmed, first_unconverged, runs_instance, runs_instance_network, runs_its_part,
+    unconfirmed_network, unconverged,
+};
+pub use desired::{DesiredInput, desired_config};
+pub use extension_services::{DesiredService, desired_services};
+pub use intercept::TrafficIntercept;
+pub use link::{Attachment, changing_links, host_sides};
+pub use older_agents::close_walls_by_overrides;
+pub use pool_use::{PoolUse, capacities, pool_uses};
+pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
+pub use reach::{Destination, HostPort, Layer, Verdict, reach, reach_back};
+pub use security_rules::{parse_rule, parse_rules};
+pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};

@@ -1,0 +1,331 @@
+//! Who may reach whom. Pure.
+//!
+//! A packet from a host passes four layers, and a later one can only narrow what the earlier ones leave: quarantine, the
+//! site's walls, the site's overrides, the security group of the port. It then needs a route, and at another host it meets
+//! that one's quarantine, the overrides and that port's group. What DPUs render is tested against this.
+
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+use traffic::{NEIGHBOR_DISCOVERY, Packet, Protocol};
+
+use super::{
+    link::host_sides,
+    port_group::{PortGroup, SiteImage},
+    settings::{RoutingProfile, SiteNetwork},
+};
+use crate::records::{
+    HostRecord, Instance, InstanceInterface, SecurityGroup, SecurityRule, TrafficAction, TrafficDirection,
+    Virtualization, Vpc, VpcPrefix,
+};
+
+const BGP: u16 = 179;
+const DHCP: [u16; 2] = [67, 547];
+
+/// What decides about a packet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Layer {
+    /// The host is quarantined, or not on its tenant's network.
+    Quarantine,
+    /// The site's walls.
+    Walls,
+    /// The site's overrides.
+    Overrides,
+    /// A tenant's security group.
+    Group,
+    /// No route leads there.
+    Routes,
+}
+
+impl Layer {
+    /// Its name for programs.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Quarantine => "quarantine",
+            Self::Walls => "walls",
+            Self::Overrides => "overrides",
+            Self::Group => "security_group",
+            Self::Routes => "routes",
+        }
+    }
+}
+
+/// Whether a packet passes, and by which rule of whom.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Verdict {
+    /// Whether it passes.
+    pub permitted: bool,
+    /// The last layer that had a say.
+    pub layer: Layer,
+    /// The rule and its owner, for people.
+    pub reason: String,
+}
+
+fn deny(layer: Layer, reason: String) -> Verdict {
+    Verdict { permitted: false, layer, reason }
+}
+
+fn permit(layer: Layer, reason: String) -> Verdict {
+    Verdict { permitted: true, layer, reason }
+}
+
+/// An interface of an instance, with all that decides about its traffic.
+#[derive(Debug)]
+pub struct HostPort<'a> {
+    site: &'a SiteNetwork,
+    record: &'a HostRecord,
+    interface: &'a InstanceInterface,
+    vpc: &'a Vpc,
+    peers: Vec<&'a Vpc>,
+    group: Option<PortGroup<'a>>,
+}
+
+impl<'a> HostPort<'a> {
+    /// The ports of a host's instance. `vpcs` and `groups` have at least the instance's, and the peers of its VPCs.
+    #[must_use]
+    pub fn all_of(
+        site: &'a SiteNetwork,
+        record: &'a HostRecord,
+        vpcs: &[&'a Vpc],
+        groups: &[&'a SecurityGroup],
+    ) -> Vec<Self> {
+        let port = |instance: &'a Instance, interface: &'a InstanceInterface| {
+            let vpc = *vpcs.iter().find(|vpc| vpc.id == interface.vpc)?;
+            let peers = vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
+            let group = PortGroup::of(site, instance, vpc, groups, SiteImage::of(instance, &record.requests));
+            Some(Self { site, record, interface, vpc, peers, group })
+        };
+        let Some(instance) = &record.instance else { return Vec::new() };
+        instance.interfaces.iter().filter_map(|interface| port(instance, interface)).collect()
+    }
+
+    /// Its address of a family.
+    #[must_use]
+    pub fn address(&self, ipv6: bool) -> Option<IpAddr> {
+        self.interface.addresses().find(|address| address.is_ipv6() == ipv6)
+    }
+
+    /// Whether an address is in its VPC or in a peer of that.
+    #[must_use]
+    pub fn is_near(&self, address: IpAddr) -> bool {
+        has(self.vpc, address) || self.peers.iter().any(|peer| has(peer, address))
+    }
+
+    /// What its access lists do with a packet from the host.
+    #[must_use]
+    pub fn egress(&self, packet: &Packet) -> Verdict {
+        let walls = self.cut_off().or_else(|| self.forged(packet)).unwrap_or_else(|| self.walls(packet));
+        if !walls.permitted {
+            return walls;
+        }
+        match self.narrowing(TrafficDirection::Egress, packet, false) {
+            Some(verdict) if verdict.permitted => {
+                permit(verdict.layer, format!("{}; {}", walls.reason, verdict.reason))
+            }
+            verdict => verdict.unwrap_or(walls),
+        }
+    }
+
+    /// What its access lists do with a packet to the host, which may be a reply on a connection that the host has opened.
+    #[must_use]
+    pub fn ingress(&self, packet: &Packet, is_reply: bool) -> Verdict {
+        let open = || permit(Layer::Walls, format!("no rule restricts what {} receives", self.record.host.name));
+        self.cut_off().or_else(|| self.narrowing(TrafficDirection::Ingress, packet, is_reply)).unwrap_or_else(open)
+    }
+
+    fn cut_off(&self) -> Option<Verdict> {
+        let host = &self.record.host;
+        let why = match &host.quarantine {
+            Some(_) => "the site has quarantined host",
+            None if host.use_admin_network => "the site has not connected its tenant's network to host",
+            None => return None,
+        };
+        Some(deny(Layer::Quarantine, format!("{why} {}", host.name)))
+    }
+
+    fn forged(&self, packet: &Packet) -> Option<Verdict> {
+        let of_vpc = self.site.profile_of(self.vpc).map_or(&[][..], |profile| &profile.anycast_prefixes);
+        let anycast = match &self.interface.anycast_prefixes {
+            _ if packet.source.is_ipv4() && !of_vpc.iter().any(|prefix| prefix.addr().is_ipv4()) => {
+                self.site.anycast_site_prefixes.clone()
+            }
+            Some(own) => own.iter().filter(|own| of_vpc.iter().any(|all| all.contains(*own))).copied().collect(),
+            None => of_vpc.to_vec(),
+        };
+        let public = self.site.intercept.iter().flat_map(|intercept| intercept.public_prefixes.iter().copied());
+        let mut allowed = anycast.into_iter().chain(public).chain(traffic::unrouted_sources());
+        let is_own = has(self.vpc, packet.source) || allowed.any(|prefix| prefix.contains(&packet.source));
+        let reason =
+            || format!("VPC `{}` checks source addresses, and {} is not its own", self.vpc.name, packet.source);
+        (self.vpc.source_check && !is_own).then(|| deny(Layer::Walls, reason()))
+    }
+
+    fn walls(&self, packet: &Packet) -> Verdict {
+        let (site, to, vpc) = (self.site, packet.destination, &self.vpc.name);
+        let within = |prefixes: &[IpNet]| prefixes.iter().copied().find(|prefix| prefix.contains(&to));
+        let closed = |what: String| deny(Layer::Walls, format!("the site's walls close {what}"));
+        let is_own = has(self.vpc, to);
+        if let Some(service) = site.open_services().find(|service| service.packets().contains(packet)) {
+            permit(Layer::Walls, format!("the site's service `{}` is open", service.id))
+        } else if let Some((prefix, what)) = site.infrastructure().find(|(prefix, _)| prefix.contains(&to)) {
+            closed(format!("{what}, {prefix}"))
+        } else if let Some(prefix) = within(&site.deny_prefixes).filter(|_| !is_own || self.is_routed()) {
+            closed(format!("{prefix}, of `deny_prefixes`"))
+        } else if is_own {
+            permit(Layer::Walls, format!("it stays within VPC `{vpc}`"))
+        } else if let Some(peer) = self.peers.iter().find(|peer| has(peer, to)) {
+            permit(Layer::Walls, format!("VPC `{vpc}` is peered with VPC `{}`", peer.name))
+        } else if let Some(prefix) = within(site.closed_fabric()) {
+            closed(format!("{prefix}, of `site_fabric_prefixes`, except for VPC `{vpc}`, its peers and the services"))
+        } else {
+            permit(Layer::Walls, format!("{to} is outside the site's walls"))
+        }
+    }
+
+    /// The word of the overrides or the group, if one of them has one.
+    fn narrowing(&self, direction: TrafficDirection, packet: &Packet, is_reply: bool) -> Option<Verdict> {
+        if self.is_neighbor_discovery(packet) {
+            return Some(permit(Layer::Walls, "neighbor discovery always passes".to_owned()));
+        }
+        let side = if direction == TrafficDirection::Egress { "from" } else { "to" };
+        let host = &self.record.host.name;
+        let by = |rules: &[SecurityRule], layer, whose: &str| {
+            let rule = SecurityRule::in_order(rules, direction).find(|rule| rule.packets().contains(packet))?;
+            let permitted = rule.action == TrafficAction::Permit;
+            let does = if permitted { "permits" } else { "denies" };
+            Some(Verdict { permitted, layer, reason: format!("rule `{}` of {whose} {does} it {side} {host}", rule.id) })
+        };
+        by(&self.site.policy_overrides, Layer::Overrides, "the site's overrides").or_else(|| {
+            let PortGroup { group, for_site_image, .. } = self.group.as_ref()?;
+            let whose = format!("security group `{}` of tenant `{}`", group.name, group.tenant);
+            let is_tracked = packet.protocol.has_ports() || packet.protocol == Protocol::icmp(packet.source.is_ipv6());
+            let otherwise = || match is_reply && group.stateful_egress && is_tracked {
+                true => permit(Layer::Group, format!("{whose} is stateful")),
+                false => deny(Layer::Group, format!("no rule of {whose} permits it {side} {host}")),
+            };
+            let ruled = by(for_site_image, Layer::Walls, "the site's services, for the discovery image,");
+            Some(ruled.or_else(|| by(&group.rules, Layer::Group, &whose)).unwrap_or_else(otherwise))
+        })
+    }
+
+    fn is_neighbor_discovery(&self, packet: &Packet) -> bool {
+        let Some(link) = self.link(true) else { return false };
+        packet.protocol == Protocol::ICMP6
+            && NEIGHBOR_DISCOVERY.iter().any(|(kind, _)| *kind == packet.destination_port)
+            && traffic::link_scope().iter().chain([&link]).any(|prefix| prefix.contains(&packet.destination))
+    }
+
+    /// The prefix of its segment or link.
+    fn link(&self, ipv6: bool) -> Option<IpNet> {
+        host_sides(self.vpc, self.interface).iter().find(|side| side.address.is_ipv6() == ipv6).map(|side| side.prefix)
+    }
+
+    fn is_routed(&self) -> bool {
+        self.vpc.virtualization == Virtualization::Fnn
+    }
+
+    /// The verdict on a packet to the DPU itself, which no access list of the port sees.
+    fn at_gateway(&self, packet: &Packet) -> Option<Verdict> {
+        let sides = host_sides(self.vpc, self.interface);
+        let mut own = sides.iter().flat_map(|side| [Some(side.gateway), side.svi]).flatten();
+        own.find(|address| address.addr() == packet.destination)?;
+        let permitted = match packet.protocol {
+            Protocol::TCP => packet.destination_port == BGP,
+            Protocol::UDP => DHCP.contains(&packet.destination_port),
+            other => matches!(other, Protocol::ICMP | Protocol::ICMP6),
+        };
+        let reason = format!("{} is the DPU, which takes only DHCP, BGP and ICMP from its host", packet.destination);
+        Some(self.cut_off().unwrap_or(Verdict { permitted, layer: Layer::Walls, reason }))
+    }
+
+    /// Why a packet has no route, if that is known. The site's fabric may lack routes that its DPUs would take.
+    fn without_route(&self, to: Option<&Vpc>, address: IpAddr) -> Option<String> {
+        if !self.is_routed() && address.is_ipv6() && self.link(true).is_none_or(|link| !link.contains(&address)) {
+            return Some("a bridged VPC has no IPv6 routes beyond a segment".to_owned());
+        }
+        if self.is_near(address) {
+            return None;
+        }
+        let site = self.site;
+        let imports = |profile: &RoutingProfile| {
+            !profile.imports.is_empty() || site.routed.as_ref().is_some_and(|all| !all.additional_imports.is_empty())
+        };
+        let profile = site.profile_of(self.vpc);
+        if profile.is_some_and(imports) {
+            return None;
+        }
+        let leaks_in = |profile: &RoutingProfile| {
+            profile.leak_default_route || profile.accepted_leaks.iter().any(|prefix| prefix.contains(&address))
+        };
+        if profile.is_some_and(|profile| !leaks_in(profile)) {
+            return Some(format!("the routing profile of VPC `{}` gives it no route to {address}", self.vpc.name));
+        }
+        // Only routes to IPv4 hosts are leaked to the underlay.
+        let is_hidden = |profile: &RoutingProfile| !profile.leak_host_routes || address.is_ipv6();
+        let hidden = to.filter(|to| site.profile_of(to).is_some_and(is_hidden))?;
+        Some(format!("the routes of VPC `{}` do not leave it and its peers", hidden.name))
+    }
+}
+
+fn has(vpc: &Vpc, address: IpAddr) -> bool {
+    vpc.live_prefixes().flat_map(VpcPrefix::nets).any(|prefix| prefix.contains(&address))
+}
+
+/// Who has the destination address of a packet.
+#[derive(Debug, Clone, Copy)]
+pub enum Destination<'a> {
+    /// A port of an instance.
+    Port(&'a HostPort<'a>),
+    /// It is in a prefix of a VPC, and no instance holds it.
+    Vpc(&'a Vpc),
+    /// It is in no VPC.
+    Elsewhere,
+}
+
+impl<'a> Destination<'a> {
+    /// Who has an address, among ports and all VPCs of the site.
+    pub fn of(address: IpAddr, ports: &'a [HostPort<'a>], mut vpcs: impl Iterator<Item = &'a Vpc>) -> Self {
+        let port = ports.iter().find(|port| port.address(address.is_ipv6()) == Some(address)).map(Self::Port);
+        port.or_else(|| vpcs.find(|vpc| has(vpc, address)).map(Self::Vpc)).unwrap_or(Self::Elsewhere)
+    }
+}
+
+/// Whether a packet from a host's port reaches its destination.
+#[must_use]
+pub fn reach(from: &HostPort<'_>, to: Destination<'_>, packet: &Packet) -> Verdict {
+    from.at_gateway(packet).unwrap_or_else(|| travel(from, to, packet, false))
+}
+
+/// Whether the reply to a packet that has reached its destination comes back.
+#[must_use]
+pub fn reach_back(from: &HostPort<'_>, to: Destination<'_>, packet: &Packet) -> Verdict {
+    // An override that permits a packet ends the evaluation before the group's rules, which track connections.
+    let is_tracked = from.egress(packet).layer == Layer::Group;
+    from.at_gateway(packet).unwrap_or_else(|| match to {
+        Destination::Port(to) => travel(to, Destination::Port(from), &packet.reply(), is_tracked),
+        Destination::Vpc(_) | Destination::Elsewhere => from.ingress(&packet.reply(), is_tracked),
+    })
+}
+
+fn travel(from: &HostPort<'_>, to: Destination<'_>, packet: &Packet, is_reply: bool) -> Verdict {
+    let sent = from.egress(packet);
+    if !sent.permitted {
+        return sent;
+    }
+    let (port, vpc) = match to {
+        Destination::Port(port) => (Some(port), Some(port.vpc)),
+        Destination::Vpc(vpc) => (None, Some(vpc)),
+        Destination::Elsewhere => (None, None),
+    };
+    if let Some(reason) = from.without_route(vpc, packet.destination) {
+        return deny(Layer::Routes, reason);
+    }
+    match port.map(|port| port.ingress(packet, is_reply)) {
+        Some(received) if !received.permitted => received,
+        Some(received) if received.layer != Layer::Walls => {
+            permit(received.layer, format!("{}; {}", sent.reason, received.reason))
+        }
+        _ => sent,
+    }
+}

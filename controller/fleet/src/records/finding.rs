@@ -1,0 +1,100 @@
+//! Facts about a machine that a BMC or a service has reported.
+
+use rules::FactId;
+use serde_json::Value;
+use types::Timestamp;
+
+/// Id of a finding: a fact that rules read, or something that only the controller needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FindingId(&'static str);
+
+impl FindingId {
+    /// Whether a stored name is the controller's own note of what it has requested of a BMC.
+    pub fn is_request(name: &str) -> bool {
+        name.starts_with("requested.")
+    }
+
+    /// A machine was told to restart, or lost power.
+    pub const RESTART: Self = Self("requested.restart");
+    /// The newest restart in a BMC's event log before the host was last told to restart.
+    pub const LOGGED_BEFORE: Self = Self("requested.logged_before");
+    /// The newest restart in a BMC's event log.
+    pub const LOGGED_RESTART: Self = Self("observed.logged_restart");
+    /// A BMC was told to restart.
+    pub const BMC_RESET: Self = Self("requested.bmc_reset");
+    /// A machine was reset for new firmware of a component.
+    pub const COMPONENT_RESET: Self = Self("requested.component_reset");
+    /// Path of the BMC's task that installs an image.
+    pub const INSTALL_TASK: Self = Self("requested.install_task");
+    /// Version of the installed image before another one was requested; null if the BMC does not report it.
+    pub const IMAGE_BEFORE: Self = Self("requested.image_before");
+    /// Ids of machines whose BMCs are at factory settings.
+    pub const FACTORY_RESET: Self = Self("requested.factory_reset");
+    /// MAC addresses whose DHCP requests were refused, each with the time in microseconds.
+    pub const DHCP_ACKNOWLEDGED: Self = Self("acknowledged.dhcp");
+    /// The site has forgotten a DPU of the host, so the host is not one without DPUs.
+    pub const DPU_FORGOTTEN: Self = Self("forgotten.dpu");
+    /// The host has left management: no logins are stored for its BMCs.
+    pub const LOGINS_DELETED: Self = Self("deleted.logins");
+    /// The current step of a host's or DPU's firmware update.
+    pub const FIRMWARE_STEP: Self = Self("requested.firmware_step");
+    /// Path of the BMC's firmware update task; null until the BMC has accepted the image.
+    pub const FIRMWARE_TASK: Self = Self("requested.firmware_task");
+    /// When the host entered the state in which the firmware inventory was last read.
+    pub const FIRMWARE_READ: Self = Self("observed.firmware_read");
+    /// Why the last read from a BMC failed; null if it succeeded.
+    pub const BMC_FAULT: Self = Self("observed.bmc_fault");
+    /// BIOS settings with wrong values.
+    pub const BIOS_DIFFERENCES: Self = Self("observed.bios_differences");
+    /// When a machine was last reset, as its BMC reports it.
+    pub const LAST_RESET: Self = Self("observed.last_reset");
+    /// Version of a BMC's own firmware.
+    pub const BMC_FIRMWARE: Self = Self("observed.firmware");
+    /// MACs of a machine's NICs, as its BMC lists them.
+    pub const NIC_MACS: Self = Self("observed.nic_macs");
+    /// Secure boot of a host.
+    pub const SECURE_BOOT: Self = Self("observed.secure_boot");
+    /// Whether a DPU's operating system is running, as its BMC reports it.
+    pub const OS_RUNNING: Self = Self("observed.os_running");
+
+    /// As it is stored.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        self.0
+    }
+
+    /// The id of a fact. A constant function, unlike `From`.
+    #[must_use]
+    pub const fn of(fact: FactId) -> Self {
+        Self(fact.name())
+    }
+}
+
+impl From<FactId> for FindingId {
+    fn from(fact: FactId) -> Self {
+        Self::of(fact)
+    }
+}
+
+/// What an action or an observer found out about a host or DPU, e.g. its power state.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Finding {
+    /// Name, e.g. `bmc.power`. An earlier release may have stored one that no longer exists.
+    pub name: String,
+    /// What was found.
+    pub value: Value,
+    /// When.
+    pub at: Timestamp,
+}
+
+impl Finding {
+    /// A finding of this release.
+    pub fn new(id: impl Into<FindingId>, value: impl Into<Value>, at: Timestamp) -> Self {
+        Self { name: id.into().name().to_owned(), value: value.into(), at }
+    }
+
+    /// Whether it has this id.
+    pub fn is(&self, id: impl Into<FindingId>) -> bool {
+        self.name == id.into().name()
+    }
+}

@@ -1,0 +1,129 @@
+//! A host's state in its lifecycle, its last decision, and its transitions.
+
+use std::collections::BTreeMap;
+
+use proto::{ConfigVersion, MachineId};
+use rules::StatePath;
+use serde::{Deserialize, Serialize};
+use types::Timestamp;
+
+/// A host's place in its lifecycle.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Life {
+    /// State path, e.g. `Assigned/WaitingForNetworkConfig`; empty before the first decision.
+    pub state: StatePath,
+    /// Version of the state; its time is when the host entered it.
+    pub version: ConfigVersion,
+    /// State of each DPU by machine id, in states that each DPU passes separately.
+    pub dpus: BTreeMap<String, DpuLife>,
+    /// Values of the rules' counters.
+    pub counters: BTreeMap<String, i64>,
+    /// Notes of earlier rules for later ones.
+    pub notes: BTreeMap<String, String>,
+    /// The recorded failure.
+    pub failure: Option<FailureRecord>,
+    /// The last decision.
+    pub outcome: Outcome,
+}
+
+impl Life {
+    /// When a machine entered its state: a DPU its own, if it has one, and otherwise its host's.
+    pub fn entered_by(&self, machine: &MachineId) -> Timestamp {
+        self.dpus.get(machine.as_str()).map_or_else(|| Timestamp::from_micros(self.version.micros()), |own| own.since)
+    }
+}
+
+/// A DPU's place in the lifecycle, in states that each DPU passes separately.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DpuLife {
+    /// State path.
+    pub state: StatePath,
+    /// When the DPU entered it.
+    pub since: Timestamp,
+    /// Values of the rules' counters for this DPU.
+    #[serde(default)]
+    pub counters: BTreeMap<String, i64>,
+    /// Notes of rules about this DPU.
+    #[serde(default)]
+    pub notes: BTreeMap<String, String>,
+}
+
+/// A recorded failure.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailureRecord {
+    /// Cause as the rules name it.
+    pub cause: String,
+    /// Machine id of the DPU that failed; `None` for the host.
+    pub dpu: Option<String>,
+    /// When.
+    pub at: Timestamp,
+}
+
+/// Result of the last decision.
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Outcome {
+    /// Kind of decision.
+    pub kind: OutcomeKind,
+    /// Why, for people.
+    pub reason: String,
+    /// Gate that the host waits for, if any.
+    pub gate: String,
+    /// When this was first decided.
+    pub at: Timestamp,
+}
+
+/// Kind of decision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OutcomeKind {
+    /// No decision yet.
+    #[default]
+    None,
+    /// The host changed its state.
+    Go,
+    /// The host waits.
+    Wait,
+    /// A rule or an action failed.
+    Error,
+}
+
+/// A transition to another state, or to the same one again.
+#[derive(Debug, Clone, Default)]
+pub struct Transition {
+    /// State path.
+    pub to: StatePath,
+    /// State of each DPU by machine id.
+    pub dpus: BTreeMap<String, DpuLife>,
+    /// Counters after the transition.
+    pub counters: BTreeMap<String, i64>,
+    /// Notes after the transition.
+    pub notes: BTreeMap<String, String>,
+    /// Recorded failure after the transition.
+    pub failure: Option<FailureRecord>,
+    /// Decision that caused the transition.
+    pub outcome: Outcome,
+    /// Content hash of the rule pack that decided.
+    pub pack_hash: String,
+    /// What the rules saw, as JSON, for replay.
+    pub snapshot: Option<String>,
+}
+
+/// One entry of a host's history.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TransitionRecord {
+    /// State left.
+    pub from: StatePath,
+    /// State entered.
+    pub to: StatePath,
+    /// Version of the entered state.
+    pub version: ConfigVersion,
+    /// When.
+    pub at: Timestamp,
+    /// Rule pack that decided.
+    pub pack_hash: String,
+    /// Why.
+    pub reason: String,
+    /// What the rules saw, as JSON.
+    pub snapshot: Option<String>,
+}

@@ -1,0 +1,47 @@
+//! The records of a site: hosts with all that is known of them, instances and networks.
+
+mod action;
+mod address;
+mod dpu;
+mod event;
+mod extension_service;
+mod finding;
+mod health;
+mod held;
+mod host;
+mod host_record;
+mod instance;
+mod labels;
+mod lifecycle;
+mod machine_address;
+mod observation;
+mod pool;
+mod request;
+mod result;
+mod security_group;
+mod shared;
+mod vpc;
+mod work_order;
+
+pub use action::{Action, ActionStatus};
+pub use address::{Address, AddressPool};
+pub use dpu::{Dpu, NewDpu};
+pub use event::{Event, EventKind};
+pub use extension_service::{ExtensionService, InstanceServices};
+pub use finding::{Finding, FindingId};
+pub use health::{AppliedReport, ApplyMode};
+pub use held::{HELD_SOURCE, HeldVersions};
+pub use host::{Host, NewHost, Quarantine};
+pub use host_record::{DpuNumbers, HostRecord};
+pub use instance::{Instance, InstanceInterface, NetworkUpdate, PortFunction, UpdateStage};
+pub use labels::{LabelError, Labels};
+pub use lifecycle::{DpuLife, FailureRecord, Life, Outcome, OutcomeKind, Transition, TransitionRecord};
+pub use machine_address::{DPU_MAC, HOST_MAC, MachineAddress, OOB_MACS, addresses_of, addresses_of_host};
+pub use observation::{Observation, ObservationDetails};
+pub use pool::{Holdings, NumberPool, PoolId};
+pub use request::{Request, RequestKind};
+pub use result::{ActionResult, NamedOrigin, Origin, Origins};
+pub use security_group::{SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, TrafficProtocol};
+pub use shared::Shared;
+pub use vpc::{Virtualization, Vpc, VpcPrefix};
+pub use work_order::{Stay, WorkEnd, WorkLease, WorkOrder, WorkResult};

@@ -1,0 +1,18 @@
+//! Opens, migrates, inspects, backs up and restores a database with its login file.
+
+mod backup;
+mod backup_files;
+mod backup_logins;
+mod before_migration;
+mod discard;
+mod health;
+mod inspect;
+mod logins_in_rows;
+mod migrations;
+mod open;
+mod restored;
+
+pub use backup::{back_up, note_restored, restore};
+pub use backup_files::{BackupError, Copied};
+pub use backup_logins::{back_up_logins, restore_external, restore_logins};
+pub use inspect::Inspected;

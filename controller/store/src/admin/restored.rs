@@ -1,0 +1,109 @@
+//! The pause of a site whose database was restored from a backup.
+//!
+//! Such a database lacks what has happened since: hosts that it has as free can have tenants, and addresses and VNIs that
+//! it has as free can be in use. Only the DPUs know. So until an operator resumes the site, no host is acted on, and nothing
+//! is given out. A DPU that is ahead is known by the time in its version, even if the site has raised its own since.
+
+use std::{
+    collections::BTreeSet,
+    sync::{PoisonError, atomic::Ordering},
+};
+
+use proto::{ConfigVersion, MachineId};
+use types::Timestamp;
+
+use crate::{
+    error::{Result, StoreError, failed},
+    writer::{Author, Store, Tx},
+};
+
+/// Site note with the time of the restore, in microseconds; empty once the site was resumed.
+const RESTORED: &str = "restored_at";
+/// Site note with the time of the newest network version in the backup, in microseconds.
+const NEWEST: &str = "restored_newest_version";
+
+/// Unknown DPUs that are remembered.
+const MOST_UNKNOWN: usize = 1_000;
+
+impl Tx {
+    /// Pauses the site from its next start on. Tokens may have been used or revoked since the backup, so all are removed.
+    pub(crate) async fn mark_restored(&mut self, now: Timestamp) -> Result<()> {
+        let removed = sqlx::query("DELETE FROM enrolment_tokens").execute(&mut *self.inner).await;
+        removed.map_err(failed("removing enrolment tokens"))?;
+        let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
+        self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
+        self.put_site_note(RESTORED, &now.micros().to_string()).await
+    }
+}
+
+impl Store {
+    /// Reads whether the site is paused. For the leader, before it serves.
+    pub async fn load_pause(&self) -> Result<()> {
+        let (mut tx, micros) = (self.read().await?, |note: Option<String>| note?.parse::<u64>().ok());
+        self.pause.newest_version.store(micros(tx.site_note(NEWEST).await?).unwrap_or_default(), Ordering::Relaxed);
+        self.pause.since.send_replace(micros(tx.site_note(RESTORED).await?).map(Timestamp::from_micros));
+        Ok(())
+    }
+
+    /// When the database was restored, as long as the site is paused.
+    pub fn paused_since(&self) -> Option<Timestamp> {
+        *self.pause.since.borrow()
+    }
+
+    /// The same for those who look at hosts, and would wonder why none moves.
+    pub fn pause_notice(&self) -> Option<String> {
+        let paused = "the site is paused, because its database was restored: no host moves until `sitectl resume`";
+        self.paused_since().map(|_| paused.to_owned())
+    }
+
+    /// Whether a DPU of a paused site runs a network version from between the backup and the restore, and no operator has
+    /// accepted that.
+    pub fn is_lost(&self, dpu: &MachineId, version: ConfigVersion) -> bool {
+        self.paused_since().is_some_and(|restored| {
+            (self.pause.newest_version.load(Ordering::Relaxed) + 1..restored.micros()).contains(&version.micros())
+                && !self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).contains(dpu)
+        })
+    }
+
+    /// An operator lets a DPU leave what it runs.
+    pub fn accept_lost(&self, dpu: &MachineId) {
+        if self.paused_since().is_some() {
+            self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).insert(dpu.clone());
+        }
+    }
+
+    /// Waits until the site is not paused.
+    pub async fn until_resumed(&self) {
+        // The sender lives as long as the store.
+        let _ = self.pause.since.subscribe().wait_for(Option::is_none).await;
+    }
+
+    /// Ends the pause; `what` describes that for the record.
+    pub async fn resume(&self, author: Option<&Author>, what: String) -> Result<()> {
+        let mut tx = self.write().await?;
+        tx.put_site_note(RESTORED, "").await?;
+        tx.set_author(author);
+        tx.describe(what);
+        tx.commit().await?;
+        self.pause.since.send_replace(None);
+        Ok(())
+    }
+
+    /// Refuses a change that has to wait for the end of the pause.
+    pub fn check_pause(&self) -> Result<()> {
+        if self.paused_since().is_some() { Err(StoreError::Paused) } else { Ok(()) }
+    }
+
+    /// Remembers an unknown DPU, which may have been added after the backup.
+    pub fn note_unknown_dpu(&self, dpu: &MachineId) {
+        let mut unknown_dpus = self.pause.unknown_dpus.lock().unwrap_or_else(PoisonError::into_inner);
+        if unknown_dpus.len() < MOST_UNKNOWN {
+            unknown_dpus.insert(dpu.clone());
+        }
+    }
+
+    /// The DPUs that were unknown when they called during the pause.
+    pub fn unknown_dpus(&self) -> BTreeSet<MachineId> {
+        self.pause.unknown_dpus.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}

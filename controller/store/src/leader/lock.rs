@@ -1,0 +1,340 @@
+//! The leader lock: only one controller works on a database at a time.
+
+use std::{
+    fs::{File, TryLockError},
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
+
+use fleet::config::without_passwords;
+use sqlx::any::AnyConnectOptions;
+use tokio::task::JoinSet;
+
+use super::follower::Follower;
+use crate::{
+    error::{Result, StoreError},
+    logins::LoginFence,
+    sql::{Attempt, Session, SessionId},
+    writer::{Lead, Store},
+};
+
+/// Held by the controller that works on a database, and released when its process ends for any reason. On PostgreSQL,
+/// it is also lost when the session ends, which [`LeaderLock::lost`] watches for.
+#[derive(Debug)]
+pub struct LeaderLock {
+    held: LockHandle,
+    lead: Lead,
+}
+
+#[derive(Debug)]
+enum LockHandle {
+    /// No other process can open a database in memory.
+    InMemory,
+    File {
+        _lock: File,
+    },
+    /// A task has the session, and ends when the lock may be lost.
+    Session {
+        id: SessionId,
+        watch: JoinSet<StoreError>,
+        since: Instant,
+    },
+    /// This session had it, and may still have it although it no longer responds.
+    Lost(SessionId),
+}
+
+/// How long to wait for another controller to end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Patience {
+    /// As long as a controller needs to stop.
+    UntilStopped,
+    /// As long as it takes, also for the database server.
+    Standby,
+}
+
+/// Maximum time that a controller needs to stop.
+const TIMEOUT: Duration = Duration::from_secs(15);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+/// The same for a standby.
+const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Interval of checks whether the session still has the lock, and the time limit of each.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
+/// Number of checks in a row that have to show another session as the holder before it counts as another controller.
+const CHECKS: u32 = 3;
+/// After this time, a controller that lost the lock has noticed it and stopped.
+const FENCING_DELAY: Duration = Duration::from_secs(5);
+
+impl Store {
+    /// Opens a database as the only controller that works on it: two would run every action twice. `login_file` is as
+    /// for [`Store::open_with`].
+    ///
+    /// # Errors
+    /// As for [`Store::open_with`], if the login file lacks passwords that were changed, and [`StoreError::Taken`] if
+    /// another controller does not end soon.
+    pub async fn open_to_lead(
+        url: &str,
+        login_file: Option<PathBuf>,
+        patience: Patience,
+    ) -> Result<(Self, LeaderLock)> {
+        Self::open_to_lead_accepting(url, login_file, patience, false).await
+    }
+
+    /// The same; with `lost_logins`, also if the login file lacks passwords.
+    pub async fn open_to_lead_accepting(
+        url: &str,
+        login_file: Option<PathBuf>,
+        patience: Patience,
+        lost_logins: bool,
+    ) -> Result<(Self, LeaderLock)> {
+        sqlx::any::install_default_drivers();
+        let lead = Lead::default();
+        // A server's lock comes first, because opening migrates the tables that another controller still uses.
+        let (follows, mut follower) = (patience == Patience::Standby, None);
+        let session = match server_of(url)? {
+            Some(server) => tokio::select! {
+                held = wait_for_session(&server, url, patience, &lead) => Some(held?),
+                never = Follower::follow(&mut follower, url, login_file.as_ref()), if follows => match never {},
+            },
+            None => None,
+        };
+        // Before the migration, and before a former leader is shut out that may have the passwords in memory.
+        if !lost_logins {
+            Self::check_logins_before_opening(url, login_file.as_deref()).await?;
+        }
+        let mut store = Self::open_without_logins(url).await?;
+        store.lead = lead.clone();
+        let mut fence = None;
+        let held = match (session, store.file()) {
+            (Some(held), _) => {
+                if let LockHandle::Session { id, .. } = &held {
+                    fence = login_file.as_deref().map(|file| mark_login_file(file, &store)).transpose()?;
+                    store.begin_term(id).await?;
+                }
+                held
+            }
+            (None, Some(path)) => LockHandle::File { _lock: lock_file(&path, Instant::now(), store.shown()).await? },
+            (None, None) => LockHandle::InMemory,
+        };
+        // Only now: until then, the former leader could change them.
+        let store = store.with_logins(login_file, fence)?;
+        let noted = store.check_logins(lost_logins).await?;
+        store.take_logins_out().await?;
+        if let Some(follower) = follower {
+            follower.hand_over(&store).await?;
+        }
+        if !matches!(held, LockHandle::Session { .. }) {
+            lead.hold_always();
+            store.forget_cache();
+        }
+        store.tie_logins(noted).await?;
+        Ok((store, LeaderLock { held, lead }))
+    }
+
+    /// Opens a database that no controller works on, and keeps them out. It has no logins, and leaves nothing beside
+    /// the login file: the controller may be another user.
+    pub(crate) async fn open_to_restore(url: &str) -> Result<(Self, LeaderLock)> {
+        sqlx::any::install_default_drivers();
+        let lead = Lead::default();
+        let session = match server_of(url)? {
+            Some(server) => Some(wait_for_session(&server, url, Patience::UntilStopped, &lead).await?),
+            None => None,
+        };
+        let mut store = Self::open_without_logins(url).await?;
+        store.lead = lead.clone();
+        let held = match (session, store.file()) {
+            (Some(held), _) => held,
+            (None, Some(path)) => LockHandle::File { _lock: lock_file(&path, Instant::now(), store.shown()).await? },
+            (None, None) => LockHandle::InMemory,
+        };
+        if let LockHandle::Session { id, .. } = &held {
+            store.begin_term(id).await?;
+        }
+        Ok((store, LeaderLock { held, lead }))
+    }
+
+    /// What this process knows of its lead.
+    #[must_use]
+    pub fn lead(&self) -> &Lead {
+        &self.lead
+    }
+}
+
+fn mark_login_file(file: &Path, store: &Store) -> Result<LoginFence> {
+    LoginFence::mark(file).map_err(|error| StoreError::Open {
+        url: store.shown().to_owned(),
+        fault: format!("{}: its directory has to be writable: {error}", file.display()),
+    })
+}
+
+/// How to connect to the server of a database; `None` if it has none.
+fn server_of(url: &str) -> Result<Option<AnyConnectOptions>> {
+    if !url.starts_with("postgres") {
+        return Ok(None);
+    }
+    let fault = |error: sqlx::Error| StoreError::Open { url: without_passwords(url), fault: error.to_string() };
+    url.parse().map(Some).map_err(fault)
+}
+
+/// Waits for the lock of a server's database.
+async fn wait_for_session(
+    server: &AnyConnectOptions,
+    url: &str,
+    patience: Patience,
+    lead: &Lead,
+) -> Result<LockHandle> {
+    let (started, mut said) = (Instant::now(), String::new());
+    loop {
+        let checked = Instant::now();
+        match (Session::take(server).await, patience) {
+            (Ok(Attempt::Held(session)), _) => return Ok(LockHandle::watching(session, checked, lead)),
+            (Ok(Attempt::HeldBy(_)), Patience::Standby) => said.clear(),
+            (Ok(Attempt::HeldBy(_)), Patience::UntilStopped) => {
+                if started.elapsed() > TIMEOUT {
+                    return Err(StoreError::taken("database, by another controller:", without_passwords(url)));
+                }
+            }
+            (Err(fault), Patience::Standby) if fault.retryable() => {
+                let fault = fault.to_string();
+                if fault != said {
+                    tracing::warn!(fault, "this standby waits for the database");
+                    said = fault;
+                }
+            }
+            (Err(fault), _) => {
+                return Err(StoreError::Open { url: without_passwords(url), fault: fault.to_string() });
+            }
+        }
+        tokio::time::sleep(match patience {
+            Patience::Standby => STANDBY_INTERVAL,
+            Patience::UntilStopped => RETRY_INTERVAL,
+        })
+        .await;
+    }
+}
+
+impl LockHandle {
+    /// Checks the session from now on; it was given the lock after `checked`.
+    fn watching(mut session: Session, checked: Instant, lead: &Lead) -> Self {
+        lead.extend(checked);
+        let (id, lead) = (session.id().clone(), lead.clone());
+        let mut watch = JoinSet::new();
+        watch.spawn(async move {
+            let fault = until_lost(&mut session, &lead).await;
+            lead.end();
+            fault
+        });
+        Self::Session { id, watch, since: Instant::now() }
+    }
+}
+
+impl LeaderLock {
+    /// Waits until the lock may be lost, and returns why: its session has ended, e.g. because the database restarted,
+    /// or does not respond. That session is dropped. Never returns for locks that only end with the process.
+    pub async fn lost(&mut self) -> StoreError {
+        let LockHandle::Session { id, watch, .. } = &mut self.held else { return std::future::pending().await };
+        let fault = match watch.join_next().await {
+            Some(Ok(fault)) => fault,
+            ended => lock_fault(&format!("the task that checks it has ended: {ended:?}")),
+        };
+        self.lead.end();
+        self.held = LockHandle::Lost(id.clone());
+        fault
+    }
+
+    /// Acquires the lost lock again, once the database responds and has ended the former session. False if another
+    /// controller has it, or has had it meanwhile.
+    pub async fn reacquired(&mut self, store: &Store) -> bool {
+        let (LockHandle::Lost(former), Some(server)) = (&self.held, store.server()) else { return true };
+        self.lead.invalidate();
+        let mut seen = 0;
+        loop {
+            let checked = Instant::now();
+            let attempt = match Session::take(&server).await {
+                // The database does not always notice that a connection has ended.
+                Ok(Attempt::HeldBy(Some(holder))) if holder == *former => {
+                    tracing::warn!(%holder, "this controller's former session still has the lock and is terminated");
+                    former.end(&server).await.map(|()| None)
+                }
+                Ok(Attempt::Held(session)) => {
+                    let id = session.id().clone();
+                    let held = LockHandle::watching(session, checked, &self.lead);
+                    match store.resume_term(&id).await {
+                        Ok(false) => {
+                            tracing::warn!("another controller has led meanwhile: this one has to start again");
+                            return false;
+                        }
+                        Ok(true) => {
+                            self.held = held;
+                            return true;
+                        }
+                        Err(fault) => Err(fault),
+                    }
+                }
+                attempt => attempt.map(Some),
+            };
+            match attempt {
+                Ok(Some(Attempt::HeldBy(Some(holder)))) => {
+                    seen += 1;
+                    tracing::warn!(%holder, "another session has the lock on the database");
+                    if seen == CHECKS {
+                        return false;
+                    }
+                }
+                Ok(_) => seen = 0,
+                Err(fault) => tracing::debug!(%fault, "the database is still unavailable"),
+            }
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// How long a former holder of the lock may still be working. Nothing may be sent to BMCs before that.
+    #[must_use]
+    pub fn fencing_delay(&self) -> Duration {
+        match self.held {
+            LockHandle::Session { since, .. } => FENCING_DELAY.saturating_sub(since.elapsed()),
+            LockHandle::Lost(_) => FENCING_DELAY,
+            LockHandle::File { .. } | LockHandle::InMemory => Duration::ZERO,
+        }
+    }
+}
+
+/// Locks the database's file itself: a separate lock file could be removed and created again by a second controller.
+/// The file is opened once and closed only at the end, because each close releases SQLite's locks on it in this
+/// process.
+pub(crate) async fn lock_file(path: &Path, started: Instant, shown: &str) -> Result<File> {
+    let fault = |error: std::io::Error| StoreError::Failed {
+        doing: "locking the database for this controller",
+        fault: format!("{}: {error}", path.display()),
+    };
+    let file = File::open(path).map_err(fault)?;
+    loop {
+        match file.try_lock() {
+            Ok(()) => return Ok(file),
+            Err(TryLockError::WouldBlock) if started.elapsed() > TIMEOUT => {
+                return Err(StoreError::taken("database, by another controller:", shown));
+            }
+            Err(TryLockError::WouldBlock) => tokio::time::sleep(RETRY_INTERVAL).await,
+            Err(TryLockError::Error(error)) => return Err(fault(error)),
+        }
+    }
+}
+
+/// Checks the session until it may have lost the lock, and extends the lead with each check.
+async fn until_lost(session: &mut Session, lead: &Lead) -> StoreError {
+    loop {
+        let checked = Instant::now();
+        match tokio::time::timeout(CHECK_TIMEOUT, session.holds()).await {
+            Ok(Ok(true)) => lead.extend(checked),
+            Ok(Ok(false)) => return lock_fault("the session no longer has it"),
+            Ok(Err(error)) => return error,
+            Err(_) => return lock_fault("there is no answer"),
+        }
+        tokio::time::sleep(CHECK_INTERVAL).await;
+    }
+}
+
+fn lock_fault(fault: &str) -> StoreError {
+    StoreError::Failed { doing: "watching the lock of this controller", fault: fault.to_owned() }
+}

@@ -1,0 +1,79 @@
+//! What this process knows of its lead over a database: until when it may answer and act, and the term of its writes.
+
+use sqlx::{Any, Transaction};
+
+use crate::{
+    error::{Result, StoreError, failed},
+    sql::SessionId,
+    writer::{BEGIN_ON_SERVER, Store},
+};
+
+/// Site note with the term of the controller that leads.
+const TERM: &str = "leader";
+
+impl Store {
+    /// Begins a write transaction, unless another controller has taken over. That one began its term in such a
+    /// transaction, too, so none of a former leader can be committed after it.
+    pub(crate) async fn begin_as_leader(&self, statement: &'static str) -> Result<Transaction<'static, Any>> {
+        let doing = "starting a transaction";
+        let mut begun = self.writers.begin_with(statement).await.map_err(failed(doing))?;
+        if !self.has_term(&mut begun, doing).await? {
+            let fault = "another controller works on the database now".to_owned();
+            return Err(StoreError::Unavailable { doing, fault });
+        }
+        Ok(begun)
+    }
+
+    /// Whether no other controller has begun a term since this one did, if it did.
+    async fn has_term(&self, begun: &mut Transaction<'static, Any>, doing: &'static str) -> Result<bool> {
+        let Some(term) = self.lead.term() else { return Ok(true) };
+        let own = sqlx::query("SELECT 1 FROM site_notes WHERE name = $1 AND value = $2").bind(TERM).bind(&*term);
+        Ok(own.fetch_optional(&mut **begun).await.map_err(failed(doing))?.is_some())
+    }
+
+    /// Begins a write transaction, if the session still has the lock then.
+    async fn begin_as_holder(&self, session: &SessionId, doing: &'static str) -> Result<Transaction<'static, Any>> {
+        let mut begun = self.writers.begin_with(BEGIN_ON_SERVER).await.map_err(failed(doing))?;
+        // Its wait for the writers' lock may have been long enough for another controller to begin.
+        if SessionId::of_holder(&mut begun).await?.as_ref() != Some(session) {
+            return Err(StoreError::Unavailable { doing, fault: "another session has the lock".to_owned() });
+        }
+        Ok(begun)
+    }
+
+    /// Goes on with the term in a new session that has the lock. False if another controller has led meanwhile: the rules,
+    /// logins and settings of this process may be out of date then.
+    pub(crate) async fn resume_term(&self, session: &SessionId) -> Result<bool> {
+        let doing = "going on with the database";
+        let _permit = self.write_permit().await?;
+        let mut begun = self.begin_as_holder(session, doing).await?;
+        let is_own = self.has_term(&mut begun, doing).await?;
+        begun.rollback().await.map_err(failed(doing))?;
+        // A restored database lacks the last commits.
+        self.forget_cache();
+        self.in_use.forget();
+        self.lead.known().is_unverified = !is_own;
+        Ok(is_own)
+    }
+
+    /// Begins the term of this controller, whose session has the lock: from now on, the database refuses the writes of
+    /// all former ones. What they have written is read again.
+    pub(crate) async fn begin_term(&self, session: &SessionId) -> Result<()> {
+        let doing = "taking over the database";
+        let _permit = self.write_permit().await?;
+        let mut begun = self.begin_as_holder(session, doing).await?;
+        sqlx::query(
+            "INSERT INTO site_notes (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
+        )
+        .bind(TERM)
+        .bind(session.name())
+        .execute(&mut *begun)
+        .await
+        .map_err(failed(doing))?;
+        begun.commit().await.map_err(failed(doing))?;
+        self.lead.begin_term(session.name());
+        self.forget_cache();
+        self.in_use.forget();
+        Ok(())
+    }
+}

@@ -1,0 +1,79 @@
+//! Pools of connections to each kind of database, and how a new connection is set up. For this module.
+
+use std::time::Duration;
+
+use sqlx::{AnyConnection, Connection as _, any::AnyPoolOptions};
+
+/// Time limit for a connection, or for the lock of writers.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Time limit for checking an idle connection.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
+
+pub(crate) fn postgres_pool(connections: u32) -> AnyPoolOptions {
+    AnyPoolOptions::new()
+        .max_connections(connections)
+        .acquire_timeout(TIMEOUT)
+        .test_before_acquire(false)
+        .after_connect(|connection, _| Box::pin(set_up_postgres(connection)))
+        .before_acquire(|connection, _| Box::pin(answers(connection)))
+        .after_release(|connection, _| Box::pin(is_reusable(connection)))
+}
+
+/// Whether an idle connection responds in time; otherwise it is replaced.
+async fn answers(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
+    match tokio::time::timeout(CHECK_TIMEOUT, connection.ping()).await {
+        Ok(answer) => answer.map(|()| true),
+        Err(_) => Err(sqlx::Error::PoolTimedOut),
+    }
+}
+
+/// Whether a connection that is returned to the pool can be used again. If its COMMIT or ROLLBACK failed, it still
+/// counts as within a transaction and cannot begin another, so it is closed.
+async fn is_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
+    // This also rolls back a dropped transaction.
+    Ok(answers(connection).await? && !connection.is_in_transaction())
+}
+
+/// The same for a file, which cannot stop responding: the next writer waits for this.
+pub(crate) async fn is_file_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
+    if connection.is_in_transaction() { is_reusable(connection).await } else { Ok(true) }
+}
+
+pub(crate) fn sqlite_pool(connections: u32) -> AnyPoolOptions {
+    AnyPoolOptions::new()
+        .max_connections(connections)
+        .min_connections(1)
+        .idle_timeout(None)
+        .max_lifetime(None)
+        // There is no server that could have gone away.
+        .test_before_acquire(false)
+        .acquire_timeout(TIMEOUT)
+        .after_connect(|connection, _| Box::pin(set_up_sqlite(connection)))
+}
+
+/// Without this, a client that hangs within a transaction would block all other writers.
+async fn set_up_postgres(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
+    sqlx::query("SET idle_in_transaction_session_timeout = '10s'").execute(connection).await.map(drop)
+}
+
+pub(crate) async fn set_up_sqlite(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
+    let pragmas = [
+        "PRAGMA busy_timeout = 5000",
+        "PRAGMA journal_mode = WAL",
+        "PRAGMA synchronous = FULL",
+        "PRAGMA foreign_keys = ON",
+        // What savepoints may have to take back is not written to temporary files.
+        "PRAGMA temp_store = MEMORY",
+        // 8 MiB, for the inner pages of a large site's indexes. Not more: many commits go through the whole cache.
+        "PRAGMA cache_size = -8192",
+        // 40 MiB. A commit that has to copy the log holds up all writers, so the task `checkpoint` does most of it before.
+        "PRAGMA wal_autocheckpoint = 10000",
+    ];
+    for pragma in pragmas {
+        sqlx::query(pragma).execute(&mut *connection).await?;
+    }
+    Ok(())
+}
+
+pub(crate) static MIGRATOR: sqlx::migrate::Migrator = sqlx::migrate!("../migrations");

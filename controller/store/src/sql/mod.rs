@@ -1,0 +1,21 @@
+//! Statements and connections, on SQLite and PostgreSQL alike. Nothing here knows a table.
+
+mod batch;
+mod connections;
+mod counted;
+mod file;
+mod interference;
+mod placeholders;
+mod row;
+mod session;
+mod transaction;
+
+pub(crate) use batch::{BatchRow, BatchStatement};
+pub(crate) use connections::{MIGRATOR, TIMEOUT, is_file_reusable, postgres_pool, set_up_sqlite, sqlite_pool};
+pub use counted::DatabaseLoad;
+pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
+pub use interference::{CommitFate, Interference};
+pub(crate) use placeholders::{CHUNK, places, rows};
+pub(crate) use row::{Row, micros, to_json};
+pub(crate) use session::{Attempt, Session, SessionId};
+pub(crate) use transaction::SharedTransaction;

@@ -1,0 +1,163 @@
+//! Who changed what, and why. A transaction on behalf of a person or a tenants' service records it with its changes, so
+//! that there is no change without its author. Calls of machines, and what the rules decide, have none.
+
+use std::collections::BTreeSet;
+
+use proto::MachineId;
+use types::Timestamp;
+use uuid::Uuid;
+
+use crate::{
+    error::{Result, failed},
+    sql::{BatchStatement, Row, micros},
+    writer::{Author, Tx},
+};
+
+/// A recorded change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Act {
+    /// When.
+    pub at: Timestamp,
+    /// Who.
+    pub author: String,
+    /// Name of the affected host at that time; empty for changes of networks or rules.
+    pub host: String,
+    /// What, in a few words.
+    pub what: String,
+    /// The author's reason; may be empty.
+    pub reason: String,
+    /// The id of the call.
+    pub request_id: String,
+    /// Its method; may be empty.
+    pub call: String,
+    /// How many hosts it affected besides `host`, in a list that is not one host's.
+    pub other_hosts: u32,
+}
+
+/// Machines for whose hosts a change is recorded. A larger one would hold other writers up, and is recorded once.
+const MOST_MACHINES: usize = 3_000;
+
+static ADD: BatchStatement = BatchStatement {
+    text: "INSERT INTO acts (id, at, host, author, what, reason, method) SELECT * FROM $rows",
+    doing: "recording who changed something",
+    refusal: None,
+};
+
+impl Tx {
+    /// Sets on whose behalf it changes the site. Its commit then records an audit event.
+    pub fn set_author(&mut self, author: Option<&Author>) {
+        self.author = author.cloned().map(Box::new);
+    }
+
+    /// On whose behalf it changes the site.
+    #[must_use]
+    pub fn author(&self) -> Option<&Author> {
+        self.author.as_deref()
+    }
+
+    /// Describes the change for [`Act::what`].
+    pub fn describe(&mut self, what: impl Into<String>) {
+        self.what = what.into();
+    }
+
+    /// Records the change if it has an author, and returns its description then.
+    pub(crate) async fn record_act(&mut self) -> Result<Option<String>> {
+        let Some(author) = self.author.take() else { return Ok(None) };
+        author.check_reason()?;
+        let what = if self.what.is_empty() { author.call.clone() } else { std::mem::take(&mut self.what) };
+        let mut hosts = BTreeSet::new();
+        if self.touched.machines.len() <= MOST_MACHINES {
+            for machine in self.changed_machines() {
+                hosts.extend(self.host_name(&machine).await?);
+            }
+        }
+        if hosts.is_empty() {
+            hosts.insert(String::new());
+        }
+        let id = if author.request.is_empty() { Uuid::new_v4().to_string() } else { author.request };
+        let at = micros(Timestamp::now());
+        let row = |host| {
+            ADD.row(&id).int(at).text(host).text(&author.name).text(&what).text(&author.reason).text(&author.call)
+        };
+        match <[_; 1]>::try_from(Vec::from_iter(hosts.into_iter().map(row))) {
+            // It can wait for the rows of other writers.
+            Ok([only]) => self.inner.write(only).await,
+            Err(several) => self.inner.write_all(&several).await,
+        }?;
+        Ok(Some(what))
+    }
+
+    /// Name of the host with this id, or of this DPU's host. A deleted one is still known in memory.
+    async fn host_name(&mut self, machine: &MachineId) -> Result<Option<String>> {
+        let known = self.cache.as_ref().and_then(|cache| cache.host_of(machine));
+        if let Some(record) = known {
+            return Ok(Some(record.host.name.clone()));
+        }
+        let host = match self.dpu(machine).await? {
+            Some(dpu) => dpu.host,
+            None => machine.clone(),
+        };
+        Ok(self.host(&host).await?.map(|host| host.name))
+    }
+
+    /// Recorded changes, newest first: those of a host if `host` is not empty, and those of an author in the same way.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn acts(&mut self, host: &str, author: &str, since: Timestamp, limit: u32) -> Result<Vec<Act>> {
+        self.acts_of_kind(host, author, "", since, limit).await
+    }
+
+    /// Those of them whose description contains a text, in any case.
+    pub async fn acts_of_kind(
+        &mut self,
+        host: &str,
+        author: &str,
+        kind: &str,
+        since: Timestamp,
+        limit: u32,
+    ) -> Result<Vec<Act>> {
+        macro_rules! select {
+            ($of_host:literal) => {
+                concat!(
+                    "SELECT at, id, MIN(host) AS host, COUNT(*) AS hosts, MIN(author) AS author, MIN(what) AS what, \
+                     MIN(reason) AS reason, MIN(method) AS method FROM acts WHERE ",
+                    $of_host,
+                    " AND ($2 = '' OR author = $2) AND at >= $3 AND ($5 = '' OR REPLACE(LOWER(what), $5, '') <> LOWER(what)) \
+                     GROUP BY at, id ORDER BY at DESC, id DESC LIMIT $4"
+                )
+            };
+        }
+        // Two statements, or the index of hosts would not be used.
+        let rows = sqlx::query(if host.is_empty() { select!("$1 = ''") } else { select!("host = $1") })
+            .bind(host)
+            .bind(author)
+            .bind(micros(since))
+            .bind(i64::from(limit))
+            .bind(kind.to_ascii_lowercase())
+            .fetch_all(&mut *self.inner)
+            .await
+            .map_err(failed("reading who changed something"))?;
+        rows.iter().map(|row| read_act(&Row(row))).collect()
+    }
+
+    /// The changes with this description that affected hosts which are deleted now, oldest first.
+    pub async fn acts_on_deleted_hosts(&mut self, what: &str) -> Result<Vec<Act>> {
+        let rows = sqlx::query(
+            "SELECT acts.*, CAST(1 AS BIGINT) AS hosts FROM acts WHERE what = $1 \
+             AND host IN (SELECT name FROM forgotten_machines WHERE stays_away = 1) ORDER BY at",
+        )
+        .bind(what)
+        .fetch_all(&mut *self.inner)
+        .await
+        .map_err(failed("reading who deleted hosts"))?;
+        rows.iter().map(|row| read_act(&Row(row))).collect()
+    }
+}
+
+fn read_act(row: &Row<'_>) -> Result<Act> {
+    let text = |column| row.text(column);
+    let (author, host, what, reason) = (text("author")?, text("host")?, text("what")?, text("reason")?);
+    let (request_id, call, other_hosts) = (text("id")?, text("method")?, row.number::<u32>("hosts")?.saturating_sub(1));
+    Ok(Act { at: row.timestamp("at")?, author, host, what, reason, request_id, call, other_hosts })
+}

@@ -1,0 +1,127 @@
+//! Rule packs by content hash, and when each was active.
+
+use serde::{Deserialize, Serialize};
+use types::Timestamp;
+
+use crate::{
+    error::{Result, failed},
+    sql::{Row, micros, to_json},
+    writer::Tx,
+};
+
+/// One file of a rule pack.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PackFile {
+    /// Relative path.
+    pub path: String,
+    /// Content.
+    pub text: String,
+}
+
+/// A rule pack with its content hash.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredPack {
+    /// Content hash.
+    pub hash: String,
+    /// Rules and their tests.
+    pub files: Vec<PackFile>,
+    /// When it was first stored.
+    pub stored_at: Timestamp,
+}
+
+impl StoredPack {
+    pub(crate) fn read(row: &Row<'_>) -> Result<Self> {
+        Ok(Self { hash: row.text("hash")?, files: row.json("files")?, stored_at: row.timestamp("stored_at")? })
+    }
+}
+
+/// When a pack was activated.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PackUse {
+    /// Its content hash.
+    pub hash: String,
+    /// When.
+    pub at: Timestamp,
+    /// Who activated it; empty if it was read from the configured directory.
+    pub author: String,
+    /// Their reason; may be empty.
+    pub message: String,
+}
+
+impl Tx {
+    /// Stores a pack. One with the same hash has the same rules, but may have other tests.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn put_pack(&mut self, pack: &StoredPack) -> Result<()> {
+        sqlx::query(
+            "INSERT INTO rule_packs (hash, files, stored_at) VALUES ($1, $2, $3)
+             ON CONFLICT (hash) DO UPDATE SET files = excluded.files",
+        )
+        .bind(&pack.hash)
+        .bind(to_json("files", &pack.files)?)
+        .bind(micros(pack.stored_at))
+        .execute(&mut *self.inner)
+        .await
+        .map_err(failed("storing a rule pack"))?;
+        Ok(())
+    }
+
+    /// A pack by its content hash.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn pack(&mut self, hash: &str) -> Result<Option<StoredPack>> {
+        let row = sqlx::query("SELECT * FROM rule_packs WHERE hash = $1")
+            .bind(hash)
+            .fetch_optional(&mut *self.inner)
+            .await
+            .map_err(failed("reading a rule pack"))?;
+        row.map(|row| StoredPack::read(&Row(&row))).transpose()
+    }
+
+    /// Hashes of all stored packs.
+    pub async fn pack_hashes(&mut self) -> Result<Vec<String>> {
+        let rows = sqlx::query("SELECT hash FROM rule_packs").fetch_all(&mut *self.inner).await;
+        rows.map_err(failed("listing rule packs"))?.iter().map(|row| Row(row).text("hash")).collect()
+    }
+
+    /// Activates a stored pack, on behalf of the transaction's author.
+    ///
+    /// # Errors
+    /// If the pack is not stored.
+    pub async fn use_pack(&mut self, hash: &str, now: Timestamp) -> Result<()> {
+        let author = self.author().cloned().unwrap_or_default();
+        sqlx::query(
+            "INSERT INTO rule_pack_uses (number, hash, at, author, message) \
+             SELECT COALESCE(MAX(number), 0) + 1, CAST($1 AS TEXT), CAST($2 AS BIGINT), CAST($3 AS TEXT), \
+             CAST($4 AS TEXT) FROM rule_pack_uses",
+        )
+        .bind(hash)
+        .bind(micros(now))
+        .bind(author.name)
+        .bind(author.reason)
+        .execute(&mut *self.inner)
+        .await
+        .map_err(failed("activating a rule pack"))?;
+        Ok(())
+    }
+
+    /// Which packs were activated when, newest first; the first is active.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn pack_uses(&mut self, limit: u32) -> Result<Vec<PackUse>> {
+        let rows = sqlx::query("SELECT * FROM rule_pack_uses ORDER BY number DESC LIMIT $1")
+            .bind(i64::from(limit))
+            .fetch_all(&mut *self.inner)
+            .await
+            .map_err(failed("reading rule pack uses"))?;
+        let read = |row| {
+            let row = Row(row);
+            let (hash, author, message) = (row.text("hash")?, row.text("author")?, row.text("message")?);
+            Ok(PackUse { hash, at: row.timestamp("at")?, author, message })
+        };
+        rows.iter().map(read).collect()
+    }
+}

@@ -1,0 +1,97 @@
+//! New versions for the networks of instances, after a change of something that they share.
+//!
+//! Many would hold all other writers up. So the change only stores which are due, and slices of them follow in transactions
+//! of their own, also after a crash. Until its slice, an instance counts as not confirmed, for its tenant and for the release
+//! of a VPC or segment. Its DPU can get the new content under the present version, but never the old one under the next.
+
+use std::collections::HashSet;
+
+use fleet::{DueSlices, Instance, InstanceId};
+use types::Timestamp;
+
+use crate::{
+    dirty_hosts::DirtyHosts,
+    error::{Result, failed},
+    sql::{BatchStatement, Row},
+    writer::{Store, Tx},
+};
+
+/// So many get their versions in the transaction of the change.
+const AT_ONCE: usize = 1_000;
+/// More get them in slices of so many.
+const SLICE: usize = 100;
+
+const DOING: &str = "giving many instances new versions";
+
+static ADD: BatchStatement = BatchStatement {
+    text: "INSERT INTO due_renewals (instances, number, cause, author) SELECT * FROM $rows",
+    doing: DOING,
+    refusal: None,
+};
+
+impl Tx {
+    /// Gives the networks of different instances their next versions, or leaves that to [`Store::renew_next_slice`].
+    pub async fn renew_or_defer(
+        &mut self,
+        instances: Vec<Instance>,
+        cause: &str,
+        author: &str,
+        now: Timestamp,
+    ) -> Result<()> {
+        let author = self.author_name_or(author).to_owned();
+        if instances.len() <= AT_ONCE {
+            return self.renew_instances(instances, cause, &author, now).await;
+        }
+        let due = self.due_renewals().await?;
+        let next = due.keys().last().map_or(0, |last| last + 1);
+        // One version covers all changes before it, so changes in a row do not pile up.
+        let due: HashSet<InstanceId> = due.into_values().flatten().collect();
+        let ids = instances.iter().filter(|instance| !due.contains(&instance.id));
+        let ids: Vec<_> = ids.map(|instance| instance.id.to_string()).collect();
+        let row = |(number, ids): (i64, &[String])| ADD.row(ids.join(" ")).int(number).text(cause).text(&author);
+        self.touched.renewals = true;
+        self.inner.write_all(&(next..).zip(ids.chunks(SLICE)).map(row).collect::<Vec<_>>()).await
+    }
+
+    /// The instances whose networks have changed since their present versions.
+    pub async fn due_renewals(&mut self) -> Result<DueSlices> {
+        let rows = sqlx::query("SELECT number, instances FROM due_renewals").fetch_all(&mut *self.inner).await;
+        let slice = |row: Row<'_>| Ok((row.int("number")?, HashSet::from_iter(row.list("instances")?)));
+        rows.map_err(failed(DOING))?.iter().map(Row).map(slice).collect()
+    }
+
+    /// Renews those of the oldest slice that still exist.
+    async fn renew_slice(&mut self) -> Result<()> {
+        let oldest = sqlx::query("SELECT * FROM due_renewals ORDER BY number LIMIT 1");
+        let Some(row) = oldest.fetch_optional(&mut *self.inner).await.map_err(failed(DOING))? else {
+            // So that memory hears of it.
+            self.touched.renewals = true;
+            return Ok(());
+        };
+        let (row, mut instances) = (Row(&row), Vec::new());
+        for id in row.list("instances")? {
+            instances.extend(self.remembered_instance(id).await?);
+        }
+        self.renew_instances(instances, &row.text("cause")?, &row.text("author")?, Timestamp::now()).await?;
+        let number = row.int("number")?;
+        self.touched.renewed.push(number);
+        let done = sqlx::query("DELETE FROM due_renewals WHERE number = $1").bind(number);
+        done.execute(&mut *self.inner).await.map(drop).map_err(failed(DOING))
+    }
+}
+
+impl Store {
+    /// Gives some of the instances that are due their new versions, and marks their hosts. If none is, it costs nothing.
+    ///
+    /// # Errors
+    /// If the database fails. Then they stay due.
+    pub async fn renew_next_slice(&self, dirty: &DirtyHosts) -> Result<()> {
+        if self.cached().await?.networks().due_renewals() == 0 {
+            return Ok(());
+        }
+        let (mut tx, _) = self.write_alone().await?;
+        tx.renew_slice().await?;
+        let hosts = tx.changed_machines();
+        tx.commit().await.map(|()| dirty.mark_routine(hosts))
+    }
+}

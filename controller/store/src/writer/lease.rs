@@ -1,0 +1,97 @@
+//! Until when this process may answer and act as the leader, and the term of its writes.
+
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+/// How long one successful check of the leader lock counts. The server ends the lock's session after
+/// [`super::session::SILENCE_SECS`] without a check, which is later, so no other controller can lead before.
+const LEASE: Duration = Duration::from_secs(4);
+
+/// The lead over a database. Clones share it; without a lock, nobody leads.
+#[derive(Debug, Clone, Default)]
+pub struct Lead(Arc<Mutex<Known>>);
+
+#[derive(Debug, Default)]
+pub(crate) struct Known {
+    right: Right,
+    /// Name of this process's first session with the lock. The database has it, too, until another controller leads.
+    term: Option<Arc<str>>,
+    /// Whether the lock was lost, and another controller may have led since.
+    pub(crate) is_unverified: bool,
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+enum Right {
+    #[default]
+    None,
+    Until(Instant),
+    /// The lock ends only with this process.
+    Always,
+}
+
+impl Lead {
+    pub(crate) fn known(&self) -> MutexGuard<'_, Known> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether this process may answer from memory and send requests to BMCs. A process that was paused for long may
+    /// not.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        let known = self.known();
+        match known.right {
+            _ if known.is_unverified => false,
+            Right::None => false,
+            Right::Until(end) => Instant::now() < end,
+            Right::Always => true,
+        }
+    }
+
+    pub(crate) fn hold_always(&self) {
+        self.known().right = Right::Always;
+    }
+
+    /// The lock was held at a check that began at `checked`.
+    pub(crate) fn extend(&self, checked: Instant) {
+        self.known().right = Right::Until(checked + LEASE);
+    }
+
+    pub(crate) fn end(&self) {
+        self.known().right = Right::None;
+    }
+
+    /// The lock alone does not count until the term is resumed.
+    pub(crate) fn invalidate(&self) {
+        self.known().is_unverified = true;
+    }
+
+    pub(crate) fn term(&self) -> Option<Arc<str>> {
+        self.known().term.clone()
+    }
+
+    pub(crate) fn begin_term(&self, term: &str) {
+        self.known().term = Some(term.into());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lead_lasts_four_seconds_from_its_last_check() {
+        let (lead, now) = (Lead::default(), Instant::now());
+        assert!(!lead.is_held());
+        for (age, held) in [(0, true), (3, true), (5, false)] {
+            lead.extend(now.checked_sub(Duration::from_secs(age)).unwrap());
+            assert_eq!(lead.is_held(), held, "{age}");
+        }
+        lead.extend(now);
+        lead.end();
+        assert!(!lead.is_held());
+        lead.hold_always();
+        assert!(lead.is_held());
+    }
+}

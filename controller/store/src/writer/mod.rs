@@ -1,0 +1,34 @@
+//! Transactions, and the one path on which the site changes.
+//!
+//! ```text
+//! Store::write -> a turn in the open commit group -> statements, which note what they touch -> Tx::commit
+//!   -> the group's committer reads what was touched again -> COMMIT -> the cache is updated -> the callers are answered
+//! ```
+//!
+//! The statements are methods of [`Tx`] in `tables`.
+
+mod author;
+mod begin;
+mod commit;
+mod commit_group;
+mod handle;
+mod in_use;
+mod lease;
+mod pause;
+mod publish;
+mod touched;
+mod tracking;
+mod tx;
+mod writing;
+
+pub use author::Author;
+pub(crate) use begin::BEGIN_ON_SERVER;
+pub(crate) use handle::{Backend, file_of, text, without_password};
+pub use handle::{Replica, Store};
+pub(crate) use in_use::{Item, Ranges, Space, address_of, bits, count, next_free, set};
+pub use lease::Lead;
+pub(crate) use publish::stored;
+pub(crate) use touched::Parts;
+pub use tx::Tx;
+pub(crate) use tx::TxConnection;
+pub(crate) use writing::Writing;

@@ -1,0 +1,136 @@
+//! A transaction, as readers and writers hold it.
+
+use std::{
+    ops::{Deref, DerefMut},
+    sync::Arc,
+};
+
+use fleet::CacheWriter;
+use tokio::{
+    runtime::Handle,
+    sync::{OwnedMappedMutexGuard, oneshot},
+};
+
+use super::{
+    author::Author,
+    commit_group::{CommitGroup, Finished},
+    handle::Store,
+    in_use::Changes,
+    touched::Touched,
+};
+use crate::{
+    error::Result,
+    logins::{Credentials, Logins},
+    sql::SharedTransaction,
+};
+
+/// A writer's place in the transaction. When it is dropped, it is the next writer's turn.
+#[derive(Debug)]
+pub(crate) struct Seat {
+    pub(super) group: OwnedMappedMutexGuard<Option<CommitGroup>, CommitGroup>,
+    pub(super) store: Store,
+}
+
+impl Seat {
+    pub(crate) fn cache(&self) -> &Arc<CacheWriter> {
+        &self.group.cache
+    }
+
+    /// What finished writers have changed since the last commit.
+    pub(crate) fn touched_before(&self) -> &Touched {
+        &self.group.finished.touched
+    }
+
+    /// Leaves the changes to be committed. The receiver hears how that went.
+    pub(crate) fn finish(mut self, mut changes: Finished) -> oneshot::Receiver<Result<()>> {
+        let (caller, answer) = oneshot::channel();
+        let number = self.group.callers.len();
+        self.group.connection.finish(number);
+        self.group.held.push(std::mem::take(&mut changes.touched.held));
+        self.group.finished.append(changes);
+        self.group.callers.push(caller);
+        answer
+    }
+}
+
+impl Drop for Seat {
+    fn drop(&mut self) {
+        if std::mem::replace(&mut self.group.is_awaited, true) {
+            return;
+        }
+        if let Ok(runtime) = Handle::try_current() {
+            let store = self.store.clone();
+            runtime.spawn(async move {
+                // Lets calls join that have arrived but not run yet: a commit for one takes nearly as long as for twenty.
+                for _ in 0..2 {
+                    tokio::task::yield_now().await;
+                }
+                let permit = Arc::clone(&store.queue).lock_owned().await;
+                drop(store.commit_group(permit).await);
+            });
+        }
+    }
+}
+
+impl Deref for Seat {
+    type Target = SharedTransaction;
+
+    fn deref(&self) -> &SharedTransaction {
+        &self.group.connection
+    }
+}
+
+impl DerefMut for Seat {
+    fn deref_mut(&mut self) -> &mut SharedTransaction {
+        &mut self.group.connection
+    }
+}
+
+/// The transaction that a [`Tx`] works in.
+#[derive(Debug)]
+pub(crate) enum TxConnection {
+    /// Only this one does: a reader, or whoever commits for all writers.
+    Own(Box<SharedTransaction>),
+    /// A writer, which has its turn.
+    Shared(Seat),
+}
+
+impl Deref for TxConnection {
+    type Target = SharedTransaction;
+
+    fn deref(&self) -> &SharedTransaction {
+        match self {
+            Self::Own(connection) => connection,
+            Self::Shared(seat) => seat,
+        }
+    }
+}
+
+impl DerefMut for TxConnection {
+    fn deref_mut(&mut self) -> &mut SharedTransaction {
+        match self {
+            Self::Own(connection) => connection,
+            Self::Shared(seat) => seat,
+        }
+    }
+}
+
+/// A transaction. It is rolled back when dropped without [`Tx::commit`].
+#[derive(Debug)]
+pub struct Tx {
+    /// Taken back before the next writer has its turn, so it stands before `inner`.
+    pub(crate) in_use: Changes,
+    pub(crate) inner: TxConnection,
+    /// Whether it changes work orders, which others wait for.
+    pub(crate) changes_work: bool,
+    pub(crate) credentials: Arc<Credentials>,
+    /// Changed logins.
+    pub(crate) logins: Logins,
+    pub(crate) touched: Touched,
+    /// Description of the change, for its record.
+    pub(crate) what: String,
+    /// On whose behalf it changes the site.
+    pub(crate) author: Option<Box<Author>>,
+    /// `None` for a reader, if the site was not needed in memory yet.
+    pub(crate) cache: Option<Arc<CacheWriter>>,
+}
