@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{
-    ApplyFault, FormerState,
     backup::DhcpBackup,
     dhcp::{DhcpFault, DhcpService},
     nvue::{Nvue, NvueDone, NvueFault, ReplaceOptions},
+    outcome::{ApplyFault, FormerState},
     plan::{DhcpStep, NvueStep},
 };
 use crate::{

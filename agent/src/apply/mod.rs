@@ -11,58 +11,32 @@ mod backup;
 mod change;
 mod dhcp;
 mod nvue;
+mod outcome;
 mod plan;
 mod policy;
 mod representors;
 
 use std::time::Duration;
 
-use backup::DhcpBackup;
-use change::{Change, Direction};
-use dhcp::DhcpService;
-pub(crate) use dhcp::on_disk;
-use nvue::{Nvue, NvueDone, ReplaceOptions};
-use plan::{DhcpStep, Plan};
-pub(crate) use plan::{KnownState, plan};
-pub(crate) use policy::{ACLTOOL, Policy, obstacle as policy_obstacle};
-pub(crate) use representors::Representors;
-
+use self::{
+    backup::DhcpBackup,
+    change::{Change, Direction},
+    dhcp::DhcpService,
+    nvue::{Nvue, NvueDone, ReplaceOptions},
+    outcome::{ApplyFault, Done},
+    plan::{DhcpStep, Plan},
+};
 use crate::{
     Settings,
     desired::Target,
-    state::{AppliedDir, Digest, Marker, Note, timestamp},
+    state::{Marker, Note, timestamp},
 };
 
-/// What a successful apply did.
-pub(crate) struct Done {
-    pub(crate) marker: Marker,
-    /// Something other than versions changed, so the DPU has to settle again.
-    pub(crate) changed: bool,
-}
-
-/// Why the target does not run, and what is known to run instead.
-#[derive(Debug)]
-pub(crate) struct ApplyFault {
-    pub(crate) reason: String,
-    /// The marker's whole configuration is known to run.
-    pub(crate) former_runs: bool,
-}
-
-/// What is known about the DPU before a change.
-pub(crate) struct FormerState<'a> {
-    pub(crate) marker: Option<&'a Marker>,
-    /// NVUE confirmed the marker's configuration, and nothing has happened since that could change it.
-    pub(crate) verified: bool,
-    pub(crate) applied: &'a AppliedDir,
-}
-
-impl FormerState<'_> {
-    /// The NVUE text that the marker describes, if it is still there.
-    fn nvue(&self) -> Option<String> {
-        let marker = self.marker?;
-        self.applied.nvue().filter(|text| Digest::of(&[text.as_bytes()]) == marker.nvue)
-    }
-}
+pub(crate) use dhcp::on_disk;
+pub(crate) use outcome::FormerState;
+pub(crate) use plan::{KnownState, plan};
+pub(crate) use policy::{ACLTOOL, Policy, obstacle as policy_obstacle};
+pub(crate) use representors::Representors;
 
 /// Carries out a plan. `prove` says, within a time limit, whether the DPU still reaches the site; it is called only for
 /// a change on trial.

@@ -9,7 +9,10 @@ use anyhow::Context as _;
 use clap::Args;
 use types::{HealthAlert, HealthReport};
 
-use super::{Format, one_line, write_json};
+use super::{
+    one_line,
+    output::{Format, write_json},
+};
 
 /// Options of `check`.
 #[derive(Debug, Args)]

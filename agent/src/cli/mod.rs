@@ -1,21 +1,20 @@
 //! The command line: one file per subcommand. Only `main` calls it.
 
 mod check;
+mod output;
 mod parse;
 mod render;
 mod run;
 mod status;
 
 use std::{
-    io,
     path::{Path, PathBuf},
     process::ExitCode,
 };
 
 use agent::Settings;
-use clap::{Parser, Subcommand, ValueEnum};
-use serde::Serialize;
-use types::{one_line, printable};
+use clap::{Parser, Subcommand};
+use types::one_line;
 
 /// Makes a DPU run the configuration that its site controller wants, checks it, and reports it.
 #[derive(Debug, Parser)]
@@ -42,16 +41,6 @@ enum Command {
     Status(status::Status),
 }
 
-/// How something is printed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
-enum Format {
-    /// Lines and tables to read.
-    #[default]
-    Text,
-    /// One JSON document.
-    Json,
-}
-
 impl Cli {
     pub(crate) fn run(self) -> anyhow::Result<ExitCode> {
         let given = self.config.as_deref();
@@ -64,9 +53,4 @@ impl Cli {
             Command::Status(status) => status.run(&settings()?),
         }
     }
-}
-
-/// Prints JSON in which no control character reaches a terminal.
-fn write_json(out: &mut impl io::Write, value: &impl Serialize) -> io::Result<()> {
-    writeln!(out, "{}", printable(&serde_json::to_string_pretty(value)?))
 }

@@ -6,7 +6,7 @@ use agent::parse::{KINDS, Kind};
 use anyhow::Context as _;
 use clap::Args;
 
-use super::write_json;
+use super::output::write_json;
 
 /// Options of `parse`.
 #[derive(Debug, Args)]

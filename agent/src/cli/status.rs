@@ -10,7 +10,10 @@ use anyhow::Context as _;
 use clap::Args;
 use serde::Serialize;
 
-use super::{Format, one_line, write_json};
+use super::{
+    one_line,
+    output::{Format, write_json},
+};
 
 /// The status file, and whether its agent runs.
 #[derive(Serialize)]

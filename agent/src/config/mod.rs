@@ -12,13 +12,17 @@ use std::{
 use proto::MachineId;
 use serde::Deserialize;
 
+use self::{
+    read::{one_or_more, parsed},
+    sections::{HealthSection, LogSection, MetadataSection, PeriodSection, TemplatesSection},
+};
 use crate::render::{DhcpServer, DhcpSettings, Environment, MetadataInterface};
 
 pub(crate) use mac::MacAddress;
-use read::{one_or_more, parsed};
 pub use sections::LogFormat;
-pub(crate) use sections::{CommandPrefix, DhcpSection, HbnSection, NvueRest, ProbeFamily, RpcSection, TlsSection};
-use sections::{HealthSection, LogSection, MetadataSection, PeriodSection, TemplatesSection};
+pub(crate) use sections::{
+    CommandPrefix, DhcpSection, HbnSection, NvueRest, ProbeFamily, RpcSection, TlsSection, under,
+};
 
 /// Placeholder in a command for the id of HBN's container.
 const CONTAINER: &str = "{container}";
@@ -221,11 +225,6 @@ impl Settings {
         };
         configured && self.health.probes.as_ref().is_none_or(|list| list.contains(&family))
     }
-}
-
-/// Where the agent sees `path` of a system whose root directory is mounted at `root`.
-pub(crate) fn under(root: &Path, path: &Path) -> PathBuf {
-    root.join(path.strip_prefix("/").unwrap_or(path))
 }
 
 fn state_dir() -> PathBuf {

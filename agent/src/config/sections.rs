@@ -12,7 +12,6 @@ use serde::Deserialize;
 use super::{
     mac::MacAddress,
     read::{parsed, parsed_some, seconds, seconds_or_none},
-    under,
 };
 use crate::render::{DhcpServer, HbnVersion};
 
@@ -390,4 +389,9 @@ impl Default for LogSection {
     fn default() -> Self {
         Self { format: LogFormat::Text, filter: "info".into() }
     }
+}
+
+/// Where the agent sees `path` of a system whose root directory is mounted at `root`.
+pub(crate) fn under(root: &Path, path: &Path) -> PathBuf {
+    root.join(path.strip_prefix("/").unwrap_or(path))
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_yaml::Value;
 
 use super::{
-    Fault,
+    error::Fault,
     tree::{Key, Node},
 };
 

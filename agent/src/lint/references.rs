@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Fault, Node};
+use super::{Node, error::Fault};
 
 /// VRFs that always exist.
 const BUILT_IN_VRFS: [&str; 2] = ["default", "mgmt"];

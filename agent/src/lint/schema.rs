@@ -5,7 +5,7 @@
 //! line, so lines refer to earlier ones only; the last line is the root. The name `{}` stands for any name that the
 //! user chooses.
 
-use super::{Fault, Node, kinds};
+use super::{Node, error::Fault, kinds};
 
 const SCHEMA: &str = include_str!("schema.txt");
 const NEWEST: u32 = 18;

@@ -1,17 +1,16 @@
 //! Parser of `show bgp summary json`.
 
-use std::borrow::Cow;
+mod fields;
+mod levels;
 
+use self::{
+    fields::{AsNumber, Text, owned},
+    levels::{Found, JsonFault, JsonOutput},
+};
 use super::{
     bgp::{BgpSummary, BgpTable, DEFAULT_VRF, FailedSession, vrf_named},
     fault::{ParseFault, excerpt},
 };
-
-mod fields;
-mod levels;
-
-use fields::{AsNumber, Text, owned};
-use levels::{Found, JsonOutput};
 
 const OUTPUT: &str = "show bgp summary json";
 
@@ -44,9 +43,6 @@ pub fn bgp_json(text: &str) -> Result<BgpSummary, ParseFault> {
     }
     Ok(summary)
 }
-
-/// A position in the output, and what was expected there.
-type JsonFault<'t> = (&'t str, Cow<'static, str>);
 
 fn add<'t>(found: Found<'t>, summary: &mut BgpSummary) -> Result<(), JsonFault<'t>> {
     let Found { vrf, family, table } = found;

@@ -11,7 +11,10 @@ use nom::{
 use serde::Serialize;
 use types::{MAX_LEVELS, nesting};
 
-use super::{fault::excerpt, nv_revision::is_applied};
+use super::{
+    fault::excerpt,
+    nv_revision::{NO_DIFF, is_applied},
+};
 
 /// Id of an NVUE revision: a number, or `changeset/<user>/<time>_<letters>` in old releases.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
@@ -144,9 +147,6 @@ fn notice(line: &str) -> IResult<&str, ApplyAnswer> {
     let equal = value(ApplyAnswer::NoDiff, (opt(tag_no_case("config apply executed with ")), tag(NO_DIFF)));
     preceded(space0, alt((trial, equal))).parse(line)
 }
-
-/// NVUE's words for a revision that equals the applied one.
-pub(super) const NO_DIFF: &str = "no config diff";
 
 fn same_kind(one: &ApplyAnswer, other: &ApplyAnswer) -> bool {
     std::mem::discriminant(one) == std::mem::discriminant(other)

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     fault::{ParseFault, excerpt},
-    nv_config::NO_DIFF,
     nv_objects::json,
     nv_show::nv_tables,
 };
@@ -230,3 +229,6 @@ fn number(text: &str) -> Option<u64> {
     let read: IResult<&str, u64> = all_consuming(u64).parse(text);
     read.ok().map(|(_, number)| number)
 }
+
+/// NVUE's words for a revision that equals the applied one.
+pub(super) const NO_DIFF: &str = "no config diff";

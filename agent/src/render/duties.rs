@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Environment, HbnVersion, NetworkConfig,
-    config::{Function, Virtualization},
+    Environment, HbnVersion,
+    config::{Function, NetworkConfig, Virtualization},
     dhcp,
 };
 

@@ -1,17 +1,15 @@
 //! Renders all files for one configuration, with what health checks should find once it runs.
 
-use std::{
-    collections::BTreeSet,
-    fmt::{self, Write as _},
-    net::IpAddr,
-};
+use std::{collections::BTreeSet, fmt, net::IpAddr};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Acknowledgement, Environment, HbnVersion, NetworkConfig, TemplateError, Templates, Underlay,
-    config::{Network, Port, Virtualization},
-    dhcp, nvue,
+    Acknowledgement, Environment, HbnVersion, Templates,
+    config::{Network, NetworkConfig, Port, Underlay, Virtualization},
+    dhcp::{self, Dhcp},
+    error::RenderError,
+    nvue,
 };
 
 /// All files for one configuration of a DPU, and what to expect once it runs.
@@ -36,48 +34,6 @@ impl fmt::Debug for RenderedFiles {
             .field("expected", &self.expected)
             .finish()
     }
-}
-
-/// What the DHCP server should do.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Dhcp {
-    /// Answer the host as these files say.
-    Serve(DhcpFiles),
-    /// Answer no host: stop the server. If somebody starts it anyway, Kea and dhcpd find no address in these files.
-    /// Those of NICo's own server contain the host's address on a secondary DPU, but prevent supervisord from starting
-    /// it.
-    Stop(DhcpFiles),
-    /// No server is managed here.
-    Unmanaged,
-}
-
-impl Dhcp {
-    /// The files to write, if a server is managed.
-    #[must_use]
-    pub fn files(&self) -> Option<&DhcpFiles> {
-        match self {
-            Self::Serve(files) | Self::Stop(files) => Some(files),
-            Self::Unmanaged => None,
-        }
-    }
-}
-
-/// The DHCP server's configuration.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DhcpFiles {
-    /// Text of the main configuration file.
-    pub config: String,
-    /// Further files, written into the same directory: those of NICo's own server, or Kea's for IPv6.
-    pub beside: Vec<ConfigFile>,
-}
-
-/// A file by name.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ConfigFile {
-    /// Name without directory.
-    pub name: &'static str,
-    /// What the file holds.
-    pub text: String,
 }
 
 /// What a healthy DPU shows once a configuration runs.
@@ -108,79 +64,6 @@ pub struct TenantPeer {
     pub address: IpAddr,
 }
 
-/// Why nothing could be rendered.
-#[derive(Debug, thiserror::Error)]
-pub enum RenderError {
-    /// HBN is older than the oldest supported release.
-    #[error("HBN {version} is too old: files are written for {oldest} and later")]
-    OldHbn {
-        /// The release that was found.
-        version: HbnVersion,
-        /// The oldest release that files are written for.
-        oldest: HbnVersion,
-    },
-    /// A template is at fault.
-    #[error(transparent)]
-    Template(#[from] TemplateError),
-    /// More rules than a list has numbers.
-    #[error("`{list}` has more rules than fit up to number {last}")]
-    TooManyRules {
-        /// Name of the list.
-        list: String,
-        /// Last number that a rule can have.
-        last: u32,
-    },
-    /// The configuration has faults that NVUE would refuse, or accept and ignore.
-    #[error("{}", listed(faults, *more))]
-    Lint {
-        /// The first faults, at least one, each with the statement that it comes from.
-        faults: Vec<TemplateError>,
-        /// How many there are beside these.
-        more: usize,
-    },
-    /// The rendered YAML does not parse back to the same settings.
-    #[error("what {template} renders to reads back as another configuration")]
-    ReadsOtherwise {
-        /// The root template.
-        template: String,
-    },
-    /// The DHCP server cannot do what the configuration asks for.
-    #[error("{0}")]
-    Dhcp(String),
-}
-
-fn listed(faults: &[TemplateError], more: usize) -> String {
-    let mut all = faults.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
-    if more > 0 {
-        // Writing to a string cannot fail.
-        let _ = write!(all, "; and {more} more");
-    }
-    all
-}
-
-impl RenderError {
-    /// The error for a fault that occurs with this password but not with another one.
-    fn of_password(self) -> Self {
-        let redact = |error: &mut TemplateError| {
-            error.fault = "this bgp_leaf_session_password does not fit where the template puts it".into();
-        };
-        match self {
-            Self::Template(mut error) => {
-                redact(&mut error);
-                Self::Template(error)
-            }
-            Self::Lint { mut faults, more } => {
-                faults.iter_mut().for_each(redact);
-                Self::Lint { faults, more }
-            }
-            // These contain no text from a template.
-            other @ (Self::OldHbn { .. } | Self::TooManyRules { .. } | Self::ReadsOtherwise { .. } | Self::Dhcp(_)) => {
-                other
-            }
-        }
-    }
-}
-
 /// The files for a configuration.
 ///
 /// # Errors
@@ -196,7 +79,11 @@ pub fn files(
     })
 }
 
-fn all(config: &NetworkConfig, environment: &Environment, templates: &Templates) -> Result<RenderedFiles, RenderError> {
+pub(crate) fn all(
+    config: &NetworkConfig,
+    environment: &Environment,
+    templates: &Templates,
+) -> Result<RenderedFiles, RenderError> {
     let oldest = HbnVersion::oldest();
     if let Some(version) = environment.hbn_version.clone().filter(|version| *version < oldest) {
         return Err(RenderError::OldHbn { version, oldest });

@@ -9,6 +9,7 @@ mod dhcp;
 mod dialect;
 mod duties;
 mod environment;
+mod error;
 mod files;
 mod marks;
 mod names;
@@ -19,11 +20,13 @@ mod statements;
 mod templates;
 
 pub use config::{Acknowledgement, ConfigError, NetworkConfig, Underlay};
+pub use dhcp::{ConfigFile, Dhcp, DhcpFiles};
 pub(crate) use duties::Duties;
 pub use environment::{
     DhcpServer, DhcpServerError, DhcpSettings, Environment, HbnVersion, HbnVersionError, MetadataInterface,
 };
-pub use files::{ConfigFile, Dhcp, DhcpFiles, Expectations, RenderError, RenderedFiles, TenantPeer, files, isolated};
+pub use error::RenderError;
+pub use files::{Expectations, RenderedFiles, TenantPeer, files, isolated};
 pub use nvue::NvueFile;
 pub use policy::policy;
 pub use templates::{TemplateError, Templates};

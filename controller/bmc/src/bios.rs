@@ -3,7 +3,9 @@
 use serde_json::{Map, Value, json};
 
 use crate::{
-    BmcError, Class, bluefield,
+    BmcError, Class,
+    bios_resource::{attributes, filled},
+    bluefield,
     boot::{self, job_id},
     firmware, idrac,
     lockdown::{self, Lockdown},
@@ -12,22 +14,6 @@ use crate::{
     transport::Resource,
     vendors::{self, dell},
 };
-
-/// The attributes of a resource. The list may be empty, but not missing.
-fn attributes<'r>(machine: &Machine<'_>, resource: &'r Resource) -> Result<&'r Map<String, Value>, BmcError> {
-    let missing = || machine.call.unexpected(format!("{} has no list `Attributes`", resource.path));
-    resource.body["Attributes"].as_object().ok_or_else(missing)
-}
-
-/// The BIOS with its attributes. While a machine boots they can be missing, which must not look as if it had none.
-pub(crate) async fn filled(machine: &Machine<'_>) -> Result<Resource, BmcError> {
-    let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("BIOS settings"))?;
-    if !setup::sees_any(machine.class, attributes(machine, &bios)?) {
-        let none = format!("{} has none of the attributes that show whether it is set up", bios.path);
-        return Err(machine.call.not_ready(none));
-    }
-    Ok(bios)
-}
 
 /// The id of the network function with this MAC. Only for iDRACs, whose BIOS settings need it.
 async fn boot_nic(machine: &Machine<'_>, bios: &Resource, mac: Option<&str>) -> Result<Option<String>, BmcError> {

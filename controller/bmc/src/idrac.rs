@@ -5,7 +5,8 @@ use serde_json::json;
 use crate::{
     BmcError,
     machine::Machine,
-    transport::{Resource, id_of, link},
+    transport::{Resource, id_of},
+    words::link,
 };
 
 /// The attributes of the iDRAC itself.

@@ -9,6 +9,7 @@ mod ac_power;
 mod access;
 mod account;
 mod bios;
+mod bios_resource;
 mod bluefield;
 mod boot;
 mod class;
@@ -34,6 +35,9 @@ mod vendors;
 mod wire;
 mod words;
 
+use async_trait::async_trait;
+use types::Timestamp;
+
 pub use access::{Access, UefiPasswords};
 pub use class::{Class, UnknownClass};
 pub use error::BmcError;
@@ -47,9 +51,6 @@ pub use secret::Secret;
 pub use setup::Difference;
 pub use task::{Task, TaskState};
 pub use transport::{Redfish, RedfishSettings, RedfishSetupError};
-
-use async_trait::async_trait;
-use types::Timestamp;
 
 /// Operations on a BMC. `boot_mac` is the MAC address of the NIC that the machine has to boot from.
 #[async_trait]

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::{
-    BmcError, Class, bios, idrac,
+    BmcError, Class, bios_resource, idrac,
     machine::Machine,
     transport::Resource,
     vendors::{self, Part, Place},
@@ -34,7 +34,7 @@ struct Found {
 async fn resources(machine: &Machine<'_>, place: Place) -> Result<Vec<Resource>, BmcError> {
     let call = &machine.call;
     let paths = match place {
-        Place::Bios => return Ok(vec![bios::filled(machine).await?]),
+        Place::Bios => return Ok(vec![bios_resource::filled(machine).await?]),
         Place::DellAttributes => return Ok(vec![idrac::attributes(machine).await?]),
         Place::Manager => return Ok(vec![machine.manager().await?]),
         Place::System => return Ok(vec![machine.system().await?]),

@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 
 use crate::{
     BmcError, Class,
-    transport::{Answer, Call, Resource, id_of, link},
+    transport::{Answer, Call, Resource, id_of},
     wire::{Wire, WireError},
+    words::link,
 };
 
 /// One operation on a BMC whose class is known.

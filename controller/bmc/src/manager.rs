@@ -6,10 +6,8 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::{
-    BmcError, Class, PowerState, ResetType, System, boot, firmware, firmware_update, lockdown,
-    machine::Machine,
-    transport::{Resource, link},
-    vendors,
+    BmcError, Class, PowerState, ResetType, System, boot, firmware, firmware_update, lockdown, machine::Machine,
+    transport::Resource, vendors, words::link,
 };
 
 /// Reads a system's properties independently of each other. Also returns those that could not be read.

@@ -4,7 +4,7 @@
 use serde_json::json;
 
 use crate::{
-    BmcError, Class, bios,
+    BmcError, Class, bios_resource,
     boot::job_id,
     idrac,
     machine::{Action, Machine},
@@ -34,7 +34,7 @@ pub(crate) async fn check_after_boot(machine: &Machine<'_>, password: &str) -> R
         return Err(machine.call.not_ready("the machine is booting".into()));
     }
     if machine.class != Class::Generic {
-        bios::filled(machine).await?;
+        bios_resource::filled(machine).await?;
     }
     check(machine, password).await
 }
@@ -147,7 +147,7 @@ async fn of_bluefield(machine: &Machine<'_>, bios: &Resource, new: &str, former:
 
 async fn patch_bluefield(machine: &Machine<'_>, bios: &Resource, new: &str, old: &str) -> Result<(), BmcError> {
     if bios.body["Attributes"].get("CurrentUefiPassword").is_none() {
-        bios::filled(machine).await?;
+        bios_resource::filled(machine).await?;
         return Err(machine.call.unsupported("a UEFI password"));
     }
     let body = json!({ "Attributes": { "CurrentUefiPassword": old, "UefiPassword": new } });

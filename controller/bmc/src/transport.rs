@@ -22,9 +22,10 @@ use crate::{
     Access, BmcError, Gate, Secret,
     login::Logins,
     wire::{Wire, WireError, path_and_query},
-    words,
+    words::{self, ROOT},
 };
-pub(crate) use links::{id_of, link};
+
+pub(crate) use links::id_of;
 
 /// Settings for requests to BMCs.
 #[derive(Debug, Clone)]
@@ -80,8 +81,6 @@ pub enum RedfishSetupError {
     #[error("cannot set up TLS for BMCs: {0}")]
     Tls(String),
 }
-
-const ROOT: &str = "/redfish/v1/";
 
 impl Redfish {
     /// A client for all BMCs of the site.

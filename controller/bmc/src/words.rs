@@ -2,8 +2,6 @@
 
 use serde_json::Value;
 
-use crate::transport::link;
-
 /// Maximum length of the text from one response.
 const MAX_LENGTH: usize = 2000;
 
@@ -73,6 +71,14 @@ pub(crate) fn path_argument(body: &Value) -> Option<String> {
     let entries = lists.into_iter().filter_map(Value::as_array).flatten();
     entries.filter_map(|entry| entry["MessageArgs"].as_array()).flatten().find_map(link)
 }
+
+/// The path that a property links to. AMI writes some links as plain text. A link to a part of a resource is none.
+pub(crate) fn link(value: &Value) -> Option<String> {
+    let path = value["@odata.id"].as_str().or(value.as_str().filter(|text| text.starts_with(ROOT)))?;
+    (!path.contains('#')).then(|| path.trim_end_matches('/').to_owned())
+}
+
+pub(crate) const ROOT: &str = "/redfish/v1/";
 
 #[cfg(test)]
 mod tests {

@@ -9,6 +9,7 @@ use std::{
 use rhai::{AST, Engine, EvalAltResult, ParseError, ParseErrorType, Scope, Token};
 use sha2::{Digest, Sha256};
 
+use super::declare::{Collector, place};
 use crate::{
     ir::{
         diagnostic::{Diagnostics, LoadError, Place, did_you_mean},
@@ -17,7 +18,6 @@ use crate::{
     },
     lang::{
         causes::causes_first,
-        declare::{Collector, place},
         lower::names::Functions,
         options::LoadOptions,
         resolve,

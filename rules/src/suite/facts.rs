@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use serde_yaml::{Mapping, Value as Yaml};
 
+use super::case::{Case, Suite};
 use crate::{
     ir::snapshot::{Area, Dpu, HealthReport, Relation, Snapshot, StoredTimestamp, fact_dictionary},
-    suite::{Case, Suite, read},
+    suite::read,
 };
 
 /// The current time in tests: a day in June 2025.

@@ -13,6 +13,7 @@
 //!
 //! Facts derived from timestamps are set as rules see them: `state.elapsed: 600`, `host.rebooted_since_state_change: true`.
 
+mod case;
 pub(crate) mod diff;
 mod expect;
 mod facts;
@@ -25,20 +26,21 @@ use std::{
     path::Path,
 };
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-pub use expect::{Expectation, ExpectedAction, ExpectedDpu};
-
+use self::case::{Case, Suite};
 use crate::{
     eval::RuleSet,
     ir::{
         limits,
         pack::Arm,
-        snapshot::{HealthReport, Micros, Snapshot},
+        snapshot::Snapshot,
         trace::{ArmResult, Decided},
     },
     lang::files::read_pack_files,
 };
+
+pub use expect::{Expectation, ExpectedAction, ExpectedDpu};
 
 /// The result of running a pack's tests.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -81,33 +83,6 @@ impl SuiteResult {
     pub fn passed(&self) -> bool {
         self.cases.iter().all(|case| case.failure.is_none())
     }
-}
-
-/// A file of tests.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct Suite {
-    base: BTreeMap<String, serde_yaml::Value>,
-    /// Facts of every DPU.
-    dpu: BTreeMap<String, serde_yaml::Value>,
-    dpus: usize,
-    cases: Vec<Case>,
-}
-
-/// One case: facts, and the decision they should lead to.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Case {
-    name: String,
-    dpus: Option<usize>,
-    /// The time of the decision, for a case with timestamps.
-    now: Option<Micros>,
-    facts: BTreeMap<String, serde_yaml::Value>,
-    health: BTreeMap<String, HealthReport>,
-    expect: Expectation,
-    /// Facts of single DPUs: `dpu0: {…}`.
-    #[serde(flatten)]
-    of_dpus: BTreeMap<String, BTreeMap<String, serde_yaml::Value>>,
 }
 
 impl RuleSet {

@@ -6,10 +6,8 @@ use std::{cell::Cell, fmt};
 use serde::de::{DeserializeSeed, Deserializer, EnumAccess, Error, MapAccess, SeqAccess, VariantAccess, Visitor};
 use serde_yaml::Value as Yaml;
 
-use crate::{
-    ir::limits::{BRACKETS, CASE_VALUES, DPUS, FILE_BYTES, LIST, TEST_CASES, TEST_VALUES},
-    suite::Suite,
-};
+use super::case::Suite;
+use crate::ir::limits::{BRACKETS, CASE_VALUES, DPUS, FILE_BYTES, LIST, TEST_CASES, TEST_VALUES};
 
 /// A file of tests within all limits.
 pub(super) fn suite(text: &str) -> Result<Suite, String> {

@@ -11,6 +11,7 @@ mod hbn;
 mod hosts;
 mod model;
 mod netns;
+mod options;
 mod packet;
 mod play;
 mod probe;
@@ -28,6 +29,7 @@ use anyhow::{Context as _, Result, ensure};
 use clap::Parser;
 use testbed::{Binaries, workspace};
 
+use self::options::Options;
 use crate::{
     hbn::Hbn,
     scenario::{Kind, Scenario},
@@ -52,16 +54,6 @@ struct Arguments {
     files: Option<PathBuf>,
     #[command(subcommand)]
     internal: Option<Internal>,
-}
-
-#[derive(clap::Args)]
-struct Options {
-    /// Stops after this step, and runs your commands in the lab's nodes
-    #[arg(long, value_name = "STEP", num_args = 0..=1, require_equals = true, default_missing_value = "tenants")]
-    keep: Option<String>,
-    /// Templates for the agents, instead of the built-in ones of the same names
-    #[arg(long, value_name = "DIR")]
-    templates: Option<PathBuf>,
 }
 
 /// How the lab calls itself in its sandbox.

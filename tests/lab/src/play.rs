@@ -11,10 +11,11 @@ use std::{
 use anyhow::{Context as _, Result, ensure};
 
 use crate::{
-    Options, fabric,
+    fabric,
     hbn::Hbn,
     hosts::{Hosts, forget_neighbors},
     netns::STATE,
+    options::Options,
     probe::fire,
     prompt,
     scenario::{Kind, Probe, Scenario, Step},

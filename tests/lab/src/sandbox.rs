@@ -17,7 +17,7 @@ use std::{
 use anyhow::{Context as _, Result, bail, ensure};
 use rustix::thread::sched_getcpu;
 
-use crate::{Options, netns, scenario::Kind};
+use crate::{netns, options::Options, scenario::Kind};
 
 const PATH: &str = "/usr/sbin:/usr/bin:/sbin:/bin";
 const UML: &str = "/usr/bin/linux.uml";

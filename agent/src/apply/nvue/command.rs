@@ -4,7 +4,12 @@
 
 use std::{cell::RefCell, time::Duration};
 
-use super::{APPLY, Attempt, NvueDone, NvueFault, no_trial, staged::StagedFile, text::with_description, trial::Trial};
+use super::{
+    attempt::Attempt,
+    outcome::{APPLY, NvueDone, NvueFault, no_trial},
+    staged::StagedFile,
+    text::with_description,
+};
 use crate::{
     config::HbnSection,
     hbn::{CommandOutput, run},
@@ -278,4 +283,12 @@ fn fault(step: &'static str, answer: ApplyAnswer, output: &CommandOutput) -> Nvu
         | ApplyAnswer::NoDiff
         | ApplyAnswer::OnTrial(_) => NvueFault::Unclear { step, answer: output.ending() },
     }
+}
+
+/// A revision that NVUE may have on trial.
+#[derive(Clone)]
+pub(super) struct Trial {
+    pub(super) revision: String,
+    /// Its state showed the trial. If not, the state `applied` does not show that it was confirmed either.
+    pub(super) shown: bool,
 }

@@ -2,7 +2,7 @@
 
 use std::{cell::Cell, time::Duration};
 
-use super::{APPLY, NvueDone, NvueFault};
+use super::outcome::{APPLY, NvueDone, NvueFault};
 use crate::{
     parse::Revision,
     state::{AppliedDir, Note},

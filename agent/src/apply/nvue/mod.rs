@@ -1,24 +1,22 @@
 //! Applies a configuration to NVUE, on trial or permanently, through its `nv` command or its REST interface. Both
 //! return the same results, and the journal records what must survive a restart in between.
 
+mod attempt;
 mod command;
 mod journal;
+mod outcome;
 mod rest;
 mod staged;
 mod text;
 mod trial;
 
-use std::{cell::RefCell, io, path::PathBuf, time::Duration};
+use std::cell::RefCell;
 
-use command::NvCommand;
-use journal::Journal;
-use rest::NvRest;
+use self::{attempt::Attempt, command::NvCommand, journal::Journal, outcome::APPLY, rest::NvRest};
+use crate::{config::HbnSection, hbn::run, state::AppliedDir};
 
-use crate::{
-    config::HbnSection,
-    hbn::{CommandFault, HttpFault, run},
-    state::AppliedDir,
-};
+pub(crate) use attempt::ReplaceOptions;
+pub(crate) use outcome::{NvueDone, NvueFault};
 
 /// NVUE, through its `nv` command or its REST interface.
 pub(crate) struct Nvue<'a> {
@@ -31,119 +29,6 @@ pub(crate) struct Nvue<'a> {
 enum Transport<'a> {
     Command(NvCommand<'a>),
     Rest(NvRest<'a>),
-}
-
-/// How a text is given to NVUE.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct ReplaceOptions {
-    /// The text is expected to run already: then a difference in masked secrets alone does not count.
-    pub(crate) believed_running: bool,
-    /// NVUE rolls back unless the text is confirmed within this time.
-    pub(crate) trial: Option<Duration>,
-    /// Do not wait until the outcome of an earlier change is known.
-    pub(crate) at_once: bool,
-}
-
-/// One attempt to give NVUE a text.
-struct Attempt<'a> {
-    options: ReplaceOptions,
-    journal: &'a Journal<'a>,
-    /// Why the outcome of an earlier change is not known: then the outcome of this one proves nothing.
-    unresolved: RefCell<Option<NvueFault>>,
-}
-
-impl Attempt<'_> {
-    /// The time of the trial to ask NVUE for, if any.
-    fn trial(&self) -> Option<Duration> {
-        let time = self.options.trial?;
-        if self.journal.trials_fail() {
-            no_trial("its last two trials failed");
-            return None;
-        }
-        Some(time)
-    }
-
-    /// Waits for the outcome of an earlier change, if one may be in progress.
-    async fn after_earlier(&self, resolve: impl Future<Output = Result<(), NvueFault>>) -> Result<(), NvueFault> {
-        if !self.journal.has_trial() && !self.journal.is_due() {
-            return Ok(());
-        }
-        match resolve.await {
-            Err(fault) if self.options.at_once => {
-                *self.unresolved.borrow_mut() = Some(fault);
-                Ok(())
-            }
-            resolved => resolved,
-        }
-    }
-}
-
-/// Says that a change is applied without a trial of NVUE's.
-fn no_trial(reason: &str) {
-    tracing::warn!("NVUE takes no change on trial, so the agent rolls it back itself if it has to: {reason}");
-}
-
-/// The outcome of a text that NVUE accepted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NvueDone {
-    /// It was different, and runs now.
-    Applied,
-    /// It runs until it is confirmed or rolled back.
-    OnTrial,
-    /// It was running already.
-    Unchanged,
-}
-
-/// Why NVUE does not run a text. Steps have the names that `nv config` gives them, whichever way is used.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum NvueFault {
-    #[error("NVUE refused the configuration at `nv config {step}`: {reason}")]
-    Refused { step: &'static str, reason: String },
-    #[error("NVUE knows no such option at `nv config {step}`: {reason}")]
-    UnknownOption { step: &'static str, reason: String },
-    #[error("NVUE failed at `nv config {step}`: {reason}")]
-    Failed { step: &'static str, reason: String },
-    #[error("NVUE failed while it applied the configuration: {reason}")]
-    Aborted { reason: String },
-    #[error("`nv config {step}` asked a question instead of working: {question}")]
-    Prompt { step: &'static str, question: String },
-    #[error("NVUE's daemon went away during `nv config {step}`: {reason}")]
-    DaemonGone { step: &'static str, reason: String },
-    #[error("the answer of `nv config {step}` is not understood: {answer}")]
-    Unclear { step: &'static str, answer: String },
-    #[error("{fault}")]
-    Command { step: &'static str, fault: CommandFault },
-    #[error("{fault}")]
-    Http { step: &'static str, fault: HttpFault },
-    #[error("cannot write {path} for NVUE: {source}")]
-    File { path: PathBuf, source: io::Error },
-}
-
-/// The step that changes what runs.
-const APPLY: &str = "apply";
-
-impl NvueFault {
-    /// NVUE may or may not run the text now. It certainly does not run it only if NVUE says so, or never received the
-    /// request.
-    pub(crate) fn outcome_unknown(&self) -> bool {
-        match self {
-            Self::Refused { .. } | Self::UnknownOption { .. } | Self::File { .. } => false,
-            Self::Aborted { .. } => true,
-            Self::Command { fault: CommandFault::Start { .. }, .. } => false,
-            Self::Http { step, fault } => *step == APPLY && !fault.never_sent(),
-            // NVUE asks this before it changes anything; without an answer it changes nothing.
-            Self::Prompt { step, question } => *step == APPLY && !question.contains("Are you sure"),
-            Self::Failed { step, .. }
-            | Self::DaemonGone { step, .. }
-            | Self::Unclear { step, .. }
-            | Self::Command { step, .. } => *step == APPLY,
-        }
-    }
-
-    /// A part of the text may run.
-    fn is_half(&self) -> bool {
-        matches!(self, Self::Aborted { .. })
-    }
 }
 
 impl<'a> Nvue<'a> {

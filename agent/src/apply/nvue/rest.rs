@@ -9,7 +9,12 @@ use hyper::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use super::{APPLY, Attempt, Journal, NvueDone, NvueFault, no_trial, text::set_of};
+use super::{
+    Journal,
+    attempt::Attempt,
+    outcome::{APPLY, NvueDone, NvueFault, no_trial},
+    text::set_of,
+};
 use crate::{
     config::{HbnSection, NvueRest},
     hbn::{HttpFault, Reply, send},

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::NvueFault;
+use super::outcome::NvueFault;
 use crate::state::{remove, write_private};
 
 /// The file that `nv` reads. Until NVUE has accepted it, the previous text can be restored.

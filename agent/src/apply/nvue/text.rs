@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::NvueFault;
+use super::outcome::NvueFault;
 
 /// The `set` part of NVUE's file, as JSON: neither the header nor the wrapper belongs in a revision.
 pub(super) fn set_of(text: &str) -> Result<Value, NvueFault> {

@@ -5,8 +5,9 @@ use std::time::Duration;
 use types::steady_now;
 
 use super::{
-    APPLY, Journal, NvueDone, NvueFault,
-    command::{NvCommand, accepted, checked},
+    Journal,
+    command::{NvCommand, Trial, accepted, checked},
+    outcome::{APPLY, NvueDone, NvueFault},
 };
 use crate::{
     hbn::pause,
@@ -15,14 +16,6 @@ use crate::{
 
 /// Time between two looks at a revision that is under way.
 const PAUSE: Duration = Duration::from_secs(1);
-
-/// A revision that NVUE may have on trial.
-#[derive(Clone)]
-pub(super) struct Trial {
-    revision: String,
-    /// Its state showed the trial. If not, the state `applied` does not show that it was confirmed either.
-    shown: bool,
-}
 
 impl NvCommand<'_> {
     /// Applies the pending revision on trial.

@@ -3,17 +3,14 @@
 //! A key is an address family if it is a known one. Any other key above a table is a VRF if the table says that it
 //! belongs to that VRF, else an unknown family.
 
-use std::fmt;
+use std::{borrow::Cow, fmt};
 
 use serde::{
     Deserialize, Deserializer,
     de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor},
 };
 
-use super::{
-    JsonFault,
-    fields::{RawTable, Text},
-};
+use super::fields::{RawTable, Text};
 use crate::parse::bgp::{DEFAULT_VRF, Family, vrf_named};
 
 /// A table and what the keys above it say.
@@ -190,3 +187,6 @@ fn family(key: &str) -> Option<Family> {
         _ => return None,
     })
 }
+
+/// A position in the output, and what was expected there.
+pub(super) type JsonFault<'t> = (&'t str, Cow<'static, str>);

@@ -2,7 +2,12 @@
 
 use proto::forge::ManagedHostNetworkConfigResponse;
 
-use super::{ConfigError, Network, Port, SecurityGroup, field::fault, scope::Scope, security};
+use super::{
+    ConfigError, Port, SecurityGroup,
+    field::fault,
+    scope::{Network, Scope},
+    security,
+};
 
 /// The ports' part of [`super::NetworkConfig`].
 pub(super) struct Interfaces {

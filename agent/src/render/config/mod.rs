@@ -3,6 +3,7 @@
 mod field;
 mod intercept;
 mod interfaces;
+mod parsed;
 mod port;
 mod port_checks;
 mod prefix;
@@ -13,115 +14,27 @@ mod size;
 mod versions;
 mod walls;
 
-use std::{
-    collections::BTreeSet,
-    fmt,
-    net::{IpAddr, Ipv4Addr},
+use proto::forge::{ManagedHostNetworkConfigResponse, VpcIsolationBehaviorType};
+
+use self::{
+    field::{fault, networks, option_text},
+    interfaces::Interfaces,
+    parsed::underlay,
+    scope::Scope,
+    walls::SiteWalls,
 };
-
-use proto::forge::{ManagedHostNetworkConfigResponse, VpcIsolationBehaviorType, VpcVirtualizationType};
-
-use field::{fault, networks, option_text};
-use interfaces::Interfaces;
-use scope::Scope;
 
 pub use field::ConfigError;
 pub(crate) use intercept::Intercept;
+pub use parsed::{NetworkConfig, Underlay};
 pub(crate) use port::{Function, Port};
 pub(crate) use prefix::Prefix;
 pub(crate) use routing::{RouteTarget, Routing, RoutingProfile};
+pub(crate) use scope::{Network, Virtualization};
 pub(crate) use security::{Action, Direction, SecurityGroup, SecurityRule};
 pub(crate) use size::MAX_RULES;
 pub use versions::Acknowledgement;
-use walls::SiteWalls;
 pub(crate) use walls::Walls;
-
-/// A complete, valid configuration of one DPU.
-#[derive(Debug, Clone)]
-pub struct NetworkConfig {
-    pub(crate) underlay: Underlay,
-    pub(crate) network: Network,
-    pub(crate) virtualization: Virtualization,
-    /// Ports to configure, in the order of the message; none on a secondary DPU of the admin network.
-    pub(crate) ports: Vec<Port>,
-    /// The admin network's port, on whichever DPU it is; none on a tenant network.
-    pub(crate) admin: Option<Port>,
-    pub(crate) deny_prefixes: Vec<Prefix>,
-    pub(crate) site_fabric_prefixes: Vec<Prefix>,
-    pub(crate) anycast_site_prefixes: Vec<Prefix>,
-    /// VPCs are isolated from the site's fabric.
-    pub(crate) isolation: bool,
-    pub(crate) site: SiteWalls,
-    pub(crate) stateful_acls: bool,
-    pub(crate) quarantined: bool,
-    pub(crate) overrides: Vec<SecurityRule>,
-    /// The tenant's distinct security groups, sorted by id. Ports refer to them by index.
-    pub(crate) security_groups: Vec<SecurityGroup>,
-    pub(crate) intercept: Intercept,
-    pub(crate) routing: Routing,
-    pub(crate) host_interface_id: Option<String>,
-    /// NTP servers for the host, which replace those of the agent's settings.
-    pub(crate) ntp_servers: Vec<IpAddr>,
-    pub(crate) dhcpv6_preference: Option<u8>,
-    pub(crate) min_links: usize,
-    pub(crate) acknowledge: Acknowledgement,
-}
-
-/// Which network the host is on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Network {
-    AdminPrimary,
-    AdminSecondary,
-    Tenant,
-}
-
-impl Network {
-    pub(crate) fn is_admin(self) -> bool {
-        self != Self::Tenant
-    }
-}
-
-/// The network virtualization. Deprecated values of the protocol are mapped here only.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Virtualization {
-    Etv,
-    Fnn,
-}
-
-/// What the DPU itself needs to reach the site, whoever uses the host.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Underlay {
-    pub(crate) asn: u32,
-    pub(crate) loopback: Ipv4Addr,
-    pub(crate) route_servers: BTreeSet<IpAddr>,
-    pub(crate) password: Option<Password>,
-    /// Only the default route is accepted from the site; FNN's underlay accepts all routes.
-    pub(crate) default_route_only: bool,
-}
-
-/// A password of a BGP session, which appears only in the file that needs it.
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Password(String);
-
-impl Password {
-    pub(crate) fn reveal(&self) -> &str {
-        &self.0
-    }
-}
-
-impl Underlay {
-    /// A copy with asterisks as password, if there is a password.
-    pub(crate) fn masked(&self) -> Option<Self> {
-        let password = self.password.as_ref().map(|_| Password("********".into()))?;
-        Some(Self { password: Some(password), ..self.clone() })
-    }
-}
-
-impl fmt::Debug for Password {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("***")
-    }
-}
 
 impl NetworkConfig {
     /// The part that stays when the DPU is isolated.
@@ -140,15 +53,6 @@ impl NetworkConfig {
     #[must_use]
     pub fn serves_dhcp(&self) -> bool {
         self.network != Network::AdminSecondary
-    }
-}
-
-impl TryFrom<&ManagedHostNetworkConfigResponse> for Underlay {
-    type Error = ConfigError;
-
-    /// Reads nothing else, so that an error in the host's part cannot disconnect an isolated DPU from the site.
-    fn try_from(message: &ManagedHostNetworkConfigResponse) -> Result<Self, Self::Error> {
-        underlay(message, virtualization(message.network_virtualization_type)?)
     }
 }
 
@@ -216,23 +120,6 @@ impl NetworkConfig {
     }
 }
 
-fn virtualization(number: Option<i32>) -> Result<Virtualization, ConfigError> {
-    let field = "network_virtualization_type";
-    match number.map(VpcVirtualizationType::try_from) {
-        None
-        | Some(Ok(VpcVirtualizationType::EthernetVirtualizer | VpcVirtualizationType::EthernetVirtualizerWithNvue)) => {
-            Ok(Virtualization::Etv)
-        }
-        Some(Ok(VpcVirtualizationType::FnnClassic | VpcVirtualizationType::FnnL3 | VpcVirtualizationType::Fnn)) => {
-            Ok(Virtualization::Fnn)
-        }
-        Some(Ok(VpcVirtualizationType::Flat)) => Err(fault(field, "is FLAT, which no DPU is configured for")),
-        Some(Err(_)) => {
-            Err(fault(field, format_args!("is {}, which this agent does not know", number.unwrap_or_default())))
-        }
-    }
-}
-
 /// Whether VPCs are isolated from the site's fabric.
 fn isolation(behaviour: i32) -> Result<bool, ConfigError> {
     match VpcIsolationBehaviorType::try_from(behaviour) {
@@ -243,31 +130,4 @@ fn isolation(behaviour: i32) -> Result<bool, ConfigError> {
             Err(fault("vpc_isolation_behavior", what))
         }
     }
-}
-
-fn underlay(
-    message: &ManagedHostNetworkConfigResponse,
-    virtualization: Virtualization,
-) -> Result<Underlay, ConfigError> {
-    let loopback = message.managed_host_config.as_ref().map_or("", |managed| managed.loopback_ip.as_str());
-    let route_servers = message
-        .route_servers
-        .iter()
-        .enumerate()
-        .map(|(index, text)| field::parse(format_args!("route_servers[{index}]"), text, "an IP address"));
-    let password = message.bgp_leaf_session_password.as_deref().unwrap_or_default();
-    if message.asn == 0 {
-        return Err(fault("asn", "is missing"));
-    }
-    if password.chars().any(char::is_control) {
-        return Err(fault("bgp_leaf_session_password", "has a control character"));
-    }
-    Ok(Underlay {
-        asn: message.asn,
-        loopback: field::parse("managed_host_config.loopback_ip", loopback, "an IPv4 address")?,
-        route_servers: route_servers.collect::<Result<_, _>>()?,
-        default_route_only: virtualization == Virtualization::Etv,
-        // Only fabrics of FNN sites use a password.
-        password: (virtualization == Virtualization::Fnn && !password.is_empty()).then(|| Password(password.into())),
-    })
 }

@@ -7,7 +7,12 @@ use std::{
     net::IpAddr,
 };
 
-use super::{ConfigError, Network, NetworkConfig, Port, Prefix, Virtualization, field::fault};
+use super::{
+    ConfigError, Port, Prefix,
+    field::fault,
+    parsed::NetworkConfig,
+    scope::{Network, Virtualization},
+};
 
 impl Port {
     fn fault(&self, field: &str, what: impl fmt::Display) -> ConfigError {

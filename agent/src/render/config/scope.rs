@@ -1,8 +1,8 @@
 //! Which parts of a response are parsed.
 
-use proto::forge::{ManagedHostNetworkConfigResponse, ResolvedNetworkSecurityGroupRule};
+use proto::forge::{ManagedHostNetworkConfigResponse, ResolvedNetworkSecurityGroupRule, VpcVirtualizationType};
 
-use super::{ConfigError, Network, Virtualization, virtualization};
+use super::field::{ConfigError, fault};
 
 /// Which parts of a message are rendered. The others are not parsed, so that an error in them cannot block a quarantine
 /// or the return to the admin network.
@@ -54,5 +54,43 @@ impl Scope {
     /// everything before them.
     pub(super) fn groups_decide(self) -> bool {
         !self.network.is_admin() && !self.quarantined
+    }
+}
+
+/// Which network the host is on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Network {
+    AdminPrimary,
+    AdminSecondary,
+    Tenant,
+}
+
+impl Network {
+    pub(crate) fn is_admin(self) -> bool {
+        self != Self::Tenant
+    }
+}
+
+/// The network virtualization. Deprecated values of the protocol are mapped here only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Virtualization {
+    Etv,
+    Fnn,
+}
+
+pub(super) fn virtualization(number: Option<i32>) -> Result<Virtualization, ConfigError> {
+    let field = "network_virtualization_type";
+    match number.map(VpcVirtualizationType::try_from) {
+        None
+        | Some(Ok(VpcVirtualizationType::EthernetVirtualizer | VpcVirtualizationType::EthernetVirtualizerWithNvue)) => {
+            Ok(Virtualization::Etv)
+        }
+        Some(Ok(VpcVirtualizationType::FnnClassic | VpcVirtualizationType::FnnL3 | VpcVirtualizationType::Fnn)) => {
+            Ok(Virtualization::Fnn)
+        }
+        Some(Ok(VpcVirtualizationType::Flat)) => Err(fault(field, "is FLAT, which no DPU is configured for")),
+        Some(Err(_)) => {
+            Err(fault(field, format_args!("is {}, which this agent does not know", number.unwrap_or_default())))
+        }
     }
 }

@@ -13,7 +13,6 @@ use super::{
     ConfigError, Prefix,
     field::{self, fault, prefixes},
     scope::Scope,
-    size,
 };
 
 /// Most ACL rules that one set of rules may expand to.
@@ -153,7 +152,7 @@ pub(super) fn rules(
         .enumerate()
         .map(|(index, message)| SecurityRule::parse(format_args!("{at}[{index}]"), message))
         .collect::<Result<Vec<_>, _>>()?;
-    let expanded = size::expanded(&rules);
+    let expanded = expanded(&rules);
     if expanded > MAX_EXPANDED {
         let most = format_args!("expand to {expanded} ACL rules, more than {MAX_EXPANDED}");
         return Err(fault(at, most));
@@ -196,7 +195,12 @@ pub(super) fn distinct(groups: &[Option<SecurityGroup>]) -> Vec<SecurityGroup> {
 
 /// Drops the rules of groups that have no effect, if there are too many.
 pub(super) fn shorten(groups: &mut [SecurityGroup]) {
-    if groups.iter().map(|group| size::expanded(&group.rules)).fold(0, u64::saturating_add) > MAX_EXPANDED {
+    if groups.iter().map(|group| expanded(&group.rules)).fold(0, u64::saturating_add) > MAX_EXPANDED {
         groups.iter_mut().for_each(|group| group.rules.clear());
     }
+}
+
+/// How many ACL rules the security rules expand to.
+pub(crate) fn expanded(rules: &[SecurityRule]) -> u64 {
+    rules.iter().map(SecurityRule::expanded).fold(0, u64::saturating_add)
 }

@@ -1,7 +1,7 @@
 //! Limits the size of one DPU's configuration. At this limit NVUE takes minutes, and the hardware's tables are full
 //! long before. A response that exceeds it is refused before anything is rendered.
 
-use super::{ConfigError, NetworkConfig, Port, SecurityRule, Virtualization, Walls, field::fault};
+use super::{ConfigError, Port, Walls, field::fault, parsed::NetworkConfig, scope::Virtualization, security::expanded};
 
 /// Most rules of all access and prefix lists. A thousand prefixes on each of sixteen ports, in two lists, stay below
 /// it. A larger configuration does not fit into the memory that the agent's service may use.
@@ -72,9 +72,4 @@ impl NetworkConfig {
         }
         count
     }
-}
-
-/// How many ACL rules the security rules expand to.
-pub(super) fn expanded(rules: &[SecurityRule]) -> u64 {
-    rules.iter().map(SecurityRule::expanded).fold(0, u64::saturating_add)
 }

@@ -6,7 +6,11 @@ use ipnet::IpNet;
 use serde::Serialize;
 
 use super::networks::interface;
-use crate::render::{Environment, NetworkConfig, RenderError, config::Virtualization};
+use crate::render::{
+    Environment,
+    config::{NetworkConfig, Virtualization},
+    error::RenderError,
+};
 
 /// One interface of the DPU with IPv6.
 #[derive(Debug, Serialize)]

@@ -4,8 +4,13 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use serde::Serialize;
 
-use super::{Ipv6Network, networks::DhcpNetwork, options::SiteOptions};
-use crate::render::{ConfigFile, DhcpFiles, DhcpServer, Environment, NetworkConfig, RenderError, Templates};
+use super::{
+    Ipv6Network,
+    files::{ConfigFile, DhcpFiles},
+    networks::DhcpNetwork,
+    options::SiteOptions,
+};
+use crate::render::{DhcpServer, Environment, Templates, config::NetworkConfig, error::RenderError};
 
 #[derive(Serialize)]
 struct IscContext<'a> {

@@ -1,12 +1,15 @@
 //! The DHCP server's configuration: one address per port, for any host that asks on it.
 
+mod files;
 mod ipv6;
 mod isc;
 mod networks;
 mod nico;
 mod options;
 
-use super::{Dhcp, DhcpServer, Environment, NetworkConfig, RenderError, Templates};
+use super::{DhcpServer, Environment, Templates, config::NetworkConfig, error::RenderError};
+
+pub use files::{ConfigFile, Dhcp, DhcpFiles};
 pub(super) use ipv6::{Ipv6Network, ipv6_networks};
 pub(super) use networks::interface;
 

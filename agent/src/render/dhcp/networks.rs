@@ -9,8 +9,9 @@ use ipnet::{IpNet, Ipv4Net};
 use serde::Serialize;
 
 use crate::render::{
-    Environment, NetworkConfig, RenderError,
-    config::{Port, Prefix, Virtualization},
+    Environment,
+    config::{NetworkConfig, Port, Prefix, Virtualization},
+    error::RenderError,
     names::{port_name, svi_name},
 };
 

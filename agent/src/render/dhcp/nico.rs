@@ -4,10 +4,15 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use serde::Serialize;
 
-use super::{networks, options::SiteOptions};
+use super::{
+    files::{ConfigFile, DhcpFiles},
+    networks,
+    options::SiteOptions,
+};
 use crate::render::{
-    ConfigFile, DhcpFiles, Environment, NetworkConfig, RenderError, Templates,
-    config::{Port, Prefix},
+    Environment, Templates,
+    config::{NetworkConfig, Port, Prefix},
+    error::RenderError,
 };
 
 const SUPERVISOR: &str = "default-forge-dhcp-server.conf";

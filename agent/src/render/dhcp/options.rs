@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use crate::render::{Environment, NetworkConfig};
+use crate::render::{Environment, config::NetworkConfig};
 
 /// Options for all networks.
 pub(super) struct SiteOptions {

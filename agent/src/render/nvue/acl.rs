@@ -4,7 +4,7 @@ use serde::Serialize;
 use traffic::{Match, NEIGHBOR_DISCOVERY, Ports, Protocol};
 
 use super::numbers::Numbers;
-use crate::render::{RenderError, config::Action};
+use crate::render::{config::Action, error::RenderError};
 
 /// The number of the rule that ends a list, if it has one that matches everything.
 const CATCH_ALL: u32 = 65535;

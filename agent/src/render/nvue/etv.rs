@@ -3,10 +3,19 @@
 use serde::Serialize;
 
 use super::{
-    Base, METADATA_ADDRESS, Metadata, PrefixRule, acl::Acl, base, gateways, lists::Lists, numbers::Numbers, port_index,
-    port_name, prefix_rules, prove, svi_name, text,
+    acl::Acl,
+    file::text,
+    lists::Lists,
+    numbers::Numbers,
+    port_name, svi_name,
+    values::{Base, METADATA_ADDRESS, Metadata, PrefixRule, base, gateways, port_index, prefix_rules},
 };
-use crate::render::{Environment, NetworkConfig, RenderError, Templates, config::Network};
+use crate::render::{
+    Environment, Templates,
+    config::{Network, NetworkConfig},
+    error::RenderError,
+    proof,
+};
 
 #[derive(Serialize)]
 struct Etv<'a> {
@@ -80,5 +89,5 @@ pub(super) fn render(
         after_kept_interfaces: kept.from(1000).take()?,
         acls,
     };
-    text(templates, "nvue/etv.nv.j2", context, &|root| prove(root, config, environment))
+    text(templates, "nvue/etv.nv.j2", context, &|root| proof::configured(root, config, environment, &[]))
 }

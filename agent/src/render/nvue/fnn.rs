@@ -5,17 +5,18 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::{
-    Base, METADATA_ADDRESS, Metadata, PrefixRule,
     acl::Acl,
-    base, gateways, ipv4_gateway,
+    file::text,
     lists::{Attached, Lists},
-    port_index, port_name, prefix_rules, prove, svi_name, text,
+    port_name, svi_name,
+    values::{Base, METADATA_ADDRESS, Metadata, PrefixRule, base, gateways, ipv4_gateway, port_index, prefix_rules},
 };
 use crate::render::{
-    Environment, NetworkConfig, RenderError, Templates,
-    config::{Function, Network, Port, Prefix, RouteTarget, RoutingProfile},
+    Environment, Templates,
+    config::{Function, Network, NetworkConfig, Port, Prefix, RouteTarget, RoutingProfile},
+    error::RenderError,
     names::vrf_name,
-    proof::AllowedVrf,
+    proof::{self, AllowedVrf},
 };
 
 #[derive(Serialize)]
@@ -111,7 +112,9 @@ pub(super) fn render(
         leaked_gateways: leaked.filter_map(ipv4_gateway).collect(),
         acls,
     };
-    text(templates, "nvue/fnn.nv.j2", context, &|root| prove(root, config, environment))
+    text(templates, "nvue/fnn.nv.j2", context, &|root| {
+        proof::configured(root, config, environment, &allowed_vrfs(config))
+    })
 }
 
 /// What the site has given the VRF of each VPC.

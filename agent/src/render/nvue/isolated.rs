@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::text;
-use crate::render::{Environment, RenderError, Templates, Underlay, proof};
+use super::file::text;
+use crate::render::{Environment, Templates, config::Underlay, error::RenderError, proof};
 
 #[derive(Serialize)]
 struct Isolated<'a> {

@@ -19,8 +19,8 @@ use super::{
     security,
 };
 use crate::render::{
-    NetworkConfig, RenderError,
-    config::{Direction, MAX_RULES, Port, Virtualization},
+    config::{Direction, MAX_RULES, NetworkConfig, Port, Virtualization},
+    error::RenderError,
 };
 
 /// The first number of the rules of overrides and groups.

@@ -1,6 +1,6 @@
 //! Assigns numbers to the rules of one list.
 
-use crate::render::RenderError;
+use crate::render::error::RenderError;
 
 /// Assigns ascending numbers to the rules of one list, so that they keep their order and never collide.
 ///

@@ -3,10 +3,7 @@
 use traffic::{Match, NEIGHBOR_DISCOVERY, Ports, Protocol};
 
 use super::acl::{Effect, IpFamily, Rule};
-use crate::render::{
-    NetworkConfig,
-    config::{Direction, Port, SecurityGroup, SecurityRule},
-};
+use crate::render::config::{Direction, NetworkConfig, Port, SecurityGroup, SecurityRule};
 
 /// The site's overrides; a quarantine replaces them. What they do not match continues to the port's group.
 pub(super) fn overrides(config: &NetworkConfig, direction: Direction) -> Vec<Rule> {

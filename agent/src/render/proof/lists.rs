@@ -4,9 +4,8 @@ use ipnet::IpNet;
 use traffic::{Match, Packet, Protocol, any_address, bounds};
 
 use super::{
-    below,
+    keys::{below, value},
     region::{DESTINATION, DESTINATION_PORT, PROTOCOL, Region, SOURCE, SOURCE_PORT, TooComplex},
-    value,
 };
 use crate::{
     lint::Node,

@@ -3,12 +3,13 @@
 //! The proof reads the tree that `nv` would get. It is exact over prefixes and ports. Where it does not understand a
 //! rule, it assumes the worse: such a deny stops nothing, and such a permit passes all that it might.
 
+mod keys;
 mod lists;
 mod region;
 mod routes;
 mod topology;
 
-use super::{Environment, NetworkConfig, names::port_name};
+use super::{Environment, config::NetworkConfig, names::port_name};
 use crate::lint::Node;
 
 pub(super) use routes::AllowedVrf;
@@ -54,13 +55,4 @@ pub(super) fn configured(
 /// Checks the rendering for a DPU that the site does not know.
 pub(super) fn isolated(root: &Node) -> Result<(), String> {
     topology::other_ports_are_closed(root, &[], "its host is isolated")
-}
-
-/// The names and values below a path.
-fn below<'a>(node: &'a Node, path: &[&str]) -> impl Iterator<Item = (&'a str, &'a Node)> + use<'a> {
-    node.get(path.iter().copied()).into_iter().flat_map(Node::entries)
-}
-
-fn value<'a>(node: &'a Node, path: &[&str]) -> Option<&'a str> {
-    node.get(path.iter().copied())?.value()
 }

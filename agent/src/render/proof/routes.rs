@@ -2,12 +2,11 @@
 
 use ipnet::IpNet;
 
-use super::{below, value};
+use super::keys::{below, value};
 use crate::{
     lint::Node,
     render::{
-        NetworkConfig,
-        config::{Prefix, Virtualization},
+        config::{NetworkConfig, Prefix, Virtualization},
         names::vrf_name,
     },
 };

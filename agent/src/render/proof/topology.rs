@@ -1,11 +1,10 @@
 //! Proves that each port of the host is in its own network or in none, and that nothing else is in that network.
 
-use super::{below, value};
+use super::keys::{below, value};
 use crate::{
     lint::Node,
     render::{
-        NetworkConfig,
-        config::{Port, Virtualization},
+        config::{NetworkConfig, Port, Virtualization},
         names::{svi_name, vrf_name},
     },
 };

@@ -2,17 +2,14 @@
 
 use serde_json::Value;
 
-use super::{Call, ROOT, Resource};
-use crate::BmcError;
+use super::{Call, Resource};
+use crate::{
+    BmcError,
+    words::{ROOT, link},
+};
 
 /// Most pages of one collection. An iDRAC has fifty members on each.
 const MAX_PAGES: usize = 20;
-
-/// The path that a property links to. AMI writes some links as plain text. A link to a part of a resource is none.
-pub(crate) fn link(value: &Value) -> Option<String> {
-    let path = value["@odata.id"].as_str().or(value.as_str().filter(|text| text.starts_with(ROOT)))?;
-    (!path.contains('#')).then(|| path.trim_end_matches('/').to_owned())
-}
 
 /// The id of a collection's member, with which its path ends.
 pub(crate) fn id_of(path: &str) -> &str {

@@ -2,15 +2,15 @@
 
 use rhai::{Array, Dynamic, Engine, EvalAltResult, FnPtr, ImmutableString, Map, NativeCallContext};
 
+use super::declarations::{
+    ActionDecl, ArmDecl, Collector, Declarations, Named, OnFailureDecl, Use, VerbDecl, call_place, guard, used,
+};
 use crate::{
     ir::{
         decision::Argument,
         guard::{Polarity, Selection},
     },
-    lang::declare::{
-        ActionDecl, ArmDecl, Collector, Declarations, Named, OnFailureDecl, Use, VerbDecl, call_place, guard,
-        states::Chain, used,
-    },
+    lang::declare::states::Chain,
 };
 
 impl Declarations {

@@ -2,10 +2,8 @@
 
 use rhai::{Array, Dynamic, Engine, EvalAltResult, FnPtr, ImmutableString, Map, NativeCallContext};
 
-use crate::{
-    ir::{members::UNITS, signature::ArgumentType},
-    lang::declare::{Collector, Declarations, GateDecl, Named, Use, call_place, guard, texts, used},
-};
+use super::declarations::{Collector, Declarations, GateDecl, Named, Use, call_place, guard, texts, used};
+use crate::ir::{members::UNITS, signature::ArgumentType};
 
 /// The gate of a chain.
 #[derive(Clone, Copy)]

@@ -2,12 +2,10 @@
 
 use rhai::{Array, Engine, FnPtr, ImmutableString, NativeCallContext};
 
-use crate::{
-    ir::snapshot::HealthAlert,
-    lang::declare::{
-        AlertDecl, Collector, Declarations, Named, PartDecl, ReportDecl, SourceDecl, call_place, guard, texts, used,
-    },
+use super::declarations::{
+    AlertDecl, Collector, Declarations, Named, PartDecl, ReportDecl, SourceDecl, call_place, guard, texts, used,
 };
+use crate::ir::snapshot::HealthAlert;
 
 /// The report of a chain.
 #[derive(Clone, Copy)]

@@ -2,12 +2,10 @@
 
 use rhai::{Array, Dynamic, Engine, EvalAltResult, FnPtr, ImmutableString, NativeCallContext};
 
-use crate::{
-    ir::pack::StateKind,
-    lang::declare::{
-        AnyDecl, Block, BlockKind, Collector, Declarations, SlaDecl, StateDecl, call_place, guard, texts, used,
-    },
+use super::declarations::{
+    AnyDecl, Block, BlockKind, Collector, Declarations, SlaDecl, StateDecl, call_place, guard, texts, used,
 };
+use crate::ir::pack::StateKind;
 
 /// The receiver of a chain of verbs: a block, and its last arm.
 #[derive(Clone, Copy)]

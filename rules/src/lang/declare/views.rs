@@ -2,7 +2,7 @@
 
 use rhai::{Engine, EvalAltResult, FnPtr, ImmutableString, NativeCallContext};
 
-use crate::lang::declare::{Collector, Named, TenantViewDecl, call_place, guard, used};
+use super::declarations::{Collector, Named, TenantViewDecl, call_place, guard, used};
 
 /// The `tenant_sees` line of a chain.
 #[derive(Clone, Copy)]

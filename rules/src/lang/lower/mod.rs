@@ -6,6 +6,7 @@
 
 mod expressions;
 mod functions;
+mod literals;
 pub(crate) mod lowered;
 mod members;
 pub(crate) mod names;
@@ -108,7 +109,7 @@ impl<'a> Lowerer<'a> {
         budget: &'a mut SizeBudget,
         function: &Function,
     ) -> Self {
-        let whole = crate::lang::declare::place(&function.file, body_position(function));
+        let whole = super::declare::place(&function.file, body_position(function));
         let file = function.file.clone();
         let (calls, returns, dpus, items) = (0, 0, 0, 0);
         let (remaining, refused, settings) = (Some(GUARD_PARTS), false, false);
@@ -161,7 +162,7 @@ impl<'a> Lowerer<'a> {
     }
 
     fn place(&self, position: Position) -> Place {
-        crate::lang::declare::place(&self.file, position)
+        super::declare::place(&self.file, position)
     }
 
     fn error(

@@ -7,7 +7,7 @@ use std::{
 
 use rhai::{AST, ASTNode, Module, ScriptFuncDef, Stmt};
 
-use crate::lang::lower::switch::CaseLiterals;
+use super::literals::CaseLiterals;
 
 /// Declared names.
 #[derive(Debug, Default)]

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use super::resolver::Resolver;
 use crate::{
     ir::{
         decision::{Action, Argument, OnFailure},
@@ -11,10 +12,7 @@ use crate::{
         signature::{ArgumentType, Signature},
         state_path::StatePath,
     },
-    lang::{
-        declare::{ActionDecl, ArmDecl, Block, BlockKind, Named, OnFailureDecl, Use, VerbDecl},
-        resolve::Resolver,
-    },
+    lang::declare::{ActionDecl, ArmDecl, Block, BlockKind, Named, OnFailureDecl, Use, VerbDecl},
 };
 
 /// How deep blocks of steps may be nested.

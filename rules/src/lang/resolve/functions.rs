@@ -4,13 +4,14 @@ use std::collections::HashSet;
 
 use rhai::{ASTNode, Expr, Stmt};
 
+use super::resolver::Resolver;
 use crate::{
     ir::{
         diagnostic::Place,
         members::{OF_REPORTS, QUANTIFIERS, RECORDS, UNITS},
         operators::OPERATORS,
     },
-    lang::{lower::names::Function, resolve::Resolver},
+    lang::lower::names::Function,
 };
 
 /// Names of the rule language that guards can call.

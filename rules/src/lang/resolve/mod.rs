@@ -5,6 +5,8 @@ mod functions;
 mod guards;
 mod modifiers;
 mod reports;
+mod resolver;
+mod source;
 mod tables;
 mod views;
 
@@ -13,6 +15,8 @@ use std::{
     sync::Arc,
 };
 
+use self::resolver::Resolver;
+use super::declare::{Block, BlockKind, Declarations, SlaDecl, StateDecl, Use, VerbDecl};
 use crate::{
     ir::{
         diagnostic::{Diagnostics, Place},
@@ -26,11 +30,7 @@ use crate::{
     lang::{
         any_state::AnyRule,
         check,
-        declare::{Block, BlockKind, Declarations, SlaDecl, StateDecl, Use, VerbDecl},
-        lower::{
-            SizeBudget,
-            names::{Functions, Names},
-        },
+        lower::{SizeBudget, names::Functions},
         options::LoadOptions,
     },
 };
@@ -48,20 +48,6 @@ pub(crate) struct Input {
     pub(crate) incomplete: bool,
 }
 
-/// State of the resolution.
-pub(crate) struct Resolver<'a> {
-    names: Names,
-    functions: &'a Functions,
-    builtins: &'a HashSet<String>,
-    sources: &'a BTreeMap<Arc<str>, Arc<str>>,
-    /// The text of each file from each of its lines on.
-    from_lines: BTreeMap<&'a str, Vec<&'a str>>,
-    /// The reports, once they are built.
-    reports: Option<Arc<Reports>>,
-    diagnostics: &'a mut Diagnostics,
-    budget: SizeBudget,
-}
-
 /// Builds the pack and adds errors to `diagnostics`. None if it has errors that prevent checking it as a whole.
 pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Diagnostics) -> Option<Pack> {
     let Input { declarations, functions, builtins, verbs, sources, hash, incomplete } = input;
@@ -72,7 +58,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         functions: &functions,
         builtins: &builtins,
         sources: &sources,
-        from_lines: sources.iter().map(|(file, text)| (&**file, guards::from_lines(text))).collect(),
+        from_lines: sources.iter().map(|(file, text)| (&**file, source::from_lines(text))).collect(),
         reports: None,
         diagnostics: &mut found,
         budget: SizeBudget::default(),

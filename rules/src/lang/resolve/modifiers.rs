@@ -1,14 +1,12 @@
 //! Refuses modifiers that have no effect on their arm: ignoring them would mislead readers of the rule.
 
+use super::resolver::Resolver;
 use crate::{
     ir::{
         diagnostic::Place,
         pack::{Arm, Verb},
     },
-    lang::{
-        declare::{ArmDecl, Block, BlockKind, VerbDecl},
-        resolve::Resolver,
-    },
+    lang::declare::{ArmDecl, Block, BlockKind, VerbDecl},
 };
 
 /// Which modifiers have an effect on the arms of one verb.

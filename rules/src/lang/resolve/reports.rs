@@ -1,15 +1,13 @@
 //! Resolves declared reports: their sources, parts and alerts.
 
+use super::resolver::Resolver;
 use crate::{
     ir::{
         diagnostic::Place,
         health::{Part, Report, Reports, Source, StoredSource},
         snapshot::HealthAlert,
     },
-    lang::{
-        declare::{AlertDecl, Named, PartDecl, ReportDecl, SourceDecl},
-        resolve::Resolver,
-    },
+    lang::declare::{AlertDecl, Named, PartDecl, ReportDecl, SourceDecl},
 };
 
 impl Resolver<'_> {

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use super::resolver::Resolver;
 use crate::{
     ir::{
         diagnostic::Place,
         view::{Prevented, ScoutTask, ScoutView, TenantState, TenantView, Views},
     },
-    lang::{declare::Declarations, resolve::Resolver},
+    lang::declare::Declarations,
 };
 
 impl Resolver<'_> {

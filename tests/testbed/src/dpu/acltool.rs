@@ -7,10 +7,8 @@ use std::fs;
 
 use anyhow::Result;
 
-use super::{Answer, DpuDir, Effect, Step};
+use super::{Answer, DpuDir, Effect, Step, dir::POLICY_DIR};
 
-/// The directory of policy files, below that of a DPU.
-pub const POLICY_DIR: &str = "etc/cumulus/acl/policy.d";
 const INSTALLED: &str = "acl/installed.rules";
 
 /// Runs `cl-acltool` on a DPU: `-i` installs, `-L` lists.

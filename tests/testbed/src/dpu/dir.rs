@@ -1,8 +1,8 @@
 //! The directory of a simulated DPU: its files, journal and locks.
 
 use std::{
-    env, fs,
-    fs::{File, OpenOptions},
+    env,
+    fs::{self, File, OpenOptions},
     io::{ErrorKind, Write as _},
     path::{Path, PathBuf},
     time::{SystemTime, UNIX_EPOCH},
@@ -11,8 +11,6 @@ use std::{
 use anyhow::{Context as _, Result};
 use atomic_write_file::AtomicWriteFile;
 use serde::{Serialize, de::DeserializeOwned};
-
-use super::{POLICY_DIR, Scenario};
 
 /// Environment variable that names the directory of a simulated DPU.
 pub const DPU_DIR: &str = "DPU_DIR";
@@ -51,28 +49,6 @@ impl DpuDir {
     #[must_use]
     pub fn join(&self, name: impl AsRef<Path>) -> PathBuf {
         self.0.join(name)
-    }
-
-    /// The faults to simulate, from `scenario.toml`; none if there is no such file.
-    ///
-    /// # Errors
-    /// If the file cannot be read or has an unknown key.
-    pub fn scenario(&self) -> Result<Scenario> {
-        let path = self.join("scenario.toml");
-        match fs::read_to_string(&path) {
-            Ok(text) => toml::from_str(&text).with_context(|| format!("read {}", path.display())),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Scenario::default()),
-            Err(error) => Err(error).with_context(|| format!("read {}", path.display())),
-        }
-    }
-
-    /// Changes the faults to simulate.
-    ///
-    /// # Errors
-    /// If the file cannot be written.
-    pub fn set_scenario(&self, scenario: &Scenario) -> Result<()> {
-        self.forget_strikes()?;
-        self.write("scenario.toml", &toml::to_string(scenario)?)
     }
 
     /// Adds a command to the DPU's journal.
@@ -134,3 +110,6 @@ pub(super) fn millis_now() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
+
+/// The directory of policy files, below that of a DPU.
+pub const POLICY_DIR: &str = "etc/cumulus/acl/policy.d";

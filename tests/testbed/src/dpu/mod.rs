@@ -10,21 +10,23 @@ mod container;
 mod dir;
 mod faults;
 mod host_side;
+mod nv_answers;
 mod nvue;
 mod scenario;
 mod services;
 
-pub use acltool::{POLICY_DIR, run_acltool};
-pub use bgp::{Session, run_vtysh, sessions};
+use std::io::{self, Write as _};
+
+pub use acltool::run_acltool;
+pub use bgp::run_vtysh;
 pub use container::{ContainerScenario, run_crictl};
-pub use dir::{DPU_DIR, DpuDir};
+pub use dir::{DPU_DIR, DpuDir, POLICY_DIR};
 pub use faults::{Effect, Fault, HANGS, Step};
 pub use host_side::HostSide;
-pub use nvue::{NvAnswers, NvArgs, Revisions, Tree, Trials, run_nv, serve_nvue};
+pub use nv_answers::{NvAnswers, Trials};
+pub use nvue::{NvArgs, Revisions, Session, Tree, run_nv, serve_nvue, sessions};
 pub use scenario::{BgpScenario, Daemon, NvScenario, Scenario};
 pub use services::{DHCP_PROGRAM, Program, ProgramState, Services, run_kea, run_supervisorctl};
-
-use std::io::{self, Write as _};
 
 /// Output and exit status of a stand-in.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

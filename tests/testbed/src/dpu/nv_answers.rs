@@ -48,14 +48,16 @@
 use serde::{Deserialize, Serialize};
 
 /// The answer to applying a revision that equals the applied one.
-pub(super) const NO_DIFF: &str = "config apply executed with no config diff";
+pub(crate) const NO_DIFF: &str = "config apply executed with no config diff";
+
 /// The answer to an apply while NVUE waits for an answer about another revision.
-pub(super) const BUSY: &str = "Error: Another configuration waits to be confirmed.\n";
+pub(crate) const BUSY: &str = "Error: Another configuration waits to be confirmed.\n";
+
 /// A difference that only `nv config diff` sees.
-pub(super) const PHANTOM: &str = "- set: {system: {config: {auto-save: {enable: 'on'}}}}";
+pub(crate) const PHANTOM: &str = "- set: {system: {config: {auto-save: {enable: 'on'}}}}";
 
 /// The answer to an apply on trial.
-pub(super) fn trial_notice(time: &str) -> String {
+pub(crate) fn trial_notice(time: &str) -> String {
     format!(
         "Applied configuration will be rolled back after {time} unless confirmed.\n\n\
          To keep this configuration, use\n\n    nv config apply [<revision>] --confirm-yes\n"
@@ -63,12 +65,12 @@ pub(super) fn trial_notice(time: &str) -> String {
 }
 
 /// The answer to ending the trial of a revision that is in another state.
-pub(super) fn unknown_state(state: &str) -> String {
+pub(crate) fn unknown_state(state: &str) -> String {
     format!("Unknown state: '{state}'\n")
 }
 
 /// The answer to a word of a command that this release does not have.
-pub(super) fn unknown_word(word: &str) -> String {
+pub(crate) fn unknown_word(word: &str) -> String {
     format!("Error: '{word}' is not one of the words that may follow\n")
 }
 

@@ -1,10 +1,11 @@
 //! Faults of a simulated DPU, from its `scenario.toml`. Tests write it, the simulated commands read it.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fs, io::ErrorKind};
 
+use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
-use super::{ContainerScenario, Fault, NvAnswers, ProgramState};
+use super::{ContainerScenario, DpuDir, Fault, ProgramState, nv_answers::NvAnswers};
 
 /// Faults of a simulated DPU: the content of its `scenario.toml`. By default there are none.
 ///
@@ -126,4 +127,28 @@ pub enum Daemon {
     BgpdDown,
     /// No daemon runs.
     AllDown,
+}
+
+impl DpuDir {
+    /// The faults to simulate, from `scenario.toml`; none if there is no such file.
+    ///
+    /// # Errors
+    /// If the file cannot be read or has an unknown key.
+    pub fn scenario(&self) -> Result<Scenario> {
+        let path = self.join("scenario.toml");
+        match fs::read_to_string(&path) {
+            Ok(text) => toml::from_str(&text).with_context(|| format!("read {}", path.display())),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Scenario::default()),
+            Err(error) => Err(error).with_context(|| format!("read {}", path.display())),
+        }
+    }
+
+    /// Changes the faults to simulate.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub fn set_scenario(&self, scenario: &Scenario) -> Result<()> {
+        self.forget_strikes()?;
+        self.write("scenario.toml", &toml::to_string(scenario)?)
+    }
 }

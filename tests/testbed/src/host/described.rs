@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::vendor::merge;
-
 const ROOT: &str = "/redfish/v1";
 
 /// Types by path below the root; `*` stands for one name.
@@ -113,4 +111,16 @@ pub(super) fn described(path: &str, resource: &Value) -> Value {
     }
     merge(&mut whole, resource);
     whole
+}
+
+/// Objects are merged, everything else is replaced.
+pub(super) fn merge(into: &mut Value, change: &Value) {
+    match (into, change) {
+        (Value::Object(into), Value::Object(change)) => {
+            for (name, value) in change {
+                merge(into.entry(name.clone()).or_insert(Value::Null), value);
+            }
+        }
+        (into, change) => *into = change.clone(),
+    }
 }

@@ -6,6 +6,7 @@ mod boot;
 mod config;
 mod described;
 mod moved;
+mod new_firmware;
 mod profile;
 mod redfish;
 mod serve;
@@ -17,9 +18,8 @@ mod vendor_log;
 mod vendor_post;
 mod vendor_service;
 
-pub(crate) use boot::controller_address;
-
 pub use bmc::{BmcFaults, BmcView, Power};
+pub(crate) use boot::controller_address;
 pub use config::{SimHostConfig, SystemConfig};
 pub use serve::{SimBmc, serve_bmcs};
 pub use vendor_bmc::VendorBmc;

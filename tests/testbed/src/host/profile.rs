@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{vendor_log::EventLog, vendor_post::SelfTest};
+use super::vendor_log::EventLog;
 
 /// Profiles by vendor.
 const PROFILES: [(&str, &str); 10] = [
@@ -161,4 +161,16 @@ pub(super) struct Post {
     pub(super) factory: bool,
     /// Imports a configuration profile with a new UEFI password, and restarts the machine.
     pub(super) imports_password: bool,
+}
+
+/// What a vendor's BMC does meanwhile.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct SelfTest {
+    /// Properties that the system shows.
+    pub(super) shows: Option<Value>,
+    /// Changes are refused at paths that contain this.
+    pub(super) closes: Option<String>,
+    /// Id of the message that refuses them.
+    pub(super) message: String,
 }

@@ -10,7 +10,11 @@ use std::{
 use serde_json::{Value, json};
 
 use super::{
-    bmc::locked, described::link, profile::Profile, vendor_faults::VendorFaults, vendor_firmware::NewFirmware,
+    bmc::locked,
+    described::{link, merge},
+    new_firmware::NewFirmware,
+    profile::Profile,
+    vendor_faults::VendorFaults,
 };
 use crate::{BMC_PASSWORD, BMC_USER, passwords::note_password};
 
@@ -280,17 +284,5 @@ impl Vendor {
             _ => self.begin_boot(),
         }
         true
-    }
-}
-
-/// Objects are merged, everything else is replaced.
-pub(super) fn merge(into: &mut Value, change: &Value) {
-    match (into, change) {
-        (Value::Object(into), Value::Object(change)) => {
-            for (name, value) in change {
-                merge(into.entry(name.clone()).or_insert(Value::Null), value);
-            }
-        }
-        (into, change) => *into = change.clone(),
     }
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use serde_json::{Map, Value};
 
 use super::{
-    vendor::{Vendor, VendorState, merge},
+    described::merge,
+    vendor::{Vendor, VendorState},
     vendor_faults::VendorFaults,
 };
 

@@ -10,32 +10,13 @@ use axum::{
 };
 use serde_json::{Value, json};
 
-use super::vendor::{Vendor, VendorState};
+use super::{
+    new_firmware::{NewFirmware, UpdateRefusal, refused},
+    vendor::{Vendor, VendorState},
+};
 
 const UPDATE: &str = "/redfish/v1/UpdateService";
 const TASKS: &str = "/redfish/v1/TaskService/Tasks";
-
-/// New firmware for a component.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NewFirmware {
-    /// Id of the component in the inventory.
-    component: String,
-    version: String,
-}
-
-/// Status, message id and message.
-type UpdateRefusal = (StatusCode, &'static str, String);
-
-fn refused(message: impl Into<String>) -> UpdateRefusal {
-    (StatusCode::BAD_REQUEST, "ActionParameterValueError", message.into())
-}
-
-impl NewFirmware {
-    fn read(text: &str, between: char) -> Result<Self, UpdateRefusal> {
-        let (component, version) = text.split_once(between).ok_or_else(|| refused("The image is corrupt."))?;
-        Ok(Self { component: component.to_owned(), version: version.to_owned() })
-    }
-}
 
 fn inventory(component: &str) -> String {
     format!("{UPDATE}/FirmwareInventory/{component}")

@@ -3,22 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::vendor::{Vendor, merge};
-
-/// What a vendor's BMC does meanwhile.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct SelfTest {
-    /// Properties that the system shows.
-    shows: Option<Value>,
-    /// Changes are refused at paths that contain this.
-    closes: Option<String>,
-    /// Id of the message that refuses them.
-    message: String,
-}
+use super::{described::merge, profile::SelfTest, vendor::Vendor};
 
 impl Vendor {
     /// Begins a boot, which replaces one that has not ended.

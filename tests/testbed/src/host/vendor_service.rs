@@ -17,11 +17,11 @@ use data_encoding::BASE64;
 use serde_json::{Value, json};
 
 use super::{
-    described::described,
+    described::{described, merge},
     moved,
     profile::{EtagRule, PROFILE_MAC, Profile},
     serve::listen,
-    vendor::{Vendor, VendorState, merge},
+    vendor::{Vendor, VendorState},
     vendor_bmc::VendorBmc,
     vendor_faults::VendorFaults,
 };

@@ -8,7 +8,7 @@ use std::{
 use proto::health::HealthReport;
 
 use super::{Lab, started};
-use crate::{Binaries, POLICY_DIR, Process};
+use crate::{Binaries, Process, dpu::POLICY_DIR};
 
 /// A `dpu-agent` process on a lab's DPU, with its configuration and state in the lab's directory.
 ///

@@ -279,7 +279,7 @@ impl SiteDir {
                 "confirm_secs": plan.confirm_secs,
                 "steady_secs": 0,
                 "representor_ip": [],
-                "policy_dir": dir.join(crate::POLICY_DIR),
+                "policy_dir": dir.join(crate::dpu::POLICY_DIR),
                 "nvue_file": dir.join("nvue_startup.yaml"),
             },
             "dhcp": {
@@ -301,7 +301,7 @@ impl SiteDir {
             tls["token_file"] = json!(self.path(&format!("dpus/{}.token", dpu.name)));
             config["tls"] = tls;
         }
-        fs::create_dir_all(dir.join(crate::POLICY_DIR))?;
+        fs::create_dir_all(dir.join(crate::dpu::POLICY_DIR))?;
         self.write(&format!("dpus/{}.toml", dpu.name), &toml::to_string(&config)?)
     }
 

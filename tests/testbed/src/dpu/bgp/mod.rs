@@ -1,16 +1,12 @@
 //! `vtysh`: BGP sessions as FRR 8.4.4 shows them. Sessions are derived from the running configuration, so one that was
 //! never applied has none.
 
-mod sessions;
 mod summary;
-
-pub(super) use sessions::FAMILIES;
-pub use sessions::{Session, sessions};
 
 use anyhow::Result;
 
-use super::{Answer, Daemon, DpuDir, Effect, Revisions, Step};
-use summary::{Speaker, json, text};
+use self::summary::{Speaker, json, text};
+use super::{Answer, Daemon, DpuDir, Effect, Revisions, Step, sessions};
 
 /// Runs `vtysh -c COMMAND` on a DPU.
 ///

@@ -4,8 +4,11 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
-use super::{Session, sessions::FAMILIES};
-use crate::dpu::{Tree, dir::millis_now};
+use crate::dpu::{
+    Tree,
+    dir::millis_now,
+    nvue::{FAMILIES, Session},
+};
 
 /// A BGP instance: one VRF with BGP.
 pub(super) struct Speaker<'a> {

@@ -9,13 +9,16 @@ use anyhow::Result;
 use clap::{Args, Parser, Subcommand};
 
 use super::{
-    Tree, Trials,
-    answers::{BUSY, NO_DIFF, PHANTOM, trial_notice, unknown_state, unknown_word},
+    Tree,
     daemon::{ApplyEnd, Nvue},
     revisions::RevisionState,
     show,
 };
-use crate::dpu::{Answer, DpuDir, Effect, Step, dir::millis_now};
+use crate::dpu::{
+    Answer, DpuDir, Effect, Step,
+    dir::millis_now,
+    nv_answers::{BUSY, NO_DIFF, PHANTOM, Trials, trial_notice, unknown_state, unknown_word},
+};
 
 /// Stand-in for NVUE's `nv` on a simulated DPU.
 #[derive(Debug, Parser)]

@@ -5,11 +5,11 @@ use std::{thread, time::Duration};
 use anyhow::Result;
 
 use super::{
-    Tree, Trials, check,
+    Tree, check,
     revisions::{RevisionState, Revisions},
     schema,
 };
-use crate::dpu::{DpuDir, Effect, Scenario, dir::millis_now};
+use crate::dpu::{DpuDir, Effect, Scenario, dir::millis_now, nv_answers::Trials};
 
 /// NVUE on one DPU, during one command or request.
 pub(super) struct Nvue {

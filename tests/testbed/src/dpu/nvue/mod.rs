@@ -1,6 +1,5 @@
 //! NVUE: revisions, validation, and its two interfaces, `nv` and REST, with their messages.
 
-mod answers;
 mod check;
 mod command;
 mod daemon;
@@ -8,11 +7,13 @@ mod https;
 mod rest;
 mod revisions;
 mod schema;
+mod sessions;
 mod show;
 mod tree;
 
-pub use answers::{NvAnswers, Trials};
 pub use command::{NvArgs, run_nv};
 pub use https::serve_nvue;
 pub use revisions::Revisions;
+pub(crate) use sessions::FAMILIES;
+pub use sessions::{Session, sessions};
 pub use tree::Tree;

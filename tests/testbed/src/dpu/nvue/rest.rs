@@ -5,12 +5,14 @@ use axum::http::Method;
 use serde_json::{Value, json};
 
 use super::{
-    Tree, Trials,
-    answers::{NO_DIFF, PHANTOM},
+    Tree,
     daemon::{ApplyEnd, Nvue},
     revisions::RevisionState,
 };
-use crate::dpu::{DpuDir, Effect, Step};
+use crate::dpu::{
+    DpuDir, Effect, Step,
+    nv_answers::{NO_DIFF, PHANTOM, Trials},
+};
 
 /// Ids of revisions contain slashes here, as in old releases.
 const ID: &str = "changeset%2Fagent%2F";

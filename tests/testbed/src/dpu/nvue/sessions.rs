@@ -5,11 +5,16 @@ use std::{collections::BTreeMap, net::IpAddr};
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use crate::dpu::{BgpScenario, DpuDir, Revisions, Tree, dir::millis_now};
+use super::{revisions::Revisions, tree::Tree};
+use crate::dpu::{
+    dir::{DpuDir, millis_now},
+    scenario::BgpScenario,
+};
 
 /// FRR's and NVUE's names of address families, in FRR's order, and whether NVUE enables them by default.
-pub(in crate::dpu) const FAMILIES: [(&str, &str, bool); 3] =
+pub(crate) const FAMILIES: [(&str, &str, bool); 3] =
     [("ipv4Unicast", "ipv4-unicast", true), ("ipv6Unicast", "ipv6-unicast", false), ("l2VpnEvpn", "l2vpn-evpn", false)];
+
 const MEMORY: &str = "bgp.json";
 const UP: &str = "Established";
 
@@ -44,7 +49,7 @@ impl Session {
     }
 
     /// FRR's `idType` of the peer.
-    pub(super) fn id_type(&self) -> &'static str {
+    pub(crate) fn id_type(&self) -> &'static str {
         match self.peer.parse() {
             Ok(IpAddr::V4(_)) => "ipv4",
             Ok(IpAddr::V6(_)) => "ipv6",

@@ -6,8 +6,12 @@ use anyhow::Result;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{Tree, answers::unknown_word, daemon::Nvue};
-use crate::dpu::{Answer, bgp::FAMILIES, sessions};
+use super::{
+    Tree,
+    daemon::Nvue,
+    sessions::{FAMILIES, sessions},
+};
+use crate::dpu::{Answer, nv_answers::unknown_word};
 
 /// Release that the stand-in reports.
 const BUILD: &str = "HBN 3.2.0";

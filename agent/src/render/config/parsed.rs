@@ -1,0 +1,189 @@
+//! A response after parsing: all that is rendered from.
+
+use std::{
+    collections::BTreeSet,
+    fmt,
+    net::{IpAddr, Ipv4Addr},
+};
+
+use ipnet::IpNet;
+use proto::forge::ManagedHostNetworkConfigResponse;
+use traffic::Addresses;
+
+use super::{
+    field::{self, ConfigError, fault},
+    intercept::Intercept,
+    port::Port,
+    prefix::Prefix,
+    routing::Routing,
+    scope::{Network, Virtualization, virtualization},
+    security::{SecurityGroup, SecurityRule},
+    versions::Acknowledgement,
+    walls::{SiteWalls, Walls, nets},
+};
+
+/// A complete, valid configuration of one DPU.
+#[derive(Debug, Clone)]
+pub struct NetworkConfig {
+    pub(crate) underlay: Underlay,
+    pub(crate) network: Network,
+    pub(crate) virtualization: Virtualization,
+    /// Ports to configure, in the order of the message; none on a secondary DPU of the admin network.
+    pub(crate) ports: Vec<Port>,
+    /// The admin network's port, on whichever DPU it is; none on a tenant network.
+    pub(crate) admin: Option<Port>,
+    pub(crate) deny_prefixes: Vec<Prefix>,
+    pub(crate) site_fabric_prefixes: Vec<Prefix>,
+    pub(crate) anycast_site_prefixes: Vec<Prefix>,
+    /// VPCs are isolated from the site's fabric.
+    pub(crate) isolation: bool,
+    pub(crate) site: SiteWalls,
+    pub(crate) stateful_acls: bool,
+    pub(crate) quarantined: bool,
+    pub(crate) overrides: Vec<SecurityRule>,
+    /// The tenant's distinct security groups, sorted by id. Ports refer to them by index.
+    pub(crate) security_groups: Vec<SecurityGroup>,
+    pub(crate) intercept: Intercept,
+    pub(crate) routing: Routing,
+    pub(crate) host_interface_id: Option<String>,
+    /// NTP servers for the host, which replace those of the agent's settings.
+    pub(crate) ntp_servers: Vec<IpAddr>,
+    pub(crate) dhcpv6_preference: Option<u8>,
+    pub(crate) min_links: usize,
+    pub(crate) acknowledge: Acknowledgement,
+}
+
+/// What the DPU itself needs to reach the site, whoever uses the host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Underlay {
+    pub(crate) asn: u32,
+    pub(crate) loopback: Ipv4Addr,
+    pub(crate) route_servers: BTreeSet<IpAddr>,
+    pub(crate) password: Option<Password>,
+    /// Only the default route is accepted from the site; FNN's underlay accepts all routes.
+    pub(crate) default_route_only: bool,
+}
+
+/// A password of a BGP session, which appears only in the file that needs it.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Password(pub(super) String);
+
+impl Password {
+    pub(crate) fn reveal(&self) -> &str {
+        &self.0
+    }
+}
+
+impl Underlay {
+    /// A copy with asterisks as password, if there is a password.
+    pub(crate) fn masked(&self) -> Option<Self> {
+        let password = self.password.as_ref().map(|_| Password("********".into()))?;
+        Some(Self { password: Some(password), ..self.clone() })
+    }
+}
+
+impl fmt::Debug for Password {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("***")
+    }
+}
+
+impl TryFrom<&ManagedHostNetworkConfigResponse> for Underlay {
+    type Error = ConfigError;
+
+    /// Reads nothing else, so that an error in the host's part cannot disconnect an isolated DPU from the site.
+    fn try_from(message: &ManagedHostNetworkConfigResponse) -> Result<Self, Self::Error> {
+        underlay(message, virtualization(message.network_virtualization_type)?)
+    }
+}
+
+impl NetworkConfig {
+    /// The walls around a port. A quarantined host's ports have none, as they are down.
+    pub(super) fn walls_of(&self, port: &Port) -> Walls {
+        if self.quarantined {
+            return Walls::default();
+        }
+        let bridged = self.virtualization == Virtualization::Etv;
+        // The admin segment is bridged, and the only network that its hosts share with the site.
+        let segment = port.subnet.as_ref().filter(|_| self.network.is_admin()).map(Prefix::net);
+        let own = || nets(&port.vpc_prefixes).chain(segment.filter(|_| bridged));
+        let fabric = || nets(if self.isolation { &self.site_fabric_prefixes } else { &[] });
+        let infrastructure = Addresses::from_iter(nets(&self.site.infrastructure)).without(segment).prefixes();
+        let closed = Addresses::from_iter(fabric()).without(nets(&port.peer_prefixes));
+        // Bridged VPCs may lie within the denied prefixes, which then keep them apart.
+        let closed = match bridged {
+            true => closed.with(nets(&self.deny_prefixes)).without(own()),
+            false => closed.without(own()).with(nets(&self.deny_prefixes)),
+        };
+        let anycast = [true, false].into_iter().flat_map(|v4| self.announced(port, v4)).map(Prefix::net);
+        let sources = own().chain(anycast).chain(nets(&self.intercept.public_prefixes));
+        Walls {
+            destinations: closed.with(infrastructure.iter().copied()),
+            enclosing: fabric().chain(nets(&self.deny_prefixes)).chain(infrastructure).collect(),
+            sources: match port.source_check {
+                true => Addresses::all_but(sources.chain(traffic::unrouted_sources())),
+                false => Addresses::default(),
+            },
+        }
+    }
+
+    /// The prefixes that a host may announce on a port: those that its VPC allows, or the port's own subset. IPv4 falls
+    /// back to the site's anycast prefixes if the VPC has none.
+    pub(crate) fn announced<'a>(&'a self, port: &'a Port, v4: bool) -> Vec<&'a Prefix> {
+        let allowed = self.profile_of(port).map_or(&[][..], |profile| &profile.anycast);
+        let mut prefixes: Vec<&Prefix> = match &port.own_anycast {
+            _ if v4 && self.announces_site_prefixes(port) => self.anycast_site_prefixes.iter().collect(),
+            Some(own) => own.iter().filter(|prefix| allowed.iter().any(|allowed| allowed.contains(prefix))).collect(),
+            None => allowed.iter().collect(),
+        };
+        prefixes.retain(|prefix| prefix.is_v4() == v4);
+        prefixes
+    }
+
+    /// Whether the IPv4 prefixes that a host may announce on a port are the site's.
+    pub(crate) fn announces_site_prefixes(&self, port: &Port) -> bool {
+        self.profile_of(port).is_none_or(|profile| !profile.anycast.iter().any(Prefix::is_v4))
+    }
+
+    /// What the VRF of these ports drops unless it has a route that is at least as specific, so that a default route
+    /// leads to no other VPC.
+    pub(crate) fn blackholes(&self, ports: &[&Port]) -> Vec<IpNet> {
+        if !self.isolation {
+            return Vec::new();
+        }
+        let listed = self.site.null_routes.as_deref().unwrap_or(&self.site_fabric_prefixes);
+        let services = self.site.services.iter().map(|service| service.destination);
+        let mut routes = Addresses::from_iter(nets(listed)).without(services).prefixes();
+        // These would win over the routes of the VPC and its peers.
+        let reached = || ports.iter().flat_map(|port| nets(&port.vpc_prefixes).chain(nets(&port.peer_prefixes)));
+        routes.retain(|route| !reached().any(|prefix| prefix != *route && prefix.contains(route)));
+        routes
+    }
+}
+
+pub(crate) fn underlay(
+    message: &ManagedHostNetworkConfigResponse,
+    virtualization: Virtualization,
+) -> Result<Underlay, ConfigError> {
+    let loopback = message.managed_host_config.as_ref().map_or("", |managed| managed.loopback_ip.as_str());
+    let route_servers = message
+        .route_servers
+        .iter()
+        .enumerate()
+        .map(|(index, text)| field::parse(format_args!("route_servers[{index}]"), text, "an IP address"));
+    let password = message.bgp_leaf_session_password.as_deref().unwrap_or_default();
+    if message.asn == 0 {
+        return Err(fault("asn", "is missing"));
+    }
+    if password.chars().any(char::is_control) {
+        return Err(fault("bgp_leaf_session_password", "has a control character"));
+    }
+    Ok(Underlay {
+        asn: message.asn,
+        loopback: field::parse("managed_host_config.loopback_ip", loopback, "an IPv4 address")?,
+        route_servers: route_servers.collect::<Result<_, _>>()?,
+        default_route_only: virtualization == Virtualization::Etv,
+        // Only fabrics of FNN sites use a password.
+        password: (virtualization == Virtualization::Fnn && !password.is_empty()).then(|| Password(password.into())),
+    })
+}
