@@ -18,7 +18,7 @@ use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
 
 use app::{Catalogue, Site};
 use bmc::Gate;
-use proto::site::site_server::SiteServer;
+use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
 use sd_notify::NotifyState;
 use tokio::net::TcpListener;
 use tonic::service::Routes;
@@ -33,7 +33,6 @@ pub use new_site::NewSiteError;
 
 use crate::{
     Config, DecisionLog, ForgeService, ReconcileSettings, Reconciler, Redfish, RedfishSettings, SiteService,
-    api::forge::ForgeWire,
     listen::{TlsFiles, accept, serve_grpc},
     metrics::{Calls, Sources, TaskRuns},
     store::Lead,
@@ -48,7 +47,10 @@ use tasks::{
 use web_page::WebPage;
 
 /// Limit for messages to the operator interface.
-const MAX_MESSAGE_BYTES: usize = 8 << 20;
+const MAX_SITE_MESSAGE_BYTES: usize = 8 << 20;
+/// Limit for messages from machines and tenants. Reports have limits for each field, and an instance's config for 128
+/// KiB.
+const MAX_FORGE_MESSAGE_BYTES: usize = 2 << 20;
 
 /// Runs a site until `stop` is ready.
 ///
@@ -124,8 +126,8 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     health::set_serving(&health, true).await;
     let routes = Routes::new(health_service)
         .add_service(reflection()?)
-        .add_service(ForgeWire::new(forge))
-        .add_service(SiteServer::new(operator).max_decoding_message_size(MAX_MESSAGE_BYTES));
+        .add_service(ForgeServer::new(forge).max_decoding_message_size(MAX_FORGE_MESSAGE_BYTES))
+        .add_service(SiteServer::new(operator).max_decoding_message_size(MAX_SITE_MESSAGE_BYTES));
     let server = ServiceBuilder::new().layer(calls).layer(gatekeeper).layer(OnlyLeader(lead)).service(routes.prepare());
     if let Some(path) = &config.address_file {
         write_address(path, address)?;

@@ -4,7 +4,6 @@
 
 mod hosts;
 mod instance_users;
-mod kept_answers;
 mod multiset;
 mod networks;
 mod pools;

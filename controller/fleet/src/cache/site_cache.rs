@@ -19,10 +19,7 @@ use arc_swap::ArcSwap;
 use proto::MachineId;
 use types::Timestamp;
 
-use super::{
-    hosts::KnownHosts, instance_users::Used, kept_answers::KeptAnswers, networks::Networks, pools::KnownPools,
-    stats::SiteStats,
-};
+use super::{hosts::KnownHosts, instance_users::Used, networks::Networks, pools::KnownPools, stats::SiteStats};
 use crate::{
     ids::InstanceId,
     records::{Address, AppliedReport, ExtensionService, Holdings, HostRecord, MachineAddress, PoolId},
@@ -39,8 +36,6 @@ pub struct SiteCache {
     pub(super) pools: RwLock<KnownPools>,
     pub(super) racks: RwLock<RackReports>,
     pub(super) services: ArcSwap<Vec<ExtensionService>>,
-    /// Encoded answers to polls.
-    pub answers: KeptAnswers,
     /// Rises with each change.
     pub(super) revision: AtomicU64,
 }
