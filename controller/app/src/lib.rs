@@ -29,6 +29,7 @@ pub use rule_packs::{
     ActiveRules, Changed, DecisionLog, Judge, Offers, PackReadError, Proposal, Reworded, RulePackError, RulePacks,
     RuleSettings, Verdict, draw_faults, load_pack_dir, load_pack_files, read_pack_dir, tests_digest,
 };
+pub use rule_packs::{FileMerge, MergeOutcome, ShippedPack, missing_corrections};
 pub use site::Site;
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};

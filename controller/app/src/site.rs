@@ -20,7 +20,6 @@ pub struct Site {
     store: Store,
     network: Option<Arc<SiteNetwork>>,
     packs: Arc<RulePacks>,
-    switches: rules::Site,
     dirty: DirtyHosts,
 }
 
@@ -34,9 +33,9 @@ impl Site {
         network: Option<Arc<SiteNetwork>>,
         settings: RuleSettings,
     ) -> Result<Self, RulePackError> {
-        let (dirty, switches) = (DirtyHosts::default(), settings.switches.clone());
+        let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await?);
-        Ok(Self { store, network, packs, switches, dirty })
+        Ok(Self { store, network, packs, dirty })
     }
 
     /// Starts with rules that are loaded already, and neither reads nor writes the store for that.
@@ -47,9 +46,9 @@ impl Site {
         settings: RuleSettings,
         rules: Arc<RuleSet>,
     ) -> Self {
-        let (dirty, switches) = (DirtyHosts::default(), settings.switches.clone());
+        let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, rules));
-        Self { store, network, packs, switches, dirty }
+        Self { store, network, packs, dirty }
     }
 
     /// The database, with its cache.
@@ -73,7 +72,7 @@ impl Site {
     /// The switches that rules see.
     #[must_use]
     pub fn switches(&self) -> &rules::Site {
-        &self.switches
+        self.packs.switches()
     }
 
     /// The hosts that the reconciler has yet to look at.

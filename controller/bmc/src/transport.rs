@@ -64,6 +64,7 @@ pub struct Redfish {
     uefi_password: Option<Secret>,
     logins: Logins,
     gate: Gate,
+    unknown_is_generic: bool,
 }
 
 /// The client cannot be set up.
@@ -118,7 +119,14 @@ impl Redfish {
             uefi_password: settings.uefi_password.clone(),
             logins: Logins::new(settings.login_rest),
             gate: settings.gate.clone(),
+            unknown_is_generic: false,
         })
+    }
+
+    /// Whether a BMC whose vendor is neither configured nor recognised counts as one that is configured as generic.
+    #[must_use]
+    pub fn with_unknown_as_generic(self, unknown_is_generic: bool) -> Self {
+        Self { unknown_is_generic, ..self }
     }
 
     /// UEFI passwords that a machine can have, the likeliest first: its own, the site's, the one it is being given.
@@ -184,9 +192,9 @@ impl Call<'_> {
         &self.access.username
     }
 
-    /// Whether the class is configured.
+    /// Whether the class is configured, for this BMC or for all that are not recognised.
     pub(crate) fn says_vendor(&self) -> bool {
-        self.access.vendor.is_some()
+        self.access.vendor.is_some() || self.redfish.unknown_is_generic
     }
 
     /// Whether the BMC accepted this login last time.

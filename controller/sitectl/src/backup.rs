@@ -1,7 +1,7 @@
 //! `sitectl backup`, `restore` and `resume`. The first two work on the controller's files, so that the passwords of BMCs
 //! never go over the network.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use fleet::Config;
 use proto::site::{ResumeSiteRequest, ResumeSiteResponse, UnconfirmedDpu};
@@ -60,16 +60,14 @@ pub(crate) struct ResumeArgs {
     force: bool,
 }
 
-impl ConfigFile {
-    /// As the controller reads it.
-    fn read(&self) -> Result<Config, Failure> {
-        let mut config = Config::read(&self.config).map_err(|error| Failure::Usage(format!("--config: {error}")))?;
-        config.database = std::env::var(fleet::DATABASE_VARIABLE).unwrap_or(config.database);
-        if !config.database.starts_with("sqlite:") {
-            config.bmc.login_file.get_or_insert_with(|| self.config.with_file_name("bmc-logins.json"));
-        }
-        Ok(config)
+/// A configuration as the controller reads it.
+pub(crate) fn read_config(path: &Path) -> Result<Config, Failure> {
+    let mut config = Config::read(path).map_err(|error| Failure::Usage(format!("--config: {error}")))?;
+    config.database = std::env::var(fleet::DATABASE_VARIABLE).unwrap_or(config.database);
+    if !config.database.starts_with("sqlite:") {
+        config.bmc.login_file.get_or_insert_with(|| path.with_file_name("bmc-logins.json"));
     }
+    Ok(config)
 }
 
 fn refused(error: BackupError) -> Failure {
@@ -77,7 +75,7 @@ fn refused(error: BackupError) -> Failure {
 }
 
 pub(crate) async fn run_backup(args: BackupArgs, format: Format) -> Result<String, Failure> {
-    let config = args.site.read()?;
+    let config = read_config(&args.site.config)?;
     if args.external {
         let copied = back_up_logins(&config, &args.directory).await.map_err(refused)?;
         return format.answer(&copied, |copied| {
@@ -94,7 +92,7 @@ pub(crate) async fn run_backup(args: BackupArgs, format: Format) -> Result<Strin
 }
 
 pub(crate) async fn run_restore(args: RestoreArgs, reason: Option<&str>, format: Format) -> Result<String, Failure> {
-    let config = Config { accept_lost_logins: args.accept_lost_logins, ..args.site.read()? };
+    let config = Config { accept_lost_logins: args.accept_lost_logins, ..read_config(&args.site.config)? };
     let (who, reason) = (myself(), reason.unwrap_or_default());
     if config.require_reason {
         crate::events::check_reason(Some(reason))?;

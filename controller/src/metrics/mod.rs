@@ -1,6 +1,7 @@
 //! Prometheus metrics. All values are read from memory during the scrape.
 
 mod calls;
+mod first_release;
 mod task_runs;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -53,6 +54,8 @@ pub(crate) struct Sources {
     pub(crate) counters: Arc<ReconcileCounters>,
     pub(crate) calls: Calls,
     pub(crate) runs: TaskRuns,
+    /// Whether the first release's names are served, too.
+    pub(crate) unprefixed: bool,
 }
 
 /// All names begin with this and an underscore.
@@ -87,11 +90,12 @@ pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Ti
     let mut text = String::new();
     // Writing to a string does not fail.
     let _ = encode(&mut text, &registry);
-    Ok(text)
+    let unprefixed = sources.is_some_and(|sources| sources.unprefixed);
+    Ok(if unprefixed { first_release::with_unprefixed(&text, PREFIX) } else { text })
 }
 
 async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
-    let Sources { store, network, rules, counters, calls, runs } = sources;
+    let Sources { store, network, rules, counters, calls, runs, .. } = sources;
     let now = Timestamp::now();
     let stats = store.stats(now.before(UP)).await?;
     certificates(registry, &stats, now);

@@ -1,91 +1,105 @@
 //! Finds what would keep a controller from starting, without changing anything. It can run beside a controller.
 
-use std::{fs, io, net::SocketAddr, path::Path, sync::Arc};
+use std::{fs, io, net::SocketAddr, path::Path};
 
-use rules::RuleSet;
+use app::rule_packs::turn_unset_switches_off;
 use rustix::fs::{Access, access};
 
 use super::{
-    NewSiteError, ServeError, check_logins, identities, missing_services, new_site, open_site, redfish, standby,
+    check_logins, checked::Checked, error::ServeError, first_release, identities, inputs, missing_services, new_site,
+    new_site::NewSiteError, rehearsal, standby,
 };
 use crate::{
-    Config, DirtyHosts, RulePacks, SiteFile,
+    Config, RulePacks, SiteFile,
     access::Gatekeeper,
     config::without_passwords,
     listen::TlsFiles,
     store::{Inspected, Lead, Replica, Store},
 };
 
-/// What was found of one part of the configuration.
-#[derive(Debug)]
-pub enum Checked {
-    /// It can be used; the text says what it is.
-    Fine(String),
-    /// It can be used, but is probably not what was meant.
-    Warning(String),
-    /// It was not looked at, for this reason.
-    Skipped(&'static str),
-    /// A controller would not start with it, or not use it.
-    Wrong(ServeError),
-}
-
-impl From<Result<String, ServeError>> for Checked {
-    fn from(result: Result<String, ServeError>) -> Self {
-        result.map_or_else(Self::Wrong, Self::Fine)
+/// Checks each part of a configuration, with all files that it names. The start is rehearsed in memory, on a copy of
+/// the database.
+pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
+    match inputs::read_site_file(config).await {
+        Ok(file) => check_with(config, Ok(file.as_ref())).await,
+        Err(error) => check_with(config, Err(error)).await,
     }
 }
 
-/// Checks each part of a configuration, with all files that it names. The site file is tried on a database in memory.
-pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
+/// The same with the result of reading the site file.
+pub(super) async fn check_with(
+    config: &Config,
+    file: Result<Option<&SiteFile>, ServeError>,
+) -> Vec<(&'static str, Checked)> {
     let mut found: Vec<_> = addresses(config).map(|(key, address)| (key, listening(address))).collect();
     found.extend(config.address_file.as_deref().map(|file| ("address_file", has_directory(file).into())));
     let gatekeeper = keep(&mut found, "clients", clients(config), |(_, who)| who.clone());
     let invalid = gatekeeper.iter().flat_map(|(gatekeeper, _)| gatekeeper.invalid_revocations());
     found.extend(invalid.map(|warning| ("access.refused", Checked::Warning(warning))));
-    let bmc = redfish(config, Lead::default()).map(|_| match &config.bmc.ca {
+    let bmc = inputs::redfish(config, Lead::default()).map(|_| match &config.bmc.ca {
         Some(_) => "certificates of BMCs are checked".to_owned(),
         None => "certificates of BMCs are not checked".to_owned(),
     });
     found.push(("bmc", bmc.into()));
-    found.push(match (&config.firmware.catalogue, open_site::read_firmware(config)) {
+    found.push(match (&config.firmware.catalogue, inputs::read_firmware(config)) {
         (None, Ok(_)) => ("firmware", Checked::Skipped("there is no catalogue")),
         (path, read) => ("firmware", read.map(|_| shown(path.as_deref())).into()),
     });
-    let file = open_site::read_site_file(config).await;
     let file = keep(&mut found, "site_file", file, |file| match file {
         Some(file) => format!("{} describes {} hosts", shown(config.site_file.as_deref()), file.hosts.len()),
         None => "there is none".to_owned(),
     });
-    let warnings = file.iter().flatten().flat_map(SiteFile::warnings);
+    let warnings = file.flatten().into_iter().flat_map(SiteFile::warnings);
     found.extend(warnings.map(|warning| ("site_file", Checked::Warning(warning))));
-    let inspected = database(config, file.as_ref().and_then(Option::as_ref)).await;
+    let inspected = database(config, file.flatten()).await;
     let inspected = keep(&mut found, "database", inspected, |inspected| describe(config, inspected.as_ref()));
     let generation = inspected.iter().flatten().map(|inspected| inspected.login_generation).next();
     found.extend(check_logins::check(config, generation).into_iter().map(|checked| ("login_file", checked)));
-    let active = inspected.flatten().and_then(|inspected| inspected.active_pack);
-    let rules = RulePacks::check(active, &open_site::rule_settings(config)).map_err(ServeError::Rules);
-    let rules = keep(&mut found, "rules", rules, |rules| format!("{:.12} loads", rules.hash()));
-    if let Some(rules) = &rules {
-        let unset = rules.unset_switches(&config.site).into_iter().map(|unset| unset.to_string());
-        let is_served = |work: &str| gatekeeper.as_ref().is_none_or(|(gatekeeper, _)| gatekeeper.is_served(work));
-        let unserved = missing_services::warnings(rules, &config.site, is_served);
-        found.extend(unset.chain(unserved).map(|warning| ("site", Checked::Warning(warning))));
-    }
-    found.push(match (file, rules) {
-        (Some(Some(file)), Some(rules)) => ("hosts", rehearse(config, &file, rules).await.into()),
-        _ => ("hosts", Checked::Skipped("needs the site file and the rules")),
-    });
+    let inspected = inspected.flatten();
+    let (exists, is_from_first_release) =
+        (inspected.is_some(), inspected.as_ref().is_some_and(|found| found.is_from_first_release));
+    let kept = is_from_first_release.then(|| first_release::keep_defaults(&mut config.clone())).flatten();
+    found.extend(kept.map(|warning| ("bmc", Checked::Warning(warning.to_owned()))));
+    let active = inspected.and_then(|inspected| inspected.active_pack);
+    let rules = RulePacks::check(active, &inputs::rule_settings(config)).map_err(ServeError::Rules);
+    let rules = keep(&mut found, "rules", rules, |(rules, _)| format!("{:.12} loads", rules.hash()));
+    let Some((rules, warnings)) = rules else {
+        found.push(("hosts", Checked::Skipped(NO_REHEARSAL)));
+        return found;
+    };
+    found.extend(warnings.into_iter().map(|warning| ("rules", Checked::Warning(warning))));
+    let mut switches = config.site.clone();
+    let turned_off = is_from_first_release.then(|| turn_unset_switches_off(&mut switches)).flatten();
+    let unset = rules.unset_switches(&switches).into_iter().map(|unset| unset.to_string());
+    let is_served = |work: &str| gatekeeper.as_ref().is_none_or(|(gatekeeper, _)| gatekeeper.is_served(work));
+    let unserved = missing_services::warnings(&rules, &switches, is_served);
+    found
+        .extend(turned_off.into_iter().chain(unset).chain(unserved).map(|warning| ("site", Checked::Warning(warning))));
+    // A login file with a fault cannot be copied, and was named already.
+    let has_logins = !found.iter().any(|(part, checked)| *part == "login_file" && matches!(checked, Checked::Wrong(_)));
+    let rehearsed = match file {
+        Some(file) if exists && has_logins => rehearsal::on_copy(config, file).await,
+        Some(Some(file)) => rehearsal::on_empty_site(config, file, rules).await.map(|()| Vec::new()),
+        _ => {
+            found.push(("hosts", Checked::Skipped(NO_REHEARSAL)));
+            return found;
+        }
+    };
+    let warnings = keep(&mut found, "hosts", rehearsed, |_| "they fit the rules and each other".to_owned());
+    found.extend(warnings.into_iter().flatten().map(|warning| ("hosts", Checked::Warning(warning))));
     found
 }
 
-/// Refuses now what would fail only after the hosts of a new site are stored: `--new-site` could not be repeated then.
-pub(super) fn before_first_start(config: &Config) -> Result<(), ServeError> {
+const NO_REHEARSAL: &str = "needs the site file and the rules";
+
+/// Refuses now what would fail only after a step that cannot be repeated or undone: `--new-site`, or a migration.
+pub(super) fn before_writing(config: &Config) -> Result<(), ServeError> {
     // A standby listens already.
     for (_, address) in addresses(config).filter(|_| !config.standby) {
         std::net::TcpListener::bind(address).map_err(|error| cannot_listen(address, &error))?;
     }
     config.address_file.as_deref().map(has_directory).transpose()?;
-    redfish(config, Lead::default()).map(drop)
+    inputs::redfish(config, Lead::default()).map(drop)
 }
 
 /// Records the result for a part, and returns what other checks need of it.
@@ -171,16 +185,6 @@ fn describe(config: &Config, inspected: Option<&Inspected>) -> String {
             format!("{url} has {hosts} hosts; the next start migrates it, and older releases cannot use it then")
         }
     }
-}
-
-/// Imports the site file into an empty site in memory.
-async fn rehearse(config: &Config, file: &SiteFile, rules: RuleSet) -> Result<String, ServeError> {
-    let store = Store::open("sqlite::memory:").await?;
-    let settings = open_site::rule_settings(config);
-    let packs = RulePacks::resume(store.clone(), DirtyHosts::default(), settings, Arc::new(rules));
-    let imported = open_site::import_site_file(&store, file.network.as_ref(), Some(file), &packs).await;
-    store.close().await;
-    imported.map(|()| "they fit the rules and each other".to_owned())
 }
 
 fn shown(path: Option<&Path>) -> String {

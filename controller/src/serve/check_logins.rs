@@ -4,7 +4,7 @@ use std::{fs, io, os::unix::fs::MetadataExt as _, path::Path};
 
 use rustix::fs::{Access, access};
 
-use super::{Checked, ServeError};
+use super::{checked::Checked, error::ServeError};
 use crate::{
     Config,
     store::{check_login_file, login_file_of},

@@ -5,7 +5,7 @@ use std::{io, sync::Arc};
 
 use tracing::warn;
 
-use super::ServeError;
+use super::error::ServeError;
 use crate::{
     Config,
     access::{Clients, Gatekeeper, Issuer, RefusedCertificates},

@@ -2,13 +2,18 @@
 
 mod check;
 mod check_logins;
+mod checked;
 mod error;
+mod first_release;
 mod health;
 mod identities;
+mod import;
+mod inputs;
 mod missing_services;
 mod new_site;
 mod only_leader;
 mod open_site;
+mod rehearsal;
 mod standby;
 mod tasks;
 mod upgrade;
@@ -17,7 +22,6 @@ mod web_page;
 use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
 
 use app::{Catalogue, Site};
-use bmc::Gate;
 use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
 use sd_notify::NotifyState;
 use tokio::net::TcpListener;
@@ -27,15 +31,15 @@ use tonic_reflection::server::v1::{ServerReflection, ServerReflectionServer};
 use tower::ServiceBuilder;
 use tracing::{info, warn};
 
-pub use check::{Checked, check_config};
+pub use check::check_config;
+pub use checked::Checked;
 pub use error::ServeError;
 pub use new_site::NewSiteError;
 
 use crate::{
-    Config, DecisionLog, ForgeService, ReconcileSettings, Reconciler, Redfish, RedfishSettings, SiteService,
+    Config, DecisionLog, ForgeService, ReconcileSettings, Reconciler, Redfish, SiteService,
     listen::{TlsFiles, accept, serve_grpc},
     metrics::{Calls, Sources, TaskRuns},
-    store::Lead,
     ui::PageSources,
 };
 use only_leader::OnlyLeader;
@@ -83,9 +87,15 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     } else {
         (opening.await?, listen(config.listen).await?)
     };
+    let mut config = config;
+    if site.store().read().await?.is_from_first_release().await?
+        && let Some(warning) = first_release::keep_defaults(&mut config)
+    {
+        warn!("{warning}");
+    }
     grow_by_small_pages();
     for missing in
-        missing_services::warnings(&site.packs().rules().current(), &config.site, |work| gatekeeper.is_served(work))
+        missing_services::warnings(&site.packs().rules().current(), site.switches(), |work| gatekeeper.is_served(work))
     {
         warn!("{missing}");
     }
@@ -93,7 +103,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     let page = WebPage::listen(&config, &gatekeeper).await?;
     let lead = site.store().lead().clone();
     let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
-    let reconciler = reconciler(&config, &site, firmware, redfish(&config, lead.clone())?, &runs, log.clone());
+    let reconciler = reconciler(&config, &site, firmware, inputs::redfish(&config, lead.clone())?, &runs, log.clone());
     let bmc_query = reconciler.bmc_query();
     start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
     if let Some(log) = log.clone() {
@@ -101,7 +111,16 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     }
     let (store, rules) = (site.store().clone(), Arc::clone(site.packs().rules()));
     let (counters, network) = (reconciler.counters(), site.network().cloned());
-    open_sources.get_or_init(|| Sources { store: store.clone(), network, rules, counters, calls: calls.clone(), runs });
+    let unprefixed = config.unprefixed_metrics.unwrap_or_default();
+    open_sources.get_or_init(|| Sources {
+        store: store.clone(),
+        network,
+        rules,
+        counters,
+        calls: calls.clone(),
+        runs,
+        unprefixed,
+    });
     // Not before the site is open: the controller that this one waited for may have had the address.
     if !config.standby {
         start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?;
@@ -227,17 +246,6 @@ fn start_upkeep(
     tasks.start("logins", |heartbeat| tasks::login_file::run(site.store().clone(), heartbeat));
     let interval = config.timing.report_times();
     tasks.start("memory", |heartbeat| memory::run(site.store().clone(), interval, heartbeat));
-}
-
-/// The client of BMCs, which changes nothing unless this controller leads.
-fn redfish(config: &Config, lead: Lead) -> Result<Redfish, ServeError> {
-    Ok(Redfish::new(&RedfishSettings {
-        ca: config.bmc.ca.clone(),
-        timeout: config.bmc.timeout(),
-        uefi_password: config.bmc.uefi_password()?,
-        gate: Gate::new(move || lead.is_held()),
-        ..RedfishSettings::default()
-    })?)
 }
 
 /// The reconciler of the site, with a heartbeat for the metrics.

@@ -55,6 +55,7 @@ pub(super) fn has_hosts(file: Option<&SiteFile>) -> bool {
 
 /// The hosts without deleted ones, which stay deleted.
 pub(crate) async fn without_deleted(store: &Store, mut hosts: Vec<NewHost>) -> Result<Vec<NewHost>, StoreError> {
+    store.record_unlisted_deletions(&hosts).await?;
     let mut deleted = store.read().await?.deleted_hosts().await?;
     let described: HashSet<&MachineId> = hosts.iter().map(|host| &host.id).collect();
     deleted.retain(|host| described.contains(&host.id));

@@ -1,39 +1,73 @@
-//! What comes before the migration of a database, which the former release cannot undo.
+//! The start on a database of a former release. That release cannot undo a migration, so all checks come before it.
 
 use std::{path::Path, time::Duration};
 
+use app::SiteFile;
+use fleet::Config;
+use store::Store;
 use tracing::warn;
 
-use super::{Checked, ServeError, check_config};
-use crate::{Config, store::Store};
+use super::{
+    check::{before_writing, check_with},
+    checked::Checked,
+    error::ServeError,
+    inputs::read_site_file,
+};
 
-/// A server that does not answer is waited for when it is opened.
+/// A standby also waits for a server that does not answer.
 const INSPECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// If opening the database would migrate it: checks all that a start needs, and copies an SQLite file aside.
-pub(super) async fn prepare(config: &Config) -> Result<(), ServeError> {
-    let inspected = tokio::time::timeout(INSPECTION_TIMEOUT, Store::inspect(&config.database)).await;
-    // Opening it reports why it cannot be read.
-    let Ok(Ok(Some(inspected))) = inspected else { return Ok(()) };
-    if inspected.migrations_due == 0 {
-        return Ok(());
+/// If a standby's takeover would migrate the database: refuses now what would be refused then.
+pub(super) async fn check_standby(config: &Config, file: Option<&SiteFile>) -> Result<(), ServeError> {
+    if let Ok(Some(_)) = tokio::time::timeout(INSPECTION_TIMEOUT, former_schema(config)).await {
+        check(config, file).await?;
+        warn!(
+            "this standby migrates the database when it takes over, and older releases cannot use it then: to go back, \
+             you need a `pg_dump` from before"
+        );
     }
-    // The start has checked the clients already, and goes on with an expired certificate.
-    for (_, checked) in check_config(config).await.into_iter().filter(|(part, _)| *part != "clients") {
-        if let Checked::Wrong(error) = checked {
-            warn!("the database is not migrated, and its release can still use it; `check-config` names all faults");
-            return Err(error);
-        }
+    Ok(())
+}
+
+/// If opening the database would migrate it: checks all that a start needs, and copies an SQLite file aside. The lock of
+/// a server's database has to be held.
+pub(super) async fn prepare(config: &Config, file: Option<&SiteFile>) -> Result<(), ServeError> {
+    let Some(schema) = former_schema(config).await else { return Ok(()) };
+    let path = config.database.strip_prefix("sqlite:").map(Path::new);
+    if let Some(path) = path {
+        Store::wait_until_unused(path).await?;
     }
-    match config.database.strip_prefix("sqlite:") {
+    // A standby may have waited for weeks.
+    let current = if config.standby { read_site_file(config).await? } else { None };
+    check(config, current.as_ref().or(file)).await?;
+    before_writing(config)?;
+    match path {
         Some(path) => {
-            let copy = Store::copy_before_migration(Path::new(path), inspected.schema).await?;
+            let copy = Store::copy_before_migration(path, schema).await?;
             warn!(copy = %copy.display(), "the database is migrated; older releases can use only this copy");
         }
         None => warn!(
-            "the database is migrated once this controller leads, and older releases cannot use it then: to go back, \
-             you need a `pg_dump` from before"
+            "the database is migrated, and older releases cannot use it: to go back, restore a `pg_dump` from before"
         ),
+    }
+    Ok(())
+}
+
+/// The schema of a database that lacks migrations. If it cannot be read, opening it reports why.
+async fn former_schema(config: &Config) -> Option<usize> {
+    let inspected = Store::inspect(&config.database).await.ok()??;
+    (inspected.migrations_due > 0).then_some(inspected.schema)
+}
+
+async fn check(config: &Config, file: Option<&SiteFile>) -> Result<(), ServeError> {
+    for (part, checked) in check_with(config, Ok(file)).await {
+        // The start has checked the clients already, and goes on with an expired certificate.
+        if let Checked::Wrong(error) = checked
+            && part != "clients"
+        {
+            warn!("the database is not migrated, and its release can still use it; `check-config` names all faults");
+            return Err(error);
+        }
     }
     Ok(())
 }

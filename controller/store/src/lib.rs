@@ -29,7 +29,7 @@ pub use fleet::{
     TransitionRecord, UpdateStage, Used, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease, WorkOrder, WorkResult,
     addresses_of, addresses_of_host,
 };
-pub use leader::{LeaderLock, Patience, check_login_file, login_file_of};
+pub use leader::{LeadClaim, LeaderLock, Patience, check_login_file, login_file_of};
 pub use sql::{CommitFate, DatabaseLoad, Interference};
 pub use tables::{
     Act, Added, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost, EnrolmentToken, InstanceChange,

@@ -12,11 +12,14 @@ mod decision_log;
 mod difference;
 mod draw;
 mod files;
+mod first_release;
 mod last_offer;
+mod merge;
 mod offload;
 mod queries;
 mod replay;
 mod shadow;
+mod shipped;
 mod start;
 mod switch;
 mod touched;
@@ -34,9 +37,12 @@ pub use decision_log::DecisionLog;
 pub use difference::{Changed, Reworded};
 pub use draw::draw_faults;
 pub use files::{PackReadError, load_pack_dir, load_pack_files, read_pack_dir, tests_digest};
+pub use first_release::turn_unset_switches_off;
 pub use last_offer::LastOffer;
+pub use merge::{FileMerge, MergeOutcome};
 pub use queries::{Judge, RuleQueries, undeclared, without_timer};
 pub use replay::{ReplayError, Replayed};
+pub use shipped::{ShippedPack, missing_corrections};
 pub use start::RulePackError;
 pub use touched::POLL_TIMEOUT;
 pub use watch::{CanaryHost, CanaryProgress};
@@ -123,6 +129,12 @@ impl RulePacks {
         &self.rules
     }
 
+    /// The site's switches as the rules see them. Those of a site from the first release can differ from its configuration.
+    #[must_use]
+    pub fn switches(&self) -> &rules::Site {
+        &self.settings.switches
+    }
+
     /// Files of a stored pack.
     ///
     /// # Errors
@@ -170,6 +182,8 @@ impl RulePacks {
 
     /// The same on behalf of an author, who has to wait for the end of a pause.
     pub(crate) async fn apply_as(&self, author: Option<&Author>, proposal: Proposal) -> Result<Verdict, StoreError> {
+        let proposal =
+            Proposal { files: first_release::successor(&proposal.files).unwrap_or(proposal.files), ..proposal };
         let turn = self.turn().await?;
         let (verdict, rules) = self.judge(&proposal).await?;
         self.note_offer(author, &verdict, rules.as_ref());

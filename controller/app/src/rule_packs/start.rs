@@ -9,8 +9,9 @@ use super::{
     ActiveRules, PackReadError, Proposal, RulePacks, RuleSettings,
     active_rules::PackChoice,
     files::{compile, failing_tests, with_actions},
-    keep, lacking, read_pack_dir,
+    first_release, keep, lacking, read_pack_dir,
     shadow::stranded,
+    shipped::missing_corrections,
     stranded_by,
     watch::Canary,
 };
@@ -41,7 +42,8 @@ pub enum RulePackError {
         "the rules that were active last, {hash}, cannot be used by this controller:\n{faults}\n\
          Other rules are not used automatically, because they may lack gates. Start the previous version \
          of the controller and apply rules that both can use, or put rules that work, e.g. these after a fix, into the \
-         directory `rules` of the config and start with --replace-rules once"
+         directory `rules` of the config and start with --replace-rules once. `sitectl rules pull DIR --config FILE` \
+         gets these from the database"
     )]
     LastActive {
         /// Content hash.
@@ -69,8 +71,13 @@ impl RulePacks {
     /// # Errors
     /// If there is no usable pack, or the last active one cannot be used and should not be replaced.
     pub async fn open(store: Store, dirty: DirtyHosts, settings: RuleSettings) -> Result<Self, RulePackError> {
-        let settings = RuleSettings { options: with_actions(settings.options), ..settings };
+        let mut settings = RuleSettings { options: with_actions(settings.options), ..settings };
         let mut tx = store.read().await?;
+        if tx.is_from_first_release().await?
+            && let Some(warning) = first_release::turn_unset_switches_off(&mut settings.switches)
+        {
+            warn!("{warning}");
+        }
         let mut used: Vec<String> = tx.pack_uses(1_000).await?.into_iter().map(|used| used.hash).collect();
         let kept = match used.first() {
             Some(hash) => tx.pack(hash).await?,
@@ -85,8 +92,23 @@ impl RulePacks {
                 used.push(rules.hash().to_owned());
                 Some(rules)
             }
-            last => last?,
+            last => {
+                let last = last?;
+                if let Some((rules, files)) = &last
+                    && used.first().is_some_and(|hash| hash == first_release::HASH)
+                {
+                    warn!("{}", first_release::REPLACED);
+                    let mut tx = store.write().await?;
+                    keep(&mut tx, rules, files.clone()).await?;
+                    tx.commit().await?;
+                }
+                last.map(|(rules, _)| rules)
+            }
         };
+        // A directory with the first release's pack is no new offer.
+        if used.iter().any(|hash| hash == first_release::HASH) {
+            used.push(first_release::SUCCESSOR_HASH.to_owned());
+        }
         // A restart must not give all hosts what a canary is trying, or has failed with.
         used.extend(tried);
         let fresh = settings.dir.as_ref().map(|dir| compiled_dir(dir, &settings.options)).transpose();
@@ -124,16 +146,20 @@ impl RulePacks {
         Ok(packs)
     }
 
-    /// Loads the last active pack and that of the directory, and returns the one that a start would begin with.
+    /// Loads the last active pack and that of the directory, and returns the one that a start would begin with, and
+    /// warnings about it.
     ///
     /// # Errors
     /// If there is none, or one of them cannot be used.
-    pub fn check(active: Option<StoredPack>, settings: &RuleSettings) -> Result<RuleSet, RulePackError> {
+    pub fn check(active: Option<StoredPack>, settings: &RuleSettings) -> Result<(RuleSet, Vec<String>), RulePackError> {
         let options = with_actions(settings.options.clone());
+        let is_replaced = active.as_ref().is_some_and(|pack| pack.hash == first_release::HASH);
         let last = active.map(|pack| last_active(&pack.hash.clone(), Some(pack), &options)).transpose();
         let last = if settings.replace { last.unwrap_or_default() } else { last? };
         let fresh = settings.dir.as_ref().map(|dir| compiled_dir(dir, &options)).transpose()?;
-        last.or(fresh.map(|(rules, _)| rules)).ok_or(RulePackError::None)
+        let (rules, files) = last.or(fresh).ok_or(RulePackError::None)?;
+        let replaced = is_replaced.then(|| first_release::REPLACED.to_owned());
+        Ok((rules, replaced.into_iter().chain(missing_corrections(&files)).collect()))
     }
 
     /// Starts with rules that are loaded already, and were active last. For simulations, which start very often.
@@ -184,11 +210,14 @@ impl RulePacks {
     }
 }
 
+/// A loaded pack, with its files.
+type Loaded = (RuleSet, Vec<PackFile>);
+
 /// Loads the last active pack.
-fn last_active(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> Result<RuleSet, RulePackError> {
+fn last_active(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> Result<Loaded, RulePackError> {
     let refused = |faults| RulePackError::LastActive { hash: hash.to_owned(), faults };
     let kept = kept.ok_or_else(|| refused("the database no longer has them".to_owned()))?;
-    compile(&kept.files, options).map_err(|faults| refused(faults.join("\n\n")))
+    load(kept.files, options).map_err(refused)
 }
 
 /// Makes the directory's pack the active one, if its own tests pass and no host is in a state that it lacks. Its
@@ -213,10 +242,17 @@ async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<Rule
     Ok(rules)
 }
 
-/// Loads the pack in a directory, and returns it with its files.
-fn compiled_dir(dir: &Path, options: &LoadOptions) -> Result<(RuleSet, Vec<PackFile>), RulePackError> {
-    let files = read_pack_dir(dir)?;
-    let refused =
-        |faults: Vec<String>| RulePackError::Faults { dir: dir.display().to_string(), faults: faults.join("\n\n") };
-    compile(&files, options).map(|rules| (rules, files)).map_err(refused)
+/// Loads the pack in a directory.
+fn compiled_dir(dir: &Path, options: &LoadOptions) -> Result<Loaded, RulePackError> {
+    load(read_pack_dir(dir)?, options)
+        .map_err(|faults| RulePackError::Faults { dir: dir.display().to_string(), faults })
+}
+
+/// Loads a pack, or that which has taken its place. Errors are formatted, and say if an upgrade of the pack is due.
+fn load(files: Vec<PackFile>, options: &LoadOptions) -> Result<Loaded, String> {
+    let files = first_release::successor(&files).unwrap_or(files);
+    match compile(&files, options) {
+        Ok(rules) => Ok((rules, files)),
+        Err(faults) => Err(Vec::from_iter(faults.into_iter().chain(missing_corrections(&files))).join("\n\n")),
+    }
 }

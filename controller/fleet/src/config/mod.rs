@@ -42,6 +42,9 @@ pub struct Config {
     pub open: bool,
     /// Address of the metrics server, which also has `/healthz` and `/readyz`; none if absent.
     pub metrics_listen: Option<SocketAddr>,
+    /// Also serve the metrics of the first release under its names, which have no prefix. If absent: only on a site that
+    /// has run that release.
+    pub unprefixed_metrics: Option<bool>,
     /// Address of the web page; none if absent. It has to be a loopback address, unless clients need certificates or
     /// `open` is set.
     pub ui_listen: Option<SocketAddr>,
@@ -130,6 +133,7 @@ impl Default for Config {
             listen: default_listen(),
             open: false,
             metrics_listen: None,
+            unprefixed_metrics: None,
             ui_listen: None,
             database_file: None,
             read_replica_file: None,

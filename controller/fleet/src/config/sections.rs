@@ -48,6 +48,9 @@ pub struct BmcAccess {
     /// or next to the configuration for other databases. Once the controller has changed a password, it does not start
     /// without this file.
     pub login_file: Option<PathBuf>,
+    /// A BMC whose vendor is neither set nor recognised counts as `generic`, so its settings are not checked.
+    /// If absent: only on a site that has run the first release.
+    pub unknown_is_generic: Option<bool>,
 }
 
 impl Default for BmcAccess {
@@ -60,6 +63,7 @@ impl Default for BmcAccess {
             new_password_command: Vec::new(),
             new_uefi_password_command: Vec::new(),
             login_file: None,
+            unknown_is_generic: None,
         }
     }
 }

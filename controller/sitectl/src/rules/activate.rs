@@ -179,10 +179,20 @@ fn told(answer: &ApplyRulesResponse) -> String {
     parts.join("\n\n")
 }
 
+#[derive(serde::Serialize)]
+struct History {
+    #[serde(flatten)]
+    answer: ListRulePacksResponse,
+    /// Says which corrections of the shipped rules the active pack lacks.
+    missing_corrections: Option<String>,
+}
+
 pub(super) async fn history(mut controller: Controller, format: Format) -> Result<String, Failure> {
     let failure = controller.failure();
     let answer = controller.site.list_rule_packs(ListRulePacksRequest {}).await.map_err(failure)?.into_inner();
-    format.answer(&answer, |answer: &ListRulePacksResponse| {
+    let active = stored::fetch(&mut controller, "").await?;
+    let history = History { answer, missing_corrections: app::missing_corrections(&stored::pack_files(&active.files)) };
+    format.answer(&history, |History { answer, missing_corrections }| {
         let rows = answer.packs.iter().map(|pack| {
             let now = if pack.in_force { "active" } else { "" };
             [pack.loaded_at.clone(), now.to_owned(), pack.author.clone(), pack.message.clone(), pack.hash.clone()]
@@ -191,6 +201,7 @@ pub(super) async fn history(mut controller: Controller, format: Format) -> Resul
         rows.sort_by_key(|[at, ..]| Reverse(at.parse::<prost_types::Timestamp>().ok().map(types::Timestamp::from)));
         rows.iter_mut().for_each(|[at, ..]| *at = clock(at));
         let text = table(["SINCE", "", "WHO", "REASON", "HASH"], rows, "no rules were ever active");
+        let text = missing_corrections.iter().fold(text, |text, missing| format!("{text}\n\nactive: {missing}"));
         let refusal = answer.packs.iter().map(|pack| pack.last_refusal.as_str()).find(|refusal| !refusal.is_empty());
         match refusal {
             Some(refusal) => format!("{text}\n\nstale: the last rules that were offered were refused: {refusal}"),

@@ -13,6 +13,7 @@ mod replay;
 mod stored;
 mod test;
 mod test_report;
+mod upgrade;
 
 use std::path::{Path, PathBuf};
 
@@ -55,6 +56,8 @@ pub(crate) enum RulesCommand {
     Replay(replay::Replay),
     /// Formats the files of a pack
     Fmt(fmt::Fmt),
+    /// Merges the corrections of the shipped rules into an edited copy of them, and runs its tests
+    Upgrade(upgrade::Upgrade),
     /// A language server for editors, on standard input and output
     Lsp {
         /// Changes nothing; some editors pass it
@@ -91,7 +94,8 @@ impl Pack {
     fn load(&self) -> Result<RuleSet, Failure> {
         app::load_pack_dir(&self.dir, colours()).map_err(|faults| {
             let count = faults.len();
-            let faults = faults.join("\n\n");
+            let outdated = app::read_pack_dir(&self.dir).ok().and_then(|files| app::missing_corrections(&files));
+            let faults = Vec::from_iter(faults.into_iter().chain(outdated)).join("\n\n");
             let noun = if count == 1 { "fault" } else { "faults" };
             Failure::Refused(format!("{} has {count} {noun}\n\n{faults}", self.dir.display()))
         })
@@ -128,9 +132,10 @@ pub(crate) async fn run(command: RulesCommand, controller: &ControllerArgs, form
         RulesCommand::Diff(diff) => diff.run(controller, format).await,
         RulesCommand::Replay(replay) => replay.run(controller, format).await,
         RulesCommand::Fmt(fmt) => fmt.run(format),
+        RulesCommand::Upgrade(upgrade) => upgrade.run(format),
         RulesCommand::Lsp { .. } => lsp::serve().map(|()| String::new()),
         RulesCommand::Show(show) => show.run(controller.connect().await?, format).await,
-        RulesCommand::Pull(pull) => pull.run(controller.connect().await?, format).await,
+        RulesCommand::Pull(pull) => pull.run(controller, format).await,
         RulesCommand::Apply(apply) => apply.run(controller.connect().await?, format).await,
         RulesCommand::Rollback(rollback) => rollback.run(controller.connect().await?, format).await,
         RulesCommand::Canary { command } => canary::run(command, controller.connect().await?, format).await,

@@ -7,11 +7,12 @@ use std::{
 };
 
 use proto::site::{GetRulePackRequest, ListRulePacksRequest, RuleFile, RulePackFiles};
-use store::PackFile;
+use store::{PackFile, Store};
 
 use super::compare;
 use crate::{
-    connect::Controller,
+    backup::read_config,
+    connect::{Controller, ControllerArgs},
     failure::Failure,
     output::{Format, table},
 };
@@ -36,6 +37,9 @@ pub(crate) struct Show {
 pub(crate) struct Pull {
     /// Directory to write the pack to, which has to be new or empty
     dir: PathBuf,
+    /// Read it from the database that this configuration of the controller names, when no controller starts
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
 }
 
 pub(super) async fn fetch(controller: &mut Controller, hash: &str) -> Result<RulePackFiles, Failure> {
@@ -79,13 +83,26 @@ fn excerpt(file: &RuleFile, line: &str) -> Result<String, Failure> {
     Ok(lines.collect::<Vec<_>>().join("\n"))
 }
 
+/// The active pack in the database of a configuration.
+async fn read_active(config: &Path) -> Result<RulePackFiles, Failure> {
+    let inspected = Store::inspect(&read_config(config)?.database).await;
+    let inspected = inspected.map_err(|error| Failure::Refused(error.to_string()))?;
+    let pack = inspected.and_then(|inspected| inspected.active_pack);
+    let pack = pack.ok_or_else(|| Failure::NotFound("the database has no rules".to_owned()))?;
+    let files = pack.files.into_iter().map(|file| RuleFile { path: file.path, text: file.text });
+    Ok(RulePackFiles { hash: pack.hash, files: files.collect() })
+}
+
 impl Pull {
-    pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
+    pub(super) async fn run(self, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
         let dir = self.dir.display();
         if fs::read_dir(&self.dir).is_ok_and(|mut entries| entries.next().is_some()) {
             return Err(Failure::Usage(format!("{dir} is not empty: pull into a new directory")));
         }
-        let pack = fetch(&mut controller, "").await?;
+        let pack = match &self.config {
+            Some(config) => read_active(config).await?,
+            None => fetch(&mut controller.connect().await?, "").await?,
+        };
         // Whoever applied the pack has chosen the paths.
         if let Some(file) = pack.files.iter().find(|file| !is_within_pack(&file.path)) {
             return Err(Failure::Refused(format!("the pack has a file `{}`, which is not safe to write", file.path)));
@@ -93,7 +110,11 @@ impl Pull {
         let write = || -> io::Result<()> {
             fs::create_dir_all(self.dir.join("tests"))?;
             pack.files.iter().try_for_each(|file| fs::write(self.dir.join(&file.path), &file.text))?;
-            fs::write(self.dir.join(ORIGIN), format!("{}\n", revision(&pack)))
+            // Without a controller, the pack can only come back by a start, which does not update this file.
+            match self.config {
+                Some(_) => Ok(()),
+                None => fs::write(self.dir.join(ORIGIN), format!("{}\n", revision(&pack))),
+            }
         };
         write().map_err(|error| Failure::Refused(format!("cannot write to {dir}: {error}")))?;
         format.answer(&serde_json::json!({ "hash": pack.hash }), |_| format!("rules {:.12} are in {dir}", pack.hash))
@@ -127,8 +148,11 @@ fn parts(revision: &str) -> (&str, Option<&str>) {
 }
 
 fn tests_digest(files: &[RuleFile]) -> String {
-    let files = files.iter().map(|file| PackFile { path: file.path.clone(), text: file.text.clone() });
-    app::tests_digest(&files.collect::<Vec<_>>())
+    app::tests_digest(&pack_files(files))
+}
+
+pub(super) fn pack_files(files: &[RuleFile]) -> Vec<PackFile> {
+    files.iter().map(|file| PackFile { path: file.path.clone(), text: file.text.clone() }).collect()
 }
 
 pub(super) fn load(pack: &RulePackFiles) -> Result<rules::RuleSet, rules::LoadError> {

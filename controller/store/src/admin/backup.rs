@@ -16,6 +16,7 @@ use super::{
         site_in, sync_beside,
     },
     backup_logins::{Merge, copy_checked, restore_external},
+    first_release,
 };
 use crate::{
     leader::lost_since,
@@ -52,7 +53,7 @@ pub async fn restore(config: &Config, directory: &Path, who: &str, reason: &str)
     let site = site_in(&url(&saved)).await?;
     // It may be damaged or missing.
     let last_change = site_in(&url(&database)).await.map_or(0, |present| present.login_generation);
-    let _lock = lock(&database)?;
+    let _locks = (lock(&database)?, lock(&first_release::lock_file_of(&database))?);
     let saved_logins = directory.join(LOGINS);
     let has_logins = saved_logins.try_exists().map_err(at(&saved_logins))?;
     let merge = Merge::of(&logins, has_logins.then_some(saved_logins.as_path()))?;

@@ -6,7 +6,7 @@ use std::{
     time::Instant,
 };
 
-use super::backup::snapshot;
+use super::{backup::snapshot, first_release};
 use crate::{
     error::{Result, StoreError},
     leader::lock_file,
@@ -15,6 +15,17 @@ use crate::{
 };
 
 impl Store {
+    /// Waits for a controller of any release that is stopping to let go of an SQLite file.
+    ///
+    /// # Errors
+    /// If it goes on working.
+    pub async fn wait_until_unused(path: &Path) -> Result<()> {
+        for file in [path.to_owned(), first_release::lock_file_of(path)].iter().filter(|file| file.exists()) {
+            lock_file(file, Instant::now(), &format!("sqlite:{}", path.display())).await?;
+        }
+        Ok(())
+    }
+
     /// Copies a database to `FILE.schema-N`, and returns that path. `schema` is the number of its last migration.
     ///
     /// # Errors

@@ -22,6 +22,8 @@ pub struct Inspected {
     pub schema: usize,
     /// Migrations of this release that it lacks.
     pub migrations_due: usize,
+    /// Whether the site has run the first release.
+    pub is_from_first_release: bool,
     /// The rules that were active last.
     pub active_pack: Option<StoredPack>,
     /// The generation that its login file has to have.
@@ -72,6 +74,7 @@ async fn read(connection: &mut AnyConnection) -> std::result::Result<Option<Insp
     let pack = sqlx::query(last_used).fetch_optional(&mut *connection).await?;
     Ok(Some(Inspected {
         login_generation: crate::leader::noted_in(connection).await?,
+        is_from_first_release: super::first_release::is_origin_of(connection, applied.len()).await?,
         hosts: Row(&hosts).number("hosts")?,
         schema: applied.len(),
         migrations_due: MIGRATOR.iter().count().saturating_sub(applied.len()),

@@ -2,6 +2,7 @@
 
 use sqlx::{AnyConnection, AnyPool, Connection as _};
 
+use super::first_release;
 use crate::{sql::MIGRATOR, writer::Store};
 
 /// Fails if there is no such table, which also means that the database is new.
@@ -10,6 +11,7 @@ const APPLIED: &str = "SELECT version FROM _sqlx_migrations";
 /// Migrates the tables. Returns whether there were none.
 pub(crate) async fn migrate(pool: &AnyPool) -> Result<bool, String> {
     let before = sqlx::query(APPLIED).fetch_all(pool).await.unwrap_or_default();
+    first_release::note_origin(pool, before.len()).await.map_err(|error| error.to_string())?;
     MIGRATOR.run(pool).await.map_err(|error| error.to_string())?;
     Ok(before.is_empty())
 }

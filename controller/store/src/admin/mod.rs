@@ -5,12 +5,13 @@ mod backup_files;
 mod backup_logins;
 mod before_migration;
 mod discard;
+mod first_release;
 mod health;
 mod inspect;
-mod logins_in_rows;
 mod migrations;
 mod open;
 mod restored;
+mod scratch_copy;
 
 pub use backup::{back_up, note_restored, restore};
 pub use backup_files::{BackupError, Copied};

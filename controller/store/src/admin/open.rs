@@ -66,7 +66,11 @@ impl Store {
 
     /// The database exists only as long as its single connection, so that must never be closed.
     async fn in_memory(url: &str) -> std::result::Result<Self, String> {
-        let writers = sqlite_pool(1).connect(url).await.map_err(text)?;
+        Self::of_memory(sqlite_pool(1).connect(url).await.map_err(text)?, url).await
+    }
+
+    /// Migrates a database in memory; `url` is its name in messages.
+    pub(super) async fn of_memory(writers: AnyPool, url: &str) -> std::result::Result<Self, String> {
         let new = migrate(&writers).await?;
         Ok(Self::of([writers.clone(), writers], Backend::Sqlite, url, new, None))
     }

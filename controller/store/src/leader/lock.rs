@@ -78,16 +78,14 @@ impl Store {
         login_file: Option<PathBuf>,
         patience: Patience,
     ) -> Result<(Self, LeaderLock)> {
-        Self::open_to_lead_accepting(url, login_file, patience, false).await
+        Self::claim_lead(url, login_file, patience).await?.open(false).await
     }
 
-    /// The same; with `lost_logins`, also if the login file lacks passwords.
-    pub async fn open_to_lead_accepting(
-        url: &str,
-        login_file: Option<PathBuf>,
-        patience: Patience,
-        lost_logins: bool,
-    ) -> Result<(Self, LeaderLock)> {
+    /// The first half of [`Store::open_to_lead`], which changes nothing: waits for the lock of a server's database.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, and [`StoreError::Taken`] if another controller does not end soon.
+    pub async fn claim_lead(url: &str, login_file: Option<PathBuf>, patience: Patience) -> Result<LeadClaim> {
         sqlx::any::install_default_drivers();
         let lead = Lead::default();
         // A server's lock comes first, because opening migrates the tables that another controller still uses.
@@ -99,11 +97,31 @@ impl Store {
             },
             None => None,
         };
+        Ok(LeadClaim { url: url.to_owned(), login_file, lead, session, follower })
+    }
+}
+
+/// A database that is not open yet. If it is on a server, no other controller works on it.
+pub struct LeadClaim {
+    url: String,
+    login_file: Option<PathBuf>,
+    lead: Lead,
+    session: Option<LockHandle>,
+    follower: Option<Follower>,
+}
+
+impl LeadClaim {
+    /// Opens and migrates the database; with `lost_logins`, also if the login file lacks passwords.
+    ///
+    /// # Errors
+    /// As for [`Store::open_to_lead`].
+    pub async fn open(self, lost_logins: bool) -> Result<(Store, LeaderLock)> {
+        let Self { url, login_file, lead, session, follower } = self;
         // Before the migration, and before a former leader is shut out that may have the passwords in memory.
         if !lost_logins {
-            Self::check_logins_before_opening(url, login_file.as_deref()).await?;
+            Store::check_logins_before_opening(&url, login_file.as_deref()).await?;
         }
-        let mut store = Self::open_without_logins(url).await?;
+        let mut store = Store::open_without_logins(&url).await?;
         store.lead = lead.clone();
         let mut fence = None;
         let held = match (session, store.file()) {
@@ -131,7 +149,9 @@ impl Store {
         store.tie_logins(noted).await?;
         Ok((store, LeaderLock { held, lead }))
     }
+}
 
+impl Store {
     /// Opens a database that no controller works on, and keeps them out. It has no logins, and leaves nothing beside
     /// the login file: the controller may be another user.
     pub(crate) async fn open_to_restore(url: &str) -> Result<(Self, LeaderLock)> {

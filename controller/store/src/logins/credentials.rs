@@ -35,6 +35,12 @@ impl Credentials {
         Ok(Self(Mutex::new(KnownLogins { logins, file: Some(file) })))
     }
 
+    /// The same logins, whose changes are not written.
+    pub(crate) fn without_file(self) -> Self {
+        self.known().file = None;
+        self
+    }
+
     fn known(&self) -> MutexGuard<'_, KnownLogins> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

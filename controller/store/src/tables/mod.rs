@@ -48,6 +48,7 @@ pub use canaries::{CanaryEnd, CanaryOutcome, CanaryPlan, StoredCanary};
 pub use decision_batches::DecisionBatch;
 pub use enrolment_tokens::EnrolmentToken;
 pub use forgotten::DeletedHost;
+pub(crate) use forgotten::Forgotten;
 pub use hosts::Added;
 pub use instance_history::{InstanceChange, RELEASED};
 pub use packs::{PackFile, PackUse, StoredPack};

@@ -1,0 +1,129 @@
+//! The rule packs that are built in: today's shipped one, and that of each release. An operator's pack is an edited copy
+//! of one of them, and does not say of which.
+
+use std::collections::BTreeSet;
+
+use include_dir::{Dir, include_dir};
+use store::PackFile;
+
+use super::merge::{FileMerge, merge_packs};
+
+static CURRENT: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/managed_host");
+/// A directory for each release, written by `tests/releases/freeze`.
+static RELEASED: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/released");
+
+/// A pack that comes, or came, with the controller.
+#[derive(Debug, Clone, Copy)]
+pub struct ShippedPack(&'static Dir<'static>);
+
+impl ShippedPack {
+    /// The pack of this build.
+    #[must_use]
+    pub fn current() -> Self {
+        Self(&CURRENT)
+    }
+
+    /// The packs of all releases.
+    pub fn released() -> impl Iterator<Item = Self> {
+        RELEASED.dirs().map(Self)
+    }
+
+    /// The pack of the release with this name.
+    #[must_use]
+    pub fn of_release(name: &str) -> Option<Self> {
+        Self::released().find(|pack| pack.release() == Some(name))
+    }
+
+    /// The shipped pack that `files` differ least from. `None` if they have less than a quarter of its rules' lines.
+    #[must_use]
+    pub fn origin_of(files: &[PackFile]) -> Option<Self> {
+        let own = lines(files.iter());
+        // In a tie the first one wins, whose changes are then offered and not lost.
+        let candidates = Self::released().chain([Self::current()]);
+        let nearest = candidates.min_by_key(|pack| lines(pack.files().iter()).symmetric_difference(&own).count())?;
+        let shipped = nearest.files();
+        let rules = lines(shipped.iter().filter(|file| is_script(&file.path)));
+        (4 * rules.intersection(&own).count() >= rules.len()).then_some(nearest)
+    }
+
+    /// The name of its release; `None` for the current one.
+    #[must_use]
+    pub fn release(self) -> Option<&'static str> {
+        self.0.path().to_str().filter(|name| !name.is_empty())
+    }
+
+    /// Its rules and tests, ordered by path.
+    #[must_use]
+    pub fn files(self) -> Vec<PackFile> {
+        let file = |file: &include_dir::File<'_>| {
+            let path = file.path().strip_prefix(self.0.path()).ok()?.to_str()?;
+            let is_in_pack = is_script(path) || path.starts_with("tests/") && path.ends_with(".yaml");
+            Some(PackFile { path: path.to_owned(), text: file.contents_utf8().filter(|_| is_in_pack)?.to_owned() })
+        };
+        let mut files: Vec<_> = self.0.files().chain(self.0.dirs().flat_map(Dir::files)).filter_map(file).collect();
+        files.sort_by(|one, other| one.path.cmp(&other.path));
+        files
+    }
+
+    /// Merges the changes from this pack to the current one into an edited copy of it.
+    #[must_use]
+    pub fn upgrade(self, own: &[PackFile]) -> Vec<FileMerge> {
+        merge_packs(&self.files(), own, &Self::current().files())
+    }
+}
+
+/// Says which corrections of the shipped rules a pack lacks, if any.
+#[must_use]
+pub fn missing_corrections(files: &[PackFile]) -> Option<String> {
+    let origin = ShippedPack::origin_of(files)?;
+    let (release, mut merged) = (origin.release()?, origin.upgrade(files));
+    merged.retain(|file| is_script(&file.path));
+    let place = match merged.as_slice() {
+        [] => return None,
+        [only] => only.path.clone(),
+        all => format!("{} files", all.len()),
+    };
+    Some(format!(
+        "these rules come from release {release}, and lack corrections that the shipped ones have in {place}: \
+         `sitectl rules upgrade DIR` merges them into a pack's directory"
+    ))
+}
+
+pub(super) fn is_script(path: &str) -> bool {
+    path.ends_with(".rhai")
+}
+
+/// Regardless of their file, so that moved lines do not count as changed.
+fn lines<'a>(files: impl Iterator<Item = &'a PackFile>) -> BTreeSet<&'a str> {
+    files.flat_map(|file| file.text.lines()).map(str::trim).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn edited(pack: ShippedPack) -> Vec<PackFile> {
+        let mut files = pack.files();
+        files.retain(|file| is_script(&file.path) && file.path != "validation.rhai");
+        files[0].text += "// ours\n";
+        files
+    }
+
+    #[test]
+    fn the_current_pack_is_the_directory_of_the_repository() {
+        let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../rules/managed_host");
+        assert_eq!(ShippedPack::current().files(), super::super::files::read_pack_dir(&dir).unwrap());
+    }
+
+    #[test]
+    fn an_edited_pack_is_traced_to_its_release() {
+        for name in ["3892588", "4a98ad9f"] {
+            let files = edited(ShippedPack::of_release(name).unwrap());
+            assert_eq!(ShippedPack::origin_of(&files).unwrap().release(), Some(name));
+            assert!(missing_corrections(&files).unwrap().contains(name));
+        }
+        assert_eq!(missing_corrections(&edited(ShippedPack::current())), None);
+        let unrelated = PackFile { path: "ready.rhai".into(), text: "initial(\"Ready\");\n".into() };
+        assert!(ShippedPack::origin_of(&[unrelated]).is_none());
+    }
+}

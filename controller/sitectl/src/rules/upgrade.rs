@@ -1,0 +1,240 @@
+//! `sitectl rules upgrade`: merges the corrections of the shipped rules into an operator's edited copy of them.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+use app::{FileMerge, MergeOutcome, ShippedPack};
+use atomic_write_file::AtomicWriteFile;
+use serde::Serialize;
+use store::PackFile;
+
+use super::test_report;
+use crate::{failure::Failure, output::Format};
+
+#[derive(clap::Args)]
+pub(crate) struct Upgrade {
+    /// Directory of the pack
+    dir: PathBuf,
+    /// The release whose shipped rules the pack was made from [default: that which it differs least from]
+    #[arg(long, value_name = "RELEASE")]
+    from: Option<String>,
+    /// Only show what would change
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Texts by their path within a pack.
+type Files = BTreeMap<String, String>;
+
+#[derive(Default, Serialize)]
+struct Report {
+    /// The release that the pack was made from; none if it is this build.
+    from: Option<&'static str>,
+    /// Files that are changed, added or removed.
+    changed: Vec<String>,
+    /// What the operator has to decide.
+    conflicts: Vec<String>,
+    diff: String,
+    /// The result of the merged pack's tests, or its errors. They are not run while there are conflict markers.
+    tests: Option<String>,
+    passed: bool,
+    /// Where the pack is as it was before.
+    backup: Option<PathBuf>,
+}
+
+impl Upgrade {
+    pub(super) fn run(&self, format: Format) -> Result<String, Failure> {
+        let dir = self.dir.display();
+        let own = app::read_pack_dir(&self.dir).map_err(|error| Failure::Usage(error.to_string()))?;
+        if let Some(PackFile { path, .. }) = own.iter().find(|file| has_markers(&file.text)) {
+            return Err(Failure::Refused(format!("{dir}/{path} still has conflict markers: resolve them first")));
+        }
+        let origin = self.origin(&own)?;
+        let before: Files = own.iter().map(|file| (file.path.clone(), file.text.clone())).collect();
+        let (after, conflicts) = merged(before.clone(), origin.upgrade(&own));
+        let mut report = Report { from: origin.release(), conflicts, ..Report::default() };
+        let removed = before.keys().filter(|path| !after.contains_key(*path));
+        for path in after.keys().chain(removed).filter(|path| before.get(*path) != after.get(*path)) {
+            report.changed.push(path.clone());
+            report.diff += &diff(path, &before, &after);
+        }
+        if !after.values().any(|text| has_markers(text)) {
+            let (passed, tests) = test(&after);
+            (report.passed, report.tests) = (passed && report.conflicts.is_empty(), Some(tests));
+        }
+        if !self.dry_run && !report.changed.is_empty() {
+            let backup = back_up(&self.dir, &before)
+                .map_err(|error| Failure::Refused(format!("cannot write to {dir}, so nothing has changed: {error}")))?;
+            for path in &report.changed {
+                replace(&self.dir.join(path), after.get(path)).map_err(|error| {
+                    let backup = backup.display();
+                    Failure::Refused(format!("cannot write {dir}/{path}: {error}; put back the files of {backup}"))
+                })?;
+            }
+            report.backup = Some(backup);
+        }
+        let text = format.answer(&report, |report| self.text(report))?;
+        if report.passed { Ok(text) } else { Err(Failure::Found(text)) }
+    }
+
+    fn origin(&self, own: &[PackFile]) -> Result<ShippedPack, Failure> {
+        let releases = Vec::from_iter(ShippedPack::released().filter_map(ShippedPack::release)).join(", ");
+        match &self.from {
+            Some(name) => ShippedPack::of_release(name)
+                .ok_or_else(|| Failure::Usage(format!("--from: there is no release `{name}`; known are {releases}"))),
+            None => ShippedPack::origin_of(own).ok_or_else(|| {
+                let dir = self.dir.display();
+                Failure::Refused(format!(
+                    "{dir} has little in common with the shipped rules: if it was made from them, name the release \
+                     with --from ({releases})"
+                ))
+            }),
+        }
+    }
+
+    fn text(&self, report: &Report) -> String {
+        let dir = self.dir.display();
+        let mut lines = Vec::new();
+        match report.from.filter(|_| !report.changed.is_empty() || !report.conflicts.is_empty()) {
+            Some(release) => {
+                let verb = if self.dry_run { "would change" } else { "changed" };
+                let count = report.changed.len();
+                lines.push(report.diff.clone());
+                lines.push(format!("{dir} comes from release {release}; files that {verb}: {count}"));
+            }
+            None => lines.push(format!("{dir} has all corrections of the shipped rules")),
+        }
+        lines.extend(report.backup.iter().map(|backup| format!("the former pack is in {}", backup.display())));
+        lines.extend(report.conflicts.iter().map(|conflict| format!("CONFLICT {conflict}")));
+        lines.extend(report.tests.clone());
+        if report.backup.is_some() {
+            lines.push(match report.passed {
+                true => format!("the site's rules stay as they are until `sitectl rules apply {dir}`"),
+                false => format!("correct the pack, then run `sitectl rules test {dir}`"),
+            });
+        }
+        lines.join("\n")
+    }
+}
+
+/// The files after a merge, and its conflicts.
+fn merged(mut files: Files, merges: Vec<FileMerge>) -> (Files, Vec<String>) {
+    let mut conflicts = Vec::new();
+    for FileMerge { path, outcome } in merges {
+        match outcome {
+            MergeOutcome::Merged(text) => drop(files.insert(path, text)),
+            MergeOutcome::Removed => drop(files.remove(&path)),
+            MergeOutcome::Conflict(text) => {
+                conflicts.push(format!("{path}: it has markers; `ours` are your lines, `theirs` the shipped ones"));
+                files.insert(path, text);
+            }
+            MergeOutcome::KeptEdited => {
+                conflicts.push(format!("{path}: it is no longer shipped, but stays since you have edited it"));
+            }
+            // Whoever has deleted tests does not need their changes.
+            MergeOutcome::NotApplied(_) if path.starts_with("tests/") => {}
+            MergeOutcome::NotApplied(patch) => {
+                conflicts.push(format!("{path}: you have deleted or renamed it; its changes are in {path}.rej"));
+                files.insert(format!("{path}.rej"), patch);
+            }
+        }
+    }
+    (files, conflicts)
+}
+
+fn has_markers(text: &str) -> bool {
+    text.lines().any(|line| line.starts_with("<<<<<<< "))
+}
+
+fn diff(path: &str, before: &Files, after: &Files) -> String {
+    let [old, new] = [before, after].map(|files| files.get(path).map_or(String::new(), |text| text.replace('\r', "")));
+    let mut options = diffy::DiffOptions::new();
+    options.set_original_filename(format!("a/{path}")).set_modified_filename(format!("b/{path}"));
+    options.create_patch(&old, &new).to_string()
+}
+
+/// Whether the pack loads and passes its tests, and the report on that.
+fn test(files: &Files) -> (bool, String) {
+    let pack = files.iter().map(|(path, text)| PackFile { path: path.clone(), text: text.clone() });
+    match app::load_pack_files(pack.collect()) {
+        Err(faults) => (false, app::draw_faults(&faults, false).join("\n\n")),
+        Ok(rules) => {
+            let tests = files.iter().filter(|(path, _)| path.starts_with("tests/"));
+            let result = rules.run_tests(tests.map(|(path, text)| (path.as_str(), text.as_str())));
+            (result.cases.iter().all(|case| case.failure.is_none()), test_report::text(&result, true))
+        }
+    }
+}
+
+/// Writes the files to a new directory within `dir`, where they are not a part of the pack.
+fn back_up(dir: &Path, files: &Files) -> io::Result<PathBuf> {
+    let mut names = (1..).map(|number| dir.join(format!(".before-upgrade-{number}")));
+    let backup = names.find(|path| fs::symlink_metadata(path).is_err()).unwrap_or_default();
+    files.iter().try_for_each(|(path, text)| replace(&backup.join(path), Some(text)))?;
+    Ok(backup)
+}
+
+/// Writes a file whole or not at all, or removes it. A link stays, and its target gets the text.
+fn replace(path: &Path, text: Option<&String>) -> io::Result<()> {
+    let Some(text) = text else { return fs::remove_file(path) };
+    path.parent().map(fs::create_dir_all).transpose()?;
+    let mut file = AtomicWriteFile::open(path.canonicalize().unwrap_or_else(|_| path.to_owned()))?;
+    file.write_all(text.as_bytes())?;
+    file.commit()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn first_release(edit: impl Fn(&str, String) -> Option<String>) -> tempfile::TempDir {
+        let dir = tempfile::tempdir().unwrap();
+        for PackFile { path, text } in ShippedPack::of_release("3892588").unwrap().files() {
+            if let Some(text) = edit(&path, text) {
+                replace(&dir.path().join(path), Some(&text)).unwrap();
+            }
+        }
+        dir
+    }
+
+    fn upgrade(dir: &Path, dry_run: bool) -> Result<String, String> {
+        let upgrade = Upgrade { dir: dir.to_owned(), from: None, dry_run };
+        upgrade.run(Format::Table).map_err(|failure| failure.to_string())
+    }
+
+    #[test]
+    fn an_edited_pack_of_the_first_release_becomes_the_current_one_with_the_edit() {
+        let edit = |text: String| text.replace("\"max_new_fw_resets\", 5);", "\"max_new_fw_resets\", 5); // ours");
+        let dir = first_release(|_, text| Some(edit(text)));
+        let before = app::read_pack_dir(dir.path()).unwrap();
+        let told = upgrade(dir.path(), true).unwrap();
+        assert!(told.contains("+++ b/scout.rhai") && told.ends_with("tests, 0 failed"), "{told}");
+        assert_eq!(app::read_pack_dir(dir.path()).unwrap(), before);
+
+        upgrade(dir.path(), false).unwrap();
+        let current = ShippedPack::current().files();
+        let wanted = Vec::from_iter(current.iter().cloned().map(|file| PackFile { text: edit(file.text), ..file }));
+        assert!(wanted != current && app::read_pack_dir(dir.path()).unwrap() == wanted);
+        assert_eq!(app::read_pack_dir(&dir.path().join(".before-upgrade-1")).unwrap(), before);
+        assert!(upgrade(dir.path(), false).unwrap().contains("has all corrections"));
+    }
+
+    #[test]
+    fn conflicts_are_marked_and_a_deleted_file_stays_deleted() {
+        let edit = |text: String| text.replace("Waiting for the BMC to tell its lockdown", "Ask the night shift");
+        let dir = first_release(|path, text| (path != "validation.rhai").then(|| edit(text)));
+        let told = upgrade(dir.path(), false).unwrap_err();
+        assert!(told.contains("CONFLICT host_init.rhai") && told.contains("CONFLICT validation.rhai"), "{told}");
+        let marked = fs::read_to_string(dir.path().join("host_init.rhai")).unwrap();
+        assert!(has_markers(&marked) && marked.contains("Ask the night shift"));
+        assert_eq!(
+            ["validation.rhai", "validation.rhai.rej"].map(|name| dir.path().join(name).exists()),
+            [false, true]
+        );
+        assert!(upgrade(dir.path(), false).unwrap_err().contains("host_init.rhai still has conflict markers"));
+    }
+}

@@ -1,0 +1,78 @@
+//! Brings the site file's network settings and hosts into the database.
+
+use app::{
+    RulePacks, SiteFile, SpecFault, add_hosts, check_hosts,
+    inventory::{check_dpus_in_time, give_missing_addresses},
+    network::{EXPOSED, SiteNetwork, adopt_settings},
+};
+use store::{Networks, Store, Virtualization};
+use tracing::{info, warn};
+use types::Timestamp;
+
+use super::{error::ServeError, new_site::without_deleted};
+
+/// Imports the site file's hosts into the database, and allocates missing addresses of DPUs.
+pub(super) async fn import_site_file(
+    store: &Store,
+    site: Option<&SiteNetwork>,
+    site_file: Option<&SiteFile>,
+    packs: &RulePacks,
+) -> Result<(), ServeError> {
+    let now = Timestamp::now();
+    if let Some(site) = site
+        && adopt_settings(store, site, now).await?
+    {
+        info!("the site's network settings have changed: all hosts have a new network version");
+    }
+    if let Some(site) = site {
+        warn_of_exposed_vpcs(site, &store.cached().await?.networks());
+    }
+    if let Some(file) = site_file {
+        file.warnings().iter().for_each(|warning| warn!("{warning}"));
+        let rules = packs.rules().current();
+        let refuse = |faults: Vec<SpecFault>| {
+            ServeError::Hosts(faults.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
+        };
+        let hosts = check_hosts(&file.hosts, rules.initial()).map_err(refuse)?;
+        let unknown_states = hosts.iter().enumerate().filter(|(_, host)| !rules.has_state(&host.state));
+        let unknown_states: Vec<SpecFault> = unknown_states
+            .map(|(place, host)| SpecFault {
+                field: format!("hosts[{place}].initial_state"),
+                fault: format!("the rules have no state `{}`", host.state),
+                other: None,
+            })
+            .collect();
+        if !unknown_states.is_empty() {
+            return Err(refuse(unknown_states));
+        }
+        let (mut hosts, known) = (without_deleted(store, hosts).await?, store.cached().await?);
+        // One such host must not keep the whole site from starting.
+        hosts.retain(|host| {
+            let checked = check_dpus_in_time(&|record| packs.rules().of(record), &known, host);
+            checked.inspect_err(|error| warn!(%error, "the site file's entry of this host is ignored")).is_ok()
+        });
+        let counts = add_hosts(store, site, &hosts, now).await?;
+        info!(added = counts.added, changed = counts.changed, unchanged = counts.unchanged, "site file was read");
+    }
+    if let Some(site) = site {
+        give_missing_addresses(store, site, now).await?;
+    }
+    Ok(())
+}
+
+/// They were made under other settings, or by release 3892588. Refusing to start would not isolate them either.
+fn warn_of_exposed_vpcs(site: &SiteNetwork, networks: &Networks) {
+    let common = site.routed.as_ref().and_then(|routed| routed.common_internal);
+    for vpc in networks.vpcs() {
+        if vpc.virtualization == Virtualization::Fnn && common.is_some_and(|target| target.vni == vpc.vni) {
+            let name = &vpc.name;
+            warn!("VPC `{name}` imports the routes of all routed VPCs: `common_internal_route_target` has its VNI");
+        }
+        for prefix in site.leaked_in_the_open(vpc) {
+            warn!("prefix {prefix} of VPC `{}` is leaked to the underlay, and {EXPOSED}", vpc.name);
+        }
+        for exposed in vpc.live_prefixes().filter(|one| site.exposes(vpc.virtualization, one.prefix)) {
+            warn!("prefix {} of VPC `{}`: {EXPOSED}", exposed.prefix, vpc.name);
+        }
+    }
+}

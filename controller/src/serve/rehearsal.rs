@@ -1,0 +1,59 @@
+//! Opens a site in memory as a start would, to find what a start would refuse.
+
+use std::{collections::HashSet, sync::Arc};
+
+use app::{RulePacks, SiteFile};
+use fleet::Config;
+use rules::RuleSet;
+use store::{DirtyHosts, Store};
+use tracing::{instrument::WithSubscriber as _, subscriber::NoSubscriber};
+
+use super::{error::ServeError, import::import_site_file, inputs::rule_settings, new_site};
+
+/// Names that one warning lists.
+const MAX_NAMES: usize = 10;
+
+/// Migrates a copy of the database, and gives it the rules and the site file. Returns warnings.
+pub(super) async fn on_copy(config: &Config, file: Option<&SiteFile>) -> Result<Vec<String>, ServeError> {
+    let rehearsal = async {
+        let store = Store::scratch_copy(&config.database, config.bmc.login_file.clone()).await?;
+        let warnings = start(&store, config, file).await;
+        store.close().await;
+        warnings
+    };
+    // Its log would tell of changes that were not made.
+    rehearsal.with_subscriber(NoSubscriber::new()).await
+}
+
+async fn start(store: &Store, config: &Config, file: Option<&SiteFile>) -> Result<Vec<String>, ServeError> {
+    store.load_pause().await?;
+    new_site::check(store, file, config.new_site).await?;
+    let known = store.cached().await?.host_ids().len();
+    let packs = RulePacks::open(store.clone(), DirtyHosts::default(), rule_settings(config)).await?;
+    import_site_file(store, file.and_then(|file| file.network.as_ref()), file, &packs).await?;
+
+    let mut warnings = Vec::new();
+    let added = store.cached().await?.host_ids().len().saturating_sub(known);
+    if added > 0 && !config.new_site {
+        warnings.push(format!("the next start adds {added} of the site file's hosts, which the site does not know"));
+    }
+    let deleted = store.read().await?.deleted_hosts().await?;
+    let described = file.iter().flat_map(|file| &file.hosts).filter_map(|host| Some(&*host.machine_id.as_ref()?.id));
+    let described: HashSet<&str> = described.collect();
+    let deleted = deleted.iter().filter(|host| described.contains(host.id.as_str()));
+    let names: Vec<&str> = deleted.map(|host| host.name.as_str()).collect();
+    if !names.is_empty() {
+        let (count, first) = (names.len(), names[..names.len().min(MAX_NAMES)].join(", "));
+        warnings.push(format!("deleted hosts stay deleted, although the site file has {count} of them: {first}"));
+    }
+    Ok(warnings)
+}
+
+/// Imports the site file into an empty site.
+pub(super) async fn on_empty_site(config: &Config, file: &SiteFile, rules: RuleSet) -> Result<(), ServeError> {
+    let store = Store::open("sqlite::memory:").await?;
+    let packs = RulePacks::resume(store.clone(), DirtyHosts::default(), rule_settings(config), Arc::new(rules));
+    let imported = import_site_file(&store, file.network.as_ref(), Some(file), &packs).await;
+    store.close().await;
+    imported
+}
