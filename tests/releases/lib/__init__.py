@@ -1,0 +1,1 @@
+"""What `check` and `freeze` share. See docs/upgrade.md."""

@@ -1,0 +1,74 @@
+"""What a site answers to operators and DPUs, and what a later answer lacks of it."""
+
+import json
+from collections.abc import Iterable
+from typing import Any
+
+from .rpc import call, decoded, field, protocol
+from .site import Site, machine_id
+
+# Commands of sitectl, and `poll N` for the configuration of the DPU of host N.
+QUESTIONS = [
+    *(f"{what} list" for what in ("host", "instance", "vpc", "segment", "security-group", "extension-service")),
+    *(f"{what} list" for what in ("address", "pool", "work")),
+    *("host list --deleted", "dpu status", "rules history", "events --limit 500", "host explain host-3"),
+    *("instance show web", "instance show db", "instance history web", "health list host-3", "health list rack/r7"),
+    *(f"host {verb} host-{host}" for host in (1, 2, 3) for verb in ("show", "history")),
+    *(f"poll {host}" for host in (1, 2, 3, 4)),
+]
+
+# In a frozen answer: the field has to be there, with any value.
+ANY = "(any)"
+# They depend on the time, on agents that are gone, or on the wording of rules.
+VOLATILE = {"outcome", "withheld", "gist", "trouble", "dpus_ready", "healthy", "above_sla", "arms", "facts", "gate"}
+VOLATILE |= {"results", "actions", "state_details", "action_error", "undeclared"}
+
+
+def ask(site: Site, questions: Iterable[str]) -> dict[str, Any]:
+    """A question that is refused has a text as its answer."""
+    messages = protocol(site.grpc)[1]
+
+    def answer(question: str) -> Any:
+        if not question.startswith("poll "):
+            return site.json(question)
+        request = field(1, field(1, machine_id("d", int(question.split()[1])).encode()))
+        data = call(site.grpc, "/forge.Forge/GetManagedHostNetworkConfig", request)
+        return "refused" if data is None else decoded(messages, ".forge.ManagedHostNetworkConfigResponse", data)
+
+    return {question: answer(question) for question in questions}
+
+
+def without_volatile(question: str, value: Any, key: str = "") -> Any:
+    if isinstance(value, list):
+        return [without_volatile(question, one, key) for one in value]
+    if not isinstance(value, dict):
+        return value
+    volatile = set(VOLATILE)
+    if question in ("host list", "host explain host-3") or key == "summary":
+        volatile |= {"reason"}
+    if "explain" in question:
+        volatile |= {"alerts"}
+    if question.startswith("poll"):
+        volatile |= {"status"}
+    if question.startswith("instance") and not key:
+        volatile |= {"state", "host_state", "synced", "network_synced"}
+    return {name: ANY if name in volatile else without_volatile(question, one, name) for name, one in value.items()}
+
+
+def lacks(where: str, old: Any, new: Any) -> list[str]:
+    """What of `old` is not in `new`. Lists may have grown, or be in another order."""
+    faults: list[str] = []
+    if isinstance(old, dict) and isinstance(new, dict):
+        for key, one in old.items():
+            faults += lacks(f"{where}.{key}", one, new[key]) if key in new else [f"{where}.{key} is gone"]
+    elif isinstance(old, list) and isinstance(new, list):
+        left = list(new)
+        for one in old:
+            found = [lacks(f"{where}[]", one, other) for other in left]
+            nearest = min(found, key=len, default=[f"{where}[] is gone"])
+            faults += nearest
+            if not nearest:
+                left.pop(found.index(nearest))
+    elif old not in (ANY, new):
+        faults.append(f"{where} was {json.dumps(old)[:100]}, is {json.dumps(new)[:140]}")
+    return faults
