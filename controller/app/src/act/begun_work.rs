@@ -4,7 +4,7 @@
 use proto::MachineId;
 use rules::FactId;
 
-use super::{JournalEntry, Kind, spec};
+use super::{Kind, journal_entry::JournalEntry, spec};
 use crate::{
     Timestamp,
     store::{Action, ActionStatus, HostRecord, StoreError, Tx},

@@ -7,8 +7,9 @@ use proto::MachineId;
 use rules::{RuleSet, ScoutTask, Snapshot};
 
 use super::{
-    ActionSpec, JournalEntry, Step,
+    ActionSpec,
     journal::{stay_of, target},
+    journal_entry::{JournalEntry, Step},
     registry::spec_of_task,
     spec,
 };

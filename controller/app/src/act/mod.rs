@@ -12,6 +12,7 @@ mod by_hand;
 mod dictionary;
 mod image;
 mod journal;
+mod journal_entry;
 mod registry;
 mod release_guard;
 mod remote;
@@ -19,14 +20,17 @@ mod rows;
 mod target;
 mod work;
 
-pub use dictionary::{ActionEntry, action_dictionary};
-pub use journal::JournalEntry;
+use bmc::BmcError;
+
+use crate::{Timestamp, firmware::ImageError, store::StoreError};
 
 pub use archive::last_to_archive;
 pub use begun_work::{FailedWork, failed_work};
 pub use by_hand::done_by_hand;
+pub use dictionary::{ActionEntry, action_dictionary};
 pub use image::{ImagePlan, event_of_task, image_order};
-pub use journal::{Journal, PriorRun, Step, await_results};
+pub use journal::{Journal, PriorRun, await_results};
+pub use journal_entry::{JournalEntry, Step};
 pub use registry::{
     ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, RESTART_DPU, SUPPRESS_BMC_DHCP,
     SUPPRESS_OOB_DHCP, is_for_service, is_latest_suppression, is_suppression, known_actions, service_action_names,
@@ -35,10 +39,6 @@ pub use registry::{
 pub use remote::{BmcContext, NewPasswords, Progress, Remote};
 pub use target::is_of_dpu;
 pub use work::{WorkFault, check_report, end_work_of, expire_work, lease, origin_of, work_has_failed, work_is_done};
-
-use bmc::BmcError;
-
-use crate::{Timestamp, firmware::ImageError, store::StoreError};
 
 /// Why an action failed.
 #[derive(Debug, thiserror::Error)]

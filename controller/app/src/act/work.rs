@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use proto::MachineId;
 
-use super::{event_of_task, is_for_service, journal::JournalEntry, spec};
+use super::{event_of_task, is_for_service, journal_entry::JournalEntry, spec};
 use crate::{
     Timestamp,
     store::{

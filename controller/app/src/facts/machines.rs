@@ -1,6 +1,6 @@
 //! Facts about host, DPUs, BMCs, firmware and health. For [`super::snapshot`] alone.
 
-use super::{AGENT_SOURCE, findings::Findings, journal};
+use super::{findings::Findings, journal};
 use crate::{
     Timestamp, act,
     store::{AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind},
@@ -165,3 +165,6 @@ fn dpu_health(stored: Option<&Vec<AppliedReport>>) -> rules::DpuHealth {
     let rules::HostHealth { replace, mut merges, .. } = by_mode(stored);
     rules::DpuHealth { agent: merges.remove(AGENT_SOURCE), replace, merges }
 }
+
+/// Source under which the report of a DPU's agent is stored.
+pub const AGENT_SOURCE: &str = "forge-dpu-agent";

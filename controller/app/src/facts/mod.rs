@@ -13,21 +13,19 @@ mod kinds;
 mod machines;
 mod requests;
 
-pub use compact::compact;
-pub use decommission::{DhcpReport, DhcpReports, unknown_macs};
-pub use findings::finding_of;
-pub use kinds::{EVENTS, REQUESTS, Signature};
-
 use std::{sync::Arc, time::Duration};
 
+use self::findings::Findings;
 use crate::{
     Timestamp, act,
     store::{FindingId, HostRecord},
 };
-use findings::Findings;
 
-/// Source under which the report of a DPU's agent is stored.
-pub const AGENT_SOURCE: &str = "forge-dpu-agent";
+pub use compact::compact;
+pub use decommission::{DhcpReport, DhcpReports, unknown_macs};
+pub use findings::finding_of;
+pub use kinds::{EVENTS, REQUESTS, Signature};
+pub use machines::AGENT_SOURCE;
 
 /// A host's reason with the BMCs' messages: their last faults, if the decision depends on BMCs, and why work failed.
 pub fn with_bmc_messages(record: &HostRecord, reason: &str, depends_on_bmcs: bool) -> Arc<str> {

@@ -13,6 +13,9 @@ use tracing_subscriber::{EnvFilter, Layer as _, filter::Targets, prelude::*};
 /// How long a stop waits for a collector.
 const LAST_EXPORT: Duration = Duration::from_secs(2);
 
+/// The crates of the controller, whose names are the targets of their log lines.
+const CRATES: [&str; 4] = ["controller", "app", "fleet", "store"];
+
 /// Refuses settings with which [`start`] would fail.
 pub(crate) fn check(log: &Log) -> Result<()> {
     filter(log)?;
@@ -33,7 +36,7 @@ pub(crate) fn start(log: &Log) -> Result<Option<SdkTracerProvider>> {
     // Only ours: each export would cause spans of its own.
     let traces = provider.as_ref().map(|provider| {
         let layer = tracing_opentelemetry::layer().with_tracer(provider.tracer("site-controller"));
-        layer.with_filter(Targets::new().with_target("controller", Level::INFO))
+        layer.with_filter(Targets::new().with_targets(CRATES.map(|name| (name, Level::INFO))))
     });
     tracing_subscriber::registry().with(lines.with_filter(filter(log)?)).with(traces).init();
     Ok(provider)
@@ -48,10 +51,49 @@ pub(crate) async fn finish(provider: Option<SdkTracerProvider>) {
 }
 
 fn filter(log: &Log) -> Result<EnvFilter> {
-    EnvFilter::try_new(&log.filter).with_context(|| format!("log.filter: `{}`", log.filter))
+    EnvFilter::try_new(for_all_crates(&log.filter)).with_context(|| format!("log.filter: `{}`", log.filter))
+}
+
+/// Makes the target `controller` stand for all of [`CRATES`], and `controller::MODULE` for that module in any of them.
+/// The added directives come first, so that one which names a crate itself overrides them.
+fn for_all_crates(filter: &str) -> String {
+    let mut directives = Vec::new();
+    for rest in filter.split(',').filter_map(|directive| directive.strip_prefix("controller")) {
+        let (module, level) = rest.split_at(rest.find(['[', '=']).unwrap_or(rest.len()));
+        match module {
+            "::store" => directives.push(format!("store{level}")),
+            "::api" => directives.push(format!("app::ops{level}")),
+            _ => directives.extend(CRATES[1..].iter().map(|name| format!("{name}{rest}"))),
+        }
+    }
+    directives.push(filter.to_owned());
+    directives.join(",")
 }
 
 fn exporter(collector: &str) -> Result<SpanExporter> {
     ensure!(collector.starts_with("http://"), "log.otlp: has to begin with http://; for TLS, run a collector here");
     SpanExporter::builder().with_tonic().with_endpoint(collector).build().context("log.otlp")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_target_controller_covers_all_its_crates() {
+        for (filter, target, is_written) in [
+            ("warn,controller=debug", "store::writer::commit", true),
+            ("warn,controller=debug", "app::reconcile::worker", true),
+            ("warn,controller=debug", "hyper", false),
+            ("warn,controller::reconcile=debug", "app::reconcile::worker", true),
+            ("warn,controller::reconcile=debug", "app::act::journal", false),
+            ("warn,controller::store=debug", "store::leader::lock", true),
+            ("warn,controller::api=debug", "app::ops::allocate", true),
+            ("controller=debug,store=warn", "store::leader::lock", false),
+            ("debug,controller=warn", "app::ops::allocate", false),
+        ] {
+            let targets: Targets = for_all_crates(filter).parse().unwrap();
+            assert_eq!(targets.would_enable(target, &Level::DEBUG), is_written, "{filter} for {target}");
+        }
+    }
 }

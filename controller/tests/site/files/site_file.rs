@@ -213,12 +213,12 @@ fn passwords_can_stand_elsewhere() {
         "bmc: {{username: all, password_env: CARGO_PKG_NAME}}\nhosts:\n- name: a\n  machine_id: {}\n  bmc: {{url: \
          'https://192.0.2.1', username: root, password_file: dell}}\n  dpus:\n  - machine_id: {}\n    bmc: {{url: \
          'https://192.0.2.2'}}\n  - machine_id: {}\n    bmc: {{url: 'https://192.0.2.3', username: root, password_command: \
-         [./store, dpu-2]}}\n",
+         [./vault, dpu-2]}}\n",
         host(1),
         dpu(1, 0),
         dpu(1, 1)
     );
-    let store = dir.path().join("store");
+    let store = dir.path().join("vault");
     std::fs::write(&store, "#!/bin/sh\necho secret of $1\n").unwrap();
     std::fs::set_permissions(&store, std::fs::Permissions::from_mode(0o700)).unwrap();
     let host = SiteFile::parse(&file, &text).unwrap().hosts.remove(0);
@@ -236,7 +236,7 @@ fn passwords_can_stand_elsewhere() {
         [
             "site.yaml:1: bmc.password_env: `NONE_SUCH`: environment variable not found",
             "site.yaml:5: hosts[0].bmc.password_file: there is `password`, too: say it once",
-            "site.yaml:10: hosts[0].dpus[1].bmc.password_command: `./store` cannot be started: No such file or directory \
+            "site.yaml:10: hosts[0].dpus[1].bmc.password_command: `./vault` cannot be started: No such file or directory \
              (os error 2)",
         ]
     );

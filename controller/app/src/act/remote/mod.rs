@@ -1,6 +1,7 @@
 //! Work at BMCs: on which machines an action runs, and what shows that it has happened. The reconciler calls it before
 //! it commits.
 
+mod context;
 mod firmware;
 mod password;
 mod power;
@@ -8,8 +9,6 @@ mod settings;
 mod storage;
 mod uefi;
 
-use bmc::BmcClient;
-use proto::MachineId;
 use rules::Action;
 
 use super::{
@@ -18,16 +17,15 @@ use super::{
 };
 use crate::{
     Timestamp,
-    firmware::FirmwareUpdates,
     store::{FindingId, HostRecord},
 };
+
+pub use context::{BmcContext, Progress};
 pub use password::NewPasswords;
-pub(super) use {
-    power::{PowerWork, factory_reset_of},
-    settings::SettingsWork,
-    storage::StorageWork,
-    uefi::UefiWork,
-};
+pub(super) use power::{PowerWork, factory_reset_of};
+pub(super) use settings::SettingsWork;
+pub(super) use storage::StorageWork;
+pub(super) use uefi::UefiWork;
 
 /// Work at a BMC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,40 +67,6 @@ pub enum Evidence {
     ComponentReset,
     /// The BMC no longer accepts the login with which the action was requested.
     LostLogin,
-}
-
-/// Progress of an action over its machines.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct Progress {
-    /// Ids of the machines that it is done for.
-    pub(in crate::act) done: Vec<String>,
-    /// Findings of this run.
-    pub(in crate::act) findings: Vec<NewFinding>,
-}
-
-impl Progress {
-    pub(in crate::act) fn after(done: Vec<String>) -> Self {
-        Self { done, findings: Vec::new() }
-    }
-
-    fn add(&mut self, machine: &MachineId, findings: Vec<NewFinding>) {
-        self.done.push(machine.to_string());
-        // Any later, and the boot that follows a restart could look older than it; any earlier, the one before newer.
-        let answered = Timestamp::now();
-        for mut found in findings {
-            found.answered = Some(answered);
-            self.findings.push(found);
-        }
-    }
-}
-
-/// What work at BMCs needs, and the host that it is for.
-#[derive(Clone, Copy)]
-pub struct BmcContext<'a> {
-    pub bmc: &'a dyn BmcClient,
-    pub firmware: &'a FirmwareUpdates,
-    pub passwords: NewPasswords<'a>,
-    pub record: &'a HostRecord,
 }
 
 impl Remote {

@@ -6,7 +6,8 @@ use rules::Action;
 use super::power;
 use crate::{
     act::{
-        ActionError, JournalEntry,
+        ActionError,
+        journal_entry::JournalEntry,
         target::{NewFinding, Target, texts},
     },
     store::{ActionStatus, HostRecord},

@@ -1,0 +1,106 @@
+//! What the journal stores of an action, beside its name and status.
+
+use std::{collections::BTreeMap, fmt, sync::Arc};
+
+use fleet::HostRecord;
+use proto::{ConfigVersion, MachineId};
+use rules::{Action, Argument, StatePath};
+use serde::{Deserialize, Serialize};
+use store::{self, StoreError};
+
+use super::registry::RESTART_HOST;
+
+/// What the journal stores about an action besides its name.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct JournalEntry {
+    /// The decision that the action belongs to: `go Assigned/Ready`, `wait`, or `dpu ...` of a DPU's own.
+    pub step: String,
+    /// Machine ids of the DPUs it is for; empty if it is for the host.
+    pub dpus: Vec<String>,
+    /// What the rule passed, by name.
+    pub args: BTreeMap<Arc<str>, Argument>,
+    /// Ids of the machines that it is already done for, while others are still open.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub done: Vec<String>,
+    /// Number of the state version in which work that it began, and that a BMC continued by itself, was found to have
+    /// failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ended: Option<u64>,
+}
+
+impl JournalEntry {
+    /// The entry of a journal line.
+    #[must_use]
+    pub fn of(line: &store::Action) -> Self {
+        serde_json::from_value(line.arguments.clone()).unwrap_or_default()
+    }
+
+    /// Whether an arm of a DPU named it, not one of the host.
+    #[must_use]
+    pub fn by_dpu(&self) -> bool {
+        self.step.starts_with("dpu ")
+    }
+
+    pub(super) fn new(action: &Action, step: &Step, done: Vec<String>) -> Self {
+        Self { step: step.to_string(), dpus: action.dpus.clone(), args: action.args.clone(), done, ended: None }
+    }
+
+    /// The same action of the same decision, whatever its progress.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        (&self.step, &self.dpus, &self.args) == (&other.step, &other.dpus, &other.args)
+    }
+
+    /// Whether it is for this machine, and still open.
+    pub(super) fn awaits(&self, record: &HostRecord, machine: &MachineId) -> bool {
+        match self.dpus.as_slice() {
+            [] => *machine == record.host.id,
+            dpus => dpus.iter().any(|id| id == machine.as_str()) && !self.is_done_for(machine.as_str()),
+        }
+    }
+
+    /// Whether it is already done for this machine.
+    pub fn is_done_for(&self, machine: &str) -> bool {
+        self.done.iter().any(|id| id == machine)
+    }
+
+    pub(super) fn stored(&self) -> Result<serde_json::Value, StoreError> {
+        serde_json::to_value(self)
+            .map_err(|error| StoreError::Unreadable { column: "arguments", fault: error.to_string() })
+    }
+}
+
+/// Which part of a decision an action belongs to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Step {
+    pub(super) to: Option<StatePath>,
+    pub(super) of_dpu: bool,
+}
+
+impl Step {
+    /// Of the host, for its move to `to` or, if there is none, while it waits.
+    pub fn host(to: Option<&StatePath>) -> Self {
+        Self { to: to.cloned(), of_dpu: false }
+    }
+
+    /// Of a DPU, for its move to `to` or, if there is none, while it waits.
+    pub fn dpu(to: Option<&StatePath>) -> Self {
+        Self { to: to.cloned(), of_dpu: true }
+    }
+
+    /// The last try to restart the host for this step, in the state with that version.
+    pub fn last_restart<'r>(&self, record: &'r HostRecord, stay: ConfigVersion) -> Option<&'r store::Action> {
+        let mut restarts = record.actions.iter().filter(|line| line.state_version == stay && line.name == RESTART_HOST);
+        restarts.find(|line| JournalEntry::of(line).step == self.to_string())
+    }
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.of_dpu { "dpu " } else { "" })?;
+        match &self.to {
+            Some(to) => write!(f, "go {to}"),
+            None => f.write_str("wait"),
+        }
+    }
+}
