@@ -33,11 +33,12 @@ mod ui;
 use app::{act, facts, firmware, inventory, reconcile, rule_packs, site_file, state_map};
 use fleet::{config, ids};
 
-pub use ::store;
 pub use access::{AccessFault, IssuerFault};
 pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
 pub use api::{forge::ForgeService, site::SiteService};
-pub use app::{Site, Trouble, explanation, leaf_certificate, network, set_validity};
+pub use app::{
+    Proposal, RulePacks, RuleSettings, Site, Trouble, Verdict, explanation, leaf_certificate, network, set_validity,
+};
 pub use bmc::{BmcClient, BmcError, Redfish, RedfishSettings, RedfishSetupError};
 pub use config::{
     Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
@@ -49,11 +50,11 @@ pub use inventory::{AddedHosts, add_hosts};
 pub use listen::TlsFault;
 pub use reconcile::{BmcQuery, Evaluated, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler};
 pub use rule_packs::{
-    ActiveRules, Changed, DecisionLog, Judge, Offers, PackReadError, Proposal, Reworded, RulePackError, RulePacks,
-    RuleSettings, Verdict, draw_faults, load_pack_dir, load_pack_files, read_pack_dir, tests_digest,
+    ActiveRules, Changed, DecisionLog, Judge, Offers, PackReadError, Reworded, RulePackError, draw_faults,
+    load_pack_dir, load_pack_files, read_pack_dir, tests_digest,
 };
 pub use serve::{Checked, NewSiteError, ServeError, check_config, create_site, serve};
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
-pub use store::DirtyHosts;
+pub use store::{self, DirtyHosts};
 pub use types::Timestamp;

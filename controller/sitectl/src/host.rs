@@ -2,16 +2,13 @@
 
 mod bulk;
 mod columns;
+mod csv_rows;
 mod groups;
 mod list;
 mod request;
 mod watch;
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    path::PathBuf,
-    time::SystemTime,
-};
+use std::{path::PathBuf, time::SystemTime};
 
 use proto::{
     MachineId,
@@ -21,14 +18,17 @@ use proto::{
     },
 };
 
+use self::columns::labels;
 use crate::{
+    arguments::pair,
     bmc,
     connect::Controller,
     dpu, explain,
     failure::Failure,
     output::{Format, clock, fields, instant, table},
-    pair, terminal, work,
+    terminal, work,
 };
+
 pub(crate) use columns::{Column, host_lines};
 pub(crate) use groups::{GroupBy, attention_groups, group, group_lines};
 pub(crate) use list::FilterArgs;
@@ -242,10 +242,6 @@ impl Add {
                 .then(|| OobMacs { macs: self.oob_macs.iter().filter(|mac| *mac != "none").cloned().collect() }),
         }])
     }
-}
-
-fn labels(labels: &HashMap<String, String>) -> String {
-    BTreeMap::from_iter(labels).iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
 }
 
 fn show(host: &HostDetail) -> String {

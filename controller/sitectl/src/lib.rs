@@ -1,8 +1,10 @@
 //! `sitectl`: the command line for operators of a site, and tools for editing rules safely.
 
 mod address;
+mod arguments;
 mod backup;
 mod bmc;
+mod cli;
 mod connect;
 mod dpu;
 mod events;
@@ -32,112 +34,8 @@ use std::{
     process::ExitCode,
 };
 
-use clap::{Parser, Subcommand};
-
-use crate::{connect::ControllerArgs, failure::Failure, output::Format};
-
-/// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
-///
-/// Exit codes: 0 success, 1 refused or failed, 2 wrong usage, 3 not found, 4 controller unreachable.
-#[derive(Parser)]
-#[command(name = "sitectl", version, propagate_version = true, after_help = manual::EXAMPLES)]
-struct Cli {
-    #[command(flatten)]
-    controller: ControllerArgs,
-    /// Tables for people, or a format for programs
-    #[arg(long, short, global = true, value_enum, default_value = "table")]
-    output: Format,
-    /// Shows times in UTC instead of the local zone
-    #[arg(long, global = true)]
-    utc: bool,
-    #[command(subcommand)]
-    command: Command,
-}
-
-#[derive(Subcommand)]
-enum Command {
-    /// Hosts, and why they are in their states
-    #[command(subcommand)]
-    Host(host::HostCommand),
-    /// The site on one screen that keeps itself up to date: states, hosts that need attention, last moves; Ctrl-C ends
-    Top(host::FilterArgs),
-    /// Instances of tenants
-    #[command(subcommand)]
-    Instance(instance::InstanceCommand),
-    /// VPCs and their prefixes
-    #[command(subcommand)]
-    Vpc(vpc::VpcCommand),
-    /// Layer-2 segments that are added to VPCs
-    #[command(subcommand)]
-    Segment(segment::SegmentCommand),
-    /// Which traffic of instances is permitted
-    #[command(subcommand)]
-    SecurityGroup(security_group::SecurityGroupCommand),
-    /// Pods that tenants can have on their DPUs
-    #[command(subcommand)]
-    ExtensionService(extension_service::ServiceCommand),
-    /// Health reports by operators and tools on hosts and DPUs
-    #[command(subcommand)]
-    Health(health::HealthCommand),
-    /// DPUs, with their desired and applied versions
-    #[command(subcommand)]
-    Dpu(dpu::DpuCommand),
-    /// Work orders for services of the site
-    #[command(subcommand)]
-    Work(work::WorkCommand),
-    /// Addresses that the site has assigned
-    #[command(subcommand)]
-    Address(address::AddressCommand),
-    /// Who changed what, and why
-    Events(events::EventsArgs),
-    /// The controller's web page
-    #[command(subcommand)]
-    Ui(ui::UiCommand),
-    /// Pools that addresses and numbers come from
-    #[command(subcommand)]
-    Pool(pool::PoolCommand),
-    /// The active rules, and tools for changing them safely
-    #[command(subcommand)]
-    Rules(rules::RulesCommand),
-    /// Copies the SQLite database and the passwords of BMCs while the controller runs; on the controller's machine
-    Backup(backup::BackupArgs),
-    /// Puts a backup in place of the database of a stopped controller, and pauses the site
-    Restore(backup::RestoreArgs),
-    /// Ends the pause after a restore, once all DPUs have confirmed the restored state
-    Resume(backup::ResumeArgs),
-    /// Certificates of a new site, its operators, services and DPUs
-    Pki(pki::PkiArgs),
-    /// Writes the manual pages into a directory
-    Man {
-        /// The directory, e.g. /usr/local/share/man/man1
-        dir: std::path::PathBuf,
-    },
-    /// Prints completions of this command for a shell; they ask the controller for the names of hosts
-    #[command(after_help = "Example:\n  source <(sitectl completions bash)")]
-    Completions {
-        /// The shell
-        shell: clap_complete::Shell,
-    },
-}
-
-impl Command {
-    /// Refuses a format that only another command writes.
-    fn check_format(&self, format: Format) -> Result<(), Failure> {
-        use rules::RulesCommand::{Check, Graph, Test};
-        let (fits, told) = match format {
-            Format::Table | Format::Wide | Format::Json | Format::Yaml => return Ok(()),
-            Format::Csv | Format::Name => {
-                (matches!(self, Self::Host(host::HostCommand::List(_))), "csv and name are for `host list`")
-            }
-            Format::Dot | Format::Svg | Format::Mermaid => {
-                (matches!(self, Self::Rules(Graph(_))), "dot, svg and mermaid are for `rules graph`")
-            }
-            Format::Junit => (matches!(self, Self::Rules(Test(_))), "junit is for `rules test` only"),
-            Format::Sarif => (matches!(self, Self::Rules(Check(_))), "sarif is for `rules check` only"),
-        };
-        if fits { Ok(()) } else { Err(Failure::Usage(format!("--output {told}"))) }
-    }
-}
+use self::cli::{Cli, Command};
+use crate::failure::Failure;
 
 /// Runs the command that the process's arguments name.
 #[must_use]
@@ -199,112 +97,5 @@ fn print(text: &str) -> ExitCode {
     match writeln!(io::stdout(), "{}", types::printable(text)) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => ExitCode::from(1),
         _ => ExitCode::SUCCESS,
-    }
-}
-
-/// `NAME=VALUE`, for clap.
-fn pair(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err("expected NAME=VALUE".into()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::CommandFactory as _;
-
-    use super::*;
-
-    #[test]
-    fn the_command_line_is_well_formed() {
-        Cli::command().debug_assert();
-    }
-
-    #[test]
-    fn every_verb_of_the_site_parses() {
-        for line in [
-            "host list --state Assigned",
-            "host list --label pool=a --selector rack=r7",
-            "host label host-1 pool=a --remove model",
-            "host show host-1",
-            "host explain host-1 --output json",
-            "host history host-1 --limit 5",
-            "host request host-1 decommission",
-            "host request host-1 host_reprovision --withdraw",
-            "host event host-1 rebooted --argument boot=disk",
-            "host add --file site.yaml",
-            "host restore host-1",
-            "dpu accept host-1-dpu0",
-            "dpu token host-1-dpu0 host-2 --for 2h",
-            "dpu token --selector rack=r7 --revoke",
-            "instance create --host any --vpc blue --vf 0 --vf 1 --hostname web --tenant acme --name web",
-            "instance create --host host-1 --vpc-prefix 10.0.0.0/24",
-            "instance update web --vf 0",
-            "instance delete web --wait",
-            "instance show web --wait-for ready --timeout 60",
-            "instance list",
-            "instance history web",
-            "vpc create blue --tenant acme --prefix 10.0.0.0/24 --virtualization fnn",
-            "vpc list",
-            "vpc delete blue",
-            "health insert host-1 --source operator --probe Broken --classification PreventAllocations --mode replace",
-            "health remove host-1 --source operator",
-            "health list host-1",
-            "dpu status",
-            "dpu forget host-1-dpu0",
-            "work list host-1",
-            "work follow",
-            "work show 3fa2b1c0",
-            "work take 3fa2b1c0 --as me --for 60",
-            "work done 3fa2b1c0 --fact dpu.dpf_phase=ready --fact host-1-dpu1/dpu.dpf_phase=ready",
-            "work fail 3fa2b1c0 broken",
-            "address list",
-            "events --host host-1 --who ada --since 24h --limit 5",
-            "host request host-1 reset --reason broken",
-            "pki init oslo-1 --dir pki",
-            "pki issue controller controller.example.net 10.0.0.5",
-            "pki issue operator ada --days 90 --replace",
-            "ui login",
-            "pool list",
-            "instance create --host host-9 --auto --tenant acme",
-            "completions bash",
-            "rules check",
-            "rules test rules/managed_host --covered",
-            "rules facts bmc",
-            "rules explain --snapshot host.yaml",
-            "rules snapshot-example Ready --fact instance.present=true",
-            "rules apply rules/managed_host --yes --force",
-            "rules rollback 3fa2 --dry-run",
-            "rules history",
-            "rules apply new --canary --selector rack=r7 --for 30m --patience 2m --tolerate 0",
-            "rules canary",
-            "rules canary abort --reason slow",
-            "rules graph --top Assigned -o svg --site",
-            "rules diff old new",
-            "rules replay --from history.json",
-            "rules replay --since 24h --against new --host host-1",
-            "rules test --filter ready --watch",
-            "rules test new --record host-1",
-            "rules actions redfish",
-            "rules lsp --stdio",
-            "rules fmt --check",
-            "host history host-1 --snapshots --output json",
-        ] {
-            let words = std::iter::once("sitectl").chain(line.split(' '));
-            assert!(Cli::try_parse_from(words).is_ok(), "{line}");
-        }
-        for line in [
-            "instance create --host any",
-            "health insert host-1 --source x",
-            "host frobnicate",
-            "rules apply --canary --for 30m",
-            "rules apply --selector rack=r7 --for 30m",
-            "rules apply --tolerate 5",
-            "rules replay --since 24h --from history.json",
-        ] {
-            let words = std::iter::once("sitectl").chain(line.split(' '));
-            assert!(Cli::try_parse_from(words).is_err(), "{line}");
-        }
     }
 }

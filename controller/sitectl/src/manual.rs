@@ -6,15 +6,7 @@ use clap::{Arg, Command, CommandFactory as _, Parser as _};
 use clap_complete::{ArgValueCompleter, CompleteEnv, CompletionCandidate, Shell, env::Shells};
 use proto::site::ListHostsRequest;
 
-use crate::{Cli, connect::ControllerArgs, failure::Failure};
-
-pub(crate) const EXAMPLES: &str = "\
-Examples:
-  sitectl top                                  # the site at a glance
-  sitectl host list --group-by reason          # what hosts wait for
-  sitectl host explain host-1                  # why this one does
-  sitectl events --since 24h                   # who changed what
-  sitectl instance create --host any --vpc blue --name web";
+use crate::{cli::Cli, connect::ControllerArgs, failure::Failure};
 
 /// Set by the script of `sitectl completions` when it calls this program.
 const VARIABLE: &str = "SITECTL_COMPLETE";

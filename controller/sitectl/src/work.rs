@@ -12,10 +12,10 @@ use proto::site::{
 use types::one_line;
 
 use crate::{
+    arguments::pair,
     connect::{Controller, myself},
     failure::Failure,
     output::{Format, ago, clock, fields, table},
-    pair,
 };
 
 #[derive(clap::Subcommand)]

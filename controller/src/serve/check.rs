@@ -2,15 +2,19 @@
 
 use std::{fs, io, net::SocketAddr, path::Path};
 
-use app::rule_packs::turn_unset_switches_off;
+use app::{RulePacks, rule_packs::turn_unset_switches_off};
 use rustix::fs::{Access, access};
 
 use super::{
-    check_logins, checked::Checked, error::ServeError, first_release, identities, inputs, missing_services, new_site,
-    new_site::NewSiteError, rehearsal, standby,
+    check_logins,
+    checked::Checked,
+    error::ServeError,
+    first_release, identities, inputs, missing_services,
+    new_site::{self, NewSiteError},
+    rehearsal, standby,
 };
 use crate::{
-    Config, RulePacks, SiteFile,
+    Config, SiteFile,
     access::Gatekeeper,
     config::without_passwords,
     listen::TlsFiles,

@@ -14,6 +14,7 @@ mod new_site;
 mod only_leader;
 mod open_site;
 mod rehearsal;
+mod sockets;
 mod standby;
 mod tasks;
 mod upgrade;
@@ -24,31 +25,33 @@ use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
 use app::{Catalogue, Site};
 use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
 use sd_notify::NotifyState;
-use tokio::net::TcpListener;
 use tonic::service::Routes;
 use tonic_health::server::HealthReporter;
 use tonic_reflection::server::v1::{ServerReflection, ServerReflectionServer};
 use tower::ServiceBuilder;
 use tracing::{info, warn};
 
-pub use check::check_config;
-pub use checked::Checked;
-pub use error::ServeError;
-pub use new_site::NewSiteError;
-
+use self::{
+    only_leader::OnlyLeader,
+    open_site::OpenSite,
+    sockets::{listen, local},
+    tasks::{
+        Stop, Tasks, canary, checkpoint, database_health, decisions, firmware_reload, host_work, memory, metrics_page,
+        renewals, rules_reload, tls_reload,
+    },
+    web_page::WebPage,
+};
 use crate::{
     Config, DecisionLog, ForgeService, ReconcileSettings, Reconciler, Redfish, SiteService,
     listen::{TlsFiles, accept, serve_grpc},
     metrics::{Calls, Sources, TaskRuns},
     ui::PageSources,
 };
-use only_leader::OnlyLeader;
-use open_site::OpenSite;
-use tasks::{
-    Stop, Tasks, canary, checkpoint, database_health, decisions, firmware_reload, host_work, memory, metrics_page,
-    renewals, rules_reload, tls_reload,
-};
-use web_page::WebPage;
+
+pub use check::check_config;
+pub use checked::Checked;
+pub use error::ServeError;
+pub use new_site::NewSiteError;
 
 /// Limit for messages to the operator interface.
 const MAX_SITE_MESSAGE_BYTES: usize = 8 << 20;
@@ -287,14 +290,6 @@ fn stop_signal(stop: impl Future<Output = ()> + Send + 'static, health: HealthRe
         let _ = stopping.send(true);
     });
     signal
-}
-
-async fn listen(address: SocketAddr) -> Result<TcpListener, ServeError> {
-    TcpListener::bind(address).await.map_err(|error| ServeError::Listen { address, fault: error.to_string() })
-}
-
-fn local(listener: &TcpListener, wanted: SocketAddr) -> Result<SocketAddr, ServeError> {
-    listener.local_addr().map_err(|error| ServeError::Listen { address: wanted, fault: error.to_string() })
 }
 
 /// Writes the file atomically, as others wait for it.

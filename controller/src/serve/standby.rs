@@ -7,7 +7,7 @@ use tonic::service::Routes;
 use tower::Layer as _;
 use tracing::info;
 
-use super::{ServeError, listen, only_leader::OnlyLeader, tasks::Stop};
+use super::{ServeError, only_leader::OnlyLeader, sockets::listen, tasks::Stop};
 use crate::{
     Config,
     config::without_passwords,

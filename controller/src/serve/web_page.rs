@@ -6,7 +6,8 @@ use tokio::net::TcpListener;
 use tracing::info;
 
 use super::{
-    ServeError, listen, local,
+    ServeError,
+    sockets::{listen, local},
     tasks::{Tasks, tls_reload},
 };
 use crate::{

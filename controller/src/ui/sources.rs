@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, sync::Arc};
 
-use app::rule_packs::RulePacks;
+use app::RulePacks;
 use fleet::Config;
 use store::Store;
 use tonic::Status;

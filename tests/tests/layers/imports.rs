@@ -109,7 +109,8 @@ fn collect_paths(code: TokenStream, is_top: bool, paths: &mut Vec<Segments>) {
     for token in code {
         match &token {
             TokenTree::Punct(mark) if mark.as_char() == ';' => is_skipped = false,
-            TokenTree::Group(_) if is_skipped => {}
+            // `pub(in path)` imports nothing.
+            TokenTree::Group(_) if is_skipped || paths.last().is_some_and(|path| *path == ["pub"]) => {}
             TokenTree::Ident(_) if is_skipped => {}
             TokenTree::Ident(word) if is_top && word == "use" => is_skipped = true,
             TokenTree::Ident(word) => match paths.last_mut() {

@@ -8,8 +8,6 @@ use rules::{Action, Argument, StatePath};
 use serde::{Deserialize, Serialize};
 use store::{self, StoreError};
 
-use super::registry::RESTART_HOST;
-
 /// What the journal stores about an action besides its name.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -104,3 +102,9 @@ impl fmt::Display for Step {
         }
     }
 }
+
+/// Restarts the host.
+pub(super) const RESTART_HOST: &str = "redfish.force_restart";
+
+/// Restarts the DPUs that an arm selects.
+pub const RESTART_DPU: &str = "redfish.restart_dpu";

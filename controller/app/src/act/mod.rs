@@ -30,11 +30,10 @@ pub use by_hand::done_by_hand;
 pub use dictionary::{ActionEntry, action_dictionary};
 pub use image::{ImagePlan, event_of_task, image_order};
 pub use journal::{Journal, PriorRun, await_results};
-pub use journal_entry::{JournalEntry, Step};
+pub use journal_entry::{JournalEntry, RESTART_DPU, Step};
 pub use registry::{
-    ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, RESTART_DPU, SUPPRESS_BMC_DHCP,
-    SUPPRESS_OOB_DHCP, is_for_service, is_latest_suppression, is_suppression, known_actions, service_action_names,
-    spec,
+    ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP,
+    is_for_service, is_latest_suppression, is_suppression, known_actions, service_action_names, spec,
 };
 pub use remote::{BmcContext, NewPasswords, Progress, Remote};
 pub use target::is_of_dpu;

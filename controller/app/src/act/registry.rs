@@ -1,6 +1,9 @@
 //! The one table of actions: what each does, its arguments, what shows that it has happened, its time limit, its
 //! backoff, and the facts that it makes stale. The rest of this crate reads it here.
 
+#[cfg(test)]
+mod tests;
+
 use std::time::Duration;
 
 use bmc::ResetType;
@@ -12,6 +15,7 @@ use rules::{
 use super::{
     arguments::{ALERT, COMPONENT, IMAGE, ORDER, REQUEST, SOURCE},
     backoff::Backoff,
+    journal_entry::{RESTART_DPU, RESTART_HOST},
     remote::{Evidence, PowerWork, Remote, SettingsWork, StorageWork, UefiWork},
     rows::Rows,
 };
@@ -150,6 +154,7 @@ const HOUR: u64 = 3_600;
 /// Settings take effect with a boot, so values from before it are stale. So is what the event log showed of the last one.
 const BOOT: &[FactId] =
     &[Bmc::bios_setup, Bmc::boot_order_set, Bmc::lockdown, Bmc::restart_unverified, Bmc::restart_verification_attempts];
+
 const UEFI_PASSWORD: &[FactId] = &[Bmc::uefi_password_job, Bmc::uefi_password_job_state];
 const BOSS: &[FactId] = &[Bmc::boss_job, Bmc::boss_job_state];
 const MEASUREMENT: &[FactId] =
@@ -181,6 +186,7 @@ const TENANCY: &[FactId] = &[
 pub const SUPPRESS_OOB_DHCP: &str = "suppress.oob_dhcp";
 /// Services stop giving addresses to BMCs.
 pub const SUPPRESS_BMC_DHCP: &str = "suppress.bmc_dhcp";
+
 /// Whether the action asks services to stop giving addresses.
 pub fn is_suppression(name: &str) -> bool {
     matches!(name, SUPPRESS_OOB_DHCP | SUPPRESS_BMC_DHCP)
@@ -192,11 +198,6 @@ pub fn is_latest_suppression(record: &HostRecord, line: &store::Action) -> bool 
     is_suppression(&line.name) && same.map(|other| other.number).max() == Some(line.number)
 }
 
-/// Restarts the host.
-pub(super) const RESTART_HOST: &str = "redfish.force_restart";
-
-/// Restarts the DPUs that an arm selects.
-pub const RESTART_DPU: &str = "redfish.restart_dpu";
 pub const PREPARE_SEGMENTS: &str = "segments.prepare";
 pub const REMOVE_SEGMENTS: &str = "segments.remove";
 /// A service looks for the SKU that fits the host.
@@ -379,6 +380,3 @@ pub fn known_actions() -> Vec<KnownAction> {
     let arguments = |action: &ActionSpec| (action.kind != Kind::Service).then_some(action.arguments);
     of_arms().map(|action| KnownAction { name: action.name, arguments: arguments(action) }).collect()
 }
-
-#[cfg(test)]
-mod tests;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use arc_swap::ArcSwap;
 use rules::RuleSet;
 
-use super::{LastOffer, shadow::stranded, watch::Canary};
+use super::{LastOffer, choice::PackChoice};
 use crate::store::HostRecord;
 
 /// The active rule set and that of a canary, which can be replaced at runtime, and the results of submitted packs.
@@ -14,27 +14,6 @@ pub struct ActiveRules {
     choice: ArcSwap<PackChoice>,
     offers: Mutex<Offers>,
     pub(super) last_offer: Mutex<Option<Arc<LastOffer>>>,
-}
-
-/// The packs that decide hosts at one point in time.
-#[derive(Debug)]
-pub(super) struct PackChoice {
-    pub(super) active: Arc<RuleSet>,
-    /// One that runs, or that was taken back while hosts are in states that only its pack has.
-    pub(super) canary: Option<Arc<Canary>>,
-}
-
-impl PackChoice {
-    /// A host of a canary gets the canary's pack while that runs, and the active one afterwards; but the other one of the
-    /// two as long as only that has its state.
-    pub(super) fn of(&self, record: &HostRecord) -> &Arc<RuleSet> {
-        let Some(canary) = self.canary.as_ref().filter(|canary| canary.stored.hosts.contains(&record.host.id)) else {
-            return &self.active;
-        };
-        let (wanted, other) =
-            if canary.is_running() { (&canary.rules, &self.active) } else { (&self.active, &canary.rules) };
-        if stranded(record, wanted).is_some() && stranded(record, other).is_none() { other } else { wanted }
-    }
 }
 
 /// Results of packs that were submitted since the controller started.

@@ -6,11 +6,11 @@ use rules::RuleSet;
 use tracing::info;
 
 use super::{
-    PackChoice, Proposal, RulePacks, Verdict, lacking,
-    shadow::stranded,
-    stranded_by,
-    switch::{Turn, to_the_end},
-    watch::{Canary, own_trouble},
+    choice::{PackChoice, stranded},
+    handle::{RulePacks, Turn},
+    proposal::{Proposal, Verdict, lacking, stranded_by},
+    running_canary::{Canary, own_trouble},
+    switch::to_the_end,
 };
 use crate::{
     Timestamp, facts,

@@ -8,16 +8,20 @@
 mod active_rules;
 mod availability;
 mod canary;
+mod choice;
 mod decision_log;
 mod difference;
 mod draw;
 mod files;
 mod first_release;
+mod handle;
 mod last_offer;
 mod merge;
 mod offload;
+mod proposal;
 mod queries;
 mod replay;
+mod running_canary;
 mod shadow;
 mod shipped;
 mod start;
@@ -25,10 +29,24 @@ mod switch;
 mod touched;
 mod watch;
 
-use std::{path::PathBuf, sync::Arc};
+use std::sync::{Arc, OnceLock, PoisonError};
 
-use rules::{LoadOptions, RuleSet};
+use rules::RuleSet;
+use store::Author;
 use tracing::{info, warn};
+use types::Timestamp;
+
+use self::{
+    choice::PackChoice,
+    handle::Turn,
+    last_offer::MOST_HOSTS,
+    offload::{RejectedPack, examine, offload},
+    proposal::{Stranded, lacking, stranded_by},
+};
+use crate::{
+    Timestamp,
+    store::{Author, PackFile, StoreError, StoredPack, Tx},
+};
 
 pub use active_rules::{ActiveRules, Offers};
 pub use availability::{Availability, Blocker, unallocatable};
@@ -38,89 +56,16 @@ pub use difference::{Changed, Reworded};
 pub use draw::draw_faults;
 pub use files::{PackReadError, load_pack_dir, load_pack_files, read_pack_dir, tests_digest};
 pub use first_release::turn_unset_switches_off;
+pub use handle::{RulePacks, RuleSettings};
 pub use last_offer::LastOffer;
 pub use merge::{FileMerge, MergeOutcome};
+pub use proposal::{Proposal, Verdict};
 pub use queries::{Judge, RuleQueries, undeclared, without_timer};
 pub use replay::{ReplayError, Replayed};
+pub use running_canary::{CanaryHost, CanaryProgress};
 pub use shipped::{ShippedPack, missing_corrections};
 pub use start::RulePackError;
 pub use touched::POLL_TIMEOUT;
-pub use watch::{CanaryHost, CanaryProgress};
-
-use crate::{
-    DirtyHosts, Timestamp,
-    store::{Author, PackFile, SiteCache, Store, StoreError, StoredPack, Tx},
-};
-use active_rules::PackChoice;
-use offload::{RejectedPack, examine, offload};
-use switch::{LastCommit, Turn};
-
-/// The site's rule packs. Clones share them.
-#[derive(Clone)]
-pub struct RulePacks {
-    store: Store,
-    rules: Arc<ActiveRules>,
-    dirty: DirtyHosts,
-    settings: RuleSettings,
-    /// One change at a time.
-    permit: Arc<tokio::sync::Mutex<LastCommit>>,
-}
-
-/// A pack to activate.
-#[derive(Debug, Clone, Default)]
-pub struct Proposal {
-    /// Its files, tests included.
-    pub files: Vec<PackFile>,
-    /// Only report what would happen.
-    pub dry_run: bool,
-    /// Activate it regardless of how many decisions it changes.
-    pub force: bool,
-    /// Start of the hash of the pack that has to be active, unless this one is; empty for any. After a `+`, the
-    /// same for its [`tests_digest`].
-    pub onto: String,
-}
-
-/// Result of a proposal.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Verdict {
-    /// Whether it was activated.
-    pub applied: bool,
-    /// Content hash; empty if it has errors.
-    pub hash: String,
-    /// Number of hosts that it was evaluated for.
-    pub hosts_evaluated: u32,
-    /// Hosts whose decision it changes.
-    pub changes: Vec<Changed>,
-    /// Reasons that it only words differently.
-    pub reworded: Vec<Reworded>,
-    /// Names and states of hosts whose state it lacks.
-    pub stranded: Vec<(String, String)>,
-    /// Its errors, formatted.
-    pub faults: Vec<String>,
-    /// Why it was refused, if it was.
-    pub refusal: Option<String>,
-    /// Why it needs `force`.
-    pub objection: Option<String>,
-    /// Places where hosts wait because the configuration does not set what the rules read there.
-    pub warnings: Vec<String>,
-    /// Names of the hosts that get it first, if it is tried as a canary.
-    pub canary_hosts: Vec<String>,
-}
-
-/// Settings for rule packs.
-#[derive(Debug, Clone)]
-pub struct RuleSettings {
-    /// Switches of the site, which rules see.
-    pub switches: rules::Site,
-    /// The site's timeouts and limits.
-    pub options: LoadOptions,
-    /// Directory that is read at the start and on SIGHUP.
-    pub dir: Option<PathBuf>,
-    /// Share of hosts, from 0 to 1, whose decision a new pack may change without `force`.
-    pub changed_share: f64,
-    /// At the start, use the directory's pack if the last active one cannot be used.
-    pub replace: bool,
-}
 
 impl RulePacks {
     /// The active rules, to share with the reconciler.
@@ -297,21 +242,34 @@ impl RulePacks {
     }
 }
 
-/// Names and states of hosts whose state a pack lacks.
-type Stranded = Vec<(String, String)>;
-
-fn stranded_by(site: &SiteCache, rules: &RuleSet) -> Stranded {
-    site.after("").filter_map(|record| shadow::stranded(&record, rules)).collect()
-}
-
-fn lacking(stranded: &[(String, String)]) -> String {
-    let noun = if stranded.len() == 1 { "host is in a state" } else { "hosts are in states" };
-    format!("{} {noun} that the pack lacks", stranded.len())
-}
-
 /// Stores a pack and records that it is active.
 async fn keep(tx: &mut Tx, rules: &RuleSet, files: Vec<PackFile>) -> Result<(), StoreError> {
     let now = Timestamp::now();
     tx.put_pack(&StoredPack { hash: rules.hash().to_owned(), files, stored_at: now }).await?;
     tx.use_pack(rules.hash(), now).await
+}
+
+impl RulePacks {
+    /// The pack that was submitted last since the controller started.
+    pub fn last_offer(&self) -> Option<Arc<LastOffer>> {
+        self.rules.last_offer.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(crate) fn note_offer(&self, author: Option<&Author>, verdict: &Verdict, rules: Option<&Arc<RuleSet>>) {
+        let (author, changed_hosts, mut verdict) =
+            (author.cloned().unwrap_or_default(), verdict.changes.len(), verdict.clone());
+        verdict.changes = verdict.changes.drain(..).take(MOST_HOSTS).collect();
+        verdict.stranded = verdict.stranded.drain(..).take(MOST_HOSTS).collect();
+        let offer = LastOffer {
+            at: Timestamp::now(),
+            author: author.name,
+            reason: author.reason,
+            base: self.rules.current(),
+            verdict,
+            changed_hosts,
+            rules: rules.cloned(),
+            diff: OnceLock::new(),
+        };
+        *self.rules.last_offer.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(offer));
+    }
 }

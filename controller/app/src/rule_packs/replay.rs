@@ -12,10 +12,10 @@ use std::{
 use rules::{RuleSet, Snapshot, Value};
 
 use super::{
-    RulePacks,
     decision_log::{DecisionLog, Entry, facts_of_bmcs, unpack},
     difference::{Changed, Difference, Reworded, Rewordings},
     files::compile,
+    handle::RulePacks,
     offload::offload,
 };
 use crate::{

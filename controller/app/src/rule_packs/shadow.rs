@@ -5,7 +5,7 @@ use std::{sync::Arc, thread, time::Duration};
 use rules::{RuleSet, Snapshot};
 
 use super::{
-    active_rules::PackChoice,
+    choice::{PackChoice, stranded},
     difference::{Changed, Difference, Rewordings, cause},
     offload::offload,
 };
@@ -71,11 +71,4 @@ impl Shadow {
             Difference::Effect => self.changes.push(Changed::of(&record.host.name, &before, &after)),
         }
     }
-}
-
-/// The host's name and a state of it, or of one of its DPUs, that the rules lack. A new host has none yet.
-pub(super) fn stranded(record: &HostRecord, rules: &RuleSet) -> Option<(String, String)> {
-    let mut states = std::iter::once(&record.life.state).chain(record.life.dpus.values().map(|own| &own.state));
-    let lost = states.find(|state| !state.as_str().is_empty() && !rules.has_state(state))?;
-    Some((record.host.name.clone(), lost.to_string()))
 }

@@ -6,14 +6,16 @@ use rules::{LoadOptions, RuleSet};
 use tracing::warn;
 
 use super::{
-    ActiveRules, PackReadError, Proposal, RulePacks, RuleSettings,
-    active_rules::PackChoice,
+    ActiveRules, PackReadError,
+    choice::{PackChoice, stranded},
     files::{compile, failing_tests, with_actions},
-    first_release, keep, lacking, read_pack_dir,
-    shadow::stranded,
+    first_release,
+    handle::{RulePacks, RuleSettings},
+    keep,
+    proposal::{Proposal, lacking, stranded_by},
+    read_pack_dir,
+    running_canary::Canary,
     shipped::missing_corrections,
-    stranded_by,
-    watch::Canary,
 };
 use crate::{
     DirtyHosts,

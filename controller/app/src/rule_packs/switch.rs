@@ -2,26 +2,17 @@
 
 use std::sync::Arc;
 
-use tokio::sync::OwnedMutexGuard;
 use tracing::warn;
 
-use super::{PackChoice, RulePacks, touched::touched_hosts};
+use super::{
+    choice::PackChoice,
+    handle::{LastCommit, RulePacks, Turn},
+    touched::touched_hosts,
+};
 use crate::{
     Timestamp,
     store::{Author, SiteCache, StoreError, Tx},
 };
-
-/// What is known of the commit of the last change.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) enum LastCommit {
-    #[default]
-    Answered,
-    /// The change was taken back in memory, but the database has it if only the answer was lost.
-    Failed,
-}
-
-/// The right to change which packs decide.
-pub(super) type Turn = OwnedMutexGuard<LastCommit>;
 
 impl RulePacks {
     /// Waits for other changes to end. Afterwards the database says the same as memory.

@@ -4,7 +4,7 @@ use std::{collections::HashMap, sync::Arc};
 
 use proto::MachineId;
 
-use super::PackChoice;
+use super::choice::PackChoice;
 use crate::store::{HostRecord, OutcomeKind};
 
 /// The pack's timeout that says how often BMCs are asked for what a host waits for.

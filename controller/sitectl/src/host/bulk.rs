@@ -6,7 +6,6 @@ use proto::site::{HostRequest, HostSummary, ListHostsRequest, PlannedRequest};
 use serde::{Deserialize, Serialize};
 use tonic::Code;
 
-use super::request::harm;
 use crate::{
     connect::Controller,
     failure::Failure,
@@ -167,5 +166,16 @@ impl Plan {
             results.push(HostResult { host: host.clone(), refusal });
         }
         (results, None)
+    }
+}
+
+/// What a request destroys, if it cannot be undone.
+pub(super) fn harm(kind: &str, withdraw: bool) -> Option<&'static str> {
+    match kind {
+        _ if withdraw => None,
+        "force_delete" => Some("deletes all records at once, also of an instance, and cleans nothing"),
+        "decommission" => Some("reinstalls DPUs, resets BMCs to factory settings, and deletes their logins"),
+        "reset" => Some("starts the lifecycle again, with restarts and a new set-up"),
+        _ => None,
     }
 }

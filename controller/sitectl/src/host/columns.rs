@@ -1,6 +1,9 @@
 //! The columns of a list of hosts. Pure.
 
-use std::time::SystemTime;
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::SystemTime,
+};
 
 use app::Trouble;
 use proto::site::{HostSummary, PendingRequest};
@@ -72,7 +75,7 @@ impl Column {
             Self::Tenant => host.tenant.clone(),
             Self::Type => host.instance_type.clone(),
             Self::Rack => host.rack.clone(),
-            Self::Labels => super::labels(&host.labels),
+            Self::Labels => labels(&host.labels),
             Self::Alerts => host.alerts.join(","),
             Self::Requests => requests(host, |request| request.since.clone()),
             Self::Id => host.machine_id.clone(),
@@ -154,4 +157,8 @@ pub(crate) fn host_lines(
     let rows = hosts.iter().map(|host| columns.iter().map(|column| column.cell(host, now)).collect()).collect();
     let tones = std::iter::once(Tone::Heading).chain(hosts.iter().map(|host| tone(host)));
     tones.zip(grid(&headers, rows, width, Overflow::Cut)).collect()
+}
+
+pub(super) fn labels(labels: &HashMap<String, String>) -> String {
+    BTreeMap::from_iter(labels).iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
 }

@@ -3,10 +3,11 @@
 use std::time::SystemTime;
 
 use clap::ValueEnum as _;
-use proto::site::{DeletedHost, HostSummary, ListHostsRequest, ListHostsResponse};
+use proto::site::{DeletedHost, ListHostsRequest, ListHostsResponse};
 
 use super::{
     columns::{Column, host_lines, usual},
+    csv_rows::{csv, csv_header, csv_row},
     groups::{Group, GroupBy, group, group_lines},
     watch,
 };
@@ -166,27 +167,4 @@ async fn deleted(mut controller: Controller, format: Format) -> Result<String, F
             table(headers, hosts.map(|host| row(host, clock(&host.deleted_at))).collect(), "no deleted hosts")
         }),
     }
-}
-
-pub(super) fn csv_header(columns: &[Column]) -> Vec<String> {
-    columns.iter().map(|column| column.header().to_lowercase()).collect()
-}
-
-pub(super) fn csv_row(host: &HostSummary, columns: &[Column]) -> Vec<String> {
-    columns.iter().map(|column| column.value(host)).collect()
-}
-
-pub(super) fn csv(rows: impl IntoIterator<Item = Vec<String>>) -> Result<String, Failure> {
-    // A spreadsheet would run what looks like a formula.
-    let harmless = |cell: &String| {
-        let quote = if cell.starts_with(['=', '+', '-', '@']) { "'" } else { "" };
-        format!("{quote}{}", types::one_line(cell))
-    };
-    let mut text = Vec::new();
-    let mut writer = csv::Writer::from_writer(&mut text);
-    rows.into_iter()
-        .try_for_each(|row| writer.write_record(row.iter().map(harmless)))
-        .map_err(|error| Failure::Refused(format!("cannot write the answer as CSV: {error}")))?;
-    drop(writer);
-    Ok(String::from_utf8_lossy(&text).trim_end().to_owned())
 }

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use proto::site::{HostRef, HostRequest, PlannedRequest};
 
-use super::bulk::Plan;
-use crate::{connect::Controller, events::check_reason, failure::Failure, output::Format, pair, terminal};
+use super::bulk::{Plan, harm};
+use crate::{arguments::pair, connect::Controller, events::check_reason, failure::Failure, output::Format, terminal};
 
 const USAGE: &str = "\
 sitectl host request [OPTIONS] <HOST> <KIND>
@@ -46,17 +46,6 @@ pub(crate) struct RequestArgs {
     /// Does not ask before `force_delete`, `decommission` and `reset`
     #[arg(long, short)]
     yes: bool,
-}
-
-/// What a request destroys, if it cannot be undone.
-pub(super) fn harm(kind: &str, withdraw: bool) -> Option<&'static str> {
-    match kind {
-        _ if withdraw => None,
-        "force_delete" => Some("deletes all records at once, also of an instance, and cleans nothing"),
-        "decommission" => Some("reinstalls DPUs, resets BMCs to factory settings, and deletes their logins"),
-        "reset" => Some("starts the lifecycle again, with restarts and a new set-up"),
-        _ => None,
-    }
 }
 
 impl RequestArgs {

@@ -8,7 +8,7 @@ use tonic::Streaming;
 
 use super::{
     columns::{Column, tone, usual},
-    list::{csv, csv_header, csv_row},
+    csv_rows::{csv, csv_header, csv_row},
 };
 use crate::{
     connect::Controller,

@@ -8,8 +8,7 @@ use proto::{
     site,
 };
 
-use super::network::{find_prefix, missing};
-use crate::{failure::Failure, pair};
+use crate::{arguments::pair, failure::Failure};
 
 const KEYS: [&str; 9] = ["prefix", "segment", "dpu", "device", "vf", "ip", "ipv6", "ipv6-prefix", "anycast"];
 
@@ -86,4 +85,17 @@ impl InterfaceSpec {
         }
         Ok((config, vpc.tenant_organization_id.clone()))
     }
+}
+
+pub(super) fn find_prefix<'a>(
+    vpcs: &'a [site::Vpc],
+    wanted: &str,
+) -> Result<(&'a site::VpcPrefix, &'a site::Vpc), Failure> {
+    let mut all = vpcs.iter().flat_map(|vpc| vpc.prefixes.iter().map(move |prefix| (prefix, vpc)));
+    let found = all.find(|(one, _)| one.id == wanted || one.prefix == wanted || one.ipv6_prefix == wanted);
+    found.filter(|_| !wanted.is_empty()).ok_or_else(|| missing("VPC prefix", wanted))
+}
+
+pub(super) fn missing(what: &str, name: &str) -> Failure {
+    Failure::NotFound(format!("no {what} `{name}`"))
 }

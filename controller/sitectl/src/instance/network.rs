@@ -2,7 +2,7 @@
 
 use proto::{common, forge, site};
 
-use super::interface::InterfaceSpec;
+use super::interface::{InterfaceSpec, find_prefix, missing};
 use crate::{connect::Controller, failure::Failure};
 
 /// A [`site::Vpc`]'s virtualization if its DPUs bridge: then each interface of a DPU needs a prefix of its own.
@@ -135,19 +135,6 @@ impl NetworkArgs {
         }
         forge::InstanceNetworkConfig { interfaces, auto: false }
     }
-}
-
-pub(super) fn find_prefix<'a>(
-    vpcs: &'a [site::Vpc],
-    wanted: &str,
-) -> Result<(&'a site::VpcPrefix, &'a site::Vpc), Failure> {
-    let mut all = vpcs.iter().flat_map(|vpc| vpc.prefixes.iter().map(move |prefix| (prefix, vpc)));
-    let found = all.find(|(one, _)| one.id == wanted || one.prefix == wanted || one.ipv6_prefix == wanted);
-    found.filter(|_| !wanted.is_empty()).ok_or_else(|| missing("VPC prefix", wanted))
-}
-
-pub(super) fn missing(what: &str, name: &str) -> Failure {
-    Failure::NotFound(format!("no {what} `{name}`"))
 }
 
 #[cfg(test)]

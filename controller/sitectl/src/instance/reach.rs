@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use proto::site::{Reach, ReachRequest};
 
-use super::find;
+use super::lookup::find;
 use crate::{connect::Controller, failure::Failure, output::Format};
 
 const EXAMPLES: &str = "\

@@ -9,9 +9,9 @@ use std::{
 };
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose};
+use serde::Serialize;
 use types::Timestamp;
 
-use super::Issued;
 use crate::failure::Failure;
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -150,4 +150,13 @@ fn at(path: &Path) -> impl FnOnce(std::io::Error) -> Failure {
 
 fn signing(fault: rcgen::Error) -> Failure {
     Failure::Refused(format!("cannot sign: {fault}"))
+}
+
+/// A certificate with its key, and for how long it is valid.
+#[derive(Serialize)]
+pub(super) struct Issued {
+    certificate: PathBuf,
+    key: PathBuf,
+    /// RFC 3339.
+    until: String,
 }

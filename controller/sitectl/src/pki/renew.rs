@@ -11,7 +11,7 @@ use x509_cert::{
     },
 };
 
-use super::Subject;
+use super::subject::Subject;
 use crate::failure::Failure;
 
 pub(super) fn subject_of(dir: &Path, name: &str) -> Result<Subject, Failure> {

@@ -6,7 +6,7 @@ use proto::site::{
     ApplyRulesRequest, ApplyRulesResponse, ListRulePacksRequest, ListRulePacksResponse, RollbackRulesRequest, RuleFile,
 };
 
-use super::{Pack, canary, replay, stored};
+use super::{canary, pack::Pack, replay, stored};
 use crate::{
     connect::Controller,
     failure::Failure,

@@ -6,7 +6,7 @@ use rules::Diagnostic;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::Pack;
+use super::pack::Pack;
 use crate::{failure::Failure, output::Format};
 
 /// Checks a pack, and shows its size and hash.

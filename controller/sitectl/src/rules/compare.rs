@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use proto::site::{HostHistory, Transition};
-use rules::{Change, ChangeKind, Decision, RuleSet, Snapshot, diff};
+use rules::{Decision, RuleSet, Snapshot, diff};
 use serde::Serialize;
 
-use super::{Pack, stored};
+use super::{differences::text, pack::Pack, stored};
 use crate::{
     connect::ControllerArgs,
     failure::Failure,
@@ -30,29 +30,6 @@ impl Diff {
         };
         format.answer(&diff(&old, &new), |changes| text(&old, &new, changes))
     }
-}
-
-/// The `changes` between two packs, for people.
-pub(super) fn text(old: &RuleSet, new: &RuleSet, changes: &[Change]) -> String {
-    match changes {
-        [] if old.hash() == new.hash() => "the packs are the same".to_owned(),
-        [] => "the packs decide the same: only comments or layout differ".to_owned(),
-        changes => changes.iter().map(line).collect::<Vec<_>>().join("\n"),
-    }
-}
-
-fn line(change: &Change) -> String {
-    let sign = match change.kind {
-        ChangeKind::Added => '+',
-        ChangeKind::Removed => '-',
-        ChangeKind::Changed => '~',
-    };
-    let mut text = format!("{sign} {}", change.what);
-    for how in &change.how {
-        text.push_str("\n    ");
-        text.push_str(how);
-    }
-    text
 }
 
 /// A transition that these rules would not have made in the same way.

@@ -9,8 +9,8 @@ use std::{
 
 use rules::{Snapshot, StatePath};
 
-use super::{Pack, no_state};
-use crate::{explain, failure::Failure, output::Format, pair};
+use super::pack::{Pack, no_state};
+use crate::{arguments::pair, explain, failure::Failure, output::Format};
 
 #[derive(clap::Args)]
 pub(crate) struct Explain {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::Pack;
+use super::pack::Pack;
 use crate::{failure::Failure, output::Format};
 
 #[derive(clap::Args)]

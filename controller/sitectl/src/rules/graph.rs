@@ -4,7 +4,7 @@ use app::{MapLayout, MapScope, StateCounts, StateMap, Trouble};
 use proto::site::GetRulePackRequest;
 use rules::{LoadOptions, RuleSet};
 
-use super::{Pack, no_state};
+use super::pack::{Pack, no_state};
 use crate::{
     connect::{Controller, ControllerArgs},
     failure::Failure,

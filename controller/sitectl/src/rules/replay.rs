@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use proto::site::{ReplayDifference, ReplayRulesRequest, ReplayRulesResponse, RewordedReason, RuleFile};
 
-use super::{Pack, compare};
+use super::{compare, pack::Pack};
 use crate::{
     connect::ControllerArgs,
     events::duration,

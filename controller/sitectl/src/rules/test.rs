@@ -9,7 +9,7 @@ use std::{
 use proto::site::HostRef;
 use rules::{CaseResult, Snapshot};
 
-use super::{Pack, check, test_report};
+use super::{check, pack::Pack, test_report};
 use crate::{
     connect::{Controller, ControllerArgs},
     failure::Failure,

@@ -1,6 +1,9 @@
 //! Rule packs on the wire: their history, files, verdicts and replays, and the facts that they can read.
 
-use app::rule_packs::{CanaryProgress, Changed, Replayed, Reworded, Verdict};
+use app::{
+    Verdict,
+    rule_packs::{CanaryProgress, Changed, Replayed, Reworded},
+};
 use proto::site;
 use rules::fact_dictionary;
 use store::{PackFile, PackUse, StoredCanary};

@@ -3,10 +3,11 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use app::{
+    RulePacks,
     network::SiteNetwork,
     ops::Operations,
     reconcile::BmcQuery,
-    rule_packs::{DecisionLog, RulePacks, RuleQueries},
+    rule_packs::{DecisionLog, RuleQueries},
 };
 use store::{DirtyHosts, Store};
 use tokio::sync::{Semaphore, watch};

@@ -5,10 +5,11 @@ use std::{
     time::{Duration, Instant},
 };
 
+use app::RulePacks;
 use tracing::warn;
 
 use super::super::error::ServeError;
-use crate::{RulePacks, metrics::Heartbeat, store::Store};
+use crate::{metrics::Heartbeat, store::Store};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use app::RulePacks;
 use tokio::{
     signal::unix::{Signal, SignalKind, signal},
     time::{Instant, timeout},
@@ -9,7 +10,7 @@ use tokio::{
 use tracing::{error, info, warn};
 
 use super::super::error::ServeError;
-use crate::{RulePacks, metrics::Heartbeat};
+use crate::metrics::Heartbeat;
 
 /// Several signals in quick succession count as one: rules are reloaded once there was none for this long.
 const QUIET: Duration = Duration::from_millis(200);

@@ -12,7 +12,6 @@ use url::Url;
 
 use super::{
     names::Sources,
-    path_of,
     position::{offset, range},
     syntax,
 };
@@ -118,4 +117,10 @@ impl Documents {
 fn shown(range: Value, check: &str, message: String) -> Value {
     // 1: an error.
     json!({ "range": range, "severity": 1, "source": "sitectl", "code": check, "message": message })
+}
+
+/// The path of a file of rules.
+fn path_of(uri: &str) -> Option<std::path::PathBuf> {
+    let path = Url::parse(uri).ok().filter(|url| url.scheme() == "file")?.to_file_path().ok()?;
+    path.extension().is_some_and(|extension| extension == "rhai").then_some(path)
 }

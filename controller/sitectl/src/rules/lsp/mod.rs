@@ -14,12 +14,13 @@ use std::time::Duration;
 use lsp_server::{Connection, ErrorCode, Message, Notification, Request, Response};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use url::Url;
 
+use self::{
+    documents::Documents,
+    names::{Name, Sources},
+    position::{Position, range},
+};
 use crate::failure::Failure;
-use documents::Documents;
-use names::{Name, Sources};
-use position::{Position, range};
 
 /// Pause in typing after which a pack is checked.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -154,10 +155,4 @@ fn format(_: &Documents, _: &Sources, text: &str, _: usize) -> Option<Value> {
     let formatted = rules::format(text);
     let edit = (formatted != text).then(|| json!({ "range": range(text, 0..text.len()), "newText": formatted }));
     Some(edit.into_iter().collect())
-}
-
-/// The path of a file of rules.
-fn path_of(uri: &str) -> Option<std::path::PathBuf> {
-    let path = Url::parse(uri).ok().filter(|url| url.scheme() == "file")?.to_file_path().ok()?;
-    path.extension().is_some_and(|extension| extension == "rhai").then_some(path)
 }

@@ -1,0 +1,163 @@
+//! A canary that is running: its hosts, and what has been observed of them.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+use fleet::{HostRecord, OutcomeKind};
+use proto::MachineId;
+use rules::{Decision, RuleSet, Snapshot, Wait};
+use store::{CanaryOutcome, StoredCanary};
+use types::Timestamp;
+
+use crate::facts;
+
+/// A canary whose pack decides hosts.
+#[derive(Debug)]
+pub(super) struct Canary {
+    pub(super) rules: Arc<RuleSet>,
+    pub(super) stored: StoredCanary,
+    seen: Mutex<Observed>,
+}
+
+/// What the looks so far have found.
+#[derive(Debug)]
+struct Observed {
+    /// When its time is up.
+    due: Instant,
+    /// Hosts that have failed since the start, with the cause. One that has recovered may fail again.
+    failed: BTreeMap<MachineId, String>,
+    /// Since when each host has been in trouble at every look.
+    troubled: BTreeMap<MachineId, Instant>,
+    obstacle: String,
+}
+
+/// How a canary is doing.
+#[derive(Debug)]
+pub struct CanaryProgress {
+    pub stored: StoredCanary,
+    /// By name: all its hosts while it runs, and afterwards those that its pack still decides.
+    pub hosts: Vec<CanaryHost>,
+    pub time_left: Duration,
+    /// Why it is not promoted although its time is up; empty if nothing is in the way.
+    pub obstacle: String,
+}
+
+impl CanaryProgress {
+    /// Without what only a running one has.
+    pub fn of(stored: StoredCanary) -> Self {
+        Self { stored, hosts: Vec::new(), time_left: Duration::ZERO, obstacle: String::new() }
+    }
+}
+
+/// How one of its hosts is doing.
+#[derive(Debug)]
+pub struct CanaryHost {
+    id: MachineId,
+    pub name: String,
+    pub state: String,
+    /// Whether it has changed its state since the canary began.
+    pub has_moved: bool,
+    pub trouble: Option<String>,
+    pub troubled_for: Duration,
+}
+
+impl Canary {
+    pub(super) fn new(rules: Arc<RuleSet>, stored: StoredCanary) -> Self {
+        let left = stored.started_at.after(stored.plan.duration).since(Timestamp::now());
+        let due = types::steady_now() + left.max(stored.plan.patience).min(stored.plan.duration);
+        let seen = Observed { due, failed: BTreeMap::new(), troubled: BTreeMap::new(), obstacle: String::new() };
+        Self { rules, stored, seen: Mutex::new(seen) }
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.stored.end.is_none()
+    }
+
+    fn seen(&self) -> MutexGuard<'_, Observed> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn host(&self, record: &HostRecord, trouble: Option<String>) -> CanaryHost {
+        let since = self.seen().troubled.get(&record.host.id).copied().filter(|_| trouble.is_some());
+        CanaryHost {
+            id: record.host.id.clone(),
+            name: record.host.name.clone(),
+            state: record.life.state.to_string(),
+            has_moved: self.has_moved(record),
+            trouble,
+            troubled_for: since.map(|since| types::steady_now().saturating_duration_since(since)).unwrap_or_default(),
+        }
+    }
+
+    fn has_moved(&self, record: &HostRecord) -> bool {
+        record.life.version.micros() > self.stored.started_at.micros()
+    }
+
+    /// What is wrong with a host that the pack may be the cause of.
+    fn trouble(&self, record: &HostRecord, snapshot: &Snapshot, active: &RuleSet) -> Option<String> {
+        if let Some(failure) = record.life.failure.as_ref().filter(|failure| failure.at >= self.stored.started_at) {
+            self.seen().failed.insert(record.host.id.clone(), failure.cause.clone());
+        }
+        if let Some(cause) = self.seen().failed.get(&record.host.id) {
+            return Some(format!("has failed: {cause}"));
+        }
+        let is_excused = self.stored.excused.contains(&record.host.id) && !self.has_moved(record);
+        own_trouble(record, snapshot, &self.rules).filter(|_| !is_excused).or_else(|| {
+            let Decision::Wait(wait) = self.rules.decision(snapshot) else { return None };
+            let instead = match active.decision(snapshot) {
+                Decision::Go(go) => format!("go to {}", go.to),
+                Decision::Delete(_) => "delete it".to_owned(),
+                // Many states do several steps, one after the other, while the host waits.
+                Decision::Wait(other) if first_action(&wait).is_none() => format!("do {}", first_action(&other)?),
+                Decision::Wait(_) | Decision::Error(_) => return None,
+            };
+            Some(format!("waits where the active rules {instead}: {}", wait.reason))
+        })
+    }
+
+    /// Notes which hosts are in trouble. Returns how the canary has to end now, and why.
+    fn judge(&self, hosts: &[CanaryHost]) -> Option<(CanaryOutcome, String)> {
+        let (plan, now, mut seen) = (&self.stored.plan, types::steady_now(), self.seen());
+        let troubled: Vec<_> = hosts.iter().filter(|host| host.trouble.is_some()).collect();
+        let since = |host: &&CanaryHost| (host.id.clone(), seen.troubled.get(&host.id).copied().unwrap_or(now));
+        (seen.troubled, seen.obstacle) = (troubled.iter().map(since).collect(), String::new());
+        let (all, percent) = (hosts.len(), plan.tolerated_percent);
+        let are_too_many = |count: usize| count * 100 > percent as usize * all;
+        let lasting: Vec<_> = troubled.iter().filter(|host| host.troubled_for >= plan.patience).collect();
+        if let Some(first) = lasting.first().filter(|_| are_too_many(lasting.len())) {
+            let (count, name, trouble) = (lasting.len(), &first.name, first.trouble.as_deref().unwrap_or_default());
+            let why = format!("{count} of {all} hosts in trouble, more than {percent} %; {name} {trouble}");
+            return Some((CanaryOutcome::Reverted, why));
+        }
+        // The pack may have done that itself.
+        let (chosen, deleted) = (self.stored.hosts.len(), self.stored.hosts.len() - all);
+        if hosts.is_empty() || deleted * 100 > percent as usize * chosen {
+            return Some((CanaryOutcome::Reverted, format!("{deleted} of {chosen} hosts were deleted")));
+        }
+        if now < seen.due {
+            return None;
+        }
+        if are_too_many(troubled.len()) {
+            seen.obstacle = "too many hosts are in trouble, but not for long enough to count".to_owned();
+            return None;
+        }
+        let moved = hosts.iter().filter(|host| host.has_moved).count();
+        let why = format!("the canary has passed: of {all} hosts, {moved} moved, {} in trouble", troubled.len());
+        Some((CanaryOutcome::Promoted, why))
+    }
+}
+
+fn first_action(wait: &Wait) -> Option<&str> {
+    wait.actions.iter().chain(wait.dpus.iter().flat_map(|step| &step.actions)).next().map(|action| &*action.name)
+}
+
+/// What is wrong with a host that does not move, without a comparison with other rules.
+pub(super) fn own_trouble(record: &HostRecord, snapshot: &Snapshot, rules: &RuleSet) -> Option<String> {
+    if record.life.outcome.kind == OutcomeKind::Error {
+        return Some(format!("has an error: {}", record.life.outcome.reason));
+    }
+    facts::is_overdue(snapshot, rules).then(|| format!("has exceeded the time limit of {}", record.life.state))
+}

@@ -1,0 +1,11 @@
+//! Parsers of values that several commands take.
+
+use std::io::Write;
+
+/// `NAME=VALUE`, for clap.
+pub(super) fn pair(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err("expected NAME=VALUE".into()),
+    }
+}

@@ -1,0 +1,26 @@
+//! Differences between two packs, as text.
+
+use rules::{Change, ChangeKind, RuleSet};
+
+/// The `changes` between two packs, for people.
+pub(super) fn text(old: &RuleSet, new: &RuleSet, changes: &[Change]) -> String {
+    match changes {
+        [] if old.hash() == new.hash() => "the packs are the same".to_owned(),
+        [] => "the packs decide the same: only comments or layout differ".to_owned(),
+        changes => changes.iter().map(line).collect::<Vec<_>>().join("\n"),
+    }
+}
+
+fn line(change: &Change) -> String {
+    let sign = match change.kind {
+        ChangeKind::Added => '+',
+        ChangeKind::Removed => '-',
+        ChangeKind::Changed => '~',
+    };
+    let mut text = format!("{sign} {}", change.what);
+    for how in &change.how {
+        text.push_str("\n    ");
+        text.push_str(how);
+    }
+    text
+}
