@@ -1,60 +1,41 @@
-//! The site controller: manages hosts, DPUs, VPCs and instances, and decides who may change them.
+//! The daemon of a site: serves gRPC, the web page and metrics, and runs the background tasks.
 //!
-//! The gRPC handlers store requests and reports, and mark their host as dirty. Only the reconciler moves hosts from
-//! state to state, as the rules decide.
-//!
-//! Each module imports only modules below it, which a test checks:
+//! A handler parses its request, calls one operation of the crate `app`, and converts the result. It knows no
+//! transactions and decides nothing. `docs/architecture.md` describes the crates below this one.
 //!
 //! ```text
-//! serve                      the daemon: opens, starts tasks, serves, stops
-//! metrics                    for Prometheus
-//! ui                         the web page
-//! state_map                  drawings of the rules' states, with counts of hosts
-//! api                        gRPC: `forge` for agents and tenants, `site` for operators
-//! access, listen             authentication and roles; connections
-//! reconcile                  for each host: read, decide, act, commit
-//! rule_packs                 the active rules, canaries, replays, and queries to them
-//! facts                      the snapshot that rules read, from rows
-//! act                        actions: rows, BMCs, the journal
-//! site_file, inventory       reads the site file, imports its hosts and networks, selects hosts
-//! firmware                   the catalogue of versions, and their files
-//! network                    addresses, VPCs, and the DPUs' desired configuration
-//! store                      the database
-//! config, ids                the configuration file; ids that the site assigns
+//! serve             opens the site, starts tasks, serves, stops
+//! metrics           for Prometheus
+//! ui                the web page
+//! api               gRPC: `forge` for agents and tenants, `site` for operators
+//! access, listen    authentication; connections
 //! ```
 
 mod access;
 mod api;
 mod listen;
 mod metrics;
+pub mod network;
 mod serve;
+pub mod store;
 mod ui;
 
-use app::{act, facts, firmware, inventory, reconcile, rule_packs, site_file, state_map};
-use fleet::{config, ids};
-
+pub use self::store::DirtyHosts;
 pub use access::{AccessFault, IssuerFault};
-pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
 pub use api::{forge::ForgeService, site::SiteService};
 pub use app::{
-    Proposal, RulePacks, RuleSettings, Site, Trouble, Verdict, explanation, leaf_certificate, network, set_validity,
+    ActionEntry, ActionError, ActiveRules, AddedHosts, BmcQuery, Catalogue, Changed, DecisionLog, Evaluated,
+    JournalEntry, Judge, MapLayout, MapScope, Offers, PackReadError, Proposal, ReconcileCounters, ReconcileFigures,
+    ReconcileSettings, Reconciler, Reworded, RulePackError, RulePacks, RuleSettings, Site, SiteFile, SiteFileError,
+    SpecFault, StateCount, StateCounts, StateMap, Trouble, Verdict, action_dictionary, add_hosts, check_hosts,
+    draw_faults, explanation, leaf_certificate, load_pack_dir, load_pack_files, read_pack_dir, set_validity,
+    tests_digest,
 };
 pub use bmc::{BmcClient, BmcError, Redfish, RedfishSettings, RedfishSetupError};
-pub use config::{
-    Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
-    NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, has_password,
+pub use fleet::{
+    Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, ExtensionServiceId, Firmware, InstanceId, Instances,
+    IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, VpcId, VpcPrefixId, has_password,
 };
-pub use firmware::Catalogue;
-pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
-pub use inventory::{AddedHosts, add_hosts};
 pub use listen::TlsFault;
-pub use reconcile::{BmcQuery, Evaluated, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler};
-pub use rule_packs::{
-    ActiveRules, Changed, DecisionLog, Judge, Offers, PackReadError, Reworded, RulePackError, draw_faults,
-    load_pack_dir, load_pack_files, read_pack_dir, tests_digest,
-};
 pub use serve::{Checked, NewSiteError, ServeError, check_config, create_site, serve};
-pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
-pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
-pub use store::{self, DirtyHosts};
 pub use types::Timestamp;

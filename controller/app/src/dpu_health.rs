@@ -1,6 +1,6 @@
 //! Whether a DPU is healthy, for lists and the page. Pure.
 
-use store::{ApplyMode, Dpu, HostRecord};
+use fleet::{ApplyMode, Dpu, HostRecord};
 
 use crate::facts::AGENT_SOURCE;
 

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use rcgen::{CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, KeyUsagePurpose, SerialNumber};
-
-use crate::Timestamp;
+use types::Timestamp;
 
 /// Tolerated difference between the site's clocks.
 const SKEW: Duration = Duration::from_secs(300);

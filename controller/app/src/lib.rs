@@ -1,4 +1,18 @@
-//! What a site does: operations, the reconciler, actions and rule packs.
+//! What a site does. It must not know SQL, gRPC or HTTP: the store has the first, the daemon the others.
+//!
+//! Operations store requests and reports. Only the reconciler moves hosts from state to state, as the rules decide.
+//!
+//! ```text
+//! site                    the wiring of all this
+//! ops                     the use cases, which every interface calls
+//! reconcile               for each host: upkeep, decide, schedule
+//! rule_packs              the active rules, canaries, replays, and queries to them
+//! facts                   the snapshot that rules read, from records
+//! act                     actions: rows, BMCs, the journal
+//! site_file, inventory    reads the site file, imports its hosts and networks, selects hosts
+//! firmware                the catalogue of versions, and their files
+//! network                 allocates addresses and numbers, changes VPCs and security groups
+//! ```
 
 pub mod act;
 pub mod dpu_health;
@@ -34,7 +48,3 @@ pub use site::Site;
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
 pub use trouble::Trouble;
-
-use fleet::{InstanceId, VpcId, VpcPrefixId, config};
-use store::{self, DirtyHosts};
-use types::Timestamp;

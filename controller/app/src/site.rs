@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use bmc::BmcClient;
+use fleet::network::SiteNetwork;
 use rules::RuleSet;
 use store::{DirtyHosts, Store};
 
 use crate::{
-    network::SiteNetwork,
     ops::Operations,
     reconcile::{ReconcileSettings, Reconciler},
     rule_packs::{RulePackError, RulePacks, RuleQueries, RuleSettings},
@@ -83,7 +83,7 @@ impl Site {
 
     /// Queries to the active rules.
     #[must_use]
-    pub fn rule_queries(&self) -> RuleQueries {
+    pub(crate) fn rule_queries(&self) -> RuleQueries {
         RuleQueries::new(Arc::clone(self.packs.rules()), self.switches().clone())
     }
 

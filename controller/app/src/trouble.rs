@@ -2,11 +2,11 @@
 
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
+use fleet::HostRecord;
 use proto::site::HostSummary;
 use rules::{RuleSet, StateKind};
 use serde::Serialize;
-
-use crate::{Timestamp, store::HostRecord};
+use types::Timestamp;
 
 /// Age from which an alert counts. Each change of a DPU's configuration brings one for half a minute.
 const LASTING: Duration = Duration::from_secs(60);

@@ -1,4 +1,14 @@
-//! What a site is: its records, networks and settings.
+//! What a site is: its records, the cache of them, its networks, and its configuration.
+//!
+//! It must not know SQL, and nothing in it awaits. Apart from reading the configuration, it does no I/O.
+//!
+//! ```text
+//! network    admission, each DPU's desired configuration, convergence, who may reach whom
+//! cache      the site in memory
+//! records    hosts, DPUs, instances, VPCs, and all that is known of them
+//! config     the configuration file
+//! ids        the ids that a site assigns
+//! ```
 
 mod cache;
 pub mod config;

@@ -1,7 +1,5 @@
 //! Parsers of values that several commands take.
 
-use std::io::Write;
-
 /// `NAME=VALUE`, for clap.
 pub(super) fn pair(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {

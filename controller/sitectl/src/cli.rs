@@ -1,8 +1,6 @@
 //! The command line.
 
-use std::io::Write;
-
-use clap::{CommandFactory as _, Parser, Parser as _, Subcommand};
+use clap::{Parser, Subcommand};
 
 use crate::{
     address, backup, connect::ControllerArgs, dpu, events, extension_service, failure::Failure, health, host, instance,
@@ -16,15 +14,15 @@ use crate::{
 #[command(name = "sitectl", version, propagate_version = true, after_help = EXAMPLES)]
 pub(super) struct Cli {
     #[command(flatten)]
-    controller: ControllerArgs,
+    pub(crate) controller: ControllerArgs,
     /// Tables for people, or a format for programs
     #[arg(long, short, global = true, value_enum, default_value = "table")]
-    output: Format,
+    pub(crate) output: Format,
     /// Shows times in UTC instead of the local zone
     #[arg(long, global = true)]
-    utc: bool,
+    pub(crate) utc: bool,
     #[command(subcommand)]
-    command: Command,
+    pub(crate) command: Command,
 }
 
 #[derive(Subcommand)]
@@ -95,7 +93,7 @@ pub(super) enum Command {
 
 impl Command {
     /// Refuses a format that only another command writes.
-    fn check_format(&self, format: Format) -> Result<(), Failure> {
+    pub(crate) fn check_format(&self, format: Format) -> Result<(), Failure> {
         use crate::rules::RulesCommand::{Check, Graph, Test};
         let (fits, told) = match format {
             Format::Table | Format::Wide | Format::Json | Format::Yaml => return Ok(()),

@@ -3,7 +3,6 @@
 use std::time::{Duration, SystemTime};
 
 use proto::site::{ActionResult, Alert, ArmTrace, Explanation, FactSeen};
-
 use types::one_line;
 
 use crate::{

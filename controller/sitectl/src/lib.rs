@@ -1,4 +1,6 @@
 //! `sitectl`: the command line for operators of a site, and tools for editing rules safely.
+//!
+//! It reaches a running controller by gRPC, and must not know the daemon's code.
 
 mod address;
 mod arguments;
@@ -33,6 +35,8 @@ use std::{
     io::{self, Write},
     process::ExitCode,
 };
+
+use clap::Parser as _;
 
 use self::cli::{Cli, Command};
 use crate::failure::Failure;

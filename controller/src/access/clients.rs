@@ -2,11 +2,14 @@
 
 use std::{borrow::Cow, collections::BTreeSet, fmt};
 
-use app::ops::{Role, WorkScope};
+use app::{
+    act,
+    ops::{Role, WorkScope},
+};
+use fleet::Access;
 use proto::MachineId;
 
 use crate::listen::certificate::Names;
-use crate::{Access, act};
 
 /// What is wrong with one pattern of [`Access`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

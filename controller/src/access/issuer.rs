@@ -8,7 +8,8 @@ use std::{
     time::Duration,
 };
 
-use app::ops::Role;
+use app::{leaf_certificate, ops::Role};
+use fleet::IssuerFiles;
 use proto::MachineId;
 use rcgen::{ExtendedKeyUsagePurpose, KeyPair, PublicKeyData, SanType, SubjectPublicKeyInfo};
 use rustls::{
@@ -17,15 +18,14 @@ use rustls::{
     pki_types::{CertificateDer, UnixTime, pem::PemObject as _},
     server::{WebPkiClientVerifier, danger::ClientCertVerifier},
 };
+use types::Timestamp;
 use x509_cert::{
     Certificate,
     der::{Decode as _, Encode as _, EncodePem as _, Reader as _, SliceReader, asn1::UintRef, pem::LineEnding},
 };
 
 use super::{clients::Clients, refused::RefusedCertificates};
-use crate::leaf_certificate;
 use crate::listen::certificate::Names;
-use crate::{IssuerFiles, Timestamp};
 
 /// Limit for certificates of one machine within ten minutes.
 const MAX_RENEWALS: usize = 8;

@@ -9,7 +9,6 @@
 //! certificate, send the expired one in the call, and get a new one for the same key.
 
 mod admission;
-
 mod clients;
 mod gatekeeper;
 mod issuer;
@@ -21,7 +20,6 @@ mod refused;
 mod share;
 
 pub(crate) use admission::Admission;
-
 pub use clients::AccessFault;
 pub(crate) use clients::Clients;
 pub(crate) use gatekeeper::{Gatekeeper, HEALTH_SERVICE};

@@ -11,9 +11,10 @@ use std::{
 };
 
 use sha2::{Digest as _, Sha256};
+use types::Timestamp;
 use uuid::Uuid;
 
-use crate::{Timestamp, listen::PeerInfo};
+use crate::listen::PeerInfo;
 
 /// Limit for tokens and sessions together. A new one beyond it ends the oldest.
 const MAX_LOGINS: usize = 1_000;

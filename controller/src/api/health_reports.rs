@@ -1,7 +1,7 @@
 //! Health reports as both services list them.
 
+use fleet::{AppliedReport, ApplyMode};
 use proto::forge;
-use store::{AppliedReport, ApplyMode};
 
 pub(super) fn reports_to_proto(reports: Vec<AppliedReport>) -> forge::ListHealthReportResponse {
     let entry = |applied: AppliedReport| forge::HealthReportEntry {

@@ -7,15 +7,16 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use fleet::Tls;
 use rustls::{
     RootCertStore, ServerConfig,
     crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
     server::WebPkiClientVerifier,
 };
+use types::Timestamp;
 
 use super::{certificate::Names, named_refusals::NamingRefusals, rated::Rated};
-use crate::{Timestamp, Tls};
 
 const MAX_BYTES: u64 = 1 << 20;
 

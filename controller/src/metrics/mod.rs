@@ -6,21 +6,25 @@ mod task_runs;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use app::{ActiveRules, ReconcileCounters};
 use axum::{
     http::{HeaderValue, header::CONTENT_TYPE},
     response::Response,
+};
+use fleet::{
+    PoolId, SiteStats,
+    network::{SiteNetwork, capacities},
 };
 use prometheus_client::{
     encoding::{EncodeLabelSet, text::encode},
     metrics::{counter::ConstCounter, family::Family, gauge::Gauge, info::Info},
     registry::Registry,
 };
+use store::{Result, Store};
+use types::Timestamp;
 
-use crate::{
-    ActiveRules, ReconcileCounters, Timestamp,
-    network::{SiteNetwork, capacities},
-    store::{PoolId, Result, SiteStats, Store},
-};
+pub(crate) use calls::Calls;
+pub(crate) use task_runs::{Heartbeat, TaskRuns};
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct InState {
@@ -42,9 +46,6 @@ struct OfFamily {
 struct OfAction {
     action: String,
 }
-
-pub(crate) use calls::Calls;
-pub(crate) use task_runs::{Heartbeat, TaskRuns};
 
 /// Sources of the metrics.
 pub(crate) struct Sources {

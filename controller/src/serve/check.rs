@@ -2,8 +2,10 @@
 
 use std::{fs, io, net::SocketAddr, path::Path};
 
-use app::{RulePacks, rule_packs::turn_unset_switches_off};
+use app::{RulePacks, SiteFile, rule_packs::turn_unset_switches_off};
+use fleet::{Config, config::without_passwords};
 use rustix::fs::{Access, access};
+use store::{Inspected, Lead, Replica, Store};
 
 use super::{
     check_logins,
@@ -13,13 +15,7 @@ use super::{
     new_site::{self, NewSiteError},
     rehearsal, standby,
 };
-use crate::{
-    Config, SiteFile,
-    access::Gatekeeper,
-    config::without_passwords,
-    listen::TlsFiles,
-    store::{Inspected, Lead, Replica, Store},
-};
+use crate::{access::Gatekeeper, listen::TlsFiles};
 
 /// Checks each part of a configuration, with all files that it names. The start is rehearsed in memory, on a copy of
 /// the database.

@@ -2,13 +2,11 @@
 
 use std::{fs, io, os::unix::fs::MetadataExt as _, path::Path};
 
+use fleet::Config;
 use rustix::fs::{Access, access};
+use store::{check_login_file, login_file_of};
 
 use super::{checked::Checked, error::ServeError};
-use crate::{
-    Config,
-    store::{check_login_file, login_file_of},
-};
 
 /// `generation` is that of the database, if that exists and can be read.
 pub(super) fn check(config: &Config, generation: Option<u64>) -> Vec<Checked> {

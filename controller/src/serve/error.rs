@@ -2,10 +2,15 @@
 
 use std::net::SocketAddr;
 
+use app::{RulePackError, SiteFileError, network::AdoptError};
+use bmc::RedfishSetupError;
+use fleet::ConfigError;
+use store::StoreError;
+
 use super::new_site::NewSiteError;
 use crate::{
-    AccessFault, ConfigError, IssuerFault, RedfishSetupError, RulePackError, SiteFileError, listen::TlsFault,
-    network::AdoptError, store::StoreError,
+    access::{AccessFault, IssuerFault},
+    listen::TlsFault,
 };
 
 /// Why the daemon cannot run.

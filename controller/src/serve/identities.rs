@@ -3,13 +3,11 @@
 
 use std::{io, sync::Arc};
 
+use fleet::Config;
 use tracing::warn;
 
 use super::error::ServeError;
-use crate::{
-    Config,
-    access::{Clients, Gatekeeper, Issuer, RefusedCertificates},
-};
+use crate::access::{Clients, Gatekeeper, Issuer, RefusedCertificates};
 
 /// The gatekeeper, and the issuer of machines' certificates if one is configured.
 pub(super) fn open(config: &Config) -> Result<(Gatekeeper, Option<Arc<Issuer>>), ServeError> {

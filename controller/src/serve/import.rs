@@ -3,9 +3,13 @@
 use app::{
     RulePacks, SiteFile, SpecFault, add_hosts, check_hosts,
     inventory::{check_dpus_in_time, give_missing_addresses},
-    network::{EXPOSED, SiteNetwork, adopt_settings},
+    network::adopt_settings,
 };
-use store::{Networks, Store, Virtualization};
+use fleet::{
+    Networks, Virtualization,
+    network::{EXPOSED, SiteNetwork},
+};
+use store::Store;
 use tracing::{info, warn};
 use types::Timestamp;
 

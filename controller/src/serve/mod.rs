@@ -22,7 +22,9 @@ mod web_page;
 
 use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
 
-use app::{Catalogue, Site};
+use app::{Catalogue, DecisionLog, ReconcileSettings, Reconciler, Site};
+use bmc::Redfish;
+use fleet::Config;
 use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
 use sd_notify::NotifyState;
 use tonic::service::Routes;
@@ -42,7 +44,7 @@ use self::{
     web_page::WebPage,
 };
 use crate::{
-    Config, DecisionLog, ForgeService, ReconcileSettings, Reconciler, Redfish, SiteService,
+    api::{forge::ForgeService, site::SiteService},
     listen::{TlsFiles, accept, serve_grpc},
     metrics::{Calls, Sources, TaskRuns},
     ui::PageSources,
@@ -192,7 +194,7 @@ pub async fn create_site(config: Config) -> Result<String, ServeError> {
     let hosts = store.cached().await?.host_ids().len();
     store.close().await;
     drop(lock);
-    Ok(format!("{} has a new site with {hosts} hosts", crate::config::without_passwords(&config.database)))
+    Ok(format!("{} has a new site with {hosts} hosts", fleet::config::without_passwords(&config.database)))
 }
 
 /// Tells systemd, if it listens, that the start is over.

@@ -4,13 +4,11 @@
 
 use std::{collections::HashSet, fs};
 
+use app::SiteFile;
+use fleet::NewHost;
 use proto::MachineId;
+use store::{DeletedHost, Store, StoreError};
 use tracing::warn;
-
-use crate::{
-    SiteFile,
-    store::{DeletedHost, NewHost, Store, StoreError},
-};
 
 /// Why the controller does not start with this database.
 #[derive(Debug, thiserror::Error)]

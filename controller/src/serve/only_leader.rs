@@ -7,13 +7,11 @@ use std::{
     task::{Context, Poll},
 };
 
+use store::Lead;
 use tonic::{Status, codegen::http};
 use tower::{Layer, Service};
 
-use crate::{
-    access::{HEALTH_SERVICE, refuse},
-    store::Lead,
-};
+use crate::access::{HEALTH_SERVICE, refuse};
 
 /// Refuses all calls but those about health with UNAVAILABLE while this controller does not lead.
 #[derive(Debug, Clone)]

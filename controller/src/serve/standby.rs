@@ -2,18 +2,15 @@
 
 use std::{future::Future, io, sync::Arc, time::Duration};
 
+use fleet::{Config, config::without_passwords};
+use store::Lead;
 use tokio::{net::TcpListener, sync::oneshot};
 use tonic::service::Routes;
 use tower::Layer as _;
 use tracing::info;
 
-use super::{ServeError, only_leader::OnlyLeader, sockets::listen, tasks::Stop};
-use crate::{
-    Config,
-    config::without_passwords,
-    listen::{TlsFiles, accept, is_of_this_machine, serve_grpc},
-    store::Lead,
-};
+use super::{error::ServeError, only_leader::OnlyLeader, sockets::listen, tasks::Stop};
+use crate::listen::{TlsFiles, accept, is_of_this_machine, serve_grpc};
 
 /// How long clients have to close their connections once the site is open. They have been told to.
 const GRACE: Duration = Duration::from_secs(1);

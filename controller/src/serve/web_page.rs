@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use fleet::Config;
 use tokio::net::TcpListener;
 use tracing::info;
 
 use super::{
-    ServeError,
+    error::ServeError,
     sockets::{listen, local},
     tasks::{Tasks, tls_reload},
 };
 use crate::{
-    Config,
     access::Gatekeeper,
     api::site::PageEntrance,
     listen::{TlsFiles, serve_browsers},

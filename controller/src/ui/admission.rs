@@ -4,9 +4,9 @@ use std::{net::IpAddr, sync::Arc};
 
 use axum::http::{HeaderMap, header, uri::Authority};
 use tonic::Status;
+use types::Timestamp;
 
 use crate::{
-    Timestamp,
     access::{Gatekeeper, PageLogins},
     listen::PeerInfo,
 };

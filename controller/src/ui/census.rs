@@ -8,9 +8,9 @@ use app::{
     state_map::StateCounts,
     trouble::{AttentionGroup, Trouble},
 };
+use fleet::HostRecord;
 use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
 use serde::Serialize;
-use store::HostRecord;
 use tokio::sync::Mutex;
 use tonic::{Request, Status};
 use types::Timestamp;

@@ -3,10 +3,9 @@
 use axum::http::StatusCode;
 use maud::{DOCTYPE, PreEscaped, html};
 use tonic::{Code, Status};
-use types::printable;
+use types::{Timestamp, printable};
 
 use super::{command::Command, parts::clock, route::Route, view::View};
-use crate::Timestamp;
 
 const SECTIONS: [&str; 8] = ["Fleet", "Attention", "Hosts", "Rules", "Instances", "Pools", "Events", "Certificates"];
 

@@ -2,11 +2,10 @@
 
 use std::{collections::HashMap, sync::Arc};
 
+use app::{MapLayout, MapScope, StateMap};
 use rules::RuleSet;
 use tokio::sync::Mutex;
 use tonic::Status;
-
-use crate::state_map::{MapLayout, MapScope, StateMap};
 
 /// The hash of a pack, and its maps by their top state.
 #[derive(Default)]

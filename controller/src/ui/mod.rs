@@ -32,14 +32,16 @@ use axum::{
 use tonic::Status;
 use types::printable;
 
+use self::{
+    admission::Visitor,
+    route::{Filters, Route},
+    view::View,
+    viewer::Ui,
+};
+use crate::listen::PeerInfo;
+
 pub(crate) use admission::Admission;
 pub(crate) use sources::PageSources;
-
-use crate::listen::PeerInfo;
-use admission::Visitor;
-use route::{Filters, Route};
-use view::View;
-use viewer::Ui;
 
 /// Nothing runs or loads that is not one of this server's own files, and no other site can frame or embed anything.
 const HEADERS: [(&str, &str); 5] = [

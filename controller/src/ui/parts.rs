@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use app::Trouble;
 use maud::{Markup, html};
+use types::Timestamp;
 
 use super::route::{Filters, link};
-use crate::{Timestamp, Trouble};
 
 /// Rows of a list on one page.
 pub(super) const ROWS: usize = 100;

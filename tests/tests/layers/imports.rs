@@ -38,10 +38,8 @@ impl Crate {
             let mut module = Module::default();
             for item in syn::parse_file(code).unwrap().items {
                 match item {
-                    Item::Mod(child) if child.content.is_none() => {
-                        if !child.attrs.iter().any(|attribute| attribute.path().is_ident("cfg")) {
-                            unread.push([name.clone(), vec![child.ident.to_string()]].concat());
-                        }
+                    Item::Mod(child) if child.content.is_none() && !child.attrs.iter().any(is_condition) => {
+                        unread.push([name.clone(), vec![child.ident.to_string()]].concat());
                     }
                     Item::Use(item) => {
                         for (alias, path) in leaves(&item.tree, &[]) {
@@ -87,6 +85,10 @@ impl Crate {
         }
         self.definer(at, rest)
     }
+}
+
+fn is_condition(attribute: &syn::Attribute) -> bool {
+    attribute.path().is_ident("cfg")
 }
 
 /// The names that a `use` item binds, with their paths.

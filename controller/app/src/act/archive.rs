@@ -2,15 +2,20 @@
 
 use std::time::Duration;
 
-use super::{FIND_SKU_MATCH, failed_work, is_suppression};
-use crate::{Timestamp, store::HostRecord};
+use fleet::HostRecord;
+use types::Timestamp;
+
+use super::{
+    begun_work::failed_work,
+    registry::{FIND_SKU_MATCH, is_suppression},
+};
 
 /// Time in one state after which what earlier states began has expired.
 const REST: Duration = Duration::from_secs(3600);
 
 /// The newest line that can be archived with all before it, for a host that waits without acting or asking BMCs. Those of
 /// [`FIND_SKU_MATCH`] have to stay: rules can read their age in any state.
-pub fn last_to_archive(record: &HostRecord, now: Timestamp) -> Option<u32> {
+pub(crate) fn last_to_archive(record: &HostRecord, now: Timestamp) -> Option<u32> {
     let life = &record.life;
     let since = Timestamp::from_micros(life.version.micros());
     let earlier = record.actions.iter().rev().filter(|line| line.name != FIND_SKU_MATCH);

@@ -26,6 +26,7 @@ pub(super) const ALERT: &[KnownArgument] = &[
     optional("message", Text),
     optional("classifications", Classifications),
 ];
+
 /// The other requests end with actions of their own.
 pub(super) const REQUEST: &[KnownArgument] = &[needed(
     "kind",
@@ -44,7 +45,8 @@ pub(super) const REQUEST: &[KnownArgument] = &[needed(
 mod tests {
     #[test]
     fn a_pack_declares_the_arguments_that_actions_use() {
-        let options = rules::LoadOptions { known_actions: Some(crate::act::known_actions()), ..Default::default() };
+        let options =
+            rules::LoadOptions { known_actions: Some(crate::act::registry::known_actions()), ..Default::default() };
         for (declared, fault) in [
             (r#""redfish.install_dpu_os", #{ image: "text" }"#, None),
             (r#""redfish.install_dpu_os""#, Some("needs the argument `image` to be a text")),

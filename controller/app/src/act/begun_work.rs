@@ -1,13 +1,15 @@
 //! Work that a BMC accepted and that failed later. The journal had the action as done; it is changed to failed, with
 //! the BMC's message, which the host's reason also shows.
 
+use fleet::{Action, ActionStatus, HostRecord};
 use proto::MachineId;
 use rules::FactId;
+use store::{StoreError, Tx};
+use types::Timestamp;
 
-use super::{Kind, journal_entry::JournalEntry, spec};
-use crate::{
-    Timestamp,
-    store::{Action, ActionStatus, HostRecord, StoreError, Tx},
+use super::{
+    journal_entry::JournalEntry,
+    registry::{Kind, spec},
 };
 
 /// Facts that show the progress of such work on a host.
@@ -25,7 +27,7 @@ const DPU_WORK: [FactId; 2] = [rules::Dpu::install_task, rules::Dpu::firmware_up
 
 /// Work that failed, as its BMC reports it.
 #[derive(Debug, Clone)]
-pub struct FailedWork {
+pub(crate) struct FailedWork {
     /// The machine that it was for.
     pub machine: MachineId,
     /// The fact that shows its progress.
@@ -48,13 +50,13 @@ fn begun(record: &HostRecord, machine: &MachineId, fact: FactId) -> Option<usize
 
 impl FailedWork {
     /// Whether the journal still has the action as done.
-    pub fn is_news(&self, record: &HostRecord) -> bool {
+    pub(crate) fn is_news(&self, record: &HostRecord) -> bool {
         let line = begun(record, &self.machine, self.fact).map(|place| &record.actions[place]);
         line.is_some_and(|line| line.status == ActionStatus::Done)
     }
 
     /// Marks the journal line as failed, in the database and in the record.
-    pub async fn tell(&self, tx: &mut Tx, record: &mut HostRecord, now: Timestamp) -> Result<(), StoreError> {
+    pub(crate) async fn tell(&self, tx: &mut Tx, record: &mut HostRecord, now: Timestamp) -> Result<(), StoreError> {
         let Some(place) = begun(record, &self.machine, self.fact) else { return Ok(()) };
         let (host, version) = (record.host.id.clone(), record.life.version);
         let line = &mut record.actions[place];
@@ -68,7 +70,7 @@ impl FailedWork {
 
 /// BMCs' messages about failed work: for a host from its current state or the one before, for a DPU until the work is
 /// begun again.
-pub fn failed_work(record: &HostRecord) -> Vec<String> {
+pub(crate) fn failed_work(record: &HostRecord) -> Vec<String> {
     let of_host = HOST_WORK.iter().map(|fact| (&record.host.id, &record.host.name, *fact));
     let of_dpus = record.dpus.iter().flat_map(|dpu| DPU_WORK.map(|fact| (&dpu.id, &dpu.name, fact)));
     let told = |(id, name, fact): (&MachineId, &String, FactId)| {

@@ -1,20 +1,18 @@
 //! Actions that a BMC does not support, and that an operator reports as done by hand. For the operators' interface.
 
+use fleet::{ActionStatus, Finding, FindingId, HostRecord};
 use proto::MachineId;
+use store::{StoreError, Tx};
+use types::Timestamp;
 
 use super::{
-    Kind, Remote,
-    remote::{PowerWork, factory_reset_of},
-    spec,
-};
-use crate::{
-    Timestamp,
-    store::{ActionStatus, Finding, FindingId, HostRecord, StoreError, Tx},
+    registry::{Kind, spec},
+    remote::{PowerWork, Remote, factory_reset_of},
 };
 
 /// Records that an operator has done for this machine what its BMC could not. False if no such action has failed in the
 /// host's current state, or if a person cannot do it.
-pub async fn done_by_hand(
+pub(crate) async fn done_by_hand(
     tx: &mut Tx,
     record: &HostRecord,
     action: &str,

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{Kind, known_actions, spec};
+use super::registry::{Kind, known_actions, spec};
 
 /// An action that arms can name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -3,29 +3,26 @@
 
 use std::time::Duration;
 
+use fleet::{EventKind, HostRecord, Stay, WorkEnd, WorkOrder, WorkResult};
 use proto::MachineId;
 use rules::{RuleSet, ScoutTask, Snapshot};
+use store::{Result, Tx};
+use types::Timestamp;
 
 use super::{
-    ActionSpec,
     journal::{stay_of, target},
     journal_entry::{JournalEntry, Step},
-    registry::spec_of_task,
-    spec,
-};
-use crate::{
-    Timestamp,
-    store::{EventKind, HostRecord, Result, Stay, Tx, WorkEnd, WorkOrder, WorkResult},
+    registry::{ActionSpec, spec, spec_of_task},
 };
 
 /// The open order of the image on a host or DPU, with its task.
-pub fn image_order<'a>(record: &'a HostRecord, machine: &MachineId) -> Option<(&'a WorkOrder, ScoutTask)> {
+pub(crate) fn image_order<'a>(record: &'a HostRecord, machine: &MachineId) -> Option<(&'a WorkOrder, ScoutTask)> {
     let mut own = record.work.iter().filter(|order| order.machine() == machine);
     own.find_map(|order| Some((order, spec(&order.line.name)?.task?)))
 }
 
 /// The event from which rules learn the result of a task.
-pub fn event_of_task(task: ScoutTask) -> Option<EventKind> {
+pub(crate) fn event_of_task(task: ScoutTask) -> Option<EventKind> {
     match task {
         ScoutTask::Discover => Some(EventKind::Discovered),
         ScoutTask::Clean => Some(EventKind::Cleaned),
@@ -36,7 +33,7 @@ pub fn event_of_task(task: ScoutTask) -> Option<EventKind> {
 
 /// What has to change so that the images of a host and its DPUs have the orders that the rules ask for.
 #[derive(Debug, Default)]
-pub struct ImagePlan {
+pub(crate) struct ImagePlan {
     withdraw: Vec<WorkOrder>,
     offer: Vec<(&'static ActionSpec, Stay, JournalEntry)>,
     /// Time until work that is asked for once more can be offered.
@@ -44,7 +41,7 @@ pub struct ImagePlan {
 }
 
 impl ImagePlan {
-    pub fn of(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Self {
+    pub(crate) fn of(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Self {
         let (mut plan, now) = (Self::default(), Timestamp::from_micros(snapshot.now));
         for dpu in std::iter::once(None).chain(record.dpus.iter().map(|dpu| Some(&dpu.id))) {
             let wanted = rules.scout_task(snapshot, dpu.map(MachineId::as_str));
@@ -66,12 +63,12 @@ impl ImagePlan {
     }
 
     /// Whether there is nothing to write.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.withdraw.is_empty() && self.offer.is_empty()
     }
 
     /// Withdraws and offers orders, none for longer than `limit`.
-    pub async fn write(&self, tx: &mut Tx, record: &HostRecord, limit: Duration, now: Timestamp) -> Result<()> {
+    pub(crate) async fn write(&self, tx: &mut Tx, record: &HostRecord, limit: Duration, now: Timestamp) -> Result<()> {
         let end = Some(WorkEnd { result: WorkResult::Withdrawn, at: now });
         for order in &self.withdraw {
             tx.store_work(&WorkOrder { end, ..order.clone() }).await?;

@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
+use fleet::{ActionStatus, HostRecord, Origin, Stay};
 use proto::{ConfigVersion, MachineId};
 use rules::{Action, OnFailure};
+use store::{self, Store, StoreError, Tx};
+use types::Timestamp;
 
 use super::{
     journal_entry::{JournalEntry, Step},
@@ -11,14 +14,10 @@ use super::{
     remote::{Progress, Remote},
     target::{dpu_of, machine_of, machines},
 };
-use crate::{
-    Timestamp,
-    store::{self, ActionStatus, HostRecord, Origin, Stay, Store, StoreError, Tx},
-};
 
 /// What the journal has about an action that is about to run.
 #[derive(Debug, Clone, PartialEq)]
-pub enum PriorRun {
+pub(crate) enum PriorRun {
     /// It can run now, for the machines that are still open.
     Due(Progress),
     /// It failed, and waits for its next try.
@@ -42,7 +41,7 @@ pub enum PriorRun {
 }
 
 /// The journal of one host for one action of a decision.
-pub struct Journal<'a> {
+pub(crate) struct Journal<'a> {
     store: &'a Store,
     record: &'a HostRecord,
     spec: &'a ActionSpec,
@@ -51,7 +50,7 @@ pub struct Journal<'a> {
 }
 
 impl<'a> Journal<'a> {
-    pub fn new(
+    pub(crate) fn new(
         store: &'a Store,
         record: &'a HostRecord,
         spec: &'a ActionSpec,
@@ -62,7 +61,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Result of an earlier try for the same decision. Actions of a move run once; those of a wait may run again.
-    pub fn prior_run(&self, now: Timestamp) -> PriorRun {
+    pub(crate) fn prior_run(&self, now: Timestamp) -> PriorRun {
         let mut lines = self.lines();
         // Newest first: a failure after a success says that the success did not last.
         let Some((last, entry)) = lines.next() else { return self.after_failed_update(now) };
@@ -91,7 +90,7 @@ impl<'a> Journal<'a> {
             return due;
         }
         let own = || self.record.actions.iter().filter(|line| line.name == self.spec.name);
-        let ended_badly = |line: &&store::Action| has_failed(line.status) && JournalEntry::of(line).ended.is_some();
+        let ended_badly = |line: &&fleet::Action| has_failed(line.status) && JournalEntry::of(line).ended.is_some();
         let Some(last) = own().next().filter(|line| ended_badly(line)) else { return due };
         let next = self.next_try(
             last.number,
@@ -113,11 +112,11 @@ impl<'a> Journal<'a> {
     }
 
     /// Lines of the same action for the same decision, newest first.
-    fn lines(&self) -> impl Iterator<Item = (&'a store::Action, JournalEntry)> {
+    fn lines(&self) -> impl Iterator<Item = (&'a fleet::Action, JournalEntry)> {
         let entry = JournalEntry::new(self.action, self.step, Vec::new());
         let (name, version, stay) = (&*self.action.name, self.version(), self.stay());
         // The host's version changes with every move of one of its DPUs, which says nothing about the others.
-        let is_of_stay = move |line: &store::Action| match stay.dpu {
+        let is_of_stay = move |line: &fleet::Action| match stay.dpu {
             Some(_) => line.intended_at >= stay.since,
             None => line.state_version == version,
         };
@@ -137,7 +136,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Writes that the action is about to run, and takes over the facts that it makes stale.
-    pub async fn begin(&self, progress: &Progress) -> Result<u32, StoreError> {
+    pub(crate) async fn begin(&self, progress: &Progress) -> Result<u32, StoreError> {
         let mut tx = self.store.write().await?;
         let number = self.intend(&mut tx, progress).await?;
         tx.commit().await?;
@@ -145,7 +144,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Writes that it is work for services, and offers it to them, in one transaction.
-    pub async fn hand_over(&self, progress: &Progress, limit: Duration) -> Result<(), StoreError> {
+    pub(crate) async fn hand_over(&self, progress: &Progress, limit: Duration) -> Result<(), StoreError> {
         let mut tx = self.store.write().await?;
         let number = self.intend(&mut tx, progress).await?;
         tx.offer_work(&self.record.host.id, number, &self.stay(), limit).await?;
@@ -153,7 +152,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Offers work from an earlier release, which had no work orders.
-    pub async fn offer_if_new(&self, number: u32, limit: Duration) -> Result<(), StoreError> {
+    pub(crate) async fn offer_if_new(&self, number: u32, limit: Duration) -> Result<(), StoreError> {
         if self.record.work.iter().any(|order| order.line.number == number) {
             return Ok(());
         }
@@ -173,12 +172,12 @@ impl<'a> Journal<'a> {
     }
 
     /// Writes that it is done, with its findings, in one transaction.
-    pub async fn done(&self, number: u32, progress: &Progress) -> Result<(), StoreError> {
+    pub(crate) async fn done(&self, number: u32, progress: &Progress) -> Result<(), StoreError> {
         self.end(number, ActionStatus::Done, "", progress).await.map(drop)
     }
 
     /// Writes that it failed, or may have, with its progress. Returns the time of the next try.
-    pub async fn failed(
+    pub(crate) async fn failed(
         &self,
         number: u32,
         status: ActionStatus,
@@ -241,7 +240,7 @@ pub(super) fn target(record: &HostRecord, entry: &JournalEntry) -> String {
 }
 
 /// The facts that an action makes stale become unknown, and belong to it from now on; `number` is its journal line.
-pub async fn await_results(
+pub(crate) async fn await_results(
     tx: &mut Tx,
     record: &HostRecord,
     spec: &ActionSpec,

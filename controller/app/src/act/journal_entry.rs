@@ -30,7 +30,7 @@ pub struct JournalEntry {
 impl JournalEntry {
     /// The entry of a journal line.
     #[must_use]
-    pub fn of(line: &store::Action) -> Self {
+    pub fn of(line: &fleet::Action) -> Self {
         serde_json::from_value(line.arguments.clone()).unwrap_or_default()
     }
 
@@ -87,7 +87,7 @@ impl Step {
     }
 
     /// The last try to restart the host for this step, in the state with that version.
-    pub fn last_restart<'r>(&self, record: &'r HostRecord, stay: ConfigVersion) -> Option<&'r store::Action> {
+    pub(crate) fn last_restart<'r>(&self, record: &'r HostRecord, stay: ConfigVersion) -> Option<&'r fleet::Action> {
         let mut restarts = record.actions.iter().filter(|line| line.state_version == stay && line.name == RESTART_HOST);
         restarts.find(|line| JournalEntry::of(line).step == self.to_string())
     }
@@ -107,4 +107,4 @@ impl fmt::Display for Step {
 pub(super) const RESTART_HOST: &str = "redfish.force_restart";
 
 /// Restarts the DPUs that an arm selects.
-pub const RESTART_DPU: &str = "redfish.restart_dpu";
+pub(crate) const RESTART_DPU: &str = "redfish.restart_dpu";

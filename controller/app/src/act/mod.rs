@@ -21,23 +21,29 @@ mod target;
 mod work;
 
 use bmc::BmcError;
+use store::StoreError;
+use types::Timestamp;
 
-use crate::{Timestamp, firmware::ImageError, store::StoreError};
+use crate::firmware::ImageError;
 
-pub use archive::last_to_archive;
-pub use begun_work::{FailedWork, failed_work};
-pub use by_hand::done_by_hand;
+pub(crate) use archive::last_to_archive;
+pub(crate) use begun_work::{FailedWork, failed_work};
+pub(crate) use by_hand::done_by_hand;
 pub use dictionary::{ActionEntry, action_dictionary};
-pub use image::{ImagePlan, event_of_task, image_order};
-pub use journal::{Journal, PriorRun, await_results};
-pub use journal_entry::{JournalEntry, RESTART_DPU, Step};
-pub use registry::{
+pub(crate) use image::{ImagePlan, event_of_task, image_order};
+pub(crate) use journal::{Journal, PriorRun, await_results};
+pub(crate) use journal_entry::RESTART_DPU;
+pub use journal_entry::{JournalEntry, Step};
+pub(crate) use registry::{
     ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP,
-    is_for_service, is_latest_suppression, is_suppression, known_actions, service_action_names, spec,
+    is_latest_suppression, is_suppression, known_actions,
 };
-pub use remote::{BmcContext, NewPasswords, Progress, Remote};
-pub use target::is_of_dpu;
-pub use work::{WorkFault, check_report, end_work_of, expire_work, lease, origin_of, work_has_failed, work_is_done};
+pub use registry::{is_for_service, service_action_names, spec};
+pub use remote::Progress;
+pub(crate) use remote::{BmcContext, NewPasswords, Remote};
+pub(crate) use target::is_of_dpu;
+pub(crate) use work::{WorkFault, end_work_of, expire_work, work_has_failed, work_is_done};
+pub use work::{check_report, lease, origin_of};
 
 /// Why an action failed.
 #[derive(Debug, thiserror::Error)]
@@ -160,7 +166,7 @@ pub enum ActionError {
 
 impl ActionError {
     /// Whether the action may have happened anyway: it was requested, but its result is unknown.
-    pub fn is_unclear(&self) -> bool {
+    pub(crate) fn is_unclear(&self) -> bool {
         match self {
             Self::Late { .. } | Self::Bmc(BmcError::Late { .. } | BmcError::Unreachable { .. }) => true,
             // Of a server's errors, only these two say that it has not begun the work.
@@ -170,7 +176,7 @@ impl ActionError {
     }
 
     /// Whether the next try may succeed without any change: the BMC was busy or away.
-    pub fn may_pass(&self) -> bool {
+    pub(crate) fn may_pass(&self) -> bool {
         match self {
             Self::Late { .. } => true,
             Self::Bmc(error) | Self::NotSent(error) => error.retryable(),
@@ -185,7 +191,7 @@ impl ActionError {
     }
 
     /// When the action is tried again, if that is known.
-    pub fn next_try(&self) -> Option<Timestamp> {
+    pub(crate) fn next_try(&self) -> Option<Timestamp> {
         match self {
             Self::Resting { next, .. } => Some(*next),
             _ => None,

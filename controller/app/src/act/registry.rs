@@ -7,6 +7,7 @@ mod tests;
 use std::time::Duration;
 
 use bmc::ResetType;
+use fleet::{HostRecord, RequestKind};
 use rules::{
     Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host, Instance, KnownAction, KnownArgument, ScoutTask,
     Validation,
@@ -19,7 +20,6 @@ use super::{
     remote::{Evidence, PowerWork, Remote, SettingsWork, StorageWork, UefiWork},
     rows::Rows,
 };
-use crate::store::{self, HostRecord, RequestKind};
 
 /// An action that rules can name.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -183,25 +183,25 @@ const TENANCY: &[FactId] = &[
 ];
 
 /// Services stop giving addresses to the DPUs' out-of-band ports.
-pub const SUPPRESS_OOB_DHCP: &str = "suppress.oob_dhcp";
+pub(crate) const SUPPRESS_OOB_DHCP: &str = "suppress.oob_dhcp";
 /// Services stop giving addresses to BMCs.
-pub const SUPPRESS_BMC_DHCP: &str = "suppress.bmc_dhcp";
+pub(crate) const SUPPRESS_BMC_DHCP: &str = "suppress.bmc_dhcp";
 
 /// Whether the action asks services to stop giving addresses.
-pub fn is_suppression(name: &str) -> bool {
+pub(crate) fn is_suppression(name: &str) -> bool {
     matches!(name, SUPPRESS_OOB_DHCP | SUPPRESS_BMC_DHCP)
 }
 
 /// Whether a journal line is the host's latest that asks for this suppression.
-pub fn is_latest_suppression(record: &HostRecord, line: &store::Action) -> bool {
+pub(crate) fn is_latest_suppression(record: &HostRecord, line: &fleet::Action) -> bool {
     let same = record.actions.iter().filter(|other| other.name == line.name);
     is_suppression(&line.name) && same.map(|other| other.number).max() == Some(line.number)
 }
 
-pub const PREPARE_SEGMENTS: &str = "segments.prepare";
-pub const REMOVE_SEGMENTS: &str = "segments.remove";
+pub(crate) const PREPARE_SEGMENTS: &str = "segments.prepare";
+pub(crate) const REMOVE_SEGMENTS: &str = "segments.remove";
 /// A service looks for the SKU that fits the host.
-pub const FIND_SKU_MATCH: &str = "sku.find_match";
+pub(crate) const FIND_SKU_MATCH: &str = "sku.find_match";
 
 /// Every action that rules can name.
 const ACTIONS: &[ActionSpec] = &[
@@ -376,7 +376,7 @@ pub fn service_action_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The table as the loader of rules checks packs against it.
-pub fn known_actions() -> Vec<KnownAction> {
+pub(crate) fn known_actions() -> Vec<KnownAction> {
     let arguments = |action: &ActionSpec| (action.kind != Kind::Service).then_some(action.arguments);
     of_arms().map(|action| KnownAction { name: action.name, arguments: arguments(action) }).collect()
 }

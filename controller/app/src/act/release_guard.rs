@@ -1,11 +1,12 @@
 //! A guard that no rule can override: the addresses of an instance are released only after every DPU of its host has
 //! confirmed that it no longer uses them. Rules wait for that; if they do not, the release is refused.
 
-use super::ActionError;
-use crate::{
+use fleet::{
+    HostRecord,
     network::{Unconfirmed, desired_services, unconfirmed_network},
-    store::HostRecord,
 };
+
+use super::ActionError;
 
 /// Refuses to release what the host's network used before its last change.
 ///

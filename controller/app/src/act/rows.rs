@@ -1,17 +1,13 @@
 //! Rows that change in the transaction that commits a decision. Called by `reconcile/commit` alone.
 
+use fleet::{AppliedReport, ApplyMode, Finding, FindingId, HostRecord, Origin, RequestKind};
 use rules::{Action, FactId};
+use store::{RELEASED, Store, Tx};
+use types::{HealthAlert, HealthReport, Timestamp};
 
 use super::{
     ActionError, release_guard,
     target::{machines, text, texts},
-};
-use crate::{
-    Timestamp,
-    store::{
-        AppliedReport, ApplyMode, Finding, FindingId, HealthAlert, HealthReport, HostRecord, Origin, RELEASED,
-        RequestKind, Store, Tx,
-    },
 };
 
 /// Who decides, in the history of instances.

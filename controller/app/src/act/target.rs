@@ -1,14 +1,13 @@
 //! Which machines an action is for, its arguments, and its findings about them. For the other modules of `act`.
 
+use bmc::Access as Bmc;
+use fleet::{Dpu, Finding, FindingId, HostRecord};
 use proto::MachineId;
 use rules::{Action, Area, Argument, FactId};
 use serde_json::Value;
+use types::Timestamp;
 
 use super::ActionError;
-use crate::{
-    Timestamp,
-    store::{Bmc, Dpu, Finding, FindingId, HostRecord},
-};
 
 /// One machine that an action is for.
 pub(super) struct Target<'a> {
@@ -62,7 +61,7 @@ pub(super) fn machines(record: &HostRecord, action: &Action) -> Vec<MachineId> {
 }
 
 /// Whether a fact is about DPUs, not about the host.
-pub fn is_of_dpu(name: &str) -> bool {
+pub(crate) fn is_of_dpu(name: &str) -> bool {
     name.split('.').next() == Some(<rules::Dpu as Area>::NAME)
 }
 

@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
+use fleet::{ActionStatus, Event, EventKind, HostRecord, Life, Origin, WorkEnd, WorkLease, WorkOrder, WorkResult};
 use proto::MachineId;
+use store::{Result as Stored, Tx};
+use types::Timestamp;
 
-use super::{event_of_task, is_for_service, journal_entry::JournalEntry, spec};
-use crate::{
-    Timestamp,
-    store::{
-        ActionStatus, Event, EventKind, HostRecord, Life, Origin, Result as Stored, Tx, WorkEnd, WorkLease, WorkOrder,
-        WorkResult,
-    },
+use super::{
+    image::event_of_task,
+    journal_entry::JournalEntry,
+    registry::{is_for_service, spec},
 };
 
 /// Why an order cannot be taken, or a report is refused. The first words of the text name the kind.
@@ -129,17 +129,17 @@ pub async fn origin_of(tx: &mut Tx, order: &WorkOrder) -> Stored<Origin> {
 }
 
 /// Ends an order that is done.
-pub async fn work_is_done(tx: &mut Tx, order: &WorkOrder, now: Timestamp) -> Stored<()> {
+pub(crate) async fn work_is_done(tx: &mut Tx, order: &WorkOrder, now: Timestamp) -> Stored<()> {
     end(tx, order, WorkResult::Done, "", now).await
 }
 
 /// Ends an order that could not be done.
-pub async fn work_has_failed(tx: &mut Tx, order: &WorkOrder, reason: &str, now: Timestamp) -> Stored<()> {
+pub(crate) async fn work_has_failed(tx: &mut Tx, order: &WorkOrder, reason: &str, now: Timestamp) -> Stored<()> {
     end(tx, order, WorkResult::Failed, reason, now).await
 }
 
 /// Fails the expired orders of a host.
-pub async fn expire_work(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Stored<()> {
+pub(crate) async fn expire_work(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Stored<()> {
     for order in tx.open_work_of(host).await? {
         if order.deadline() <= now {
             let who = match &order.lease {
@@ -178,7 +178,7 @@ fn reported_event(order: &WorkOrder, result: WorkResult, reason: &str, at: Times
 
 /// Ends an action's work for one machine on a report without a lease: as done, or as failed if there is a reason. Work
 /// for several DPUs is done when it is done for each of them. False if no such work is open.
-pub async fn end_work_of(
+pub(crate) async fn end_work_of(
     tx: &mut Tx,
     record: &HostRecord,
     action: &str,
@@ -228,7 +228,7 @@ mod tests {
         WorkOrder {
             id: WorkOrderId::random(),
             host: format!("fm100hs{:0>52}", 1).parse().unwrap(),
-            line: store::Action {
+            line: fleet::Action {
                 number: 7,
                 state_version: ConfigVersion::first(1),
                 name: "script.start".into(),
@@ -239,7 +239,7 @@ mod tests {
                 finished_at: None,
                 error: String::new(),
             },
-            stay: store::Stay { dpu: None, since: at(90) },
+            stay: fleet::Stay { dpu: None, since: at(90) },
             limit: 60 * SECOND,
             lease: lease.map(|(number, holder, until)| WorkLease { number, holder: holder.into(), until: at(until) }),
             progress: String::new(),

@@ -3,18 +3,17 @@
 
 use std::collections::BTreeMap;
 
+use fleet::{FindingId, HostRecord};
 use serde::{Deserialize, Serialize};
+use types::Timestamp;
 
 use super::{findings::Findings, journal};
-use crate::{
-    Timestamp, act,
-    store::{FindingId, HostRecord},
-};
+use crate::act;
 
 /// What was reported about a MAC address since its host's decommissioning began.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum DhcpReport {
+pub(crate) enum DhcpReport {
     /// A DHCP server refused it an address, at this time in microseconds.
     Refused(u64),
     /// It never uses DHCP.
@@ -27,7 +26,7 @@ pub enum DhcpReport {
 }
 
 /// Reports about MAC addresses, by address.
-pub type DhcpReports = BTreeMap<String, DhcpReport>;
+pub(crate) type DhcpReports = BTreeMap<String, DhcpReport>;
 
 /// The area `decommission`, from findings about reset BMCs and refused MACs. A refusal from before the suppression was
 /// requested does not count.
@@ -63,7 +62,7 @@ pub(super) fn decommission(record: &HostRecord, found: &Findings<'_>) -> rules::
 }
 
 /// Names of the machines with unknown out-of-band MACs, and of those with an unknown BMC MAC.
-pub fn unknown_macs(record: &HostRecord) -> (Vec<String>, Vec<String>) {
+pub(crate) fn unknown_macs(record: &HostRecord) -> (Vec<String>, Vec<String>) {
     let (host, dpus) = (&record.host, &record.dpus);
     let oob = [(&host.name, host.oob_macs.is_none())].into_iter();
     let oob = oob.chain(dpus.iter().map(|dpu| (&dpu.name, dpu.oob_mac.is_empty())));

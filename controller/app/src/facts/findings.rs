@@ -2,15 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use fleet::{Finding, FindingId, HostRecord};
 use proto::MachineId;
 use rules::{Area, FactType, Supplier, fact_dictionary};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-
-use crate::{
-    Timestamp,
-    store::{Finding, FindingId, HostRecord},
-};
+use types::Timestamp;
 
 /// Findings about one machine, by area and fact.
 pub(super) struct Findings<'a> {
@@ -66,7 +63,7 @@ impl<'a> Findings<'a> {
 
 /// Why a reported fact is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum FindingFault {
+pub(crate) enum FindingFault {
     /// The dictionary has no such fact.
     #[error("there is no fact `{name}`; `sitectl rules facts` lists them")]
     Unknown {
@@ -97,7 +94,7 @@ pub enum FindingFault {
 ///
 /// # Errors
 /// If there is no such fact, observers cannot report it, or the text is not a value of its type.
-pub fn finding_of(name: &str, text: &str, at: Timestamp) -> Result<Finding, FindingFault> {
+pub(crate) fn finding_of(name: &str, text: &str, at: Timestamp) -> Result<Finding, FindingFault> {
     let short = |text: &str| text.chars().take(80).collect::<String>();
     let fact = fact_dictionary()
         .into_iter()

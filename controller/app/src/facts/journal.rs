@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use fleet::{Action, ActionStatus, Dpu, HostRecord};
 use rules::ActionRecord;
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    act::JournalEntry,
-    store::{Action, ActionStatus, Dpu, HostRecord},
-};
+use crate::act::JournalEntry;
 
 /// Actions of the host's arms since it entered its state, by name.
 pub(super) fn of_host(record: &HostRecord) -> BTreeMap<String, ActionRecord> {

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, fmt::Display};
 
+use fleet::{EventKind, RequestKind};
 use types::did_you_mean;
-
-use crate::store::{EventKind, RequestKind};
 
 /// A kind of request or event, and the arguments that it can have.
 #[derive(Debug, Clone, Copy)]
 pub struct Signature<K> {
+    /// The request or event.
     pub kind: K,
     parameters: &'static [Parameter],
 }
@@ -114,7 +114,7 @@ const fn event(kind: EventKind, parameters: &'static [Parameter]) -> Signature<E
 
 /// Requests for a host, with their arguments: `approved=true` means that the tenant agrees, `dpus=NAME,NAME` restricts
 /// a request to these DPUs, `rack=true` means that a whole rack is updated.
-pub const REQUESTS: &[Signature<RequestKind>] = &[
+pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
     request(RequestKind::ForceDelete, &[]),
     request(RequestKind::Decommission, &[]),
     request(RequestKind::HostReprovision, &[APPROVED, Parameter::optional("rack", &BOOL)]),
@@ -132,7 +132,7 @@ pub const REQUESTS: &[Signature<RequestKind>] = &[
 
 /// Events of a host or, with the argument `dpu=NAME`, of a DPU. Any fact that observers supply can also be reported, by
 /// its name and the argument `value`.
-pub const EVENTS: &[Signature<EventKind>] = &[
+pub(crate) const EVENTS: &[Signature<EventKind>] = &[
     event(EventKind::Discovered, &[]),
     event(EventKind::Rebooted, &[]),
     event(EventKind::Booted, &[]),

@@ -1,10 +1,10 @@
 //! Facts about host, DPUs, BMCs, firmware and health. For [`super::snapshot`] alone.
 
+use fleet::{AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind};
+use types::Timestamp;
+
 use super::{findings::Findings, journal};
-use crate::{
-    Timestamp, act,
-    store::{AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind},
-};
+use crate::act;
 
 /// How the sources of hardware monitors begin.
 const MONITORS: &str = "hardware-health.";

@@ -15,16 +15,17 @@ mod requests;
 
 use std::{sync::Arc, time::Duration};
 
+use fleet::{FindingId, HostRecord};
+use types::Timestamp;
+
 use self::findings::Findings;
-use crate::{
-    Timestamp, act,
-    store::{FindingId, HostRecord},
-};
+use crate::act;
 
 pub use compact::compact;
-pub use decommission::{DhcpReport, DhcpReports, unknown_macs};
-pub use findings::finding_of;
-pub use kinds::{EVENTS, REQUESTS, Signature};
+pub(crate) use decommission::{DhcpReport, DhcpReports, unknown_macs};
+pub(crate) use findings::finding_of;
+pub use kinds::Signature;
+pub(crate) use kinds::{EVENTS, REQUESTS};
 pub use machines::AGENT_SOURCE;
 
 /// A host's reason with the BMCs' messages: their last faults, if the decision depends on BMCs, and why work failed.

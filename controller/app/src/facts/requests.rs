@@ -1,11 +1,13 @@
 //! Facts about a host's requests, its instance and its validation. For [`super::snapshot`] alone.
 
-use super::{findings::Findings, journal};
-use crate::{
-    Timestamp, act,
+use fleet::{
+    Event, EventKind, HostRecord, RequestKind,
     network::{changing_links, desired_services},
-    store::{Event, EventKind, HostRecord, RequestKind},
 };
+use types::Timestamp;
+
+use super::{findings::Findings, journal};
+use crate::act;
 
 pub(super) fn requests(record: &HostRecord) -> rules::Requests {
     let stands = |kind| record.request(kind).is_some();

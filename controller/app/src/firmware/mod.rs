@@ -8,7 +8,8 @@ mod uploads;
 mod versions;
 
 pub use catalogue::Catalogue;
-pub use catalogue::{Component, DpuFirmware, HostFirmware, Image, UpdateMethod};
-pub use step::{DpuUpdate, UpdateStep};
-pub use updates::{FirmwareUpdates, ImageError};
-pub use uploads::Upload;
+pub(crate) use catalogue::{Component, DpuFirmware, HostFirmware, Image, UpdateMethod};
+pub(crate) use step::{DpuUpdate, UpdateStep};
+pub use updates::FirmwareUpdates;
+pub(crate) use updates::ImageError;
+pub(crate) use uploads::Upload;

@@ -4,7 +4,7 @@ use bmc::Class;
 use rules::UpdatePhase;
 use serde::{Deserialize, Serialize};
 
-use super::{Catalogue, Component};
+use super::catalogue::{Catalogue, Component};
 
 /// The component that is being updated, and with which of its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +28,7 @@ impl UpdateStep {
 
 /// The update of one component of a DPU.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DpuUpdate {
+pub(crate) struct DpuUpdate {
     pub model: String,
     pub component: String,
     /// The version that it is to have.

@@ -4,18 +4,19 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use bmc::{BmcClient, FirmwareImage, ImageSource};
+use store::DirtyHosts;
 
 use super::{
-    Catalogue, Component, DpuUpdate, Image, UpdateMethod, UpdateStep,
+    catalogue::{Catalogue, Component, Image, UpdateMethod},
     files::{ImageFault, ImageFiles},
+    step::{DpuUpdate, UpdateStep},
     uploads::Uploads,
 };
-use crate::store::DirtyHosts;
 
 /// The site's firmware updates.
 pub struct FirmwareUpdates {
     catalogue: ArcSwap<Catalogue>,
-    pub uploads: Uploads,
+    pub(crate) uploads: Uploads,
     files: ImageFiles,
 }
 
@@ -36,7 +37,7 @@ pub enum ImageError {
 }
 
 impl FirmwareUpdates {
-    pub fn new(catalogue: Arc<Catalogue>, bmc: Arc<dyn BmcClient>, dirty: DirtyHosts) -> Self {
+    pub(crate) fn new(catalogue: Arc<Catalogue>, bmc: Arc<dyn BmcClient>, dirty: DirtyHosts) -> Self {
         let uploads = Uploads::new(bmc, dirty, catalogue.uploads_at_once);
         Self { catalogue: ArcSwap::new(catalogue), uploads, files: ImageFiles::default() }
     }
@@ -58,7 +59,7 @@ impl FirmwareUpdates {
     }
 
     /// Checks all files of a component.
-    pub async fn check_files(&self, component: &Component) -> Result<(), ImageFault> {
+    pub(crate) async fn check_files(&self, component: &Component) -> Result<(), ImageFault> {
         for image in component.images() {
             self.check(image).await?;
         }
@@ -81,7 +82,7 @@ impl FirmwareUpdates {
     }
 
     /// The image for the update of a DPU.
-    pub async fn dpu_image(&self, update: &DpuUpdate) -> Result<FirmwareImage, ImageError> {
+    pub(crate) async fn dpu_image(&self, update: &DpuUpdate) -> Result<FirmwareImage, ImageError> {
         let (catalogue, component) = (self.catalogue(), update.component.clone());
         let Some(image) = catalogue.dpu(&update.model).and_then(|entry| entry.file(&component)) else {
             return Err(ImageError::Gone { component, file: 1 });

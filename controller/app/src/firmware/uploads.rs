@@ -8,9 +8,8 @@ use std::{
 
 use bmc::{Access, BmcClient, FirmwareImage};
 use proto::MachineId;
+use store::DirtyHosts;
 use tokio::{sync::Semaphore, task::JoinSet};
-
-use crate::store::DirtyHosts;
 
 /// State of a machine's last upload.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,7 +43,7 @@ impl Uploads {
     }
 
     /// Whether another upload could start immediately.
-    pub fn has_free_slot(&self) -> bool {
+    pub(crate) fn has_free_slot(&self) -> bool {
         self.slots.available_permits() > 0
     }
 
@@ -61,7 +60,7 @@ impl Uploads {
     }
 
     /// Aborts all uploads, since another controller may be in charge from now on.
-    pub fn end_all(&self) {
+    pub(crate) fn end_all(&self) {
         locked(&self.tasks).abort_all();
         locked(&self.machines).clear();
     }

@@ -3,7 +3,7 @@
 use bmc::InstalledFirmware;
 use rules::version_numbers;
 
-use super::{Component, HostFirmware};
+use super::catalogue::{Component, HostFirmware};
 
 /// Why a component cannot be compared.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -28,7 +28,7 @@ pub enum VersionFault {
 
 /// A component with an outdated version.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Gap<'c> {
+pub(crate) struct Gap<'c> {
     /// The catalogue's entry for it.
     pub component: &'c Component,
     /// The installed version.
@@ -42,7 +42,7 @@ impl HostFirmware {
     }
 
     /// The first outdated component, in the order of the catalogue.
-    pub fn first_gap(&self, installed: &[InstalledFirmware]) -> Result<Option<Gap<'_>>, VersionFault> {
+    pub(crate) fn first_gap(&self, installed: &[InstalledFirmware]) -> Result<Option<Gap<'_>>, VersionFault> {
         for component in &self.components {
             if let Some(has) = component.older(installed)? {
                 return Ok(Some(Gap { component, has: has.to_owned() }));
@@ -83,7 +83,7 @@ fn is_as_new(version: &str, wanted: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::firmware::UpdateMethod;
+    use crate::firmware::catalogue::UpdateMethod;
 
     #[test]
     fn versions_are_as_new_by_number_and_then_by_name() {

@@ -2,7 +2,8 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use crate::store::{NewHost, SiteCache, StoreError, Tx};
+use fleet::{NewHost, SiteCache};
+use store::{StoreError, Tx};
 
 /// Machines that the site knows, and those that were compared before.
 pub(super) struct KnownMachines {

@@ -6,19 +6,20 @@ mod shared_addresses;
 
 use std::sync::Arc;
 
+use fleet::{DpuNumbers, HostRecord, NewHost, SiteCache, network::SiteNetwork};
 use proto::MachineId;
 use rules::RuleSet;
+use store::{Added, Author, Store, StoreError};
 use tracing::info;
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    network::{SiteNetwork, give_dpu_addresses},
-    store::{Added, Author, DpuNumbers, HostRecord, NewHost, SiteCache, Store, StoreError},
+use self::{
+    known::{KnownMachines, ToDo},
+    shared_addresses::refuse_shared,
 };
+use crate::network::give_dpu_addresses;
 
-use known::{KnownMachines, ToDo};
 pub use selector::Selector;
-use shared_addresses::refuse_shared;
 
 /// Numbers of hosts that were added, changed and left unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

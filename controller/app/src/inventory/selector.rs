@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use crate::store::{Host, LabelError, Labels};
+use fleet::{Host, LabelError, Labels};
 
 /// Bytes of a selector. It is compared with many hosts.
 const LONGEST: usize = 4_096;
@@ -30,6 +30,7 @@ pub enum SelectorError {
 }
 
 impl Selector {
+    /// Whether a host has all that it names.
     pub fn matches(&self, host: &Host) -> bool {
         self.0.iter().all(|term| {
             let is_wanted = |value: &str| term.values.is_empty() || term.values.iter().any(|wanted| wanted == value);

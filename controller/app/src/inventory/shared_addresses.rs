@@ -2,7 +2,8 @@
 
 use std::collections::HashSet;
 
-use crate::store::{DPU_MAC, NewHost, SiteCache, StoreError, addresses_of, addresses_of_host};
+use fleet::{DPU_MAC, NewHost, SiteCache, addresses_of, addresses_of_host};
+use store::StoreError;
 
 /// Refuses hosts with an address that a machine has which is not among them.
 pub(super) fn refuse_shared(site: &SiteCache, hosts: &[&NewHost]) -> Result<(), StoreError> {

@@ -7,10 +7,10 @@ use fleet::{
     network::{Usable, after},
 };
 use ipnet::IpNet;
-use store::Tx;
+use store::{StoreError, Tx};
+use types::Timestamp;
 
-use super::PoolError;
-use crate::{Timestamp, store::StoreError};
+use super::pools::PoolError;
 
 /// Why no address was allocated.
 #[derive(Debug, thiserror::Error)]

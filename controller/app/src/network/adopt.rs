@@ -8,9 +8,8 @@ use fleet::{
 };
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
-use store::{Store, Tx};
-
-use crate::{Timestamp, store::StoreError};
+use store::{Store, StoreError, Tx};
+use types::Timestamp;
 
 /// Why changed settings cannot be applied.
 #[derive(Debug, thiserror::Error)]

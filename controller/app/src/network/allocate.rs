@@ -3,15 +3,18 @@
 use std::net::IpAddr;
 
 use fleet::{
-    AddressPool, Holdings, InstanceInterface, NumberPool, Virtualization, Vpc,
+    AddressPool, Holdings, InstanceId, InstanceInterface, NumberPool, Virtualization, Vpc, VpcPrefixId,
     network::{Attachment, DesiredInterface, SiteNetwork, Usable},
 };
 use ipnet::IpNet;
-use store::Tx;
+use store::{StoreError, Tx};
+use types::Timestamp;
 use uuid::Uuid;
 
-use super::{AddressError, addresses::give_address, pools::used_up};
-use crate::{InstanceId, Timestamp, VpcPrefixId, store::StoreError};
+use super::{
+    addresses::{AddressError, give_address},
+    pools::used_up,
+};
 
 /// Allocates the addresses of an instance's `wanted` interfaces. An interface that is unchanged among `present` keeps
 /// its address; addresses of removed ones stay held until they are released.

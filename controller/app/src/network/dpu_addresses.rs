@@ -6,13 +6,13 @@ use fleet::{
     network::{SiteNetwork, Usable},
 };
 use proto::MachineId;
-use store::Tx;
+use store::{StoreError, Tx};
+use types::Timestamp;
 
 use super::{
     addresses::{self, give_addresses},
     pools::{free_numbers, used_up},
 };
-use crate::{Timestamp, store::StoreError};
 
 /// Gives each of the DPUs what it lacks: the lowest free ones, in the order of the DPUs. If there are not enough, the
 /// last DPUs get none, and cannot be configured until there are.

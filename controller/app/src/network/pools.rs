@@ -3,9 +3,7 @@
 use std::ops::RangeInclusive;
 
 use fleet::{Holdings, NumberPool};
-use store::Tx;
-
-use crate::store::StoreError;
+use store::{StoreError, Tx};
 
 /// Why no number was allocated.
 #[derive(Debug, thiserror::Error)]
@@ -73,8 +71,8 @@ pub(super) fn used_up(pool: NumberPool, range: &RangeInclusive<u32>, holdings: H
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Timestamp;
     use store::Store;
+    use types::Timestamp;
 
     #[tokio::test]
     async fn the_lowest_free_number_is_next() {

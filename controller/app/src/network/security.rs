@@ -2,10 +2,10 @@
 //! its VPCs.
 
 use fleet::{Instance, SecurityGroup, Used, Vpc};
-use store::Tx;
+use store::{StoreError, Tx};
+use types::Timestamp;
 
 use super::vpc::renew_networks;
-use crate::{Timestamp, store::StoreError};
 
 /// Why a security group cannot be stored or removed.
 #[derive(Debug, thiserror::Error)]

@@ -2,11 +2,12 @@
 //! have to confirm both.
 
 use fleet::{
-    NumberPool, Used, Vpc, VpcPrefix,
+    NumberPool, Used, Vpc, VpcPrefix, VpcPrefixId,
     network::{Attachment, SiteNetwork},
 };
 use ipnet::IpNet;
-use store::Tx;
+use store::{StoreError, Tx};
+use types::Timestamp;
 
 use super::{
     pools::next_number,
@@ -14,7 +15,6 @@ use super::{
     vpc_error::VpcError,
     vpc_holders::{hold, holder},
 };
-use crate::{Timestamp, VpcPrefixId, store::StoreError};
 
 /// Adds a segment with one prefix, or with an IPv4 and an IPv6 prefix.
 pub async fn create_segment(

@@ -1,18 +1,18 @@
 //! Creates, peers and deletes VPCs, and allocates their numbers.
 
 use fleet::{
-    Instance, NumberPool, Used, Virtualization, Vpc, VpcPrefix,
+    Instance, NumberPool, Used, Virtualization, Vpc, VpcId, VpcPrefix, VpcPrefixId,
     network::{EXPOSED, SiteNetwork, overlap},
 };
 use ipnet::IpNet;
-use store::Tx;
+use store::{StoreError, Tx};
+use types::Timestamp;
 
 use super::{
     pools::next_number,
     vpc_error::VpcError,
     vpc_holders::{check_unused, hold},
 };
-use crate::{Timestamp, VpcId, VpcPrefixId, store::StoreError};
 
 /// Creates a VPC, with a VNI for its routes and one for each segment. An IPv6 prefix right after an IPv4 prefix
 /// belongs to its segment, whose hosts then have an address of each family.
@@ -111,10 +111,10 @@ pub async fn set_source_check(tx: &mut Tx, vpc: &Vpc, is_on: bool, now: Timestam
 }
 
 /// Who changes networks of the site, in the history of instances.
-pub const OPERATOR: &str = "an operator";
+pub(crate) const OPERATOR: &str = "an operator";
 
 /// Gives the networks of instances new versions, which their DPUs have to confirm. Many get them after the commit, from
-/// [`Store::renew_next_slice`](crate::store::Store::renew_next_slice).
+/// [`Store::renew_next_slice`](store::Store::renew_next_slice).
 pub(super) async fn renew_networks(
     tx: &mut Tx,
     now: Timestamp,

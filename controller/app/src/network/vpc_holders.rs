@@ -9,10 +9,9 @@ use fleet::{
     network::{Unconfirmed, after, unconfirmed_network},
 };
 use ipnet::IpNet;
-use store::Tx;
+use store::{StoreError, Tx};
 
 use super::vpc_error::VpcError;
-use crate::store::StoreError;
 
 /// Goes through the addresses in a VPC that somebody has, from the lowest on.
 struct AddressesIn {

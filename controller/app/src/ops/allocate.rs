@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
-use fleet::InstanceId;
+use fleet::{
+    HostRecord, Instance, InstanceId, Vpc,
+    network::{SiteNetwork, desired_interfaces, requested_prefixes},
+};
 use proto::{ConfigVersion, MachineId, MachineKind, forge};
 use rules::Prevented;
-use store::{HostRecord, Instance, StoreError, Tx, Vpc};
+use store::{StoreError, Tx};
 use types::Timestamp;
 
 use super::{
@@ -19,7 +22,7 @@ use super::{
     tenant_view::tenant_view,
 };
 use crate::{
-    network::{SiteNetwork, allocate_interfaces, desired_interfaces, requested_prefixes},
+    network::allocate_interfaces,
     rule_packs::{Availability, Blocker},
 };
 

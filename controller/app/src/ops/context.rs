@@ -6,11 +6,11 @@ use std::{
     sync::Arc,
 };
 
-use fleet::OthersFulfil;
-use store::{DirtyHosts, SiteCache, Store, Tx};
+use fleet::{OthersFulfil, SiteCache, network::SiteNetwork};
+use store::{DirtyHosts, Store, Tx};
 
 use super::{caller::Caller, error::OpError, host_claims::HostClaims};
-use crate::{network::SiteNetwork, rule_packs::RuleQueries};
+use crate::rule_packs::RuleQueries;
 
 /// The operations of a site. Clones share their state.
 #[derive(Clone)]

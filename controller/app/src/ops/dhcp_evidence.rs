@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use store::{ActionStatus, EventKind, Finding, FindingId, HostRecord, Tx};
+use fleet::{ActionStatus, EventKind, Finding, FindingId, HostRecord};
+use store::Tx;
 use types::Timestamp;
 
 use super::error::OpError;

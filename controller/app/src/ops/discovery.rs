@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use fleet::{Event, EventKind, HostRecord, WorkLease, WorkOrder};
 use proto::{
     MachineId, common,
     forge::{self, machine_cleanup_info::CleanupResult},
 };
 use rules::ScoutTask;
-use store::{Event, EventKind, HostRecord, StoreError, WorkLease, WorkOrder};
+use store::StoreError;
 use types::Timestamp;
 
 use super::{

@@ -1,5 +1,6 @@
 //! Answers a DPU's poll for its desired configuration.
 
+use fleet::network::{DesiredInput, close_walls_by_overrides, desired_config};
 use proto::{MachineId, forge::ManagedHostNetworkConfigResponse};
 use store::StoreError;
 use types::Timestamp;
@@ -10,7 +11,6 @@ use super::{
     error::OpError,
     fencing::{RunningVersions, fence, fenced},
 };
-use crate::network::{DesiredInput, close_walls_by_overrides, desired_config};
 
 /// What a DPU says about itself when it polls.
 #[derive(Debug, Clone, Copy, Default)]

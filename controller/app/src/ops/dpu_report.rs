@@ -1,7 +1,12 @@
 //! Stores what a DPU reports: the versions that it runs, and its health.
 
+use fleet::{
+    AppliedReport, ApplyMode, HostRecord, Instance, Observation, UpdateStage,
+    network::{runs_instance, runs_its_part},
+};
 use proto::health;
-use store::{AppliedReport, ApplyMode, HealthReport, HostRecord, Instance, Observation, StoreError, Tx, UpdateStage};
+use store::{StoreError, Tx};
+use types::HealthReport;
 
 use super::{
     caller::{Caller, Permission},
@@ -11,10 +16,7 @@ use super::{
     health_report::{LongTexts, parse_report},
     instance_services::drop_ended_services,
 };
-use crate::{
-    facts::AGENT_SOURCE,
-    network::{runs_instance, runs_its_part},
-};
+use crate::facts::AGENT_SOURCE;
 
 /// Characters of a DPU's error that are kept.
 const MAX_ERROR_CHARS: usize = 500;

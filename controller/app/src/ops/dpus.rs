@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
+use fleet::{Dpu, Finding, HELD_SOURCE, HostRecord};
 use proto::forge;
-use store::{Dpu, Finding, HELD_SOURCE, HostRecord};
 use types::Timestamp;
 
 use super::{

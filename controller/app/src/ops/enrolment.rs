@@ -4,10 +4,11 @@
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use data_encoding::{BASE32_DNSSEC, BASE64};
+use fleet::Dpu;
 use ipnet::IpNet;
 use proto::{MachineId, machine_discovery::DiscoveryInfo, site};
 use sha2::{Digest as _, Sha256};
-use store::{Author, Dpu, EnrolmentToken, Tx};
+use store::{Author, EnrolmentToken, Tx};
 use tracing::info;
 use types::Timestamp;
 

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use fleet::{Event, EventKind, Finding, HostRecord};
 use proto::{MachineId, site};
-use store::{Event, EventKind, Finding, HostRecord, Tx};
+use store::Tx;
 use types::Timestamp;
 
 use super::{

@@ -1,8 +1,8 @@
 //! Creates and deletes extension services.
 
-use fleet::ExtensionServiceId;
+use fleet::{ExtensionService, ExtensionServiceId, Used};
 use proto::{ConfigVersion, site};
-use store::{ExtensionService, StoreError, Used};
+use store::StoreError;
 use types::Timestamp;
 
 use super::{

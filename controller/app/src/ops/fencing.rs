@@ -1,13 +1,10 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
-use fleet::InstanceId;
+use fleet::{AppliedReport, ApplyMode, Dpu, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
 use proto::{ConfigVersion, MachineId};
-use store::{
-    AppliedReport, ApplyMode, Dpu, HELD_SOURCE, HealthAlert, HealthReport, HeldVersions, HostRecord, Observation,
-    Store, StoreError, Tx,
-};
-use types::Timestamp;
+use store::{Store, StoreError, Tx};
+use types::{HealthAlert, HealthReport, Timestamp};
 
 use super::error::OpError;
 

@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
+use fleet::{AppliedReport, HostRecord};
 use proto::{MachineId, MachineKind, forge, site};
-use store::{AppliedReport, HostRecord, Tx};
+use store::Tx;
 use types::Timestamp;
 
 use super::{

@@ -5,9 +5,9 @@ use std::{
     sync::Arc,
 };
 
+use fleet::{AppliedReport, ApplyMode, HostRecord};
 use proto::{forge, health};
-use store::{AppliedReport, ApplyMode, HealthAlert, HealthReport, HealthSuccess, HostRecord};
-use types::Timestamp;
+use types::{HealthAlert, HealthReport, HealthSuccess, Timestamp};
 
 use super::{
     error::{OpError, invalid},
@@ -137,6 +137,7 @@ fn parse_successes(field: &str, successes: Vec<health::HealthProbeSuccess>) -> R
 fn bounded_target(field: &impl std::fmt::Display, target: Option<&str>) -> Result<(), OpError> {
     check_length(&format_args!("{field}.target"), target.unwrap_or_default(), MAX_TARGET_BYTES)
 }
+
 /// Checks a new report on the machine or rack `of`, which has the `stored` ones.
 pub(super) fn parse_entry(
     entry: Option<forge::HealthReportEntry>,

@@ -2,8 +2,9 @@
 
 use std::{collections::HashMap, time::Duration};
 
+use fleet::{Action, HostRecord, RequestKind, TransitionRecord};
 use proto::site;
-use store::{Act, Action, DeletedHost, HostRecord, RequestKind, StoreError, TransitionRecord};
+use store::{Act, DeletedHost, StoreError};
 use types::Timestamp;
 
 use super::{

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
+use fleet::{Host, HostRecord, Labels};
 use proto::site;
-use store::{Host, HostRecord, Labels};
 use types::Timestamp;
 
 use super::{

@@ -3,10 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use fleet::OthersFulfil;
+use fleet::{Instance, OthersFulfil, PortFunction, UpdateStage};
 use prost::Message;
 use proto::forge::{self, instance_operating_system_config::Variant};
-use store::{Instance, PortFunction, UpdateStage};
 
 use super::error::OpError;
 

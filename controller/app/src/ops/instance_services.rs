@@ -1,12 +1,13 @@
 //! The extension services in an instance's config: checks them, and keeps removed ones until they have ended.
 
-use fleet::ExtensionServiceId;
+use fleet::{
+    Dpu, ExtensionService, ExtensionServiceId, HostRecord, Instance, InstanceServices, network::DesiredService,
+};
 use proto::{MachineId, forge};
-use store::{Dpu, ExtensionService, HostRecord, Instance, InstanceServices, StoreError, Tx};
+use store::{StoreError, Tx};
 use types::Timestamp;
 
 use super::error::{OpError, invalid};
-use crate::network::DesiredService;
 
 const FIELD: &str = "config.dpu_extension_services.service_configs";
 

@@ -1,8 +1,8 @@
 //! Finds instances and their history, and records that one has booted.
 
-use fleet::{InstanceId, VpcId};
+use fleet::{Instance, InstanceId, SiteCache, Vpc, VpcId};
 use proto::{MachineId, common, forge};
-use store::{Instance, InstanceChange, SiteCache, Tx, Vpc};
+use store::{InstanceChange, Tx};
 use types::Timestamp;
 
 use super::{

@@ -1,9 +1,10 @@
 //! The interfaces of an instance as its tenant sees them, each with its own state. Pure.
 
+use fleet::{
+    HostRecord, Instance, InstanceInterface, Observation, UpdateStage, Vpc,
+    network::{host_sides, runs_instance_network},
+};
 use proto::forge::{InstanceInterfaceStatus, InterfaceState};
-use store::{HostRecord, Instance, InstanceInterface, Observation, UpdateStage, Vpc};
-
-use crate::network::{host_sides, runs_instance_network};
 
 /// The interfaces in the DPUs' configuration, and the others that a network update is about to add or has taken from
 /// those.

@@ -5,8 +5,9 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use fleet::HostRecord;
 use proto::forge;
-use store::{Author, HostRecord};
+use store::Author;
 
 use super::{
     caller::{Caller, Permission, Role},

@@ -1,7 +1,7 @@
 //! Sets, shows and clears the quarantine of a host, which blocks all its traffic.
 
+use fleet::Quarantine;
 use proto::MachineId;
-use store::Quarantine;
 use types::Timestamp;
 
 use super::{

@@ -5,9 +5,11 @@ use std::{
     sync::Arc,
 };
 
-use fleet::InstanceId;
+use fleet::{
+    HostRecord, InstanceId, SiteCache,
+    network::{Destination, HostPort, Verdict, reach, reach_back},
+};
 use proto::site;
-use store::{HostRecord, SiteCache};
 use traffic::{Packet, Protocol};
 
 use super::{
@@ -15,7 +17,6 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
 };
-use crate::network::{self, Destination, HostPort, reach, reach_back};
 
 /// The first port that clients choose for themselves.
 const CLIENT_PORT: u16 = 49152;
@@ -66,7 +67,7 @@ impl Operations {
         };
         let to = Destination::of(destination, &receivers, networks.vpcs());
         let packet = Packet { source: source.unwrap_or(own), destination, protocol, source_port, destination_port };
-        let network::Verdict { permitted, layer, reason } = reach(from, to, &packet);
+        let Verdict { permitted, layer, reason } = reach(from, to, &packet);
         let back = permitted.then(|| reach_back(from, to, &packet));
         Ok(site::Reach {
             permitted,

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use fleet::{Event, EventKind, Host};
 use proto::forge;
 use rules::Prevented;
-use store::{Event, EventKind, Host};
 use types::Timestamp;
 
 use super::{

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use fleet::{Dpu, HostRecord, Request, RequestKind};
 use proto::site;
-use store::{Dpu, HostRecord, Request, RequestKind};
 use types::Timestamp;
 
 use super::{

@@ -1,7 +1,8 @@
 //! Facts that are results of actions: which reports of them count.
 
+use fleet::{ActionResult, Finding, Origin, WorkOrder};
 use proto::MachineId;
-use store::{ActionResult, Finding, Origin, Tx, WorkOrder};
+use store::Tx;
 use types::Timestamp;
 
 use super::error::OpError;

@@ -1,7 +1,7 @@
 //! Ends the pause after a restore, once all DPUs have confirmed what the restored database says.
 
+use fleet::{Dpu, HostRecord, network::unconverged};
 use proto::site;
-use store::{Dpu, HostRecord};
 use types::Timestamp;
 
 use super::{
@@ -9,7 +9,7 @@ use super::{
     context::Operations,
     error::OpError,
 };
-use crate::{inventory::give_missing_addresses, network::unconverged};
+use crate::inventory::give_missing_addresses;
 
 /// Unconfirmed DPUs that one response names.
 const MAX_LISTED_DPUS: usize = 1_000;

@@ -1,7 +1,7 @@
 //! Stores, deletes and attaches security groups.
 
+use fleet::{SecurityGroup, network::parse_rules};
 use proto::{ConfigVersion, site};
-use store::SecurityGroup;
 use types::Timestamp;
 
 use super::{
@@ -11,7 +11,7 @@ use super::{
     fields::check_name,
     vpc::known_vpc,
 };
-use crate::network::{attach_security_group, delete_security_group, parse_rules, put_security_group};
+use crate::network::{attach_security_group, delete_security_group, put_security_group};
 
 impl Operations {
     /// Creates or replaces a group. The instances that have it get new versions.

@@ -1,14 +1,15 @@
 //! An instance as its tenant sees it, from stored rows and the rules. Pure.
 
+use fleet::{
+    HostRecord, Instance, Vpc,
+    network::{desired_services, runs_instance, unconfirmed_network},
+};
 use proto::forge;
 use rules::{Prevented, TenantState};
-use store::{HostRecord, Instance, InstanceChange, Vpc};
+use store::InstanceChange;
 
 use super::interface_view::interface_statuses;
-use crate::{
-    network::{desired_services, runs_instance, unconfirmed_network},
-    rule_packs::RuleQueries,
-};
+use crate::rule_packs::RuleQueries;
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied, and nothing while it
 /// `is_due` for a new version.

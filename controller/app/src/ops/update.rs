@@ -1,7 +1,10 @@
 //! Changes a running instance; its DPUs have to confirm it.
 
+use fleet::{
+    Instance, NetworkUpdate, UpdateStage,
+    network::{desired_interfaces, requested_prefixes},
+};
 use proto::forge;
-use store::{Instance, NetworkUpdate, UpdateStage};
 use types::Timestamp;
 
 use super::{
@@ -15,7 +18,7 @@ use super::{
     instances::known_instance,
     tenant_view::tenant_view,
 };
-use crate::network::{allocate_interfaces, desired_interfaces, requested_prefixes};
+use crate::network::allocate_interfaces;
 
 impl Operations {
     /// Records a changed config. A changed network becomes a network update: its new addresses are allocated at once,

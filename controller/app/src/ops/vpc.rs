@@ -1,8 +1,9 @@
 //! Creates, deletes and peers VPCs, and adds and deletes their segments.
 
+use fleet::{Virtualization, Vpc, VpcPrefix};
 use ipnet::IpNet;
 use proto::site;
-use store::{Tx, Virtualization, Vpc, VpcPrefix};
+use store::Tx;
 use types::Timestamp;
 
 use super::{

@@ -2,8 +2,9 @@
 
 use std::{sync::Arc, time::Duration};
 
+use fleet::{Dpu, Finding, Host, HostRecord, Instance, WorkLease, WorkOrder, WorkResult};
 use proto::{MachineId, site};
-use store::{Dpu, Finding, Host, HostRecord, Instance, StoreError, Tx, WorkLease, WorkOrder, WorkResult};
+use store::{StoreError, Tx};
 use tokio::sync::watch;
 use types::Timestamp;
 

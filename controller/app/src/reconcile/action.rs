@@ -1,13 +1,11 @@
 //! Runs one action of a decision, once per decision unless its result is unknown. For the evaluation alone.
 
+use fleet::{ActionStatus, HostRecord};
 use rules::Action;
+use types::Timestamp;
 
 use super::{context::Context, counters::ReconcileEvent, permits::Permit};
-use crate::{
-    Timestamp,
-    act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, PriorRun, Progress, Remote, Step},
-    store::{ActionStatus, HostRecord},
-};
+use crate::act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, PriorRun, Progress, Remote, Step};
 
 /// Runs the actions of one evaluation.
 pub(super) struct ActionRunner<'a> {

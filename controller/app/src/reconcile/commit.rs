@@ -4,17 +4,17 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use fleet::{
+    ActionStatus, DpuLife, Event, EventKind, FailureRecord, HostRecord, Life, Outcome, OutcomeKind, Transition,
+};
 use rules::{Action, DpuStep, FailureChange, Go, Wait};
+use store::{Store, StoreError, Tx};
+use types::Timestamp;
 
 use super::preconditions::Preconditions;
-use crate::rule_packs::ActiveRules;
 use crate::{
-    Timestamp,
     act::{self, ActionError, ActionSpec, Kind, Step},
-    store::{
-        ActionStatus, DpuLife, Event, EventKind, FailureRecord, HostRecord, Life, Outcome, OutcomeKind, Store,
-        StoreError, Transition, Tx,
-    },
+    rule_packs::ActiveRules,
 };
 
 /// A move to be committed.

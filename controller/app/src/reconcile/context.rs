@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use bmc::BmcClient;
+use fleet::HostRecord;
 use rules::Snapshot;
-use store::{DirtyHosts, HostRecord, Store};
+use store::{DirtyHosts, Store};
 use types::Timestamp;
 
 use super::{counters::ReconcileCounters, permits::Permits, settings::ReconcileSettings};

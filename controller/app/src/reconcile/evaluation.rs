@@ -2,11 +2,14 @@
 
 use std::{sync::Arc, time::Duration};
 
+use fleet::{HostRecord, Life};
 use rules::{
     Action, ArmResult, ArmTrace, Decision, Delete, DpuStep, FailureChange, Fallback, FaultKind, Go, OnFailure, RuleSet,
     Snapshot, Wait,
 };
+use store::StoreError;
 use tracing::{error, info, warn};
+use types::Timestamp;
 
 use super::{
     action::ActionRunner,
@@ -18,10 +21,8 @@ use super::{
     schedule::Evaluated,
 };
 use crate::{
-    Timestamp,
     act::{ActionError, Step},
     facts,
-    store::{HostRecord, Life, StoreError},
 };
 
 /// A waiting host is evaluated again this long after an action.

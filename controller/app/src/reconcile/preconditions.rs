@@ -4,9 +4,8 @@
 //! Between reading a host and committing, a tenant's request or a DPU's report can change them. A decision that
 //! releases addresses is committed only if they are unchanged.
 
+use fleet::{HostRecord, Instance, Quarantine};
 use proto::{ConfigVersion, MachineId};
-
-use crate::store::{HostRecord, Instance, Quarantine};
 
 /// The parts of a record that must not have changed since it was read.
 #[derive(Debug, PartialEq)]

@@ -1,7 +1,7 @@
 //! Finds decisions that stay the same while DPUs keep reporting the same. Pure.
 
+use fleet::HostRecord;
 use rules::{Decision, RuleSet};
-use store::HostRecord;
 use types::Timestamp;
 
 use super::{evaluation::seconds, schedule::Settled};

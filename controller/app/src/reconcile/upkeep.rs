@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use fleet::{HostRecord, Outcome, OutcomeKind, Transition};
 use proto::MachineId;
 use rules::{RuleSet, Snapshot};
-use store::{Author, HostRecord, Outcome, OutcomeKind, StoreError, Transition};
+use store::{Author, StoreError};
 use tracing::warn;
 use types::Timestamp;
 

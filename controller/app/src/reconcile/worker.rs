@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use fleet::HostRecord;
 use proto::MachineId;
 use rules::{Decision, Explanation, RuleSet, Snapshot};
-use store::{HostRecord, StoreError};
+use store::StoreError;
 use tracing::{Instrument as _, info_span};
 use types::Timestamp;
 

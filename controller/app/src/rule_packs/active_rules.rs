@@ -3,10 +3,10 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwap;
+use fleet::HostRecord;
 use rules::RuleSet;
 
-use super::{LastOffer, choice::PackChoice};
-use crate::store::HostRecord;
+use super::{choice::PackChoice, last_offer::LastOffer};
 
 /// The active rule set and that of a canary, which can be replaced at runtime, and the results of submitted packs.
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl ActiveRules {
     }
 
     /// Whether the rules with this hash no longer decide the host, so that their decision has to be made again.
-    pub fn replaced_since(&self, record: &HostRecord, hash: &str) -> bool {
+    pub(crate) fn replaced_since(&self, record: &HostRecord, hash: &str) -> bool {
         self.choice.load().of(record).hash() != hash
     }
 

@@ -1,7 +1,8 @@
 //! Whether a host can be allocated: the one rule for allocations, the search for a free host, lists and metrics. Pure.
 
+use fleet::HostRecord;
 use rules::{Decision, Prevented, RuleSet, Snapshot};
-use store::{HealthAlert, HostRecord};
+use types::HealthAlert;
 
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";

@@ -3,7 +3,9 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use rules::RuleSet;
+use store::{Author, CanaryEnd, CanaryOutcome, CanaryPlan, PackFile, StoreError, StoredCanary, StoredPack, Tx};
 use tracing::info;
+use types::Timestamp;
 
 use super::{
     choice::{PackChoice, stranded},
@@ -12,11 +14,7 @@ use super::{
     running_canary::{Canary, own_trouble},
     switch::to_the_end,
 };
-use crate::{
-    Timestamp, facts,
-    inventory::Selector,
-    store::{Author, CanaryEnd, CanaryOutcome, CanaryPlan, PackFile, StoreError, StoredCanary, StoredPack, Tx},
-};
+use crate::{facts, inventory::Selector};
 
 /// Hosts of a canary. Each is evaluated with both packs every few seconds.
 const MOST_HOSTS: usize = 1_000;

@@ -10,17 +10,15 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use fleet::ReplayLimits;
 use miniz_oxide::{deflate::compress_to_vec, inflate::decompress_to_vec_with_limit};
 use rules::{ArmTrace, Decision, FactSeen, Supplier};
 use serde::{Deserialize, Serialize};
+use store::{DecisionBatch, Store};
 use tracing::warn;
+use types::Timestamp;
 
 use super::{difference::cause, offload::offload};
-use crate::{
-    Timestamp,
-    config::ReplayLimits,
-    store::{DecisionBatch, Store},
-};
 
 /// Bytes that are recorded between two writes, which limits what recording can cost: about 5,000 decisions.
 const MOST_PENDING: usize = 16 << 20;

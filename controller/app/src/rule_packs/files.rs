@@ -5,9 +5,10 @@ use std::path::Path;
 use data_encoding::HEXLOWER;
 use rules::{LoadError, LoadOptions, RuleSet, read_pack_files};
 use sha2::{Digest as _, Sha256};
+use store::PackFile;
 
-use super::draw_faults;
-use crate::{act, store::PackFile};
+use super::draw::draw_faults;
+use crate::act;
 
 /// A rule pack cannot be read.
 #[derive(Debug, thiserror::Error)]

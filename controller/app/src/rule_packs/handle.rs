@@ -11,12 +11,12 @@ use super::active_rules::ActiveRules;
 /// The site's rule packs. Clones share them.
 #[derive(Clone)]
 pub struct RulePacks {
-    store: Store,
-    rules: Arc<ActiveRules>,
-    dirty: DirtyHosts,
-    settings: RuleSettings,
+    pub(super) store: Store,
+    pub(super) rules: Arc<ActiveRules>,
+    pub(super) dirty: DirtyHosts,
+    pub(super) settings: RuleSettings,
     /// One change at a time.
-    permit: Arc<tokio::sync::Mutex<LastCommit>>,
+    pub(super) permit: Arc<tokio::sync::Mutex<LastCommit>>,
 }
 
 /// Settings for rule packs.

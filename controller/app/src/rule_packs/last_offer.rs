@@ -3,9 +3,9 @@
 use std::sync::{Arc, OnceLock};
 
 use rules::{Change, RuleSet};
+use types::Timestamp;
 
 use super::proposal::Verdict;
-use crate::Timestamp;
 
 /// Hosts that are kept of each list in a verdict.
 pub(crate) const MOST_HOSTS: usize = 100;
@@ -13,9 +13,11 @@ pub(crate) const MOST_HOSTS: usize = 100;
 /// A submitted pack, as it was judged.
 #[derive(Debug)]
 pub struct LastOffer {
+    /// When it was submitted.
     pub at: Timestamp,
     /// Who submitted it, and why; empty if it was read from the configured directory.
     pub author: String,
+    /// As its author gave it; may be empty.
     pub reason: String,
     /// The rules that were active then.
     pub base: Arc<RuleSet>,
@@ -24,8 +26,8 @@ pub struct LastOffer {
     /// Number of all hosts whose decision it changes.
     pub changed_hosts: usize,
     /// `None` if it was refused.
-    rules: Option<Arc<RuleSet>>,
-    diff: OnceLock<Vec<Change>>,
+    pub(super) rules: Option<Arc<RuleSet>>,
+    pub(super) diff: OnceLock<Vec<Change>>,
 }
 
 impl LastOffer {

@@ -32,7 +32,7 @@ mod watch;
 use std::sync::{Arc, OnceLock, PoisonError};
 
 use rules::RuleSet;
-use store::Author;
+use store::{Author, PackFile, StoreError, StoredPack, Tx};
 use tracing::{info, warn};
 use types::Timestamp;
 
@@ -43,14 +43,10 @@ use self::{
     offload::{RejectedPack, examine, offload},
     proposal::{Stranded, lacking, stranded_by},
 };
-use crate::{
-    Timestamp,
-    store::{Author, PackFile, StoreError, StoredPack, Tx},
-};
 
 pub use active_rules::{ActiveRules, Offers};
 pub use availability::{Availability, Blocker, unallocatable};
-pub use canary::CanaryError;
+pub(crate) use canary::CanaryError;
 pub use decision_log::DecisionLog;
 pub use difference::{Changed, Reworded};
 pub use draw::draw_faults;
@@ -60,12 +56,14 @@ pub use handle::{RulePacks, RuleSettings};
 pub use last_offer::LastOffer;
 pub use merge::{FileMerge, MergeOutcome};
 pub use proposal::{Proposal, Verdict};
-pub use queries::{Judge, RuleQueries, undeclared, without_timer};
-pub use replay::{ReplayError, Replayed};
+pub(crate) use queries::without_timer;
+pub use queries::{Judge, RuleQueries, undeclared};
+pub(crate) use replay::ReplayError;
+pub use replay::Replayed;
 pub use running_canary::{CanaryHost, CanaryProgress};
 pub use shipped::{ShippedPack, missing_corrections};
 pub use start::RulePackError;
-pub use touched::POLL_TIMEOUT;
+pub(crate) use touched::POLL_TIMEOUT;
 
 impl RulePacks {
     /// The active rules, to share with the reconciler.

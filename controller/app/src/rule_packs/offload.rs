@@ -3,10 +3,10 @@
 use std::{thread, time::Duration};
 
 use rules::{LoadOptions, RuleSet};
+use store::PackFile;
 use tokio::{sync::oneshot, time::timeout};
 
 use super::files::{compile, failing_tests};
-use crate::store::PackFile;
 
 /// Time limit for reading a pack, and for loading and testing it. The thread may continue, but ends because the size of
 /// packs is limited.

@@ -5,8 +5,8 @@ use rules::RuleSet;
 use store::PackFile;
 
 use super::{
+    choice::stranded,
     difference::{Changed, Reworded},
-    shadow,
 };
 
 /// A pack to activate.
@@ -54,7 +54,7 @@ pub struct Verdict {
 pub(super) type Stranded = Vec<(String, String)>;
 
 pub(super) fn stranded_by(site: &SiteCache, rules: &RuleSet) -> Stranded {
-    site.after("").filter_map(|record| shadow::stranded(&record, rules)).collect()
+    site.after("").filter_map(|record| stranded(&record, rules)).collect()
 }
 
 pub(super) fn lacking(stranded: &[(String, String)]) -> String {

@@ -3,10 +3,10 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use fleet::{HELD_SOURCE, HostRecord, Request};
 use proto::site;
 use rules::{Decision, Prevented, RuleSet, Snapshot, TenantState};
-use store::{HELD_SOURCE, HealthReport, HostRecord, Request};
-use types::Timestamp;
+use types::{HealthReport, Timestamp};
 
 use super::{
     active_rules::ActiveRules,
@@ -32,7 +32,7 @@ impl RuleQueries {
     }
 
     /// Identifies the rules that answer now.
-    pub fn rules_hash(&self) -> String {
+    pub(crate) fn rules_hash(&self) -> String {
         let choice = self.rules.choice();
         match &choice.canary {
             Some(canary) => format!("{} {} {}", choice.active.hash(), canary.stored.number, canary.is_running()),
@@ -73,7 +73,7 @@ impl RuleQueries {
     }
 
     /// Why a request to the host has no effect now; `ask` sets or withdraws it.
-    pub fn ignores(&self, host: &HostRecord, ask: fn(&mut rules::Requests, bool)) -> Option<String> {
+    pub(crate) fn ignores(&self, host: &HostRecord, ask: fn(&mut rules::Requests, bool)) -> Option<String> {
         let rules = self.rules.of(host);
         let mut snapshot = self.snapshot_now(host);
         ask(&mut snapshot.requests, false);
@@ -87,7 +87,7 @@ impl RuleQueries {
     }
 
     /// Whether the host's lifecycle is ending, and neither its state nor a later one serves this request.
-    pub fn never_serves(&self, host: &HostRecord, request: &Request) -> bool {
+    pub(crate) fn never_serves(&self, host: &HostRecord, request: &Request) -> bool {
         let rules = self.rules.of(host);
         let with =
             |requests| without_timer(rules.decision(&self.snapshot_now(&HostRecord { requests, ..host.clone() }))).0;
@@ -95,7 +95,7 @@ impl RuleQueries {
     }
 
     /// What the rules want of the host's discovery image now.
-    pub fn image_task(&self, host: &HostRecord) -> Option<rules::ScoutTask> {
+    pub(crate) fn image_task(&self, host: &HostRecord) -> Option<rules::ScoutTask> {
         self.rules.of(host).scout_task(&self.snapshot_now(host), None)
     }
 
@@ -116,7 +116,7 @@ impl RuleQueries {
 
     /// Refuses a report that names a probe or classification which the host's rules do not declare. A report without a
     /// host, that of a rack, can be meant for the hosts of a canary or for the others.
-    pub fn check_names(&self, host: Option<&HostRecord>, report: &HealthReport) -> Result<(), String> {
+    pub(crate) fn check_names(&self, host: Option<&HostRecord>, report: &HealthReport) -> Result<(), String> {
         let choice = self.rules.choice();
         match (host, &choice.canary) {
             (Some(host), _) => check_names(choice.of(host), report),
@@ -126,7 +126,7 @@ impl RuleQueries {
     }
 
     /// Why a tenant cannot release the host now.
-    pub fn release_refusal(&self, host: &HostRecord) -> Option<String> {
+    pub(crate) fn release_refusal(&self, host: &HostRecord) -> Option<String> {
         let rules = self.rules.of(host);
         let (alert, classification) = rules.prevented_by(Prevented::Release, &self.snapshot_now(host))?;
         Some(describe_alert(host, &alert, classification))
@@ -142,7 +142,7 @@ impl RuleQueries {
 
     /// Whether a sign of life of the host's discovery image changes what the rules decide. The first one does: from
     /// then on, it can fall silent.
-    pub fn misses_image(&self, host: &HostRecord) -> bool {
+    pub(crate) fn misses_image(&self, host: &HostRecord) -> bool {
         let (rules, mut snapshot) = (self.rules.of(host), self.snapshot_now(host));
         let (before, _) = without_timer(rules.decision(&snapshot));
         let is_first = snapshot.host.scout_seen_at.replace(snapshot.now).is_none();
@@ -150,7 +150,7 @@ impl RuleQueries {
     }
 
     /// The state that the tenant of the host's instance sees, with a reason if the state is not enough.
-    pub fn tenant_sees(&self, host: &HostRecord) -> (TenantState, String) {
+    pub(crate) fn tenant_sees(&self, host: &HostRecord) -> (TenantState, String) {
         let rules = self.rules.of(host);
         let (state, detail) = rules.tenant_sees(&self.snapshot_now(host));
         (state, detail.to_owned())
@@ -209,7 +209,7 @@ pub fn undeclared(rules: &RuleSet, host: &HostRecord) -> Vec<String> {
 }
 
 /// A decision, and apart from it the seconds after which it can change.
-pub fn without_timer(mut decision: Decision) -> (Decision, Option<i64>) {
+pub(crate) fn without_timer(mut decision: Decision) -> (Decision, Option<i64>) {
     let timer = match &mut decision {
         Decision::Wait(wait) => wait.recheck_after.take(),
         Decision::Error(fault) => fault.recheck_after.take(),

@@ -10,6 +10,8 @@ use std::{
 };
 
 use rules::{RuleSet, Snapshot, Value};
+use store::{DecisionBatch, PackFile, StoreError};
+use types::Timestamp;
 
 use super::{
     decision_log::{DecisionLog, Entry, facts_of_bmcs, unpack},
@@ -17,10 +19,6 @@ use super::{
     files::compile,
     handle::RulePacks,
     offload::offload,
-};
-use crate::{
-    Timestamp,
-    store::{DecisionBatch, PackFile, StoreError},
 };
 
 /// Time after which no further decisions are replayed, so that there is an answer before clients give up.
@@ -42,18 +40,27 @@ pub enum ReplayError {
 /// The result of a replay. The operator interface describes its figures.
 #[derive(Debug, Default)]
 pub struct Replayed {
+    /// Of the pack that decided again.
     pub hash: String,
+    /// How many recorded decisions were replayed.
     pub decisions: u64,
     /// Each replayed host with its number of differences.
     pub hosts: HashMap<String, u64>,
+    /// The first of those that the pack makes differently, each with its time.
     pub differences: Vec<(Timestamp, Changed)>,
+    /// Reasons that differ only in their words.
     pub reworded: Vec<Reworded>,
+    /// Decisions that the pack could not make.
     pub undecidable: u64,
     /// The facts that made decisions undecidable, each with their number.
     pub unrecorded: BTreeMap<String, u64>,
+    /// Decisions that another pack than the active one made.
     pub of_other_packs: u64,
+    /// Decisions that were not recorded.
     pub lost: u64,
+    /// The time of the oldest recorded decision.
     pub recorded_since: Option<Timestamp>,
+    /// Where it ended early, if it did.
     pub stopped_at: Option<Timestamp>,
 }
 

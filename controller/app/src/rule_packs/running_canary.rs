@@ -24,22 +24,24 @@ pub(super) struct Canary {
 
 /// What the looks so far have found.
 #[derive(Debug)]
-struct Observed {
+pub(super) struct Observed {
     /// When its time is up.
-    due: Instant,
+    pub(super) due: Instant,
     /// Hosts that have failed since the start, with the cause. One that has recovered may fail again.
     failed: BTreeMap<MachineId, String>,
     /// Since when each host has been in trouble at every look.
-    troubled: BTreeMap<MachineId, Instant>,
-    obstacle: String,
+    pub(super) troubled: BTreeMap<MachineId, Instant>,
+    pub(super) obstacle: String,
 }
 
 /// How a canary is doing.
 #[derive(Debug)]
 pub struct CanaryProgress {
+    /// Its pack, hosts and plan.
     pub stored: StoredCanary,
     /// By name: all its hosts while it runs, and afterwards those that its pack still decides.
     pub hosts: Vec<CanaryHost>,
+    /// Until it can be promoted.
     pub time_left: Duration,
     /// Why it is not promoted although its time is up; empty if nothing is in the way.
     pub obstacle: String,
@@ -56,11 +58,15 @@ impl CanaryProgress {
 #[derive(Debug)]
 pub struct CanaryHost {
     id: MachineId,
+    /// Of the host.
     pub name: String,
+    /// Its present state.
     pub state: String,
     /// Whether it has changed its state since the canary began.
     pub has_moved: bool,
+    /// Why it counts against the canary, if it does.
     pub trouble: Option<String>,
+    /// For how long it has.
     pub troubled_for: Duration,
 }
 
@@ -76,11 +82,11 @@ impl Canary {
         self.stored.end.is_none()
     }
 
-    fn seen(&self) -> MutexGuard<'_, Observed> {
+    pub(super) fn seen(&self) -> MutexGuard<'_, Observed> {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn host(&self, record: &HostRecord, trouble: Option<String>) -> CanaryHost {
+    pub(super) fn host(&self, record: &HostRecord, trouble: Option<String>) -> CanaryHost {
         let since = self.seen().troubled.get(&record.host.id).copied().filter(|_| trouble.is_some());
         CanaryHost {
             id: record.host.id.clone(),
@@ -97,7 +103,7 @@ impl Canary {
     }
 
     /// What is wrong with a host that the pack may be the cause of.
-    fn trouble(&self, record: &HostRecord, snapshot: &Snapshot, active: &RuleSet) -> Option<String> {
+    pub(super) fn trouble(&self, record: &HostRecord, snapshot: &Snapshot, active: &RuleSet) -> Option<String> {
         if let Some(failure) = record.life.failure.as_ref().filter(|failure| failure.at >= self.stored.started_at) {
             self.seen().failed.insert(record.host.id.clone(), failure.cause.clone());
         }
@@ -119,7 +125,7 @@ impl Canary {
     }
 
     /// Notes which hosts are in trouble. Returns how the canary has to end now, and why.
-    fn judge(&self, hosts: &[CanaryHost]) -> Option<(CanaryOutcome, String)> {
+    pub(super) fn judge(&self, hosts: &[CanaryHost]) -> Option<(CanaryOutcome, String)> {
         let (plan, now, mut seen) = (&self.stored.plan, types::steady_now(), self.seen());
         let troubled: Vec<_> = hosts.iter().filter(|host| host.trouble.is_some()).collect();
         let since = |host: &&CanaryHost| (host.id.clone(), seen.troubled.get(&host.id).copied().unwrap_or(now));

@@ -2,17 +2,17 @@
 
 use std::{sync::Arc, thread, time::Duration};
 
+use fleet::HostRecord;
 use rules::{RuleSet, Snapshot};
+use store::{Store, StoreError};
+use types::Timestamp;
 
 use super::{
     choice::{PackChoice, stranded},
     difference::{Changed, Difference, Rewordings, cause},
     offload::offload,
 };
-use crate::{
-    Timestamp, facts,
-    store::{HostRecord, Store, StoreError},
-};
+use crate::facts;
 
 /// Effects of new rules on the site as it is now.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

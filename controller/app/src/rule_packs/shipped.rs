@@ -9,6 +9,7 @@ use store::PackFile;
 use super::merge::{FileMerge, merge_packs};
 
 static CURRENT: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/managed_host");
+
 /// A directory for each release, written by `tests/releases/freeze`.
 static RELEASED: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/released");
 

@@ -3,23 +3,19 @@
 use std::{path::Path, sync::Arc};
 
 use rules::{LoadOptions, RuleSet};
+use store::{Author, CanaryOutcome, DirtyHosts, PackFile, Store, StoreError, StoredCanary, StoredPack};
 use tracing::warn;
 
 use super::{
-    ActiveRules, PackReadError,
+    active_rules::ActiveRules,
     choice::{PackChoice, stranded},
-    files::{compile, failing_tests, with_actions},
+    files::{PackReadError, compile, failing_tests, read_pack_dir, with_actions},
     first_release,
     handle::{RulePacks, RuleSettings},
     keep,
     proposal::{Proposal, lacking, stranded_by},
-    read_pack_dir,
     running_canary::Canary,
     shipped::missing_corrections,
-};
-use crate::{
-    DirtyHosts,
-    store::{Author, CanaryOutcome, PackFile, Store, StoreError, StoredCanary, StoredPack},
 };
 
 /// Why a controller cannot start with rules.

@@ -2,16 +2,15 @@
 
 use std::sync::Arc;
 
+use fleet::SiteCache;
+use store::{Author, StoreError, Tx};
 use tracing::warn;
+use types::Timestamp;
 
 use super::{
     choice::PackChoice,
     handle::{LastCommit, RulePacks, Turn},
     touched::touched_hosts,
-};
-use crate::{
-    Timestamp,
-    store::{Author, SiteCache, StoreError, Tx},
 };
 
 impl RulePacks {

@@ -2,13 +2,13 @@
 
 use std::{collections::HashMap, sync::Arc};
 
+use fleet::{HostRecord, OutcomeKind};
 use proto::MachineId;
 
 use super::choice::PackChoice;
-use crate::store::{HostRecord, OutcomeKind};
 
 /// The pack's timeout that says how often BMCs are asked for what a host waits for.
-pub const POLL_TIMEOUT: &str = "bmc_poll_interval";
+pub(crate) const POLL_TIMEOUT: &str = "bmc_poll_interval";
 
 /// All hosts but those that wait in a state which their former and their new pack treat alike.
 pub(super) fn touched_hosts(

@@ -4,20 +4,19 @@
 use std::{sync::Arc, time::Duration};
 
 use rules::RuleSet;
+use store::{Author, CanaryOutcome, StoreError};
 use tracing::warn;
+use types::Timestamp;
 
 use super::{
-    CanaryError,
+    canary::CanaryError,
     choice::PackChoice,
     handle::RulePacks,
     proposal::stranded_by,
     running_canary::{Canary, CanaryHost, CanaryProgress},
     switch::to_the_end,
 };
-use crate::{
-    Timestamp, facts,
-    store::{Author, CanaryOutcome, StoreError},
-};
+use crate::facts;
 
 impl RulePacks {
     /// Looks at the hosts of the canary, if there is one, and ends it if that is due. To be called every few seconds.
@@ -66,7 +65,7 @@ impl RulePacks {
     }
 
     /// The running canary, or else the last one.
-    pub async fn canary_progress(&self) -> Result<Option<CanaryProgress>, StoreError> {
+    pub(crate) async fn canary_progress(&self) -> Result<Option<CanaryProgress>, StoreError> {
         let choice = self.rules.choice();
         let Some(canary) = &choice.canary else {
             return Ok(self.store.read().await?.canaries(1).await?.pop().map(CanaryProgress::of));

@@ -2,10 +2,10 @@
 
 use std::{collections::HashMap, fmt};
 
+use bmc::Access as Bmc;
+use fleet::{DPU_MAC, HOST_MAC, Labels, MachineAddress, NewDpu, NewHost, OOB_MACS, addresses_of};
 use proto::{MachineId, MachineKind, common, site};
 use rules::StatePath;
-
-use crate::store::{Bmc, DPU_MAC, HOST_MAC, Labels, MachineAddress, NewDpu, NewHost, OOB_MACS, addresses_of};
 
 /// What is wrong with one field of a host's description.
 #[derive(Debug, Clone, PartialEq, Eq)]

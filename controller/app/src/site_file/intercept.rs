@@ -1,9 +1,9 @@
 //! The `network.traffic_intercept` part of the site file.
 
+use fleet::network::{TrafficIntercept, overlap};
 use ipnet::IpNet;
 
 use super::{section::Section, single::ipv4_prefix};
-use crate::network::{TrafficIntercept, overlap};
 
 /// Linux allows 15 bytes for the name of a device.
 const LONGEST_DEVICE: usize = 15;

@@ -13,14 +13,15 @@ mod written;
 
 use std::{fmt, path::Path};
 
+use fleet::network::SiteNetwork;
 use marked_yaml::LoaderOptions;
 use proto::site::HostSpec;
 use rules::StatePath;
 use types::{MAX_LEVELS, nesting};
 
-use crate::network::SiteNetwork;
+use self::section::{Faults, Section};
+
 pub use host_spec::{SpecFault, check_hosts};
-use section::{Faults, Section};
 
 /// Content of a site file.
 #[derive(Debug, Clone, PartialEq)]

@@ -2,6 +2,12 @@
 
 use std::{net::IpAddr, ops::RangeInclusive};
 
+use fleet::{
+    SecurityRule, Virtualization,
+    network::{
+        AdminSegment, Isolation, RoutedVpcs, RoutingProfile, SiteNetwork, is_host_address, overlap, parse_rules,
+    },
+};
 use ipnet::IpNet;
 use proto::site;
 
@@ -11,16 +17,11 @@ use super::{
     services,
     single::{BootUrl, Domain, ipv4_prefix, range, within},
 };
-use crate::{
-    network::{
-        AdminSegment, Isolation, RoutedVpcs, RoutingProfile, SiteNetwork, is_host_address, overlap, parse_rules,
-    },
-    store::{SecurityRule, Virtualization},
-};
 
 /// Keys of a rule for traffic that have texts.
 const RULE_TEXTS: [&str; 8] =
     ["direction", "action", "protocol", "source", "destination", "source_ports", "destination_ports", "id"];
+
 /// A VNI has 24 bits.
 const MAX_VNI: u32 = (1 << 24) - 1;
 const MAX_VLAN: u32 = 4094;

@@ -2,15 +2,15 @@
 
 use std::net::IpAddr;
 
+use fleet::{
+    SecurityRule,
+    network::{overlap, parse_rule},
+};
 use ipnet::IpNet;
 use proto::site;
 use traffic::{Packet, Protocol};
 
 use super::section::Section;
-use crate::{
-    network::{overlap, parse_rule},
-    store::SecurityRule,
-};
 
 const LIST: &str = "services";
 /// Each becomes rules on every port of every DPU.

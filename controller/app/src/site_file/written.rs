@@ -8,8 +8,9 @@ use std::{
     thread,
 };
 
+use fleet::config::{CommandFault, password_from};
+
 use super::section::Section;
-use crate::config::{CommandFault, password_from};
 
 /// Key of a command that prints a password.
 pub(super) const COMMAND: &str = "password_command";

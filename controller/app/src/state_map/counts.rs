@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rules::StatePath;
 use serde::Serialize;
 
-use crate::Trouble;
+use crate::trouble::Trouble;
 
 impl Trouble {
     /// What follows a number of hosts.

@@ -3,7 +3,12 @@
 use maud::{Markup, PreEscaped, html};
 use rules::StateKind;
 
-use super::{Edge, MapLayout, StateCount, StateCounts, layout::Curve, text::caption};
+use super::{
+    Edge,
+    counts::{StateCount, StateCounts},
+    layout::{Curve, MapLayout},
+    text::caption,
+};
 
 /// The colours, light and dark, and the looks of a map.
 pub const MAP_STYLE: &str = concat!(include_str!("colours.css"), include_str!("map.css"));

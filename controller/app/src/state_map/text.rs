@@ -2,7 +2,10 @@
 
 use rules::StateKind;
 
-use super::{Node, SHORT_LABEL, StateCount, StateCounts, StateMap};
+use super::{
+    Node, SHORT_LABEL, StateMap,
+    counts::{StateCount, StateCounts},
+};
 
 const RED: &str = "#b3261e";
 

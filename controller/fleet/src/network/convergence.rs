@@ -107,7 +107,7 @@ pub fn unconfirmed_network(record: &HostRecord) -> Option<Unconfirmed<'_>> {
 }
 
 /// The first DPU of a host that has not converged. The host's network is checked on all DPUs before the instance's.
-pub fn first_unconverged(record: &HostRecord) -> Option<(&Dpu, Unconverged)> {
+pub(crate) fn first_unconverged(record: &HostRecord) -> Option<(&Dpu, Unconverged)> {
     let all = || record.dpus.iter().filter_map(|dpu| Some((dpu, unconverged(record, dpu)?)));
     all().find(|(_, why)| why.network == "host").or_else(|| all().next())
 }

@@ -42,7 +42,7 @@ pub fn desired_services<'a>(host: &Host, instance: Option<&'a Instance>) -> Vec<
 
 impl DesiredService<'_> {
     /// As the DPU's configuration has it.
-    pub fn on_the_wire(self) -> forge::ManagedHostDpuExtensionServiceConfig {
+    pub(crate) fn on_the_wire(self) -> forge::ManagedHostDpuExtensionServiceConfig {
         forge::ManagedHostDpuExtensionServiceConfig {
             service_id: self.service.id.to_string(),
             version: self.service.version.to_string(),

@@ -29,7 +29,7 @@ pub struct TrafficIntercept {
 
 impl TrafficIntercept {
     /// The configuration of the DPU with this tunnel endpoint.
-    pub fn on_the_wire(&self, vtep: IpAddr) -> forge::TrafficInterceptConfig {
+    pub(crate) fn on_the_wire(&self, vtep: IpAddr) -> forge::TrafficInterceptConfig {
         forge::TrafficInterceptConfig {
             additional_overlay_vtep_ip: Some(vtep.to_string()),
             bridging: Some(forge::TrafficInterceptBridging {

@@ -18,8 +18,7 @@ mod walls;
 
 pub use admission::{DesiredInterface, InterfaceFault, desired_interfaces, requested_prefixes};
 pub use convergence::{
-    NetworkVersions, Unconfirmed, first_unconverged, runs_instance, runs_instance_network, runs_its_part,
-    unconfirmed_network, unconverged,
+    NetworkVersions, Unconfirmed, runs_instance, runs_instance_network, runs_its_part, unconfirmed_network, unconverged,
 };
 pub use desired::{DesiredInput, desired_config};
 pub use extension_services::{DesiredService, desired_services};

@@ -13,7 +13,7 @@ use crate::records::{SecurityRule, TrafficAction, TrafficDirection, Vpc, VpcPref
 
 impl SiteNetwork {
     /// What is closed whatever the site file lists, each with what it is.
-    pub fn infrastructure(&self) -> impl Iterator<Item = (IpNet, &'static str)> {
+    pub(crate) fn infrastructure(&self) -> impl Iterator<Item = (IpNet, &'static str)> {
         let servers = self.route_servers.iter().map(|server| (IpNet::from(*server), "a route server"));
         self.pools().chain(servers)
     }
@@ -24,13 +24,13 @@ impl SiteNetwork {
     }
 
     /// The fabric, unless VPCs are open to each other.
-    pub fn closed_fabric(&self) -> &[IpNet] {
+    pub(crate) fn closed_fabric(&self) -> &[IpNet] {
         if self.isolation == Isolation::Mutual { &self.site_fabric_prefixes } else { &[] }
     }
 
     /// The rules that permit the site's services. In a site without a list of them, these are the overrides that permit a
     /// single address.
-    pub fn open_services(&self) -> impl Iterator<Item = &SecurityRule> {
+    pub(crate) fn open_services(&self) -> impl Iterator<Item = &SecurityRule> {
         let names_server = |rule: &&SecurityRule| {
             let server = rule.destination.filter(|to| to.prefix_len() == to.max_prefix_len());
             opens(rule) && server.is_some_and(|server| self.pools().all(|(pool, _)| !pool.contains(&server)))
@@ -40,7 +40,7 @@ impl SiteNetwork {
     }
 
     /// The site's infrastructure and its open services, as a DPU's configuration has them.
-    pub fn wire_walls(&self) -> forge::SiteWalls {
+    pub(crate) fn wire_walls(&self) -> forge::SiteWalls {
         forge::SiteWalls {
             infrastructure: self.infrastructure().map(|(prefix, _)| prefix.to_string()).collect(),
             services: self.open_services().map(wire_rule).collect(),

@@ -18,12 +18,12 @@ pub enum MachineAddress {
 
 impl MachineAddress {
     /// `None` if the text is empty.
-    pub fn of_mac(mac: &str) -> Option<Self> {
+    pub(crate) fn of_mac(mac: &str) -> Option<Self> {
         (!mac.is_empty()).then(|| Self::Mac(mac.to_owned()))
     }
 
     /// `None` if the text is empty or not a URL.
-    pub fn of_bmc(url: &str) -> Option<Self> {
+    pub(crate) fn of_bmc(url: &str) -> Option<Self> {
         let url = Url::parse(url).ok()?;
         let host = url.host_str()?.trim_end_matches('.');
         let port = url.port().filter(|port| !matches!(port, 80 | 443)).map(|port| format!(":{port}"));

@@ -80,7 +80,7 @@ impl SecurityRule {
     }
 
     /// The rules of a list for one direction, in the order in which they are tried.
-    pub fn in_order(rules: &[Self], direction: TrafficDirection) -> impl Iterator<Item = &Self> {
+    pub(crate) fn in_order(rules: &[Self], direction: TrafficDirection) -> impl Iterator<Item = &Self> {
         let mut rules: Vec<_> = rules.iter().filter(|rule| rule.direction == direction).collect();
         rules.sort_by_key(|rule| rule.priority);
         rules.into_iter()

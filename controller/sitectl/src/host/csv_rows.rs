@@ -1,6 +1,5 @@
 //! Lists of hosts as CSV.
 
-use clap::ValueEnum as _;
 use proto::site::HostSummary;
 
 use super::columns::Column;

@@ -155,8 +155,8 @@ fn signing(fault: rcgen::Error) -> Failure {
 /// A certificate with its key, and for how long it is valid.
 #[derive(Serialize)]
 pub(super) struct Issued {
-    certificate: PathBuf,
-    key: PathBuf,
+    pub(super) certificate: PathBuf,
+    pub(super) key: PathBuf,
     /// RFC 3339.
-    until: String,
+    pub(super) until: String,
 }

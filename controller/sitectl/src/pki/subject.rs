@@ -42,7 +42,7 @@ pub(super) enum Subject {
 
 impl Subject {
     /// Name of its files, without the ending.
-    fn file_name(&self) -> &str {
+    pub(super) fn file_name(&self) -> &str {
         match self {
             Self::Controller { .. } => "controller",
             Self::Operator { name } | Self::Service { name, .. } => name,
@@ -50,7 +50,7 @@ impl Subject {
         }
     }
 
-    fn params(&self, until: Timestamp) -> Result<CertificateParams, Failure> {
+    pub(super) fn params(&self, until: Timestamp) -> Result<CertificateParams, Failure> {
         let usage = match self {
             Self::Controller { .. } => ExtendedKeyUsagePurpose::ServerAuth,
             _ => ExtendedKeyUsagePurpose::ClientAuth,
@@ -84,7 +84,7 @@ impl Subject {
     }
 
     /// What its owner configures.
-    fn settings(&self, issued: &Issued, dir: &Path) -> String {
+    pub(super) fn settings(&self, issued: &Issued, dir: &Path) -> String {
         let (cert, key) = (issued.certificate.display(), issued.key.display());
         let (ca, dir) = (dir.join("ca.pem"), dir.display());
         let ca = ca.display();

@@ -11,12 +11,12 @@ use crate::{failure::Failure, output::colours};
 pub(crate) struct Pack {
     /// Directory of the pack
     #[arg(default_value = "rules/managed_host", env = "SITECTL_RULES")]
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
 }
 
 impl Pack {
     /// Loads the pack, or fails with all its errors.
-    fn load(&self) -> Result<RuleSet, Failure> {
+    pub(super) fn load(&self) -> Result<RuleSet, Failure> {
         app::load_pack_dir(&self.dir, colours()).map_err(|faults| {
             let count = faults.len();
             let outdated = app::read_pack_dir(&self.dir).ok().and_then(|files| app::missing_corrections(&files));
@@ -27,7 +27,7 @@ impl Pack {
     }
 
     /// Loads the pack, with its errors as data. A directory that cannot be read is an error of the pack as a whole.
-    fn check(&self) -> Result<RuleSet, LoadError> {
+    pub(super) fn check(&self) -> Result<RuleSet, LoadError> {
         let files = app::read_pack_dir(&self.dir).map_err(|error| {
             let place = Place { file: "".into(), line: 0, column: 0 };
             let hint = "a pack is a directory with `*.rhai` files".to_owned();

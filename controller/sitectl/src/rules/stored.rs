@@ -9,7 +9,7 @@ use std::{
 use proto::site::{GetRulePackRequest, ListRulePacksRequest, RuleFile, RulePackFiles};
 use store::{PackFile, Store};
 
-use super::compare;
+use super::differences;
 use crate::{
     backup::read_config,
     connect::{Controller, ControllerArgs},
@@ -191,7 +191,7 @@ pub(super) async fn base(
     let mut changes = Vec::new();
     if !keeps_rules {
         changes.push(match fetch(controller, first).await.map(|base| load(&base).ok().zip(load(&active).ok())) {
-            Ok(Some((old, new))) => compare::text(&old, &new, &rules::diff(&old, &new)),
+            Ok(Some((old, new))) => differences::text(&old, &new, &rules::diff(&old, &new)),
             Ok(None) => "this sitectl cannot load the two packs to compare them".to_owned(),
             Err(failure) => failure.to_string(),
         });

@@ -6,10 +6,10 @@ use app::{
     facts::AGENT_SOURCE,
     ops::{Caller, OpError, dpu_id, instance_id, invalid, optional_version},
 };
+use fleet::{Observation, ObservationDetails};
 use ipnet::IpNet;
 use proto::{forge, health};
-use store::{HealthReport, Observation, ObservationDetails};
-use types::Timestamp;
+use types::{HealthReport, Timestamp};
 
 use super::service::ForgeService;
 

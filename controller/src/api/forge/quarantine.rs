@@ -1,8 +1,8 @@
 //! A host's quarantine on the wire.
 
 use app::ops::{OpError, invalid, machine_id};
+use fleet::Quarantine;
 use proto::{MachineId, MachineKind, common, forge};
-use store::Quarantine;
 
 pub(super) fn parse_host(id: Option<&common::MachineId>) -> Result<MachineId, OpError> {
     let id = machine_id("machine_id", id)?;

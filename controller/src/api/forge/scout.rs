@@ -1,9 +1,9 @@
 //! The task of a discovery image (scout) on the wire.
 
 use app::ops::validation_id;
+use fleet::WorkOrder;
 use proto::forge;
 use rules::ScoutTask;
-use store::WorkOrder;
 
 pub(super) fn task_to_proto(work: Option<(WorkOrder, ScoutTask)>) -> forge::ForgeAgentControlResponse {
     use forge::forge_agent_control_response::{self as control, Action, LegacyAction};

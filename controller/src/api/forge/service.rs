@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use app::{network::SiteNetwork, ops::Operations, rule_packs::RuleQueries};
-use fleet::{NicoAgent, OthersFulfil};
+use app::{ops::Operations, rule_packs::RuleQueries};
+use fleet::{NicoAgent, OthersFulfil, network::SiteNetwork};
 use store::{DirtyHosts, Store};
 
 use crate::{access::Issuer, listen::Rated};

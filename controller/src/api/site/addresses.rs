@@ -2,12 +2,12 @@
 
 use std::net::IpAddr;
 
-use app::{
+use app::ops::{OpError, invalid};
+use fleet::{
+    Address, SiteCache,
     network::{PoolUse, pool_uses},
-    ops::{OpError, invalid},
 };
 use proto::site;
-use store::{Address, SiteCache};
 
 use super::{service::SiteService, summary::time_text};
 

@@ -1,8 +1,9 @@
 //! What BMCs have reported, for operators.
 
 use app::{ops::OpError, reconcile::BmcQuery};
+use bmc::Access as Bmc;
+use fleet::{Finding, FindingId};
 use proto::site;
-use store::{Bmc, Finding, FindingId};
 
 use super::{
     results::{results_to_proto, value_text},

@@ -1,8 +1,9 @@
 //! Lists DPUs.
 
 use app::ops::OpError;
+use fleet::HostRecord;
 use proto::site;
-use store::{HostRecord, StoreError};
+use store::StoreError;
 
 use super::{page::page, service::SiteService, summary};
 

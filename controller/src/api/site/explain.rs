@@ -1,8 +1,8 @@
 //! `ExplainHost`: the decision for a host, arm by arm, with the facts that it read.
 
 use app::{explanation::explanation, facts, ops::OpError, rule_packs::unallocatable};
+use fleet::{ActionStatus, Dpu, HELD_SOURCE, HostRecord};
 use proto::site;
-use store::{ActionStatus, Dpu, HELD_SOURCE, HostRecord};
 use types::Timestamp;
 
 use super::{results::results_to_proto, service::SiteService, summary, work::work_of_host};

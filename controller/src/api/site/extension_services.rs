@@ -1,8 +1,8 @@
 //! Lists extension services.
 
 use app::ops::OpError;
+use fleet::ExtensionService;
 use proto::site;
-use store::ExtensionService;
 
 use super::service::SiteService;
 

@@ -3,9 +3,8 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use app::ops::{Caller, OpError};
-use fleet::ids::WorkOrderId;
+use fleet::{WorkOrder, WorkResult, ids::WorkOrderId};
 use proto::site;
-use store::{WorkOrder, WorkResult};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;

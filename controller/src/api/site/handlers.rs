@@ -7,8 +7,9 @@ use app::{
     inventory::AddedHosts,
     ops::{IssuedToken, OpError, StoredReport, host_labels, invalid},
 };
+use fleet::{AppliedReport, Networks};
 use proto::site::{self, site_server::Site};
-use store::{AppliedReport, Author, CanaryOutcome, Networks};
+use store::{Author, CanaryOutcome};
 use tonic::{Request, Response, Status, async_trait};
 
 use super::{

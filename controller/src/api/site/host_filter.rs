@@ -9,8 +9,8 @@ use app::{
     ops::{OpError, check_length, invalid},
     rule_packs::{Availability, Blocker, unallocatable},
 };
+use fleet::{HostRecord, SiteCache};
 use proto::site;
-use store::{HostRecord, SiteCache};
 use types::Timestamp;
 
 use super::{service::SiteService, summary};

@@ -3,8 +3,8 @@
 use std::{str::FromStr, sync::Arc};
 
 use app::ops::{OpError, invalid};
+use fleet::{HostRecord, SiteCache};
 use proto::site;
-use store::{HostRecord, SiteCache};
 
 use super::{
     host_filter::HostFilter,

@@ -12,9 +12,9 @@ use std::{
 };
 
 use app::ops::OpError;
+use fleet::{HostRecord, SiteCache};
 use prost::Message as _;
 use proto::{MachineId, site};
-use store::{HostRecord, SiteCache};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;

@@ -4,8 +4,9 @@ use app::{
     act,
     ops::{HostDetails, OpError},
 };
+use fleet::{Action, ActionStatus, TransitionRecord};
 use proto::site;
-use store::{Act, Action, ActionStatus, DeletedHost, TransitionRecord};
+use store::{Act, DeletedHost};
 
 use super::{
     results::results_to_proto,

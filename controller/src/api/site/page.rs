@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use store::{HostRecord, SiteCache};
+use fleet::{HostRecord, SiteCache};
 
 /// Hosts that are looked at for each entry of a page, so that a search for a few costs no more on a large site.
 pub(super) const SCANNED_PER_ENTRY: usize = 20;

@@ -1,8 +1,8 @@
 //! Facts that are results of actions, as operators see them.
 
+use fleet::{ActionResult, FindingId, HostRecord};
 use proto::{MachineId, site};
 use serde_json::Value;
-use store::{ActionResult, FindingId, HostRecord};
 
 /// The known results about a host and its DPUs.
 pub(super) fn results_to_proto(record: &HostRecord) -> Vec<site::ActionResult> {

@@ -1,9 +1,9 @@
 //! Lists security groups.
 
 use app::ops::OpError;
+use fleet::{SecurityGroup, SecurityRule};
 use proto::site;
 use serde::Serialize;
-use store::{SecurityGroup, SecurityRule};
 
 use super::service::SiteService;
 

@@ -4,11 +4,11 @@ use std::{net::SocketAddr, sync::Arc};
 
 use app::{
     RulePacks,
-    network::SiteNetwork,
     ops::Operations,
     reconcile::BmcQuery,
     rule_packs::{DecisionLog, RuleQueries},
 };
+use fleet::network::SiteNetwork;
 use store::{DirtyHosts, Store};
 use tokio::sync::{Semaphore, watch};
 

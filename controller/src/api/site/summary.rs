@@ -1,13 +1,11 @@
 //! Hosts and DPUs as operators see them, from rows. Pure.
 
-use app::{
-    dpu_health::is_dpu_healthy,
-    explanation::alert,
+use app::{dpu_health::is_dpu_healthy, explanation::alert, ops::host_labels};
+use fleet::{
+    AppliedReport, Dpu, HostRecord, OutcomeKind, Request,
     network::{NetworkVersions, unconverged},
-    ops::host_labels,
 };
 use proto::site;
-use store::{AppliedReport, Dpu, HostRecord, OutcomeKind, Request};
 use types::Timestamp;
 
 pub(super) fn time_text(at: Option<Timestamp>) -> String {

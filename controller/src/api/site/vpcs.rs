@@ -1,8 +1,8 @@
 //! Lists VPCs with their segments.
 
 use app::ops::OpError;
+use fleet::{Networks, Vpc, VpcPrefix};
 use proto::site;
-use store::{Networks, Vpc, VpcPrefix};
 
 use super::service::SiteService;
 

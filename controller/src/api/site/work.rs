@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use app::{
     act::JournalEntry,
-    network::changing_links,
     ops::{WorkDetails, names_segments, reportable_facts},
 };
+use bmc::Access as Bmc;
+use fleet::{Dpu, Host, HostRecord, Instance, WorkOrder, network::changing_links};
 use proto::{MachineId, site};
 use rules::Argument;
-use store::{Bmc, Dpu, Host, HostRecord, Instance, WorkOrder};
 use types::Timestamp;
 
 use super::summary::time_text;

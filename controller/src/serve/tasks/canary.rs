@@ -6,10 +6,10 @@ use std::{
 };
 
 use app::RulePacks;
+use store::Store;
 use tracing::warn;
 
-use super::super::error::ServeError;
-use crate::{metrics::Heartbeat, store::Store};
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use store::Store;
 use tracing::debug;
 
-use super::super::error::ServeError;
-use crate::{metrics::Heartbeat, store::Store};
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 const INTERVAL: Duration = Duration::from_millis(100);
 /// With so many commits within an interval, the log grows fast.

@@ -3,18 +3,21 @@
 
 use std::time::Duration;
 
+use store::Store;
 use tonic_health::server::HealthReporter;
 use tracing::{error, info};
 
-use super::super::{error::ServeError, health::set_serving};
-use crate::{metrics::Heartbeat, store::Store};
+use crate::{
+    metrics::Heartbeat,
+    serve::{error::ServeError, health::set_serving},
+};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// All services are SERVING while the database can be written.
 ///
 /// # Errors
-/// [`StoreError::Gone`](crate::store::StoreError::Gone), which needs a restart.
+/// [`StoreError::Gone`](store::StoreError::Gone), which needs a restart.
 pub(in crate::serve) async fn run(
     store: Store,
     health: HealthReporter,

@@ -2,8 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::super::error::ServeError;
-use crate::{DecisionLog, metrics::Heartbeat, store::Lead};
+use app::DecisionLog;
+use store::Lead;
+
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 /// A crash loses the records of this time.
 const INTERVAL: Duration = Duration::from_secs(5);

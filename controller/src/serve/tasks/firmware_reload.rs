@@ -2,10 +2,11 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
+use app::{Catalogue, SiteFileError, firmware::FirmwareUpdates};
+use fleet::Firmware;
 use tracing::{info, warn};
 
-use super::super::error::ServeError;
-use crate::{Catalogue, SiteFileError, config::Firmware, firmware::FirmwareUpdates, metrics::Heartbeat};
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
+use app::Reconciler;
+use store::{LeaderLock, Store};
 use tracing::{error, info, warn};
 
-use super::{super::error::ServeError, stop::Stop};
-use crate::{
-    Reconciler,
-    store::{LeaderLock, Store},
-};
+use super::stop::Stop;
+use crate::serve::error::ServeError;
 
 /// Runs the reconciler until `stop`, and returns the lock; `None` if work was aborted after `drain`.
 pub(in crate::serve) async fn run(

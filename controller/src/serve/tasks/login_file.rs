@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use store::Store;
 use tracing::error;
 
-use super::super::error::ServeError;
-use crate::{metrics::Heartbeat, store::Store};
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Attempts after which a failure is logged again.

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
+use store::Store;
 use tracing::warn;
 
-use super::super::error::ServeError;
-use crate::{metrics::Heartbeat, store::Store};
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 /// Writes the times again and again. A failure is only logged: the next attempt writes them, too.
 pub(in crate::serve) async fn run(store: Store, interval: Duration, heartbeat: Heartbeat) -> Result<(), ServeError> {

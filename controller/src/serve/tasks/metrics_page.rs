@@ -13,10 +13,10 @@ use axum::{
 use tokio::net::TcpListener;
 use tracing::error;
 
-use super::super::error::ServeError;
 use crate::{
     listen::{Scrapers, TlsFiles},
     metrics::{self, Heartbeat, Sources},
+    serve::error::ServeError,
 };
 
 /// Set once the site is open; a standby has none.

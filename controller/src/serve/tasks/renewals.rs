@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use store::{DirtyHosts, Store};
 use tracing::warn;
 
-use super::super::error::ServeError;
-use crate::{DirtyHosts, metrics::Heartbeat, store::Store};
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 /// Each version costs a decision, and reports of its DPUs. Without a pause, these would take the time of all other calls.
 const PAUSE: Duration = Duration::from_millis(200);

@@ -9,8 +9,7 @@ use tokio::{
 };
 use tracing::{error, info, warn};
 
-use super::super::error::ServeError;
-use crate::metrics::Heartbeat;
+use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 /// Several signals in quick succession count as one: rules are reloaded once there was none for this long.
 const QUIET: Duration = Duration::from_millis(200);

@@ -2,8 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::super::error::ServeError;
-use crate::{listen::TlsFiles, metrics::Heartbeat};
+use crate::{listen::TlsFiles, metrics::Heartbeat, serve::error::ServeError};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 

@@ -2,21 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use app::Trouble;
 use maud::{Markup, html};
 use serde::Serialize;
 use tonic::Status;
+use types::Timestamp;
 
-use crate::{
-    Timestamp, Trouble,
-    ui::{
-        census::TroubledHost,
-        parts::{
-            ROWS, ago, clipped, filter_form, host_link, hosts, next_page, next_row, state_link, table, trouble_badge,
-        },
-        route::Filters,
-        sources::PageSources,
-        view::View,
-    },
+use crate::ui::{
+    census::TroubledHost,
+    parts::{ROWS, ago, clipped, filter_form, host_link, hosts, next_page, next_row, state_link, table, trouble_badge},
+    route::Filters,
+    sources::PageSources,
+    view::View,
 };
 
 /// Groups on a page, and hosts of each while there are several.

@@ -6,9 +6,9 @@ use maud::{Markup, html};
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 use serde::Serialize;
 use tonic::Status;
+use types::Timestamp;
 
 use crate::{
-    Timestamp,
     listen::certificate::Names,
     ui::{
         parts::{ROWS, expiry, host_link, next_page, next_row, table},

@@ -4,16 +4,14 @@ use maud::{Markup, html};
 use proto::site::{Act, ListActsRequest, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    ui::{
-        command::Command,
-        parts::{ROWS, ago, clipped, clock, filter_form, host_link, table},
-        route::Filters,
-        sources::PageSources,
-        view::View,
-    },
+use crate::ui::{
+    command::Command,
+    parts::{ROWS, ago, clipped, clock, filter_form, host_link, table},
+    route::Filters,
+    sources::PageSources,
+    view::View,
 };
 
 #[derive(Serialize)]

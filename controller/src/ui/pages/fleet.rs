@@ -2,20 +2,18 @@
 
 use std::{sync::Arc, time::Duration};
 
+use app::{MapLayout, StateCount, StateCounts, Trouble};
 use maud::{Markup, html};
 use rules::StatePath;
 use serde::Serialize;
 use tonic::Status;
+use types::Timestamp;
 
-use crate::{
-    Timestamp, Trouble,
-    state_map::{MapLayout, StateCount, StateCounts},
-    ui::{
-        parts::{EXPIRES_SOON, badge, bar, clipped, expiry, hosts, pack_link, state_link, table, trouble_title},
-        route::{Filters, link},
-        sources::PageSources,
-        view::{View, unavailable},
-    },
+use crate::ui::{
+    parts::{EXPIRES_SOON, badge, bar, clipped, expiry, hosts, pack_link, state_link, table, trouble_title},
+    route::{Filters, link},
+    sources::PageSources,
+    view::{View, unavailable},
 };
 
 /// A DPU counts as reporting if it has within this time, as in the metric `dpus_up`.

@@ -1,18 +1,17 @@
 //! The list of hosts, by state and selector.
 
+use app::Trouble;
 use maud::{Markup, html};
 use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
+use types::Timestamp;
 
-use crate::{
-    Timestamp, Trouble,
-    ui::{
-        parts::{ROWS, ago, clipped, filter_form, host_link, next_page, state_link, table, trouble_badge},
-        route::Filters,
-        sources::PageSources,
-        view::View,
-    },
+use crate::ui::{
+    parts::{ROWS, ago, clipped, filter_form, host_link, next_page, state_link, table, trouble_badge},
+    route::Filters,
+    sources::PageSources,
+    view::View,
 };
 
 #[derive(Serialize)]

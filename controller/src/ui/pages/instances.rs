@@ -4,15 +4,13 @@ use maud::{Markup, html};
 use proto::forge::{InstancesByIdsRequest, forge_server::Forge as _};
 use serde::Serialize;
 use tonic::{Request, Status};
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    ui::{
-        parts::{ROWS, ago, badge, clipped, filter_form, host_link, next_page, state_link, table},
-        route::Filters,
-        sources::PageSources,
-        view::{View, unavailable},
-    },
+use crate::ui::{
+    parts::{ROWS, ago, badge, clipped, filter_form, host_link, next_page, state_link, table},
+    route::Filters,
+    sources::PageSources,
+    view::{View, unavailable},
 };
 
 #[derive(Serialize)]

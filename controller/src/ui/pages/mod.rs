@@ -12,7 +12,6 @@ mod rules;
 mod source;
 
 use maud::{Markup, html};
-
 use tonic::Status;
 use types::Timestamp;
 

@@ -4,16 +4,14 @@ use maud::{Markup, html};
 use proto::site::{ListPoolsRequest, Pool, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    ui::{
-        command::Command,
-        parts::{ROWS, bar, filter_form, next_page, next_row, table},
-        route::Filters,
-        sources::PageSources,
-        view::View,
-    },
+use crate::ui::{
+    command::Command,
+    parts::{ROWS, bar, filter_form, next_page, next_row, table},
+    route::Filters,
+    sources::PageSources,
+    view::View,
 };
 
 #[derive(Serialize)]

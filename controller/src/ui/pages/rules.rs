@@ -1,5 +1,6 @@
 //! The active rules and who activated them, the canary, the pack that was submitted last, and the packs before.
 
+use app::rule_packs::LastOffer;
 use maud::{Markup, html};
 use proto::site::{
     Canary, CanaryHost, CanaryRequest, DecisionChange, ListRulePacksRequest, RulePack, site_server::Site as _,
@@ -7,16 +8,13 @@ use proto::site::{
 use rules::{Change, ChangeKind};
 use serde::Serialize;
 use tonic::{Code, Request, Status};
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    rule_packs::LastOffer,
-    ui::{
-        command::Command,
-        parts::{ROWS, ago, badge, bar, clipped, clock, host_link, hosts, pack_link, seconds, state_link, table},
-        sources::PageSources,
-        view::View,
-    },
+use crate::ui::{
+    command::Command,
+    parts::{ROWS, ago, badge, bar, clipped, clock, host_link, hosts, pack_link, seconds, state_link, table},
+    sources::PageSources,
+    view::View,
 };
 
 /// Entries of the history, of a diff and of a list of faults that are shown.

@@ -4,16 +4,14 @@ use maud::{Markup, html};
 use proto::site::{GetRulePackRequest, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    ui::{
-        command::Command,
-        parts::clipped,
-        route::{Filters, link},
-        sources::PageSources,
-        view::View,
-    },
+use crate::ui::{
+    command::Command,
+    parts::clipped,
+    route::{Filters, link},
+    sources::PageSources,
+    view::View,
 };
 
 /// Lines of a file that are shown, and their characters in all.

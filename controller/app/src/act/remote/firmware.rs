@@ -1,17 +1,17 @@
 //! Starts the upload of the next firmware image of a host or DPU. The facts show its progress.
 
 use bmc::BmcClient;
+use fleet::{FindingId, HostRecord};
 use rules::{Firmware, UpdatePhase, UploadStatus};
 use serde_json::{Value, json};
+use types::Timestamp;
 
 use crate::{
-    Timestamp,
     act::{
         ActionError,
         target::{NewFinding, Target},
     },
     firmware::{DpuUpdate, FirmwareUpdates, UpdateStep},
-    store::{FindingId, HostRecord},
 };
 
 /// The next step: the component's next file if it needs more, else its first.

@@ -9,19 +9,18 @@ mod settings;
 mod storage;
 mod uefi;
 
+use fleet::{FindingId, HostRecord};
 use rules::Action;
+use types::Timestamp;
 
 use super::{
     ActionError,
     target::{NewFinding, Target, dpu_of},
 };
-use crate::{
-    Timestamp,
-    store::{FindingId, HostRecord},
-};
 
-pub use context::{BmcContext, Progress};
-pub use password::NewPasswords;
+pub(crate) use context::BmcContext;
+pub use context::Progress;
+pub(crate) use password::NewPasswords;
 pub(super) use power::{PowerWork, factory_reset_of};
 pub(super) use settings::SettingsWork;
 pub(super) use storage::StorageWork;
@@ -116,7 +115,7 @@ impl Remote {
     ///
     /// # Errors
     /// If a BMC cannot be asked: then the result stays unknown, and the action must not run again.
-    pub async fn has_happened(
+    pub(crate) async fn has_happened(
         self,
         evidence: Evidence,
         place: BmcContext<'_>,

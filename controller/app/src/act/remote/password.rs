@@ -2,14 +2,12 @@
 //! one, set at the BMC and tried, and only then replaces the old one. After an interruption, the BMC shows which of the
 //! two is valid.
 
-use bmc::{BmcClient, BmcError, TaskState, UefiPasswords};
+use bmc::{Access as Bmc, BmcClient, BmcError, TaskState, UefiPasswords};
+use fleet::{FindingId, HostRecord, config::password_from};
 use rustls::crypto::ring;
+use store::Store;
 
-use crate::{
-    act::{ActionError, target::Target},
-    config::password_from,
-    store::{Bmc, FindingId, HostRecord, Store},
-};
+use crate::act::{ActionError, target::Target};
 
 /// Where new passwords come from, and where they are kept.
 #[derive(Debug, Clone, Copy)]
@@ -25,7 +23,7 @@ pub struct NewPasswords<'a> {
 impl NewPasswords<'_> {
     /// Changes a password if `error` says that its BMC demands that, or ends a change that was interrupted. Returns the
     /// record with the new password if it did.
-    pub async fn change_if_forced(
+    pub(crate) async fn change_if_forced(
         self,
         bmc: &dyn BmcClient,
         record: &HostRecord,

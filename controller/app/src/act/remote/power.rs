@@ -3,17 +3,15 @@
 use std::time::{Duration, Instant};
 
 use bmc::{BmcClient, BmcError, PowerState, ResetType};
+use fleet::{FindingId, HostRecord};
 use proto::MachineId;
 use rules::{Action, FactId, PowerRequest};
 use serde_json::{Value, json};
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    act::{
-        ActionError,
-        target::{NewFinding, Target, text},
-    },
-    store::{FindingId, HostRecord},
+use crate::act::{
+    ActionError,
+    target::{NewFinding, Target, text},
 };
 
 /// Longest time that a machine may take to turn off.

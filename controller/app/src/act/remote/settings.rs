@@ -1,16 +1,14 @@
 //! Settings of BMC and BIOS. Whether they took effect is read from the BMC afterwards, never assumed.
 
 use bmc::{BmcClient, BmcError, ResetType};
+use fleet::{ActionStatus, HostRecord};
 use rules::Action;
 
 use super::power;
-use crate::{
-    act::{
-        ActionError,
-        journal_entry::JournalEntry,
-        target::{NewFinding, Target, texts},
-    },
-    store::{ActionStatus, HostRecord},
+use crate::act::{
+    ActionError,
+    journal_entry::JournalEntry,
+    target::{NewFinding, Target, texts},
 };
 
 /// A change of settings.

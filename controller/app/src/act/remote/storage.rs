@@ -1,15 +1,13 @@
 //! Boot storage and images: jobs and tasks that a BMC continues by itself.
 
 use bmc::BmcClient;
+use fleet::FindingId;
 use rules::Action;
 use serde_json::Value;
 
-use crate::{
-    act::{
-        ActionError,
-        target::{NewFinding, Target, text},
-    },
-    store::FindingId,
+use crate::act::{
+    ActionError,
+    target::{NewFinding, Target, text},
 };
 
 /// What is written to a machine's storage.

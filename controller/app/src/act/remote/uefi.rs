@@ -1,15 +1,13 @@
 //! New UEFI passwords of hosts and DPUs: sent, activated by a boot, and then confirmed.
 
 use bmc::BmcClient;
+use fleet::{ActionStatus, HostRecord};
 use rules::{Action, FactId};
 
-use super::NewPasswords;
-use crate::{
-    act::{
-        ActionError,
-        target::{NewFinding, Target},
-    },
-    store::{ActionStatus, HostRecord},
+use super::password::NewPasswords;
+use crate::act::{
+    ActionError,
+    target::{NewFinding, Target},
 };
 
 /// A step of such a change.

@@ -2,16 +2,14 @@
 
 use std::time::Duration;
 
-use bmc::{BmcClient, BmcError, BmcSettings, Difference, System, Task, TaskState};
+use bmc::{Access as Bmc, BmcClient, BmcError, BmcSettings, Difference, System, Task, TaskState};
+use fleet::{Finding, FindingId, HostRecord};
 use proto::MachineId;
 use rules::FactId;
 use serde_json::{Value, json};
 
 use super::{question::Question, words};
-use crate::{
-    firmware::FirmwareUpdates,
-    store::{Bmc, Finding, FindingId, HostRecord},
-};
+use crate::firmware::FirmwareUpdates;
 
 /// Long enough for a slow BMC, short enough that a dead one does not delay the host's decision much.
 const READ_LIMIT: Duration = Duration::from_secs(15);

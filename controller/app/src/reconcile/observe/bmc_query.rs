@@ -3,20 +3,18 @@
 
 use std::sync::Arc;
 
-use bmc::BmcClient;
+use bmc::{Access as Bmc, BmcClient};
+use fleet::{Finding, FindingId, HostRecord};
 use proto::MachineId;
 use serde_json::Value;
 use tokio::task::JoinSet;
+use types::Timestamp;
 
 use super::{
     answers::{BmcReader, KnownMachine},
     question::Question,
 };
-use crate::{
-    Timestamp,
-    firmware::FirmwareUpdates,
-    store::{Bmc, Finding, FindingId, HostRecord},
-};
+use crate::firmware::FirmwareUpdates;
 
 /// Reads from BMCs for people.
 #[derive(Clone)]

@@ -1,15 +1,13 @@
 //! Facts about a DPU's firmware: whether it is that of the site's catalogue, and how far an update is.
 
 use bmc::{Class, TaskState};
+use fleet::FindingId;
 use rules::{Dpu, UpdatePhase};
 use serde_json::{Value, json};
+use types::Timestamp;
 
 use super::answers::{Answers, BmcReader};
-use crate::{
-    Timestamp,
-    firmware::{DpuUpdate, Upload},
-    store::FindingId,
-};
+use crate::firmware::{DpuUpdate, Upload};
 
 /// A DPU's firmware compared with the catalogue.
 struct Comparison {

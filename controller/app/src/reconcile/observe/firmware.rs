@@ -1,18 +1,16 @@
 //! Facts about a host's firmware: what BMCs report, compared with the site's catalogue.
 
 use bmc::Model;
+use fleet::FindingId;
 use rules::{FactId, Firmware, InstallMethod, UploadStatus};
 use serde_json::{Value, json};
+use types::Timestamp;
 
 use super::{
     answers::{Answers, BmcReader},
     words,
 };
-use crate::{
-    Timestamp,
-    firmware::{Catalogue, Component, UpdateMethod, UpdateStep, Upload},
-    store::FindingId,
-};
+use crate::firmware::{Catalogue, Component, UpdateMethod, UpdateStep, Upload};
 
 /// Facts that need an entry in the catalogue and the installed versions.
 const COMPARED: [FactId; 5] = [

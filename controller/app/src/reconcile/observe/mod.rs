@@ -15,21 +15,21 @@ use std::{
     time::Duration,
 };
 
+use bmc::Access as Bmc;
+use fleet::{Finding, FindingId, HostRecord};
 use proto::MachineId;
 use rules::{Explanation, RuleSet};
+use store::StoreError;
+use types::Timestamp;
 
-use super::{context::Context, permits::Permit, schedule::Evaluated};
-use crate::{
-    Timestamp,
-    act::FailedWork,
-    rule_packs::POLL_TIMEOUT,
-    store::{Bmc, Finding, FindingId, HostRecord, StoreError},
+use self::{
+    answers::{BmcReader, KnownMachine, findings_of},
+    question::Question,
 };
+use super::{context::Context, permits::Permit, schedule::Evaluated};
+use crate::{act::FailedWork, rule_packs::POLL_TIMEOUT};
 
 pub use bmc_query::BmcQuery;
-
-use answers::{BmcReader, KnownMachine, findings_of};
-use question::Question;
 
 /// Time between two reads of the same facts from a BMC, unless the rules set [`POLL_TIMEOUT`].
 const POLL_INTERVAL: Duration = Duration::from_secs(10);

@@ -5,8 +5,9 @@ use std::{
     time::Duration,
 };
 
+use fleet::HostRecord;
 use proto::MachineId;
-use store::{HostRecord, Store};
+use store::Store;
 use types::Timestamp;
 
 /// The site's hosts, as far as scheduling depends on them. No method waits.

@@ -86,7 +86,7 @@ impl<H: Hosts> Scheduler<H> {
 
     /// Whether [`advance`](Self::advance) would sweep.
     #[must_use]
-    pub fn is_sweep_due(&self, now: Instant) -> bool {
+    pub(crate) fn is_sweep_due(&self, now: Instant) -> bool {
         self.next_sweep <= now
     }
 

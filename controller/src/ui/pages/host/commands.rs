@@ -1,14 +1,11 @@
 //! The commands that an operator may want for a host: first those that its situation suggests.
 
+use app::{Trouble, facts::AGENT_SOURCE};
+use fleet::{AppliedReport, HELD_SOURCE, HostRecord};
 use maud::{Markup, html};
 use proto::site::HostDetail;
 
-use crate::{
-    Trouble,
-    facts::AGENT_SOURCE,
-    store::{AppliedReport, HELD_SOURCE, HostRecord},
-    ui::command::Command,
-};
+use crate::ui::command::Command;
 
 /// Suggestions that are shown.
 const MAX_SUGGESTIONS: usize = 8;

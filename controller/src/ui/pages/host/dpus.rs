@@ -1,15 +1,13 @@
 //! A card for each DPU: what it should run and runs, its BGP sessions, DHCP, its certificate and its last report.
 
+use app::facts::AGENT_SOURCE;
+use fleet::HostRecord;
 use maud::{Markup, html};
 use proto::site::DpuStatus;
 use serde::Serialize;
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    facts::AGENT_SOURCE,
-    store::HostRecord,
-    ui::parts::{ago, badge, clipped, expiry, timestamp},
-};
+use crate::ui::parts::{ago, badge, clipped, expiry, timestamp};
 
 /// Sessions that are shown; those that are down come first.
 const MAX_PROBES: usize = 16;

@@ -5,13 +5,14 @@ mod dpus;
 mod timeline;
 mod why;
 
+use app::Trouble;
 use maud::{Markup, html};
 use proto::site::{Alert, Explanation, HostDetail, HostHistoryRequest, HostRef, HostSummary, site_server::Site as _};
 use serde::Serialize;
 use tonic::{Request, Status};
+use types::Timestamp;
 
 use crate::{
-    Timestamp, Trouble,
     api::site_status,
     ui::{
         parts::{ago, badge, clipped, pack_link, seconds, state_link, table, trouble_badge},

@@ -6,11 +6,9 @@ use maud::{Markup, html};
 use proto::site::{Action, Alert, HostHistory, HostSummary, Transition};
 use rules::RuleSet;
 use serde::Serialize;
+use types::Timestamp;
 
-use crate::{
-    Timestamp,
-    ui::parts::{ROWS, badge, bar, clipped, clock, seconds, table, timestamp},
-};
+use crate::ui::parts::{ROWS, badge, bar, clipped, clock, seconds, table, timestamp};
 
 /// Entries that are shown without a click.
 const RECENT: usize = 20;
