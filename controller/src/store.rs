@@ -2,16 +2,19 @@
 
 pub use bmc::Access as Bmc;
 pub use fleet::{
-    Action, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, Dpu, DpuLife, DpuNumbers, Event, EventKind,
-    FailureRecord, Finding, FindingId, HeldVersions, Holdings, Host, HostRecord, Instance, InstanceInterface,
-    InstanceServices, LabelError, Labels, Life, NetworkUpdate, NewDpu, NewHost, NumberPool, Observation,
-    ObservationDetails, Origins, Outcome, OutcomeKind, PoolId, PortFunction, Quarantine, Request, RequestKind,
-    SecurityGroup, SecurityRule, Shared, SiteStats, Stay, TrafficAction, TrafficDirection, TrafficProtocol, Transition,
-    TransitionRecord, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease, WorkOrder, WorkResult,
+    Action, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, Dpu, DpuLifecycleState,
+    DpuLifecycleState as DpuLife, DpuNumbers, Event, EventKind, FailureRecord, Finding, FindingId, HeldVersions, Host,
+    HostRecord, Instance, InstanceInterface, InstanceServices, LabelError, Labels, LifecycleState,
+    LifecycleState as Life, NetworkUpdate, NewDpu, NewHost, NumberPool, Observation, ObservationDetails, Origins,
+    Outcome, OutcomeKind, PoolId, PoolUsage, PoolUsage as Holdings, PortFunction, Quarantine, Request, RequestKind,
+    SecurityGroup, SecurityRule, Shared, SiteStats, StateVisit, StateVisit as Stay, TrafficAction, TrafficDirection,
+    TrafficProtocol, Transition, TransitionRecord, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease,
+    WorkOrder, WorkResult,
 };
 pub use store::{
-    Act, Added, BackupError, CanaryEnd, CanaryOutcome, CanaryPlan, CommitFate, Copied, DatabaseLoad, DeletedHost,
-    DirtyHosts, InstanceChange, Interference, Lead, LeaderLock, PackFile, PackUse, Patience, Result, Store, StoreError,
-    StoredCanary, StoredPack, Tx, back_up, back_up_logins, note_restored, restore, restore_external, restore_logins,
+    Added, AuditEvent, AuditEvent as Act, BackupError, CanaryEnd, CanaryOutcome, CanaryPlan, CommitFate, Copied,
+    DatabaseLoad, DeletedHost, DirtyHosts, InstanceChange, Interference, LeaderLease, LeaderLease as Lead, LeaderLock,
+    PackFile, PackUse, Result, Store, StoreError, StoredCanary, StoredPack, Tx, WaitPolicy, WaitPolicy as Patience,
+    back_up, back_up_logins, note_restored, restore, restore_external, restore_logins,
 };
 pub use types::{HealthAlert, HealthReport, HealthSuccess};

@@ -66,7 +66,7 @@ impl WireError {
         let path = url.path().to_owned();
         match error {
             ModificationDecodeError::InvalidResponse { status, text, .. } => Self::Refused { path, status, body: text },
-            ModificationDecodeError::Json(_) => Self::Unexpected(format!("{path} is no JSON")),
+            ModificationDecodeError::Json(_) => Self::Unexpected(format!("{path} is not valid JSON")),
             error => Self::Unexpected(format!("{path}: {error}")),
         }
     }

@@ -330,7 +330,7 @@ async fn one_odd_answer_hides_nothing_and_is_named() {
     assert!(faults[0].ends_with("of /redfish/v1/Systems/1, `LastResetTime` is 7"), "{faults:?}");
     let garbled = Router::new().route("/redfish/v1/Systems", routing::get(async || "<html>login</html>"));
     let error = client().system(&serve(garbled).await).await.unwrap_err().to_string();
-    assert!(error.contains("/redfish/v1/Systems is no JSON"), "{error}");
+    assert!(error.contains("/redfish/v1/Systems is not valid JSON"), "{error}");
     let endless = Router::new().route("/redfish/v1/Systems", routing::get(async || " ".repeat(9 << 20)));
     let error = client().system(&serve(endless).await).await.unwrap_err().to_string();
     assert!(error.contains("/redfish/v1/Systems has more than 8388608 bytes"), "{error}");

@@ -8,7 +8,7 @@ use uuid::{Builder, Uuid};
 
 /// A text that is not an id of this kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is no {kind} id: expected a UUID")]
+#[error("`{text}` is not a valid {kind} id: expected a UUID")]
 pub struct IdError {
     text: String,
     kind: &'static str,

@@ -17,7 +17,7 @@ pub mod network;
 mod records;
 
 pub use cache::{
-    CacheWriter, DueSlices, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate, UnknownHost, Used,
+    CacheWriter, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate, UnknownHost, Used,
     used_by,
 };
 pub use config::{
@@ -26,12 +26,12 @@ pub use config::{
 };
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use records::{
-    Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu, DpuLife,
-    DpuNumbers, Event, EventKind, ExtensionService, FailureRecord, Finding, FindingId, HELD_SOURCE, HOST_MAC,
-    HeldVersions, Holdings, Host, HostRecord, Instance, InstanceInterface, InstanceServices, LabelError, Labels, Life,
-    MachineAddress, NamedOrigin, NetworkUpdate, NewDpu, NewHost, NumberPool, OOB_MACS, Observation, ObservationDetails,
-    Origin, Origins, Outcome, OutcomeKind, PoolId, PortFunction, Quarantine, Request, RequestKind, SecurityGroup,
-    SecurityRule, Shared, Stay, TrafficAction, TrafficDirection, TrafficProtocol, Transition, TransitionRecord,
-    UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease, WorkOrder, WorkResult, addresses_of,
-    addresses_of_host,
+    Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu,
+    DpuLifecycleState, DpuNumbers, Event, EventKind, ExtensionService, FailureRecord, Finding, FindingId, HELD_SOURCE,
+    HOST_MAC, HeldVersions, Host, HostRecord, Instance, InstanceInterface, InstanceServices, LabelError, Labels,
+    LifecycleState, MachineAddress, NamedOrigin, NetworkUpdate, NewDpu, NewHost, NumberPool, OOB_MACS, Observation,
+    ObservationDetails, Origin, Origins, Outcome, OutcomeKind, PoolId, PoolUsage, PortFunction, Quarantine, Request,
+    RequestKind, SecurityGroup, SecurityRule, Shared, StateVisit, TrafficAction, TrafficDirection, TrafficProtocol,
+    Transition, TransitionRecord, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease, WorkOrder,
+    WorkResult, addresses_of, addresses_of_host,
 };

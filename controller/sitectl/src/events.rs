@@ -63,7 +63,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
         Some('d') => 86_400,
         _ => return Err("needs a unit: s, m, h or d".to_owned()),
     };
-    let number: u64 = text[..text.len() - 1].parse().map_err(|_| "is no number with a unit, like 24h".to_owned())?;
+    let number: u64 = text[..text.len() - 1].parse().map_err(|_| "is not a number with a unit, like 24h".to_owned())?;
     number
         .checked_mul(seconds)
         .filter(|seconds| *seconds > 0)

@@ -49,7 +49,7 @@ impl Clients {
             let (before, after) =
                 pattern.split_once(MACHINE_ID).ok_or_else(|| fault("does not say where {machine_id} stands"))?;
             if !before.contains("://") || after.contains(['{', '*']) {
-                return Err(fault("is no URI with one {machine_id}"));
+                return Err(fault("is not a URI with one {machine_id}"));
             }
             machines.push((before.to_owned(), after.to_owned()));
         }
@@ -119,7 +119,7 @@ fn scope(work: &[String]) -> Result<WorkScope, AccessFault> {
         let fits = |action: &&str| name.strip_suffix('*').map_or(*action == name, |start| action.starts_with(start));
         let named: Vec<&'static str> = known.iter().copied().filter(fits).collect();
         if named.is_empty() {
-            let fault = format!("is no work of services{}", types::did_you_mean(name, &known));
+            let fault = format!("is not work of services{}", types::did_you_mean(name, &known));
             return Err(AccessFault::new("services", name, fault));
         }
         actions.extend(named);
@@ -224,7 +224,7 @@ mod tests {
             ),
             (
                 Access { machines: vec!["{machine_id}".into()], ..Access::default() },
-                "access.machines: `{machine_id}` is no URI with one {machine_id}",
+                "access.machines: `{machine_id}` is not a URI with one {machine_id}",
             ),
             (
                 Access { operators: vec!["operators".into()], ..Access::default() },
@@ -247,7 +247,7 @@ mod tests {
                     services: [("OU=dpf".to_owned(), vec!["dpf.registr".to_owned()])].into(),
                     ..Access::default()
                 },
-                "access.services: `dpf.registr` is no work of services, did you mean `dpf.register`?",
+                "access.services: `dpf.registr` is not work of services, did you mean `dpf.register`?",
             ),
         ] {
             assert_eq!(Clients::new(&access).unwrap_err().to_string(), fault);

@@ -72,7 +72,7 @@ pub enum IssuerFault {
 /// Why a certificate is not renewed. The text goes to the client.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum RenewalRefusal {
-    #[error("what was sent is no certificate: {0}")]
+    #[error("what was sent is not a certificate: {0}")]
     Unreadable(String),
     #[error("the certificate is none of this site's machines': {0}")]
     Strange(String),

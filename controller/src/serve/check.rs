@@ -5,7 +5,7 @@ use std::{fs, io, net::SocketAddr, path::Path};
 use app::{RulePacks, SiteFile, rule_packs::turn_unset_switches_off};
 use fleet::{Config, config::without_passwords};
 use rustix::fs::{Access, access};
-use store::{Inspected, Lead, Replica, Store};
+use store::{Inspected, LeaderLease, Replica, Store};
 
 use super::{
     check_logins,
@@ -36,7 +36,7 @@ pub(super) async fn check_with(
     let gatekeeper = keep(&mut found, "clients", clients(config), |(_, who)| who.clone());
     let invalid = gatekeeper.iter().flat_map(|(gatekeeper, _)| gatekeeper.invalid_revocations());
     found.extend(invalid.map(|warning| ("access.refused", Checked::Warning(warning))));
-    let bmc = inputs::redfish(config, Lead::default()).map(|_| match &config.bmc.ca {
+    let bmc = inputs::redfish(config, LeaderLease::default()).map(|_| match &config.bmc.ca {
         Some(_) => "certificates of BMCs are checked".to_owned(),
         None => "certificates of BMCs are not checked".to_owned(),
     });
@@ -99,7 +99,7 @@ pub(super) fn before_writing(config: &Config) -> Result<(), ServeError> {
         std::net::TcpListener::bind(address).map_err(|error| cannot_listen(address, &error))?;
     }
     config.address_file.as_deref().map(has_directory).transpose()?;
-    inputs::redfish(config, Lead::default()).map(drop)
+    inputs::redfish(config, LeaderLease::default()).map(drop)
 }
 
 /// Records the result for a part, and returns what other checks need of it.

@@ -45,13 +45,13 @@ pub enum ServeError {
     Access(#[from] AccessFault),
     /// Anyone in the network would have full access.
     #[error(
-        "{0} is no address of this machine alone, and without tls.client_ca whoever reaches it may do everything: set \
+        "{0} is not an address of this machine alone, and without tls.client_ca whoever reaches it may do everything: set \
          tls.client_ca, or `open = true` if that is meant"
     )]
     Open(SocketAddr),
     /// Anyone in the network could read the web page.
     #[error(
-        "ui_listen: {0} is no address of this machine alone, and without tls.client_ca whoever reaches it may read the \
+        "ui_listen: {0} is not an address of this machine alone, and without tls.client_ca whoever reaches it may read the \
          page: set tls.client_ca, or `open = true` if that is meant"
     )]
     OpenPage(SocketAddr),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use app::{Catalogue, RuleSettings, SiteFile};
 use bmc::{Gate, Redfish, RedfishSettings};
 use fleet::Config;
-use store::Lead;
+use store::LeaderLease;
 
 use super::{error::ServeError, tasks::firmware_reload};
 
@@ -35,7 +35,7 @@ pub(super) fn rule_settings(config: &Config) -> RuleSettings {
 }
 
 /// The client of BMCs, which changes nothing unless this controller leads.
-pub(super) fn redfish(config: &Config, lead: Lead) -> Result<Redfish, ServeError> {
+pub(super) fn redfish(config: &Config, lead: LeaderLease) -> Result<Redfish, ServeError> {
     Ok(Redfish::new(&RedfishSettings {
         ca: config.bmc.ca.clone(),
         timeout: config.bmc.timeout(),

@@ -7,7 +7,7 @@ use std::{
     task::{Context, Poll},
 };
 
-use store::Lead;
+use store::LeaderLease;
 use tonic::{Status, codegen::http};
 use tower::{Layer, Service};
 
@@ -15,7 +15,7 @@ use crate::access::{HEALTH_SERVICE, refuse};
 
 /// Refuses all calls but those about health with UNAVAILABLE while this controller does not lead.
 #[derive(Debug, Clone)]
-pub(super) struct OnlyLeader(pub(super) Lead);
+pub(super) struct OnlyLeader(pub(super) LeaderLease);
 
 impl<S> Layer<S> for OnlyLeader {
     type Service = Led<S>;
@@ -29,7 +29,7 @@ impl<S> Layer<S> for OnlyLeader {
 #[derive(Debug, Clone)]
 pub(super) struct Led<S> {
     inner: S,
-    lead: Lead,
+    lead: LeaderLease,
 }
 
 fn refusal() -> Status {

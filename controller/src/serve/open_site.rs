@@ -4,7 +4,7 @@ use std::{fs, sync::Arc};
 
 use app::{Catalogue, Site, SiteFile, check_hosts};
 use fleet::Config;
-use store::{LeadClaim, LeaderLock, Patience, Replica, Store};
+use store::{LeadClaim, LeaderLock, Replica, Store, WaitPolicy};
 use tracing::warn;
 
 use super::{
@@ -78,7 +78,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
 /// Each takes seconds on a large site, so both are read at once. But a fault in the site file must leave nothing behind: it
 /// comes first if the database would be created or migrated, or is on a server, where a standby may wait for it.
 async fn read_file_and_database(config: &Config) -> Result<(Option<SiteFile>, (Store, LeaderLock)), ServeError> {
-    let patience = if config.standby { Patience::Standby } else { Patience::UntilStopped };
+    let patience = if config.standby { WaitPolicy::Standby } else { WaitPolicy::UntilStopped };
     let claim = || Store::claim_lead(&config.database, config.bmc.login_file.clone(), patience);
     if config.database.starts_with("sqlite:") && Store::is_up_to_date(&config.database).await {
         return tokio::try_join!(read_site_file(config), async { open_database(config, claim().await?).await });

@@ -3,7 +3,7 @@
 use std::{future::Future, io, sync::Arc, time::Duration};
 
 use fleet::{Config, config::without_passwords};
-use store::Lead;
+use store::LeaderLease;
 use tokio::{net::TcpListener, sync::oneshot};
 use tonic::service::Routes;
 use tower::Layer as _;
@@ -26,7 +26,7 @@ pub(super) async fn until_open<T>(
     let incoming = accept(listener, tls, Arc::new(is_of_this_machine));
     let (end, ended) = oneshot::channel::<()>();
     // In a task of its own, because opening a large site keeps this one busy.
-    let mut serving = tokio::spawn(serve_grpc(incoming, OnlyLeader(Lead::default()).layer(health), async {
+    let mut serving = tokio::spawn(serve_grpc(incoming, OnlyLeader(LeaderLease::default()).layer(health), async {
         let _ = ended.await;
     }));
     info!("this controller is a standby until no other one works on the database");

@@ -27,10 +27,10 @@ pub use admin::{
 };
 pub use dirty_hosts::DirtyHosts;
 pub use error::{Result, StoreError};
-pub use leader::{LeadClaim, LeaderLock, Patience, check_login_file, login_file_of};
+pub use leader::{LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file_of};
 pub use sql::{CommitFate, DatabaseLoad, Interference};
 pub use tables::{
-    Act, Added, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost, EnrolmentToken, InstanceChange,
-    PackFile, PackUse, RELEASED, StoredCanary, StoredPack,
+    Added, AuditEvent, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost, EnrolmentToken,
+    InstanceChange, PackFile, PackUse, RELEASED, StoredCanary, StoredPack,
 };
-pub use writer::{Author, Lead, Replica, Store, Tx};
+pub use writer::{Author, LeaderLease, Replica, Store, Tx};

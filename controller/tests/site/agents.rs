@@ -130,7 +130,7 @@ async fn a_malformed_report_is_refused_with_its_field(database: &Database) {
                     ..Default::default()
                 }];
             }),
-            "interfaces[0].addresses[0]: `10.0.0` is no IP address",
+            "interfaces[0].addresses[0]: `10.0.0` is not an IP address",
         ),
         (
             report(|it| {

@@ -269,7 +269,7 @@ async fn a_superseded_agent_can_keep_tenants_off_its_host() {
     }
     daemon.stop().await;
     let fault = Config::parse("site.toml", "[superseded_agents]\n'1.0' = 'May'").unwrap_err().to_string();
-    assert!(fault.ends_with("superseded_agents.\"1.0\": `May` is no date like 2026-01-31"), "{fault}");
+    assert!(fault.ends_with("superseded_agents.\"1.0\": `May` is not a date like 2026-01-31"), "{fault}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -206,7 +206,7 @@ async fn interfaces_are_found_by_id_and_address() {
     assert_eq!(find(None, Some("10.180.60.3")).await.unwrap(), found);
     assert_eq!(find(id(), Some("10.180.60.2")).await.unwrap(), []);
     assert_eq!(find(None, None).await.unwrap().len(), 4);
-    assert_eq!(find(None, Some("x")).await.unwrap_err().message(), "ip: is no IP address");
+    assert_eq!(find(None, Some("x")).await.unwrap_err().message(), "ip: is not an IP address");
 }
 
 #[tokio::test]

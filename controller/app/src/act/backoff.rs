@@ -7,7 +7,7 @@ use std::{
 };
 
 /// Longest time between two tries.
-const LONGEST: Duration = Duration::from_secs(300);
+const MAX_DELAY: Duration = Duration::from_secs(300);
 
 /// Exponential backoff: the delay doubles with each failure in a row, up to five minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,7 @@ impl Backoff {
     /// failed together are not tried again together.
     pub(super) fn rest(self, failures: u32, seed: impl Hash) -> Duration {
         let doubled = 1_u32.checked_shl(failures.saturating_sub(1)).unwrap_or(u32::MAX);
-        let rest = self.first.saturating_mul(doubled).min(LONGEST);
+        let rest = self.first.saturating_mul(doubled).min(MAX_DELAY);
         let mut hasher = DefaultHasher::new();
         seed.hash(&mut hasher);
         let part = u32::try_from(hasher.finish() % 256).unwrap_or_default();

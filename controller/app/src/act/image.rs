@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
-use fleet::{EventKind, HostRecord, Stay, WorkEnd, WorkOrder, WorkResult};
+use fleet::{EventKind, HostRecord, StateVisit, WorkEnd, WorkOrder, WorkResult};
 use proto::MachineId;
 use rules::{RuleSet, ScoutTask, Snapshot};
 use store::{Result, Tx};
 use types::Timestamp;
 
 use super::{
-    journal::{stay_of, target},
+    journal::{target, visit_of},
     journal_entry::{JournalEntry, Step},
     registry::{ActionSpec, spec, spec_of_task},
 };
@@ -35,7 +35,7 @@ pub(crate) fn event_of_task(task: ScoutTask) -> Option<EventKind> {
 #[derive(Debug, Default)]
 pub(crate) struct ImagePlan {
     withdraw: Vec<WorkOrder>,
-    offer: Vec<(&'static ActionSpec, Stay, JournalEntry)>,
+    offer: Vec<(&'static ActionSpec, StateVisit, JournalEntry)>,
     /// Time until work that is asked for once more can be offered.
     pub pause: Option<Duration>,
 }
@@ -53,7 +53,7 @@ impl ImagePlan {
             let Some(spec) = wanted.and_then(spec_of_task) else { continue };
             let step = if dpu.is_some() { Step::dpu(None) } else { Step::host(None) }.to_string();
             let entry = JournalEntry { step, dpus: Vec::from_iter(dpu.map(ToString::to_string)), ..Default::default() };
-            let stay = stay_of(record, dpu);
+            let stay = visit_of(record, dpu);
             match next_try(record, spec, &stay, &entry).filter(|next| *next > now) {
                 Some(next) => plan.pause = plan.pause.into_iter().chain([next.since(now)]).min(),
                 None => plan.offer.push((spec, stay, entry)),
@@ -84,7 +84,7 @@ impl ImagePlan {
 }
 
 /// When work can be offered again that has ended before in the same stay.
-fn next_try(record: &HostRecord, spec: &ActionSpec, stay: &Stay, entry: &JournalEntry) -> Option<Timestamp> {
+fn next_try(record: &HostRecord, spec: &ActionSpec, stay: &StateVisit, entry: &JournalEntry) -> Option<Timestamp> {
     let same = record.actions.iter().filter(|line| line.name == spec.name && line.intended_at >= stay.since);
     let mut same = same.filter(|line| JournalEntry::of(line).dpus == entry.dpus);
     let last = same.next()?;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet::{ActionStatus, HostRecord, Origin, Stay};
+use fleet::{ActionStatus, HostRecord, Origin, StateVisit};
 use proto::{ConfigVersion, MachineId};
 use rules::{Action, OnFailure};
 use store::{self, Store, StoreError, Tx};
@@ -114,7 +114,7 @@ impl<'a> Journal<'a> {
     /// Lines of the same action for the same decision, newest first.
     fn lines(&self) -> impl Iterator<Item = (&'a fleet::Action, JournalEntry)> {
         let entry = JournalEntry::new(self.action, self.step, Vec::new());
-        let (name, version, stay) = (&*self.action.name, self.version(), self.stay());
+        let (name, version, stay) = (&*self.action.name, self.version(), self.visit());
         // The host's version changes with every move of one of its DPUs, which says nothing about the others.
         let is_of_stay = move |line: &fleet::Action| match stay.dpu {
             Some(_) => line.intended_at >= stay.since,
@@ -129,10 +129,10 @@ impl<'a> Journal<'a> {
         failed_at.after(self.spec.retry.rest(failures, (self.record.host.id.as_str(), number)))
     }
 
-    /// The stay in a state that the decision belongs to: the DPU's if one of its arms decided, or else the host's.
-    fn stay(&self) -> Stay {
+    /// The visit of a state that the decision belongs to: the DPU's if one of its arms decided, or else the host's.
+    fn visit(&self) -> StateVisit {
         let dpu = if self.step.of_dpu { self.action.dpus.first() } else { None };
-        stay_of(self.record, dpu.and_then(|id| dpu_of(self.record, id)).map(|dpu| &dpu.id))
+        visit_of(self.record, dpu.and_then(|id| dpu_of(self.record, id)).map(|dpu| &dpu.id))
     }
 
     /// Writes that the action is about to run, and takes over the facts that it makes stale.
@@ -147,17 +147,17 @@ impl<'a> Journal<'a> {
     pub(crate) async fn hand_over(&self, progress: &Progress, limit: Duration) -> Result<(), StoreError> {
         let mut tx = self.store.write().await?;
         let number = self.intend(&mut tx, progress).await?;
-        tx.offer_work(&self.record.host.id, number, &self.stay(), limit).await?;
+        tx.offer_work(&self.record.host.id, number, &self.visit(), limit).await?;
         tx.commit().await
     }
 
-    /// Offers work from an earlier release, which had no work orders.
+    /// Offers work from a database of schema 5, which had no work orders.
     pub(crate) async fn offer_if_new(&self, number: u32, limit: Duration) -> Result<(), StoreError> {
         if self.record.work.iter().any(|order| order.line.number == number) {
             return Ok(());
         }
         let mut tx = self.store.write().await?;
-        tx.offer_work(&self.record.host.id, number, &self.stay(), limit).await?;
+        tx.offer_work(&self.record.host.id, number, &self.visit(), limit).await?;
         tx.commit().await
     }
 
@@ -219,10 +219,10 @@ impl<'a> Journal<'a> {
 }
 
 /// The present stay of a host, or of one of its DPUs.
-pub(super) fn stay_of(record: &HostRecord, dpu: Option<&MachineId>) -> Stay {
+pub(super) fn visit_of(record: &HostRecord, dpu: Option<&MachineId>) -> StateVisit {
     let own = dpu.and_then(|dpu| record.life.dpus.get(dpu.as_str()));
     let since = own.map_or_else(|| Timestamp::from_micros(record.life.version.micros()), |own| own.since);
-    Stay { dpu: dpu.cloned(), since }
+    StateVisit { dpu: dpu.cloned(), since }
 }
 
 fn has_failed(status: ActionStatus) -> bool {

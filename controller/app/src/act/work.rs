@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use fleet::{ActionStatus, Event, EventKind, HostRecord, Life, Origin, WorkEnd, WorkLease, WorkOrder, WorkResult};
+use fleet::{
+    ActionStatus, Event, EventKind, HostRecord, LifecycleState, Origin, WorkEnd, WorkLease, WorkOrder, WorkResult,
+};
 use proto::MachineId;
 use store::{Result as Stored, Tx};
 use types::Timestamp;
@@ -124,7 +126,7 @@ pub fn check_report(order: &WorkOrder, lease: u32) -> Result<&WorkLease, WorkFau
 
 /// What the results of an open order belong to.
 pub async fn origin_of(tx: &mut Tx, order: &WorkOrder) -> Stored<Origin> {
-    let life = Life { version: order.line.state_version, ..tx.life(&order.host).await? };
+    let life = LifecycleState { version: order.line.state_version, ..tx.life(&order.host).await? };
     Ok(Origin::new(&order.line.name, Some(order.line.number), &life, order.machine()))
 }
 
@@ -203,7 +205,7 @@ pub(crate) async fn end_work_of(
     let result = if reason.is_empty() { WorkResult::Done } else { WorkResult::Failed };
     match order_of(number) {
         Some(order) => end(tx, order, result, reason, now).await?,
-        // An earlier release had no orders.
+        // Schema 5 had no orders.
         None if reason.is_empty() => tx.finish_action(host, number, ActionStatus::Done, "", now).await?,
         None => tx.finish_action(host, number, ActionStatus::Failed, reason, now).await?,
     }
@@ -239,7 +241,7 @@ mod tests {
                 finished_at: None,
                 error: String::new(),
             },
-            stay: fleet::Stay { dpu: None, since: at(90) },
+            stay: fleet::StateVisit { dpu: None, since: at(90) },
             limit: 60 * SECOND,
             lease: lease.map(|(number, holder, until)| WorkLease { number, holder: holder.into(), until: at(until) }),
             progress: String::new(),

@@ -13,7 +13,7 @@ use tokio::{sync::Semaphore, task::JoinSet};
 
 /// State of a machine's last upload.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Upload {
+pub(crate) enum Upload {
     /// It runs, or waits for a free slot.
     Running,
     /// The BMC accepted the image and installs it in this task.
@@ -23,7 +23,7 @@ pub enum Upload {
 }
 
 /// Uploads of all machines, at most one per machine. They are aborted when this is dropped.
-pub struct Uploads {
+pub(crate) struct Uploads {
     bmc: Arc<dyn BmcClient>,
     dirty: DirtyHosts,
     slots: Arc<Semaphore>,
@@ -38,7 +38,7 @@ impl Uploads {
     }
 
     /// The last upload of a machine; none if this process has not started one.
-    pub fn of(&self, machine: &MachineId) -> Option<Upload> {
+    pub(crate) fn of(&self, machine: &MachineId) -> Option<Upload> {
         locked(&self.machines).get(machine).cloned()
     }
 
@@ -66,7 +66,7 @@ impl Uploads {
     }
 
     /// Starts an upload to a host or one of its DPUs, unless one is running for that machine.
-    pub fn start(&self, host: &MachineId, machine: &MachineId, access: &Access, image: FirmwareImage) {
+    pub(crate) fn start(&self, host: &MachineId, machine: &MachineId, access: &Access, image: FirmwareImage) {
         if locked(&self.machines).insert(machine.clone(), Upload::Running) == Some(Upload::Running) {
             return;
         }

@@ -36,12 +36,12 @@ pub struct AddedHosts {
 type RulesOf<'a> = &'a (dyn Fn(&HostRecord) -> Arc<RuleSet> + Sync);
 
 /// New hosts that are added in one transaction; others can write between two.
-const SLICE: usize = 2_000;
+const BATCH_SIZE: usize = 2_000;
 
 /// Adds hosts or updates known ones, and assigns loopback and admin addresses to their DPUs. DPUs for which no address
 /// is left are added, but cannot be configured until there is one.
 ///
-/// Everything is checked before anything is written. All changes of known hosts and the first [`SLICE`] new ones are
+/// Everything is checked before anything is written. All changes of known hosts and the first [`BATCH_SIZE`] new ones are
 /// written together or not at all; further new ones follow in slices. If that is interrupted, the same call adds the
 /// rest.
 ///
@@ -99,10 +99,10 @@ pub async fn add_hosts_under(
         give_dpu_addresses(&mut tx, site, &dpus_of(&others), now).await?;
     }
     tx.describe(described(0, others.len()));
-    for (place, slice) in new.chunks(SLICE).enumerate() {
+    for (place, slice) in new.chunks(BATCH_SIZE).enumerate() {
         if place > 0 {
             tx.commit().await?;
-            info!(added = place * SLICE, of = new.len(), "hosts are being added");
+            info!(added = place * BATCH_SIZE, of = new.len(), "hosts are being added");
             tx = store.write().await?;
             tx.set_author(author);
         }
@@ -144,9 +144,6 @@ fn dpus_of(hosts: &[&NewHost]) -> Vec<MachineId> {
 
 /// Assigns loopback and admin addresses to DPUs without them, e.g. because none were left when they were added. Not
 /// while the site is paused.
-///
-/// # Errors
-/// If the database fails.
 pub async fn give_missing_addresses(store: &Store, site: &SiteNetwork, now: Timestamp) -> Result<(), StoreError> {
     if store.paused_since().is_some() {
         return Ok(());

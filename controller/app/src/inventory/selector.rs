@@ -5,7 +5,7 @@ use std::str::FromStr;
 use fleet::{Host, LabelError, Labels};
 
 /// Bytes of a selector. It is compared with many hosts.
-const LONGEST: usize = 4_096;
+const MAX_LENGTH: usize = 4_096;
 
 /// Terms with commas between them, all of which have to hold: `KEY=A`, `KEY=A|B`, `KEY!=A`, `KEY`, `!KEY`. An empty one
 /// matches every host.
@@ -23,7 +23,7 @@ struct Term {
 /// Why a text is no selector.
 #[derive(Debug, thiserror::Error)]
 pub enum SelectorError {
-    #[error("has more than {LONGEST} bytes: give the hosts a label instead")]
+    #[error("has more than {MAX_LENGTH} bytes: give the hosts a label instead")]
     TooLong,
     #[error("{0}; write terms like `rack=r7`, `pool=a|b`, `pool!=a`, `pool` or `!pool`, with commas between them")]
     Term(#[from] LabelError),
@@ -45,7 +45,7 @@ impl FromStr for Selector {
     fn from_str(text: &str) -> Result<Self, SelectorError> {
         match text.len() {
             0 => Ok(Self(Vec::new())),
-            1..=LONGEST => Ok(Self(text.split(',').map(|term| Term::parse(term.trim())).collect::<Result<_, _>>()?)),
+            1..=MAX_LENGTH => Ok(Self(text.split(',').map(|term| Term::parse(term.trim())).collect::<Result<_, _>>()?)),
             _ => Err(SelectorError::TooLong),
         }
     }

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use fleet::{
-    Address, AddressPool, Holdings,
+    Address, AddressPool, PoolUsage,
     network::{Usable, after},
 };
 use ipnet::IpNet;
@@ -21,7 +21,7 @@ pub enum AddressError {
         /// Where an address was looked for.
         prefix: IpNet,
         /// Who holds them.
-        holdings: Holdings,
+        holdings: PoolUsage,
     },
     /// Hosts cannot have the requested address in this prefix.
     #[error("address {address} cannot be given: it is not one for hosts in {prefix}")]

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use fleet::{
-    AddressPool, Holdings, InstanceId, InstanceInterface, NumberPool, Virtualization, Vpc, VpcPrefixId,
+    AddressPool, InstanceId, InstanceInterface, NumberPool, PoolUsage, Virtualization, Vpc, VpcPrefixId,
     network::{Attachment, DesiredInterface, SiteNetwork, Usable},
 };
 use ipnet::IpNet;
@@ -117,6 +117,6 @@ fn free_vlan<'a>(
     }
     let mut free = site.vlans.clone().filter_map(|vlan| u16::try_from(vlan).ok());
     let free = free.find(|vlan| taken.iter().all(|(_, other)| other != vlan));
-    let holdings = Holdings { held: taken.len() as u64, forgotten: 0 };
+    let holdings = PoolUsage { held: taken.len() as u64, forgotten: 0 };
     free.ok_or_else(|| AddressError::Vlan(used_up(NumberPool::Vlan, &site.vlans, holdings)))
 }

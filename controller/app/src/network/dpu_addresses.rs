@@ -16,9 +16,6 @@ use super::{
 
 /// Gives each of the DPUs what it lacks: the lowest free ones, in the order of the DPUs. If there are not enough, the
 /// last DPUs get none, and cannot be configured until there are.
-///
-/// # Errors
-/// If the database fails.
 pub async fn give_dpu_addresses(
     tx: &mut Tx,
     site: &SiteNetwork,

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use fleet::{Holdings, NumberPool};
+use fleet::{NumberPool, PoolUsage};
 use store::{StoreError, Tx};
 
 /// Why no number was allocated.
@@ -18,7 +18,7 @@ pub enum PoolError {
         /// Last number of the pool.
         last: u32,
         /// Who holds its numbers.
-        holdings: Holdings,
+        holdings: PoolUsage,
     },
     /// The database failed.
     #[error(transparent)]
@@ -55,7 +55,7 @@ pub(super) async fn free_numbers(
     Ok(free)
 }
 
-pub(super) fn used_up(pool: NumberPool, range: &RangeInclusive<u32>, holdings: Holdings) -> PoolError {
+pub(super) fn used_up(pool: NumberPool, range: &RangeInclusive<u32>, holdings: PoolUsage) -> PoolError {
     PoolError::UsedUp {
         pool: match pool {
             NumberPool::Vni => "VNI",

@@ -97,9 +97,6 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
 }
 
 /// Turns a VPC's check of source addresses on or off. The networks of its instances get new versions.
-///
-/// # Errors
-/// If the database fails.
 pub async fn set_source_check(tx: &mut Tx, vpc: &Vpc, is_on: bool, now: Timestamp) -> Result<(), StoreError> {
     if vpc.source_check == is_on {
         return Ok(());

@@ -50,7 +50,7 @@ impl AddressesIn {
 /// The instance that owns an address, unless the site forgot it.
 async fn instance_of(tx: &mut Tx, owner: &str) -> Result<Option<Instance>, StoreError> {
     match owner.parse() {
-        Ok(id) => tx.remembered_instance(id).await,
+        Ok(id) => tx.cached_instance(id).await,
         Err(_) => Ok(None),
     }
 }

@@ -129,7 +129,7 @@ impl Operations {
     /// The host if the rules accept it now, as it is stored and with its last reports. They are asked before the
     /// transaction, in which all writers would wait for them.
     fn accepted_host(&self, wanted: &Allocation) -> Option<(Arc<HostRecord>, HostRecord)> {
-        let site = self.store.known_site()?;
+        let site = self.store.cached_now()?;
         let (stored, record) = (site.host(&wanted.host)?, site.current(&wanted.host)?);
         self.allocation_refusal(&record, wanted.allow_unhealthy).is_none().then_some((stored, record))
     }

@@ -51,7 +51,7 @@ impl Operations {
     /// The site in memory, unless it has to be read from the database first.
     #[must_use]
     pub fn cached_now(&self) -> Option<Arc<SiteCache>> {
-        self.store.known_site()
+        self.store.cached_now()
     }
 
     /// What the rules say about hosts.

@@ -4,7 +4,7 @@ use std::{collections::HashMap, time::Duration};
 
 use fleet::{Action, HostRecord, RequestKind, TransitionRecord};
 use proto::site;
-use store::{Act, DeletedHost, StoreError};
+use store::{AuditEvent, DeletedHost, StoreError};
 use types::Timestamp;
 
 use super::{
@@ -30,12 +30,16 @@ pub struct HostDetails {
     /// The last lines of its journal.
     pub actions: Vec<Action>,
     /// Its last audit events.
-    pub audit_events: Vec<Act>,
+    pub audit_events: Vec<AuditEvent>,
 }
 
 impl Operations {
     /// The audit events that match a filter, newest first.
-    pub async fn audit_events(&self, caller: &Caller, request: &site::ListActsRequest) -> Result<Vec<Act>, OpError> {
+    pub async fn audit_events(
+        &self,
+        caller: &Caller,
+        request: &site::ListActsRequest,
+    ) -> Result<Vec<AuditEvent>, OpError> {
         caller.require(Permission::Operate)?;
         let since = match request.since_seconds {
             0 => Timestamp::default(),
@@ -65,7 +69,7 @@ impl Operations {
         caller: &Caller,
         id_or_name: &str,
         limit: u32,
-    ) -> Result<(Vec<TransitionRecord>, Vec<Act>), OpError> {
+    ) -> Result<(Vec<TransitionRecord>, Vec<AuditEvent>), OpError> {
         caller.require(Permission::Operate)?;
         let mut tx = self.store.read_for_list().await?;
         let (id, name) = match tx.find_host(id_or_name).await {
@@ -83,7 +87,7 @@ impl Operations {
     }
 
     /// The deleted hosts, each with the audit event of the request to delete it, if there is one.
-    pub async fn deleted_hosts(&self, caller: &Caller) -> Result<Vec<(DeletedHost, Option<Act>)>, OpError> {
+    pub async fn deleted_hosts(&self, caller: &Caller) -> Result<Vec<(DeletedHost, Option<AuditEvent>)>, OpError> {
         caller.require(Permission::Operate)?;
         let mut tx = self.store.read_for_list().await?;
         let hosts = tx.deleted_hosts().await?;

@@ -89,7 +89,7 @@ impl Operations {
             tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
         }
         let record = tx.host_record(&instance.host).await?;
-        let is_due = self.store.known_site().is_none_or(|site| site.networks().is_renewal_due(id));
+        let is_due = self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
         let [before, after] = [read_config_version, instance.config_version].map(|version| version.number());
         tx.describe(format!("changed instance {id}: config V{before} → V{after}"));
         tx.commit().await?;

@@ -5,7 +5,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fleet::{
-    ActionStatus, DpuLife, Event, EventKind, FailureRecord, HostRecord, Life, Outcome, OutcomeKind, Transition,
+    ActionStatus, DpuLifecycleState, Event, EventKind, FailureRecord, HostRecord, LifecycleState, Outcome, OutcomeKind,
+    Transition,
 };
 use rules::{Action, DpuStep, FailureChange, Go, Wait};
 use store::{Store, StoreError, Tx};
@@ -139,7 +140,7 @@ pub(super) async fn change_rows(store: &Store, record: &HostRecord, actions: &[&
     Ok(())
 }
 
-fn dpu_lifecycles(current: &Life, steps: &[DpuStep], now: Timestamp) -> BTreeMap<String, DpuLife> {
+fn dpu_lifecycles(current: &LifecycleState, steps: &[DpuStep], now: Timestamp) -> BTreeMap<String, DpuLifecycleState> {
     let mut dpus = current.dpus.clone();
     for step in steps {
         let before = dpus.remove(&step.dpu);
@@ -150,7 +151,7 @@ fn dpu_lifecycles(current: &Life, steps: &[DpuStep], now: Timestamp) -> BTreeMap
         let (counters, notes) = before.map(|before| (before.counters, before.notes)).unwrap_or_default();
         dpus.insert(
             step.dpu.clone(),
-            DpuLife {
+            DpuLifecycleState {
                 state,
                 since,
                 counters: step.counters.clone().unwrap_or(counters),
@@ -162,7 +163,7 @@ fn dpu_lifecycles(current: &Life, steps: &[DpuStep], now: Timestamp) -> BTreeMap
 }
 
 /// What to store for a host that waits; `None` if nothing has changed.
-pub(super) fn waiting(current: &Life, wait: &Wait, now: Timestamp) -> Option<Life> {
+pub(super) fn waiting(current: &LifecycleState, wait: &Wait, now: Timestamp) -> Option<LifecycleState> {
     let mut next = current.clone();
     if let Some(counters) = &wait.counters {
         next.counters.clone_from(counters);
@@ -174,7 +175,12 @@ pub(super) fn waiting(current: &Life, wait: &Wait, now: Timestamp) -> Option<Lif
         let state = current.state.clone();
         let since = Timestamp::from_micros(current.version.micros());
         let entry = next.dpus.entry(step.dpu.clone());
-        let own = entry.or_insert_with(|| DpuLife { state, since, counters: BTreeMap::new(), notes: BTreeMap::new() });
+        let own = entry.or_insert_with(|| DpuLifecycleState {
+            state,
+            since,
+            counters: BTreeMap::new(),
+            notes: BTreeMap::new(),
+        });
         if let Some(counters) = &step.counters {
             own.counters.clone_from(counters);
         }
@@ -188,19 +194,19 @@ pub(super) fn waiting(current: &Life, wait: &Wait, now: Timestamp) -> Option<Lif
 }
 
 /// What to store for a host that waits for a service; `None` if nothing has changed.
-pub(super) fn staying(current: &Life, reason: &str, now: Timestamp) -> Option<Life> {
-    let next = Life { outcome: outcome(current, OutcomeKind::Wait, reason, "", now), ..current.clone() };
+pub(super) fn staying(current: &LifecycleState, reason: &str, now: Timestamp) -> Option<LifecycleState> {
+    let next = LifecycleState { outcome: outcome(current, OutcomeKind::Wait, reason, "", now), ..current.clone() };
     (next != *current).then_some(next)
 }
 
 /// What to store for a host that stays because of an error; `None` if nothing has changed.
-pub(super) fn failing(current: &Life, reason: &str, gate: &str, now: Timestamp) -> Option<Life> {
+pub(super) fn failing(current: &LifecycleState, reason: &str, gate: &str, now: Timestamp) -> Option<LifecycleState> {
     let outcome = outcome(current, OutcomeKind::Error, reason, gate, now);
-    (outcome != current.outcome).then(|| Life { outcome, ..current.clone() })
+    (outcome != current.outcome).then(|| LifecycleState { outcome, ..current.clone() })
 }
 
 /// An unchanged outcome keeps the time when it began.
-fn outcome(current: &Life, kind: OutcomeKind, reason: &str, gate: &str, now: Timestamp) -> Outcome {
+fn outcome(current: &LifecycleState, kind: OutcomeKind, reason: &str, gate: &str, now: Timestamp) -> Outcome {
     let same = current.outcome.kind == kind && current.outcome.reason == reason && current.outcome.gate == gate;
     if same {
         return current.outcome.clone();
@@ -214,14 +220,14 @@ mod tests {
 
     use super::*;
 
-    fn lifecycle() -> Life {
-        let own = |state: &str, since| DpuLife {
+    fn lifecycle() -> LifecycleState {
+        let own = |state: &str, since| DpuLifecycleState {
             state: state.into(),
             since: Timestamp::from_micros(since),
             counters: BTreeMap::from([("reboots".to_owned(), 1)]),
             notes: BTreeMap::new(),
         };
-        Life {
+        LifecycleState {
             state: "DPUInit/Init".into(),
             version: ConfigVersion::first(10),
             dpus: BTreeMap::from([
@@ -240,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dpu_that_moves_starts_a_new_stay() {
+    fn a_dpu_that_moves_starts_a_new_visit() {
         let now = Timestamp::from_micros(99);
         let steps =
             [step("a", Some("DPUInit/Done")), step("b", None), step("c", Some("DPUInit/Init")), step("d", None)];

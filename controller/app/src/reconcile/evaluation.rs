@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use fleet::{HostRecord, Life};
+use fleet::{HostRecord, LifecycleState};
 use rules::{
     Action, ArmResult, ArmTrace, Decision, Delete, DpuStep, FailureChange, Fallback, FaultKind, Go, OnFailure, RuleSet,
     Snapshot, Wait,
@@ -295,7 +295,7 @@ impl Evaluation<'_> {
     }
 
     /// Stores what changed for a host that stays. If it was moved meanwhile, the next evaluation stores its state.
-    async fn store(&self, next: Option<Life>) -> Result<(), StoreError> {
+    async fn store(&self, next: Option<LifecycleState>) -> Result<(), StoreError> {
         let Some(next) = next else { return Ok(()) };
         let mut tx = self.context.store.write_batched().await?;
         tx.store_stay(&self.record.host.id, &next).await?;

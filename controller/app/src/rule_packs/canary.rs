@@ -17,14 +17,14 @@ use super::{
 use crate::{facts, inventory::Selector};
 
 /// Hosts of a canary. Each is evaluated with both packs every few seconds.
-const MOST_HOSTS: usize = 1_000;
+const MAX_HOSTS: usize = 1_000;
 
 /// Why a canary cannot be started or ended.
 #[derive(Debug, thiserror::Error)]
 pub enum CanaryError {
     #[error("the selector matches no host: try it with `sitectl host list --selector`")]
     NoHosts,
-    #[error("the selector matches {0} hosts, and a canary has at most {MOST_HOSTS}: narrow it")]
+    #[error("the selector matches {0} hosts, and a canary has at most {MAX_HOSTS}: narrow it")]
     TooManyHosts(usize),
     #[error("these rules are active already, so there is nothing to try")]
     AlreadyActive,
@@ -65,7 +65,7 @@ impl RulePacks {
         let hosts: Vec<_> = site.after("").filter(|record| selector.matches(&record.host)).collect();
         match hosts.len() {
             0 => return Err(CanaryError::NoHosts),
-            1..=MOST_HOSTS => {}
+            1..=MAX_HOSTS => {}
             count => return Err(CanaryError::TooManyHosts(count)),
         }
         let (mut verdict, rules) = self.judge(&proposal).await?;

@@ -21,7 +21,7 @@ use types::Timestamp;
 use super::{difference::cause, offload::offload};
 
 /// Bytes that are recorded between two writes, which limits what recording can cost: about 5,000 decisions.
-const MOST_PENDING: usize = 16 << 20;
+const MAX_PENDING: usize = 16 << 20;
 /// Decisions in one row.
 const BATCH: usize = 500;
 /// The fastest. Snapshots repeat each other so much that it is enough.
@@ -90,7 +90,7 @@ impl DecisionLog {
         arms: &[ArmTrace],
         snapshot: impl FnOnce() -> String,
     ) {
-        let has_room = self.pending().bytes < MOST_PENDING;
+        let has_room = self.pending().bytes < MAX_PENDING;
         let entry = has_room.then(|| {
             let asked = facts_of_bmcs(arms).map(|fact| fact.name.as_str().into()).collect();
             let decision = Cow::Borrowed(decision);
@@ -166,7 +166,7 @@ fn pack(pending: &Pending) -> Vec<DecisionBatch> {
 /// The lines of a batch: entries and their snapshots in turn. `None` if it is damaged.
 pub(super) fn unpack(batch: &DecisionBatch) -> Option<String> {
     let deflated = BASE64.decode(batch.packed.as_bytes()).ok()?;
-    String::from_utf8(decompress_to_vec_with_limit(&deflated, 4 * MOST_PENDING).ok()?).ok()
+    String::from_utf8(decompress_to_vec_with_limit(&deflated, 4 * MAX_PENDING).ok()?).ok()
 }
 
 #[cfg(test)]
@@ -179,7 +179,7 @@ mod tests {
         let decision = Decision::Delete(rules::Delete { actions: Vec::new() });
         let add = |snapshot: fn() -> String| log.add("host-1", Timestamp::now(), "hash", &decision, &[], snapshot);
         add(|| "{}".to_owned());
-        log.pending().bytes = MOST_PENDING;
+        log.pending().bytes = MAX_PENDING;
         add(|| unreachable!());
         assert!(log.flush().await);
         add(|| "{}".to_owned());

@@ -8,7 +8,7 @@ use types::Timestamp;
 use super::proposal::Verdict;
 
 /// Hosts that are kept of each list in a verdict.
-pub(crate) const MOST_HOSTS: usize = 100;
+pub(crate) const MAX_HOSTS: usize = 100;
 
 /// A submitted pack, as it was judged.
 #[derive(Debug)]

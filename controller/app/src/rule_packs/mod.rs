@@ -39,7 +39,7 @@ use types::Timestamp;
 use self::{
     choice::PackChoice,
     handle::Turn,
-    last_offer::MOST_HOSTS,
+    last_offer::MAX_HOSTS,
     offload::{RejectedPack, examine, offload},
     proposal::{Stranded, lacking, stranded_by},
 };
@@ -89,9 +89,6 @@ impl RulePacks {
     }
 
     /// Reads the configured directory again and submits its pack.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn reload(&self) -> Result<Verdict, StoreError> {
         let files = match self.settings.dir.clone() {
             Some(dir) => {
@@ -256,8 +253,8 @@ impl RulePacks {
     pub(crate) fn note_offer(&self, author: Option<&Author>, verdict: &Verdict, rules: Option<&Arc<RuleSet>>) {
         let (author, changed_hosts, mut verdict) =
             (author.cloned().unwrap_or_default(), verdict.changes.len(), verdict.clone());
-        verdict.changes = verdict.changes.drain(..).take(MOST_HOSTS).collect();
-        verdict.stranded = verdict.stranded.drain(..).take(MOST_HOSTS).collect();
+        verdict.changes = verdict.changes.drain(..).take(MAX_HOSTS).collect();
+        verdict.stranded = verdict.stranded.drain(..).take(MAX_HOSTS).collect();
         let offer = LastOffer {
             at: Timestamp::now(),
             author: author.name,

@@ -26,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(40);
 /// Batches that are read at once.
 const PAGE: u32 = 32;
 /// Differences that are listed.
-const MOST_LISTED: usize = 1_000;
+const MAX_LISTED: usize = 1_000;
 
 /// Why there is no replay.
 #[derive(Debug, thiserror::Error)]
@@ -50,7 +50,7 @@ pub struct Replayed {
     pub differences: Vec<(Timestamp, Changed)>,
     /// Reasons that differ only in their words.
     pub reworded: Vec<Reworded>,
-    /// Decisions that the pack could not make.
+    /// Decisions for which the pack needs a fact that was not recorded.
     pub undecidable: u64,
     /// The facts that made decisions undecidable, each with their number.
     pub unrecorded: BTreeMap<String, u64>,
@@ -58,9 +58,9 @@ pub struct Replayed {
     pub of_other_packs: u64,
     /// Decisions that were not recorded.
     pub lost: u64,
-    /// The time of the oldest recorded decision.
+    /// The time of the oldest record, if it is within the requested time.
     pub recorded_since: Option<Timestamp>,
-    /// Where it ended early, if it did.
+    /// The time of the last replayed decision, if it took too long for the later ones.
     pub stopped_at: Option<Timestamp>,
 }
 
@@ -158,7 +158,7 @@ impl Replay {
             Difference::Words(before, after) => self.reworded.add(before, after, &entry.host),
             Difference::Effect => {
                 *differences += 1;
-                if (*differences == 1 || self.host.is_some()) && done.differences.len() < MOST_LISTED {
+                if (*differences == 1 || self.host.is_some()) && done.differences.len() < MAX_LISTED {
                     let mut changed = Changed::of(&entry.host, &entry.decision, &explained);
                     if !old.is_empty() {
                         changed.why += &format!(" (on an older value of {})", Vec::from_iter(names(old)).join(", "));

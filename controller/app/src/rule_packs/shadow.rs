@@ -25,7 +25,7 @@ pub(super) struct Shadow {
 }
 
 /// Hosts that are evaluated without a pause.
-const SLICE: usize = 48;
+const BATCH_SIZE: usize = 48;
 
 /// Evaluates both rule sets for every host, on the same snapshot, without acting.
 pub(super) async fn shadow(
@@ -38,7 +38,7 @@ pub(super) async fn shadow(
     let doing = "trying the rules on all hosts";
     let compared = offload(doing, move || {
         let mut shadow = Shadow::default();
-        for hosts in site.host_ids().chunks(SLICE) {
+        for hosts in site.host_ids().chunks(BATCH_SIZE) {
             let records = hosts.iter().filter_map(|host| site.current(host));
             for record in records.filter(|record| !record.life.state.as_str().is_empty()) {
                 shadow.compare(&record, &facts::snapshot(&record, &switches, at), now.of(&record), &then);

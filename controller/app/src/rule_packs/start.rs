@@ -168,9 +168,6 @@ impl RulePacks {
     }
 
     /// Goes on with the last canary, if its pack still decides hosts. That is loaded unless it is among `loaded`.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn resume_canary(&self, loaded: &[Arc<RuleSet>]) -> Result<(), StoreError> {
         let Some(mut stored) = self.store.read().await?.canaries(1).await?.pop() else { return Ok(()) };
         let (active, site) = (self.rules.current(), self.store.cached().await?);

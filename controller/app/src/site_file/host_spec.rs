@@ -125,7 +125,7 @@ impl Check {
             self.fault(field, "is missing");
         } else if name.len() > 63 || !letters || name.starts_with('-') || name.ends_with('-') {
             let fault = format!(
-                "`{}` is no DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)",
+                "`{}` is not a DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)",
                 name.chars().take(80).collect::<String>().escape_default()
             );
             self.fault(field, fault);
@@ -175,7 +175,7 @@ impl Check {
         let parts: Vec<&str> = mac.split(':').collect();
         let hex = |part: &&str| part.len() == 2 && part.bytes().all(|letter| letter.is_ascii_hexdigit());
         if !text.is_empty() && (parts.len() != 6 || !parts.iter().all(hex)) {
-            self.fault(field.to_owned(), format!("`{}` is no MAC address", text.escape_default()));
+            self.fault(field.to_owned(), format!("`{}` is not a MAC address", text.escape_default()));
         }
         mac
     }
@@ -191,7 +191,7 @@ impl Check {
         } else if let Err(error) = bmc::Url::parse(&bmc.url)
             && !bmc.url.is_empty()
         {
-            self.fault(format!("{at}.url"), format!("is no address: {error}"));
+            self.fault(format!("{at}.url"), format!("is not a valid address: {error}"));
         }
         let vendor = Some(bmc.vendor.as_str()).filter(|name| !name.is_empty()).map(str::parse::<bmc::Class>);
         let vendor = vendor.transpose().unwrap_or_else(|error| {
@@ -255,20 +255,20 @@ mod tests {
             [
                 "hosts[1].name: `a` is used by hosts[0].name, too".to_owned(),
                 format!("hosts[1].machine_id: `{host_id}` is used by hosts[0].machine_id, too"),
-                "hosts[1].mac: `aa:bb` is no MAC address".to_owned(),
+                "hosts[1].mac: `aa:bb` is not a MAC address".to_owned(),
                 "hosts[1].bmc.url: must start with https:// or http://".to_owned(),
                 "hosts[1].bmc.url: must not carry a user: give username and password".to_owned(),
                 "hosts[1].dpus[0].name: `a-dpu0` is used by hosts[0].dpus[0].name, too".to_owned(),
                 format!("hosts[1].dpus[0].machine_id: `fm100ds{:0>52}` is used by hosts[0].dpus[0].machine_id, too", 1),
                 "hosts[2].name: is missing".to_owned(),
                 format!("hosts[2].machine_id: `fm100ds{:0>52}` does not name a host (sixth letter h)", 9),
-                "hosts[3].name: `Rack 7/\\u{dc}` is no DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)"
+                "hosts[3].name: `Rack 7/\\u{dc}` is not a DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)"
                     .to_owned(),
-                "hosts[3].dpus[0].name: `Rack 7/\\u{dc}-dpu0` is no DNS label: 1 to 63 of a-z, 0-9 and - (not first \
+                "hosts[3].dpus[0].name: `Rack 7/\\u{dc}-dpu0` is not a DNS label: 1 to 63 of a-z, 0-9 and - (not first \
                  or last)"
                     .to_owned(),
                 format!("hosts[4].name: `fm100hs{:0>52}` is a machine id, which would stand for another machine", 6),
-                "hosts[4].bmc.url: is no address: invalid IPv6 address".to_owned(),
+                "hosts[4].bmc.url: is not a valid address: invalid IPv6 address".to_owned(),
                 "hosts[4].bmc.vendor: there is no vendor `supermikro`, did you mean `supermicro`?".to_owned(),
             ]
         );

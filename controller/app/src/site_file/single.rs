@@ -20,7 +20,7 @@ pub(super) fn within(section: &Section<'_>, key: &str, number: Option<u32>, rang
 pub(super) fn ipv4_prefix(section: &Section<'_>, key: &str) -> Option<IpNet> {
     let prefix: IpNet = section.required(key)?;
     match prefix {
-        IpNet::V6(_) => section.fault(key, format_args!("{prefix} is no IPv4 prefix")),
+        IpNet::V6(_) => section.fault(key, format_args!("{prefix} is not an IPv4 prefix")),
         IpNet::V4(_) if prefix.trunc() != prefix => {
             section.fault(key, format_args!("{prefix} has bits beyond its length: did you mean {}?", prefix.trunc()));
         }
@@ -39,7 +39,7 @@ pub(super) fn range(section: &Section<'_>, key: &str, highest: u32) -> Option<Ra
     let (first, last) = (pool.required("first"), pool.required("last"));
     let (first, last) = (first?, last?);
     if first == 0 || first > last || last > highest {
-        section.fault(key, format_args!("{first}-{last} is no range within 1-{highest}"));
+        section.fault(key, format_args!("{first}-{last} is not a range within 1-{highest}"));
         return None;
     }
     Some(first..=last)

@@ -24,7 +24,7 @@ const BOX_LETTER: f64 = 7.6;
 const LABEL_LETTER: usize = 7;
 /// Room for the count beside a state's name, and the least width of a box, which has a line for troubles.
 const COUNT_WIDTH: f64 = 64.0;
-const LEAST_WIDTH: f64 = 180.0;
+const MIN_WIDTH: f64 = 180.0;
 const BOX_HEIGHT: f64 = 38.0;
 const MARGIN: f64 = 8.0;
 /// Characters of a condition beside a column.
@@ -66,7 +66,7 @@ impl MapLayout {
     #[must_use]
     pub fn new(map: StateMap, labelled: bool) -> Self {
         let longest = map.nodes.iter().map(|node| node.label.chars().count()).max().unwrap_or_default();
-        let size = Point::new((longest as f64 * BOX_LETTER + COUNT_WIDTH).max(LEAST_WIDTH), BOX_HEIGHT);
+        let size = Point::new((longest as f64 * BOX_LETTER + COUNT_WIDTH).max(MIN_WIDTH), BOX_HEIGHT);
         if map.of_tops && !map.is_empty() { Self::forest(map, size, labelled) } else { Self::column(map, size) }
     }
 

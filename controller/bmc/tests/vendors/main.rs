@@ -146,7 +146,7 @@ async fn faults_are_told_apart_and_survived_where_possible() {
         ("slow_secs: 2", Some("did not answer within 1 s")),
         ("errors: 1", Some("answered 500 while reading the power state: The service failed.")),
         ("down: true", Some("answered 503 while reading the power state: Try again later.")),
-        ("garbled: /Systems", Some("/redfish/v1/Systems is no JSON")),
+        ("garbled: /Systems", Some("/redfish/v1/Systems is not valid JSON")),
         ("wants_password: true", Some("wants its password changed")),
     ] {
         let (bmc, access) = vendor("supermicro").await;

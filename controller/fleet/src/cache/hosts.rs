@@ -24,10 +24,10 @@ use crate::{
 };
 
 #[derive(Debug, Default)]
-pub(super) struct KnownHosts {
+pub(super) struct CachedHosts {
     pub records: HashMap<MachineId, Arc<HostRecord>>,
     pub by_name: BTreeMap<String, Arc<HostRecord>>,
-    pub dpus: HashMap<MachineId, KnownDpu>,
+    pub dpus: HashMap<MachineId, CachedDpu>,
     /// When the discovery image of a host last asked for work, in microseconds since the epoch.
     pub polls: HashMap<MachineId, AtomicU64>,
     /// The host of each instance.
@@ -45,7 +45,7 @@ pub(super) struct KnownHosts {
 }
 
 #[derive(Debug)]
-pub(super) struct KnownDpu {
+pub(super) struct CachedDpu {
     pub host: Arc<HostRecord>,
     /// The revision of the site in which its host last changed.
     pub revision: u64,
@@ -55,7 +55,7 @@ pub(super) struct KnownDpu {
     reported_at: AtomicU64,
 }
 
-impl KnownHosts {
+impl CachedHosts {
     /// Replaces, adds or removes a host. Another host can have taken over its name or a DPU just before.
     pub(super) fn replace(&mut self, host: &MachineId, record: Option<Arc<HostRecord>>, revision: u64, now: Timestamp) {
         let former = self.records.remove(host);
@@ -91,7 +91,7 @@ impl KnownHosts {
             // A time in the future is from a clock that was ahead.
             let at = seen.map_or(0, |seen| seen.observed_at.max(later.unwrap_or_default().min(now)).micros());
             let certificate_expiry = seen.and_then(|seen| seen.certificate_expiry);
-            let known = KnownDpu { host: Arc::clone(&record), revision, certificate_expiry, reported_at: at.into() };
+            let known = CachedDpu { host: Arc::clone(&record), revision, certificate_expiry, reported_at: at.into() };
             self.replace_dpu(&dpu.id, Some(known));
         }
         if let Some(instance) = &record.instance {
@@ -106,8 +106,8 @@ impl KnownHosts {
     }
 
     /// Returns the former one.
-    fn replace_dpu(&mut self, id: &MachineId, new: Option<KnownDpu>) -> Option<KnownDpu> {
-        let counted = |dpu: &Option<KnownDpu>| {
+    fn replace_dpu(&mut self, id: &MachineId, new: Option<CachedDpu>) -> Option<CachedDpu> {
+        let counted = |dpu: &Option<CachedDpu>| {
             dpu.as_ref().map_or((None, None), |dpu| (dpu.certificate_expiry, dpu.reported_at().map(second)))
         };
         let after = counted(&new);
@@ -173,7 +173,7 @@ impl KnownHosts {
             }
         }
         for (dpu, seen) in &mut record.observations {
-            let Some(at) = self.dpus.get(dpu).and_then(KnownDpu::reported_at) else { continue };
+            let Some(at) = self.dpus.get(dpu).and_then(CachedDpu::reported_at) else { continue };
             let stored = std::mem::replace(&mut seen.observed_at, at);
             // The health that came with the report.
             for applied in record.health.get_mut(dpu).into_iter().flatten() {
@@ -195,7 +195,7 @@ fn unique_of(record: &HostRecord) -> Vec<u64> {
     addresses.map(|(_, address)| hash_of(address)).chain(record.names().map(hash_of)).collect()
 }
 
-impl KnownDpu {
+impl CachedDpu {
     pub(super) fn reported_at(&self) -> Option<Timestamp> {
         Some(self.reported_at.load(Ordering::Relaxed)).filter(|at| *at > 0).map(Timestamp::from_micros)
     }

@@ -12,7 +12,7 @@ mod stats;
 mod writer;
 
 pub use instance_users::{Used, used_by};
-pub use networks::{DueSlices, Networks};
+pub use networks::{DueBatches, Networks};
 pub use pools::PoolChange;
 pub use site_cache::{RackReports, SiteCache, UnknownHost};
 pub use stats::SiteStats;

@@ -14,7 +14,7 @@ pub struct Networks {
     prefixes: HashMap<VpcPrefixId, VpcId>,
     groups: HashMap<String, (SecurityGroup, u64)>,
     /// The instances that have yet to get new versions for a change of these.
-    pub due: DueSlices,
+    pub due: DueBatches,
 }
 
 impl Networks {
@@ -43,12 +43,12 @@ impl Networks {
 
     /// Whether an instance's networks have changed since its present version. Read its record while this is held.
     pub fn is_renewal_due(&self, instance: InstanceId) -> bool {
-        self.due.values().any(|slice| slice.contains(&instance))
+        self.due.values().any(|batch| batch.contains(&instance))
     }
 
     /// How many new versions are due.
     pub fn due_renewals(&self) -> usize {
-        self.due.values().map(|slice| slice.len()).sum()
+        self.due.values().map(|batch| batch.len()).sum()
     }
 
     /// All VPCs, in no order.
@@ -94,5 +94,5 @@ impl Networks {
     }
 }
 
-/// The instances in each slice, by its number.
-pub type DueSlices = BTreeMap<i64, HashSet<InstanceId>>;
+/// The instances in each batch, by its number.
+pub type DueBatches = BTreeMap<i64, HashSet<InstanceId>>;

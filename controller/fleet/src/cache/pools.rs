@@ -8,7 +8,7 @@ use std::{
 
 use types::Timestamp;
 
-use crate::records::{Address, Holdings, NumberPool, PoolId};
+use crate::records::{Address, NumberPool, PoolId, PoolUsage};
 
 /// A change of what is in use.
 #[derive(Debug)]
@@ -34,14 +34,14 @@ impl PoolChange {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct KnownPools {
+pub(super) struct CachedPools {
     /// Without `forgotten_at`.
     addresses: BTreeMap<IpAddr, Address>,
     forgotten: HashMap<IpAddr, Option<Timestamp>>,
-    counts: BTreeMap<PoolId, Holdings>,
+    counts: BTreeMap<PoolId, PoolUsage>,
 }
 
-impl KnownPools {
+impl CachedPools {
     pub(super) fn apply(&mut self, change: PoolChange) {
         match change {
             PoolChange::Claimed(new) => {
@@ -56,7 +56,7 @@ impl KnownPools {
             }
             PoolChange::Numbers(pool, more) => self.count(pool.into(), more),
             PoolChange::Forgotten(addresses, numbers) => {
-                self.counts.values_mut().for_each(|holdings| holdings.forgotten = 0);
+                self.counts.values_mut().for_each(|usage| usage.forgotten = 0);
                 let of_addresses = addresses.iter().map(|held| (PoolId::of(held.pool, held.address), 1));
                 for (pool, count) in numbers.into_iter().map(|(pool, count)| (pool.into(), count)).chain(of_addresses) {
                     self.counts.entry(pool).or_default().forgotten += count;
@@ -67,17 +67,13 @@ impl KnownPools {
     }
 
     fn count(&mut self, pool: PoolId, more: i64) {
-        let holdings = self.counts.entry(pool).or_default();
-        holdings.held = holdings.held.saturating_add_signed(more);
+        let usage = self.counts.entry(pool).or_default();
+        usage.held = usage.held.saturating_add_signed(more);
     }
 
     /// The pools of which something is in use.
-    pub(super) fn counts(&self) -> BTreeMap<PoolId, Holdings> {
-        self.counts
-            .iter()
-            .filter(|(_, holdings)| holdings.held > 0)
-            .map(|(pool, holdings)| (*pool, *holdings))
-            .collect()
+    pub(super) fn counts(&self) -> BTreeMap<PoolId, PoolUsage> {
+        self.counts.iter().filter(|(_, usage)| usage.held > 0).map(|(pool, usage)| (*pool, *usage)).collect()
     }
 
     /// The addresses from there on, in their order.

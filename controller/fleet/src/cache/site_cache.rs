@@ -19,21 +19,21 @@ use arc_swap::ArcSwap;
 use proto::MachineId;
 use types::Timestamp;
 
-use super::{hosts::KnownHosts, instance_users::Used, networks::Networks, pools::KnownPools, stats::SiteStats};
+use super::{hosts::CachedHosts, instance_users::Used, networks::Networks, pools::CachedPools, stats::SiteStats};
 use crate::{
     ids::InstanceId,
-    records::{Address, AppliedReport, ExtensionService, Holdings, HostRecord, MachineAddress, PoolId},
+    records::{Address, AppliedReport, ExtensionService, HostRecord, MachineAddress, PoolId, PoolUsage},
 };
 
 /// Hosts or addresses that are taken under one lock, so that nobody waits long for it.
-const UNDER_ONE_LOCK: usize = 256;
+const BATCH_SIZE: usize = 256;
 
 /// Hosts and networks of the site.
 #[derive(Debug, Default)]
 pub struct SiteCache {
-    pub(super) hosts: RwLock<KnownHosts>,
+    pub(super) hosts: RwLock<CachedHosts>,
     pub(super) networks: RwLock<Networks>,
-    pub(super) pools: RwLock<KnownPools>,
+    pub(super) pools: RwLock<CachedPools>,
     pub(super) racks: RwLock<RackReports>,
     pub(super) services: ArcSwap<Vec<ExtensionService>>,
     /// Rises with each change.
@@ -46,11 +46,11 @@ pub struct SiteCache {
 pub struct UnknownHost(pub String);
 
 impl SiteCache {
-    pub(super) fn read(&self) -> RwLockReadGuard<'_, KnownHosts> {
+    pub(super) fn read(&self) -> RwLockReadGuard<'_, CachedHosts> {
         self.hosts.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn write(&self) -> RwLockWriteGuard<'_, KnownHosts> {
+    pub(super) fn write(&self) -> RwLockWriteGuard<'_, CachedHosts> {
         self.hosts.write().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -134,20 +134,20 @@ impl SiteCache {
     /// The same by name, from after this name on. They are taken as they are needed, so not all at the same time.
     pub fn after(&self, name: &str) -> impl Iterator<Item = Arc<HostRecord>> + use<'_> {
         let mut last = name.to_owned();
-        let slices = std::iter::from_fn(move || {
+        let batches = std::iter::from_fn(move || {
             let known = self.read();
             let rest = known.by_name.range::<str, _>((Bound::Excluded(last.as_str()), Bound::Unbounded));
-            let slice: Vec<_> = rest.take(UNDER_ONE_LOCK).map(|(_, record)| Arc::clone(record)).collect();
-            last.clone_from(&slice.last()?.host.name);
-            Some(slice)
+            let batch: Vec<_> = rest.take(BATCH_SIZE).map(|(_, record)| Arc::clone(record)).collect();
+            last.clone_from(&batch.last()?.host.name);
+            Some(batch)
         });
-        slices.flatten()
+        batches.flatten()
     }
 
     /// The next hosts of an endless round over all, each at most once; `last` keeps the place.
-    pub fn next_in_turn(&self, last: &mut String, most: usize) -> Vec<MachineId> {
+    pub fn next_in_turn(&self, last: &mut String, limit: usize) -> Vec<MachineId> {
         let before = self.after("").take_while(|record| record.host.name <= *last);
-        let hosts: Vec<_> = self.after(last).chain(before).take(most).collect();
+        let hosts: Vec<_> = self.after(last).chain(before).take(limit).collect();
         *last = hosts.last().map(|record| record.host.name.clone()).unwrap_or_default();
         hosts.iter().map(|record| record.host.id.clone()).collect()
     }
@@ -170,15 +170,15 @@ impl SiteCache {
 
     /// The counts of the site, with the DPUs that have reported since then.
     pub fn stats(&self, since: Timestamp) -> SiteStats {
-        SiteStats { pools: self.holdings(), ..self.read().stats(since) }
+        SiteStats { pools: self.pool_usage(), ..self.read().stats(since) }
     }
 
-    fn pools(&self) -> RwLockReadGuard<'_, KnownPools> {
+    fn pools(&self) -> RwLockReadGuard<'_, CachedPools> {
         self.pools.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// How much of each pool is in use.
-    pub fn holdings(&self) -> BTreeMap<PoolId, Holdings> {
+    pub fn pool_usage(&self) -> BTreeMap<PoolId, PoolUsage> {
         self.pools().counts()
     }
 
@@ -190,12 +190,12 @@ impl SiteCache {
     /// The addresses in use, in their order. They are taken as they are needed, so not all at the same time.
     pub fn addresses(&self) -> impl Iterator<Item = Address> + use<'_> {
         let mut first = Bound::Unbounded;
-        let slices = std::iter::from_fn(move || {
-            let slice: Vec<_> = self.pools().from(first).take(UNDER_ONE_LOCK).collect();
-            first = Bound::Excluded(slice.last()?.address);
-            Some(slice)
+        let batches = std::iter::from_fn(move || {
+            let batch: Vec<_> = self.pools().from(first).take(BATCH_SIZE).collect();
+            first = Bound::Excluded(batch.last()?.address);
+            Some(batch)
         });
-        slices.flatten()
+        batches.flatten()
     }
 
     /// The health reports on a rack, by source.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::records::{Holdings, HostRecord, OutcomeKind, PoolId};
+use crate::records::{HostRecord, OutcomeKind, PoolId, PoolUsage};
 
 /// Counts of a site.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -26,7 +26,7 @@ pub struct SiteStats {
     /// Instances.
     pub instances: u64,
     /// Addresses and numbers in use.
-    pub pools: BTreeMap<PoolId, Holdings>,
+    pub pools: BTreeMap<PoolId, PoolUsage>,
     /// Open work orders, by action.
     pub work_by_action: BTreeMap<String, u64>,
 }

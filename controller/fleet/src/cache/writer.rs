@@ -12,7 +12,7 @@ use proto::MachineId;
 use types::Timestamp;
 
 use super::{
-    networks::DueSlices,
+    networks::DueBatches,
     pools::PoolChange,
     site_cache::{RackReports, SiteCache},
 };
@@ -37,8 +37,8 @@ pub struct SiteUpdate {
     /// All extension services, if they have changed.
     pub services: Option<Vec<ExtensionService>>,
     /// All instances that are due for new versions, if more have become so.
-    pub due: Option<DueSlices>,
-    /// Numbers of the slices of those that are done.
+    pub due: Option<DueBatches>,
+    /// Numbers of the batches of those that are done.
     pub renewed: Vec<i64>,
 }
 
@@ -119,7 +119,7 @@ impl CacheWriter {
         drop(known);
         match changed.due {
             Some(due) => networks().due = due,
-            None => changed.renewed.iter().for_each(|slice| drop(networks().due.remove(slice))),
+            None => changed.renewed.iter().for_each(|batch| drop(networks().due.remove(batch))),
         }
     }
 

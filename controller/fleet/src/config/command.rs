@@ -99,7 +99,7 @@ fn within(limit: Duration, command: &[String], base: &Path) -> Result<String, Co
         return Err(CommandFault::Failed { program, status: status.to_string() });
     }
     match std::str::from_utf8(&written).map(str::trim) {
-        Err(_) => Err(unusable("what is no text")),
+        Err(_) => Err(unusable("what is not text")),
         Ok("") => Err(unusable("nothing")),
         Ok(password) => Ok(password.to_owned()),
     }
@@ -134,7 +134,7 @@ mod tests {
             ("printf '  s3cret word \\n\\n'", Ok("s3cret word")),
             ("echo s3cret; echo s3cret >&2; exit 3", Err("`sh` ended with exit status: 3; what it wrote is not shown")),
             ("true", Err("`sh` wrote nothing instead of a password")),
-            ("printf '\\377'", Err("`sh` wrote what is no text instead of a password")),
+            ("printf '\\377'", Err("`sh` wrote what is not text instead of a password")),
             ("head -c 5000 /dev/zero", Err("`sh` wrote more than 4 KiB instead of a password")),
             ("echo s3cret; sleep 60", Err("`sh` did not end within 1 s")),
             ("sleep 60 & echo s3cret", Err("`sh` did not end within 1 s")),

@@ -257,7 +257,9 @@ impl Config {
         let superseded =
             config.superseded_agents.iter().map(|(version, date)| match date.parse::<prost_types::Timestamp>() {
                 Ok(since) => Ok((version.clone(), types::Timestamp::from(since).micros())),
-                Err(_) => Err(wrong(format!("superseded_agents.\"{version}\": `{date}` is no date like 2026-01-31"))),
+                Err(_) => {
+                    Err(wrong(format!("superseded_agents.\"{version}\": `{date}` is not a date like 2026-01-31")))
+                }
             });
         config.site.superseded_agents = superseded.collect::<Result<BTreeMap<_, _>, _>>()?.into();
         if (config.site.weekday, config.site.midnight_at) != Default::default() {

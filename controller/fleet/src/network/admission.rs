@@ -256,7 +256,7 @@ impl<'a> InterfaceCheck<'a> {
             None => Ok(own),
             Some(id) if has_links(own) && own.prefix.addr().is_ipv4() => {
                 let other = vpc.live_prefixes().find(|other| other.id.to_string() == id.value && has_links(other));
-                other.ok_or_else(|| "is no prefix of the interface's VPC".to_owned())
+                other.ok_or_else(|| "is not a prefix of the interface's VPC".to_owned())
             }
             Some(_) => Err(format!("must be that of the interface's prefix, {}", own.id)),
         };

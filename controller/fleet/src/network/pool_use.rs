@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use super::{link::Attachment, prefixes::Usable, settings::SiteNetwork};
 use crate::{
     cache::{Networks, SiteCache},
-    records::{AddressPool, Holdings, NumberPool, PoolId, Vpc},
+    records::{AddressPool, NumberPool, PoolId, PoolUsage, Vpc},
 };
 
 /// A pool, or the part of one that belongs to a VPC.
@@ -24,7 +24,7 @@ pub struct PoolUse {
     /// How many can be assigned, or the highest number for more.
     pub capacity: u64,
     /// How many are assigned.
-    pub holdings: Holdings,
+    pub holdings: PoolUsage,
 }
 
 /// A prefix that addresses of a pool are from.
@@ -68,7 +68,7 @@ fn length(range: &RangeInclusive<u32>) -> u64 {
 
 /// All pools, those of VPCs by the VPC's name.
 pub fn pool_uses(known: &SiteCache, site: &SiteNetwork) -> Vec<PoolUse> {
-    let (addresses, holdings) = (Vec::from_iter(known.addresses()), known.holdings());
+    let (addresses, holdings) = (Vec::from_iter(known.addresses()), known.pool_usage());
     let mut vpcs: Vec<_> = known.networks().vpcs().cloned().collect();
     vpcs.sort_by(|one, other| one.name.cmp(&other.name));
     let mut uses = Vec::new();
@@ -81,7 +81,7 @@ pub fn pool_uses(known: &SiteCache, site: &SiteNetwork) -> Vec<PoolUse> {
             family: PoolId::of(pool, net.addr()).family,
             range: net.to_string(),
             capacity,
-            holdings: Holdings::of(within),
+            holdings: PoolUsage::of(within),
         });
     }
     for (pool, range) in numbers(site) {

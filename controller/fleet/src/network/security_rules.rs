@@ -13,7 +13,7 @@ use crate::records::{SecurityRule, TrafficProtocol};
 /// Limits for the rules of a list, the ACL rules that they become on a DPU, and an id in bytes.
 const MAX_RULES: usize = 1_000;
 const MAX_EXPANDED: u64 = 10_000;
-const LONGEST_ID: usize = 63;
+const MAX_ID_LENGTH: usize = 63;
 
 /// What is wrong with a list of rules.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -63,7 +63,7 @@ pub fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<Se
         if text.is_empty() {
             return Ok(None);
         }
-        let net: IpNet = text.parse().map_err(|_| wrong(field, text, "is no CIDR prefix"))?;
+        let net: IpNet = text.parse().map_err(|_| wrong(field, text, "is not a CIDR prefix"))?;
         let of_family = matches!(net, IpNet::V6(_)) == rule.ipv6;
         if of_family { Ok(Some(net.trunc())) } else { Err(wrong(field, text, "is not of the rule's family")) }
     };
@@ -84,8 +84,8 @@ pub fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<Se
             _ => Err(wrong(field, text, "is neither a port nor a range of them")),
         }
     };
-    if rule.id.len() > LONGEST_ID || rule.id.chars().any(char::is_control) {
-        let fault = format!("has more than {LONGEST_ID} bytes or control characters");
+    if rule.id.len() > MAX_ID_LENGTH || rule.id.chars().any(char::is_control) {
+        let fault = format!("has more than {MAX_ID_LENGTH} bytes or control characters");
         return Err(RuleFault::new(format!("{at}.id"), fault));
     }
     Ok(SecurityRule {

@@ -17,7 +17,7 @@ pub struct Event {
 }
 
 impl Event {
-    /// Whether it reports a failure. Unknown arguments, which older releases accepted, count as failures.
+    /// Whether it reports a failure. Unknown arguments, which schema 5 can have, count as failures.
     #[must_use]
     pub fn says_failed(&self) -> bool {
         self.arguments.iter().any(|(name, value)| name != "failed" || value != "false")
@@ -84,7 +84,7 @@ mod tests {
             (vec![], false),
             (vec![("failed", "false")], false),
             (vec![("failed", "true")], true),
-            // An older release took these and kept them.
+            // Schema 5 can have these.
             (vec![("failed", "True")], true),
             (vec![("error", "disk is dead")], true),
             (vec![("failed", "false"), ("error", "disk is dead")], true),

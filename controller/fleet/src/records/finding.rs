@@ -79,7 +79,7 @@ impl From<FactId> for FindingId {
 /// What an action or an observer found out about a host or DPU, e.g. its power state.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Finding {
-    /// Name, e.g. `bmc.power`. An earlier release may have stored one that no longer exists.
+    /// Name, e.g. `bmc.power`. Schema 5 can have one that no longer exists.
     pub name: String,
     /// What was found.
     pub value: Value,

@@ -14,7 +14,7 @@ use super::{
     held::HeldVersions,
     host::Host,
     instance::Instance,
-    lifecycle::Life,
+    lifecycle::LifecycleState,
     observation::Observation,
     request::{Request, RequestKind},
     result::{ActionResult, Origins},
@@ -28,7 +28,7 @@ pub struct HostRecord {
     /// Names, BMC and desired network of the host itself.
     pub host: Host,
     /// Its place in its lifecycle.
-    pub life: Life,
+    pub life: LifecycleState,
     /// Its DPUs, the primary first.
     pub dpus: Shared<Vec<Dpu>>,
     /// Addresses and numbers that its DPUs were given.
@@ -141,7 +141,7 @@ impl HostRecord {
 
 impl HostRecord {
     /// The record of a host without DPUs, reports or anything else.
-    pub fn new(host: Host, life: Life) -> Self {
+    pub fn new(host: Host, life: LifecycleState) -> Self {
         let (dpus, dpu_numbers, observations, health, requests, events, findings, actions, work) = Default::default();
         Self {
             host,

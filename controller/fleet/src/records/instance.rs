@@ -65,7 +65,7 @@ pub struct InstanceInterface {
     /// Whether it is in a segment that was added to its VPC.
     #[serde(default)]
     pub in_added_segment: bool,
-    /// VLAN id of its segment on this DPU. `None` for an interface of an earlier release, which has that of its prefix.
+    /// VLAN id of its segment on this DPU. `None` for an interface from schema 5, which has that of its prefix.
     #[serde(default)]
     pub vlan: Option<u16>,
     /// Prefixes that the host may announce on a routed interface; `None` means all of its VPC's.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-const MOST_LABELS: usize = 32;
-const LONGEST_WORD: usize = 63;
+const MAX_LABELS: usize = 32;
+const MAX_WORD_LENGTH: usize = 63;
 
 /// Fields of a host that selectors name like labels.
 pub(super) const FIELDS: [&str; 3] = ["name", "rack", "instance_type"];
@@ -16,13 +16,13 @@ pub struct Labels(Box<str>);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LabelError {
     /// A key or value is empty, too long, or has other characters.
-    #[error("`{0}` must have 1 to {LONGEST_WORD} letters, digits, `-`, `_`, `.` or `/`")]
+    #[error("`{0}` must have 1 to {MAX_WORD_LENGTH} letters, digits, `-`, `_`, `.` or `/`")]
     Word(String),
     /// The key is the name of a field.
     #[error("`{0}` is a field of the host, which selectors can name already: choose another key")]
     Field(String),
     /// There are too many.
-    #[error("{0} labels are more than {MOST_LABELS}")]
+    #[error("{0} labels are more than {MAX_LABELS}")]
     TooMany(usize),
 }
 
@@ -33,7 +33,7 @@ impl Labels {
     /// For the first invalid one.
     pub fn new<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> std::result::Result<Self, LabelError> {
         let pairs: BTreeMap<_, _> = pairs.into_iter().collect();
-        if pairs.len() > MOST_LABELS {
+        if pairs.len() > MAX_LABELS {
             return Err(LabelError::TooMany(pairs.len()));
         }
         for (key, value) in &pairs {
@@ -49,7 +49,7 @@ impl Labels {
     /// Checks a key or a value.
     pub fn check_word(word: &str) -> std::result::Result<(), LabelError> {
         let is_plain = word.bytes().all(|letter| letter.is_ascii_alphanumeric() || b"-_./".contains(&letter));
-        if is_plain && (1..=LONGEST_WORD).contains(&word.len()) {
+        if is_plain && (1..=MAX_WORD_LENGTH).contains(&word.len()) {
             return Ok(());
         }
         Err(LabelError::Word(word.chars().take(80).flat_map(char::escape_default).collect()))

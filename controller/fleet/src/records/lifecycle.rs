@@ -9,13 +9,13 @@ use types::Timestamp;
 
 /// A host's place in its lifecycle.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Life {
+pub struct LifecycleState {
     /// State path, e.g. `Assigned/WaitingForNetworkConfig`; empty before the first decision.
     pub state: StatePath,
     /// Version of the state; its time is when the host entered it.
     pub version: ConfigVersion,
     /// State of each DPU by machine id, in states that each DPU passes separately.
-    pub dpus: BTreeMap<String, DpuLife>,
+    pub dpus: BTreeMap<String, DpuLifecycleState>,
     /// Values of the rules' counters.
     pub counters: BTreeMap<String, i64>,
     /// Notes of earlier rules for later ones.
@@ -26,7 +26,7 @@ pub struct Life {
     pub outcome: Outcome,
 }
 
-impl Life {
+impl LifecycleState {
     /// When a machine entered its state: a DPU its own, if it has one, and otherwise its host's.
     pub fn entered_by(&self, machine: &MachineId) -> Timestamp {
         self.dpus.get(machine.as_str()).map_or_else(|| Timestamp::from_micros(self.version.micros()), |own| own.since)
@@ -35,7 +35,7 @@ impl Life {
 
 /// A DPU's place in the lifecycle, in states that each DPU passes separately.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct DpuLife {
+pub struct DpuLifecycleState {
     /// State path.
     pub state: StatePath,
     /// When the DPU entered it.
@@ -94,7 +94,7 @@ pub struct Transition {
     /// State path.
     pub to: StatePath,
     /// State of each DPU by machine id.
-    pub dpus: BTreeMap<String, DpuLife>,
+    pub dpus: BTreeMap<String, DpuLifecycleState>,
     /// Counters after the transition.
     pub counters: BTreeMap<String, i64>,
     /// Notes after the transition.

@@ -35,13 +35,15 @@ pub use host::{Host, NewHost, Quarantine};
 pub use host_record::{DpuNumbers, HostRecord};
 pub use instance::{Instance, InstanceInterface, NetworkUpdate, PortFunction, UpdateStage};
 pub use labels::{LabelError, Labels};
-pub use lifecycle::{DpuLife, FailureRecord, Life, Outcome, OutcomeKind, Transition, TransitionRecord};
+pub use lifecycle::{
+    DpuLifecycleState, FailureRecord, LifecycleState, Outcome, OutcomeKind, Transition, TransitionRecord,
+};
 pub use machine_address::{DPU_MAC, HOST_MAC, MachineAddress, OOB_MACS, addresses_of, addresses_of_host};
 pub use observation::{Observation, ObservationDetails};
-pub use pool::{Holdings, NumberPool, PoolId};
+pub use pool::{NumberPool, PoolId, PoolUsage};
 pub use request::{Request, RequestKind};
 pub use result::{ActionResult, NamedOrigin, Origin, Origins};
 pub use security_group::{SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, TrafficProtocol};
 pub use shared::Shared;
 pub use vpc::{Virtualization, Vpc, VpcPrefix};
-pub use work_order::{Stay, WorkEnd, WorkLease, WorkOrder, WorkResult};
+pub use work_order::{StateVisit, WorkEnd, WorkLease, WorkOrder, WorkResult};

@@ -64,14 +64,14 @@ impl From<NumberPool> for PoolId {
 
 /// Addresses or numbers in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Holdings {
+pub struct PoolUsage {
     /// All that have an owner.
     pub held: u64,
     /// Those among them whose owner the site has forgotten. Only an operator can release them.
     pub forgotten: u64,
 }
 
-impl Holdings {
+impl PoolUsage {
     /// Counts these addresses.
     pub fn of<'a>(addresses: impl Iterator<Item = &'a Address>) -> Self {
         addresses.fold(Self::default(), |sum, address| Self {
@@ -81,7 +81,7 @@ impl Holdings {
     }
 }
 
-impl fmt::Display for Holdings {
+impl fmt::Display for PoolUsage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} held", self.held)?;
         match self.forgotten {

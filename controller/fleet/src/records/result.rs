@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use types::Timestamp;
 
-use super::{event::Event, lifecycle::Life, shared::Shared};
+use super::{event::Event, lifecycle::LifecycleState, shared::Shared};
 
 /// One run of an action.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +23,7 @@ pub struct Origin {
 
 impl Origin {
     /// A run in the present stay of a host, or of one of its DPUs.
-    pub fn new(action: &str, number: Option<u32>, life: &Life, machine: &MachineId) -> Self {
+    pub fn new(action: &str, number: Option<u32>, life: &LifecycleState, machine: &MachineId) -> Self {
         let state = life.dpus.get(machine.as_str()).map_or(&life.state, |own| &own.state);
         Self { action: action.to_owned(), number, state: state.to_string(), version: life.version.number() }
     }

@@ -46,7 +46,7 @@ pub struct VpcPrefix {
     pub ipv6: Option<IpNet>,
     /// VNI of the segment.
     pub vni: u32,
-    /// VLAN id of the segment on all DPUs, if an earlier release gave it one.
+    /// VLAN id of the segment on all DPUs, if it has one from schema 5.
     pub vlan: Option<u16>,
     /// Its name, if it was added as a segment. That is a layer-2 segment in a routed VPC, too.
     pub name: Option<String>,

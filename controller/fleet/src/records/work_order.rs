@@ -6,7 +6,7 @@ use proto::{ConfigVersion, MachineId};
 use serde::{Deserialize, Serialize, de::IntoDeserializer};
 use types::Timestamp;
 
-use super::{action::Action, lifecycle::DpuLife};
+use super::{action::Action, lifecycle::DpuLifecycleState};
 use crate::ids::WorkOrderId;
 
 /// An action that a service of the site has to do.
@@ -18,8 +18,8 @@ pub struct WorkOrder {
     pub host: MachineId,
     /// The action in the host's journal: when it was offered, its arguments, why it failed.
     pub line: Action,
-    /// The stay in a state that it belongs to: it is withdrawn when that ends.
-    pub stay: Stay,
+    /// The visit of a state that it belongs to: it is withdrawn when that ends.
+    pub stay: StateVisit,
     /// Time limit, from when it was offered.
     pub limit: Duration,
     /// The last service that took it.
@@ -32,7 +32,7 @@ pub struct WorkOrder {
 
 /// The time that a host, or one of its DPUs, spends in a state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Stay {
+pub struct StateVisit {
     /// The DPU, in states that each DPU passes separately; `None` for the host.
     pub dpu: Option<MachineId>,
     /// When it entered the state.
@@ -95,7 +95,7 @@ impl WorkOrder {
         self.line.intended_at.after(self.limit)
     }
 
-    /// The host or DPU whose stay it belongs to.
+    /// The host or DPU whose visit it belongs to.
     pub fn machine(&self) -> &MachineId {
         self.stay.dpu.as_ref().unwrap_or(&self.host)
     }
@@ -107,9 +107,9 @@ impl WorkOrder {
     }
 }
 
-impl Stay {
+impl StateVisit {
     /// Whether it continues after a transition of the host to a state with this version and these DPU states.
-    pub fn continues(&self, version: ConfigVersion, dpus: &BTreeMap<String, DpuLife>) -> bool {
+    pub fn continues(&self, version: ConfigVersion, dpus: &BTreeMap<String, DpuLifecycleState>) -> bool {
         let own = self.dpu.as_ref().and_then(|dpu| dpus.get(dpu.as_str()));
         self.since == own.map_or_else(|| Timestamp::from_micros(version.micros()), |own| own.since)
     }

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Bytes of a plan: enough for 100,000 hosts.
-const LARGEST_FILE: u64 = 64 << 20;
+const MAX_FILE_BYTES: u64 = 64 << 20;
 
 /// A request, and the hosts that it is for.
 #[derive(Serialize, Deserialize)]
@@ -72,7 +72,7 @@ impl Plan {
     }
 
     pub(super) fn read(file: &Path) -> Result<Self, Failure> {
-        let text = types::read_text(file, LARGEST_FILE).map_err(|error| error.to_string());
+        let text = types::read_text(file, MAX_FILE_BYTES).map_err(|error| error.to_string());
         text.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()))
             .map_err(|fault| Failure::Usage(format!("cannot read the plan {}: {fault}", file.display())))
     }

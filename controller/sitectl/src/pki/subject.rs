@@ -70,7 +70,7 @@ impl Subject {
                 let pattern = uri.clone().or(default).unwrap_or_default();
                 let name = pattern.replace("{machine_id}", id.as_str());
                 if name == pattern || !name.contains("://") {
-                    return Err(Failure::Usage(format!("--uri {pattern}: is no URI with {{machine_id}}")));
+                    return Err(Failure::Usage(format!("--uri {pattern}: is not a URI with {{machine_id}}")));
                 }
                 let name = name.try_into().map_err(|fault| Failure::Usage(format!("--uri {pattern}: {fault}")))?;
                 params.subject_alt_names = vec![SanType::URI(name)];

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Hosts without trouble that the table lists.
-const MOST_ROWS: usize = 20;
+const MAX_ROWS: usize = 20;
 
 #[derive(clap::Args)]
 pub(crate) struct CanaryArgs {
@@ -103,10 +103,10 @@ fn text(canary: &Canary) -> String {
             let moved = if host.moved { "yes" } else { "no" };
             [host.name.clone(), host.state.clone(), moved.to_owned(), lasted, host.trouble.clone()]
         };
-        let rows = troubled.iter().chain(others.iter().take(MOST_ROWS)).map(row).collect();
+        let rows = troubled.iter().chain(others.iter().take(MAX_ROWS)).map(row).collect();
         let mut text = table(["HOST", "STATE", "MOVED", "FOR", "TROUBLE"], rows, "all its hosts were deleted");
-        if others.len() > MOST_ROWS {
-            text += &format!("\nand {} more without trouble", others.len() - MOST_ROWS);
+        if others.len() > MAX_ROWS {
+            text += &format!("\nand {} more without trouble", others.len() - MAX_ROWS);
         }
         parts.push(text);
     } else if !others.is_empty() {

@@ -54,7 +54,7 @@ pub(super) fn replay_file(rules: &RuleSet, from: &Path, format: Format) -> Resul
     let text =
         types::read_text(from, 256 << 20).map_err(|error| Failure::Usage(format!("cannot read {path}: {error}")))?;
     let history: HostHistory =
-        serde_json::from_str(&text).map_err(|error| Failure::Usage(format!("{path} is no history: {error}")))?;
+        serde_json::from_str(&text).map_err(|error| Failure::Usage(format!("{path} is not a history: {error}")))?;
     format.answer(&replay(rules, &history.transitions)?, |done| {
         let rows =
             done.otherwise.iter().map(|one| [clock(&one.at), one.state.clone(), one.was.clone(), one.would_be.clone()]);

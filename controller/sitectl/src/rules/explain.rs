@@ -41,8 +41,8 @@ impl Explain {
         let text = read(&self.snapshot)?;
         let path = self.snapshot.display();
         // JSON is also YAML.
-        let snapshot: Snapshot =
-            serde_yaml::from_str(&text).map_err(|error| Failure::Refused(format!("{path} is no snapshot: {error}")))?;
+        let snapshot: Snapshot = serde_yaml::from_str(&text)
+            .map_err(|error| Failure::Refused(format!("{path} is not a snapshot: {error}")))?;
         if !rules.has_state(&snapshot.state.path) {
             return Err(no_state(&rules, &self.pack.dir, snapshot.state.path.as_str()));
         }

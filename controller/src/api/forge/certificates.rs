@@ -48,7 +48,7 @@ impl ForgeService {
         let token = EnrolmentToken::sent(&sent(proto::ENROLMENT_TOKEN));
         // The text is not repeated: it is from anybody, and could be the token.
         let id = String::from_utf8_lossy(&sent(proto::ENROLLING_MACHINE)).parse::<MachineId>();
-        let id = id.map_err(|_| invalid(proto::ENROLLING_MACHINE, "is no machine id"))?;
+        let id = id.map_err(|_| invalid(proto::ENROLLING_MACHINE, "is not a machine id"))?;
         let issue = |now| issuer.with_new_key(&id, now).map_err(renewal_error);
         let issued = self.ops.enrol_dpu(caller, &id, &token, from, issue).await?;
         Ok(forge::MachineCertificateResult { machine_certificate: Some(certificate_to_proto(issued)) })
@@ -112,7 +112,7 @@ impl ForgeService {
             (Role::Nobody, Some(former)) => {
                 let former = former
                     .to_bytes()
-                    .map_err(|_| OpError::InvalidArgument("the certificate is no base64".to_owned()))?;
+                    .map_err(|_| OpError::InvalidArgument("the certificate is not valid base64".to_owned()))?;
                 issuer
                     .with_same_key(&former, now)
                     .inspect_err(|refusal| self.log_revoked(refusal))

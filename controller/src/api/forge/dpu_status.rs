@@ -115,13 +115,13 @@ fn parse_observation(
 fn check_interface(field: &str, interface: &forge::InstanceInterfaceStatusObservation) -> Result<(), OpError> {
     for (index, address) in interface.addresses.iter().enumerate() {
         if address.parse::<IpAddr>().is_err() {
-            let error = format!("`{}` is no IP address", address.escape_default());
+            let error = format!("`{}` is not an IP address", address.escape_default());
             return Err(invalid(&format!("{field}.addresses[{index}]"), error));
         }
     }
     for (index, gateway) in interface.gateways.iter().enumerate() {
         if gateway.parse::<IpNet>().is_err() && gateway.parse::<IpAddr>().is_err() {
-            let error = format!("`{}` is no IP address, with or without a length", gateway.escape_default());
+            let error = format!("`{}` is not an IP address, with or without a length", gateway.escape_default());
             return Err(invalid(&format!("{field}.gateways[{index}]"), error));
         }
     }

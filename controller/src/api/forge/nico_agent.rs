@@ -17,7 +17,7 @@ impl ForgeService {
         query: &forge::InterfaceSearchQuery,
     ) -> Result<forge::InterfaceList, OpError> {
         let address = query.ip.as_deref().filter(|text| !text.is_empty()).map(str::parse).transpose();
-        let address = address.map_err(|_| invalid("ip", "is no IP address"))?;
+        let address = address.map_err(|_| invalid("ip", "is not an IP address"))?;
         let id = query.id.as_ref().map(|id| id.value.as_str());
         Ok(forge::InterfaceList { interfaces: self.ops.host_interfaces(caller, id, address).await? })
     }

@@ -6,7 +6,7 @@ use app::{
 };
 use fleet::{Action, ActionStatus, TransitionRecord};
 use proto::site;
-use store::{Act, DeletedHost};
+use store::{AuditEvent, DeletedHost};
 
 use super::{
     results::results_to_proto,
@@ -71,7 +71,7 @@ impl SiteService {
 
 pub(super) fn history_to_proto(
     lines: Vec<TransitionRecord>,
-    events: Vec<Act>,
+    events: Vec<AuditEvent>,
     with_snapshots: bool,
 ) -> site::HostHistory {
     let transitions = lines.into_iter().map(|line| site::Transition {
@@ -86,8 +86,8 @@ pub(super) fn history_to_proto(
     site::HostHistory { transitions: transitions.collect(), acts: audit_events_to_proto(events) }
 }
 
-pub(super) fn deleted_hosts_to_proto(hosts: Vec<(DeletedHost, Option<Act>)>) -> site::DeletedHosts {
-    let to_proto = |(host, request): (DeletedHost, Option<Act>)| {
+pub(super) fn deleted_hosts_to_proto(hosts: Vec<(DeletedHost, Option<AuditEvent>)>) -> site::DeletedHosts {
+    let to_proto = |(host, request): (DeletedHost, Option<AuditEvent>)| {
         let (author, reason) = request.map(|request| (request.author, request.reason)).unwrap_or_default();
         let (machine_id, deleted_at) = (host.id.to_string(), host.at.to_string());
         site::DeletedHost { name: host.name, machine_id, deleted_at, author, reason }
@@ -95,8 +95,8 @@ pub(super) fn deleted_hosts_to_proto(hosts: Vec<(DeletedHost, Option<Act>)>) -> 
     site::DeletedHosts { hosts: hosts.into_iter().map(to_proto).collect() }
 }
 
-pub(super) fn audit_events_to_proto(events: Vec<Act>) -> Vec<site::Act> {
-    let to_proto = |Act { at, author, host, what, reason, request_id, call, other_hosts }| site::Act {
+pub(super) fn audit_events_to_proto(events: Vec<AuditEvent>) -> Vec<site::Act> {
+    let to_proto = |AuditEvent { at, author, host, what, reason, request_id, call, other_hosts }| site::Act {
         at: at.to_string(),
         author,
         host,

@@ -3,14 +3,18 @@
 use std::{sync::Arc, time::Duration};
 
 use app::DecisionLog;
-use store::Lead;
+use store::LeaderLease;
 
 use crate::{metrics::Heartbeat, serve::error::ServeError};
 
 /// A crash loses the records of this time.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-pub(in crate::serve) async fn run(log: Arc<DecisionLog>, lead: Lead, heartbeat: Heartbeat) -> Result<(), ServeError> {
+pub(in crate::serve) async fn run(
+    log: Arc<DecisionLog>,
+    lead: LeaderLease,
+    heartbeat: Heartbeat,
+) -> Result<(), ServeError> {
     loop {
         tokio::time::sleep(INTERVAL).await;
         // In a task of its own, which a shutdown does not cut off between taking the records and writing them.

@@ -27,7 +27,7 @@ use crate::{
 /// Copies the site as it is at one moment into a new directory, which exists only once it is complete.
 ///
 /// # Errors
-/// If the directory exists, the database is no SQLite file or cannot be copied, or the login file is damaged or lacks
+/// If the directory exists, the database is not an SQLite file or cannot be copied, or the login file is damaged or lacks
 /// passwords that were changed.
 pub async fn back_up(config: &Config, directory: &Path) -> Result<Copied, BackupError> {
     let (database, logins) = files_of(config)?;

@@ -24,7 +24,7 @@ pub(crate) const LOGINS: &str = "bmc-logins.json";
 pub enum BackupError {
     /// It is no file.
     #[error(
-        "database {0} is no SQLite file: back PostgreSQL up with pg_dump and then `sitectl backup --external`, and \
+        "database {0} is not an SQLite file: back PostgreSQL up with pg_dump and then `sitectl backup --external`, and \
          after pg_restore run `sitectl restore --external`"
     )]
     NoFile(String),

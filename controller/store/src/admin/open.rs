@@ -12,7 +12,7 @@ use crate::{
     error::{Result, StoreError},
     logins::{Credentials, LoginFence},
     sql::{DatabaseFile, is_file_reusable, keep_private, postgres_pool, set_up_sqlite, sqlite_pool},
-    writer::{Backend, Lead, Store, Writing, file_of, text, without_password},
+    writer::{Backend, LeaderLease, Store, Writing, file_of, text, without_password},
 };
 
 impl Store {
@@ -120,7 +120,7 @@ impl Store {
             queue: Arc::default(),
             in_use: Arc::default(),
             load: Arc::default(),
-            lead: Lead::default(),
+            lead: LeaderLease::default(),
             pause: Arc::default(),
         }
     }

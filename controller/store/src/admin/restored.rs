@@ -22,8 +22,8 @@ const RESTORED: &str = "restored_at";
 /// Site note with the time of the newest network version in the backup, in microseconds.
 const NEWEST: &str = "restored_newest_version";
 
-/// Unknown DPUs that are remembered.
-const MOST_UNKNOWN: usize = 1_000;
+/// Unknown DPUs that are recorded.
+const MAX_UNKNOWN: usize = 1_000;
 
 impl Tx {
     /// Pauses the site from its next start on. Tokens may have been used or revoked since the backup, so all are removed.
@@ -97,7 +97,7 @@ impl Store {
     /// Remembers an unknown DPU, which may have been added after the backup.
     pub fn note_unknown_dpu(&self, dpu: &MachineId) {
         let mut unknown_dpus = self.pause.unknown_dpus.lock().unwrap_or_else(PoisonError::into_inner);
-        if unknown_dpus.len() < MOST_UNKNOWN {
+        if unknown_dpus.len() < MAX_UNKNOWN {
             unknown_dpus.insert(dpu.clone());
         }
     }

@@ -22,7 +22,7 @@ use crate::{
 const KEPT: i64 = 50_000;
 /// Time between two looks at the log, and up to which it grows while they fail.
 const INTERVAL: Duration = Duration::from_millis(500);
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// Time limit for reading the whole site.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -45,7 +45,7 @@ impl Follower {
             tokio::time::sleep(pause).await;
             let silent = |_| Err(StoreError::Unavailable { doing: DOING, fault: "there is no answer".to_owned() });
             let stepped = tokio::time::timeout(TIMEOUT, Self::step(copy, url, login_file)).await.unwrap_or_else(silent);
-            pause = if stepped.is_ok() { INTERVAL } else { (2 * pause).min(LONGEST_PAUSE) };
+            pause = if stepped.is_ok() { INTERVAL } else { (2 * pause).min(MAX_PAUSE) };
             if let Err(fault) = stepped {
                 tracing::warn!(%fault, "this standby cannot follow the site, so taking over can take longer");
             } else if let Some(known) = copy {

@@ -15,7 +15,7 @@ use crate::{
     error::{Result, StoreError},
     logins::LoginFence,
     sql::{Attempt, Session, SessionId},
-    writer::{Lead, Store},
+    writer::{LeaderLease, Store},
 };
 
 /// Held by the controller that works on a database, and released when its process ends for any reason. On PostgreSQL,
@@ -23,7 +23,7 @@ use crate::{
 #[derive(Debug)]
 pub struct LeaderLock {
     held: LockHandle,
-    lead: Lead,
+    lead: LeaderLease,
 }
 
 #[derive(Debug)]
@@ -45,7 +45,7 @@ enum LockHandle {
 
 /// How long to wait for another controller to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Patience {
+pub enum WaitPolicy {
     /// As long as a controller needs to stop.
     UntilStopped,
     /// As long as it takes, also for the database server.
@@ -76,7 +76,7 @@ impl Store {
     pub async fn open_to_lead(
         url: &str,
         login_file: Option<PathBuf>,
-        patience: Patience,
+        patience: WaitPolicy,
     ) -> Result<(Self, LeaderLock)> {
         Self::claim_lead(url, login_file, patience).await?.open(false).await
     }
@@ -85,11 +85,11 @@ impl Store {
     ///
     /// # Errors
     /// If the server cannot be reached, and [`StoreError::Taken`] if another controller does not end soon.
-    pub async fn claim_lead(url: &str, login_file: Option<PathBuf>, patience: Patience) -> Result<LeadClaim> {
+    pub async fn claim_lead(url: &str, login_file: Option<PathBuf>, patience: WaitPolicy) -> Result<LeadClaim> {
         sqlx::any::install_default_drivers();
-        let lead = Lead::default();
+        let lead = LeaderLease::default();
         // A server's lock comes first, because opening migrates the tables that another controller still uses.
-        let (follows, mut follower) = (patience == Patience::Standby, None);
+        let (follows, mut follower) = (patience == WaitPolicy::Standby, None);
         let session = match server_of(url)? {
             Some(server) => tokio::select! {
                 held = wait_for_session(&server, url, patience, &lead) => Some(held?),
@@ -105,7 +105,7 @@ impl Store {
 pub struct LeadClaim {
     url: String,
     login_file: Option<PathBuf>,
-    lead: Lead,
+    lead: LeaderLease,
     session: Option<LockHandle>,
     follower: Option<Follower>,
 }
@@ -144,7 +144,7 @@ impl LeadClaim {
         }
         if !matches!(held, LockHandle::Session { .. }) {
             lead.hold_always();
-            store.forget_cache();
+            store.clear_cache();
         }
         store.tie_logins(noted).await?;
         Ok((store, LeaderLock { held, lead }))
@@ -156,9 +156,9 @@ impl Store {
     /// the login file: the controller may be another user.
     pub(crate) async fn open_to_restore(url: &str) -> Result<(Self, LeaderLock)> {
         sqlx::any::install_default_drivers();
-        let lead = Lead::default();
+        let lead = LeaderLease::default();
         let session = match server_of(url)? {
-            Some(server) => Some(wait_for_session(&server, url, Patience::UntilStopped, &lead).await?),
+            Some(server) => Some(wait_for_session(&server, url, WaitPolicy::UntilStopped, &lead).await?),
             None => None,
         };
         let mut store = Self::open_without_logins(url).await?;
@@ -176,7 +176,7 @@ impl Store {
 
     /// What this process knows of its lead.
     #[must_use]
-    pub fn lead(&self) -> &Lead {
+    pub fn lead(&self) -> &LeaderLease {
         &self.lead
     }
 }
@@ -201,21 +201,21 @@ fn server_of(url: &str) -> Result<Option<AnyConnectOptions>> {
 async fn wait_for_session(
     server: &AnyConnectOptions,
     url: &str,
-    patience: Patience,
-    lead: &Lead,
+    patience: WaitPolicy,
+    lead: &LeaderLease,
 ) -> Result<LockHandle> {
     let (started, mut said) = (Instant::now(), String::new());
     loop {
         let checked = Instant::now();
         match (Session::take(server).await, patience) {
             (Ok(Attempt::Held(session)), _) => return Ok(LockHandle::watching(session, checked, lead)),
-            (Ok(Attempt::HeldBy(_)), Patience::Standby) => said.clear(),
-            (Ok(Attempt::HeldBy(_)), Patience::UntilStopped) => {
+            (Ok(Attempt::HeldBy(_)), WaitPolicy::Standby) => said.clear(),
+            (Ok(Attempt::HeldBy(_)), WaitPolicy::UntilStopped) => {
                 if started.elapsed() > TIMEOUT {
                     return Err(StoreError::taken("database, by another controller:", without_passwords(url)));
                 }
             }
-            (Err(fault), Patience::Standby) if fault.retryable() => {
+            (Err(fault), WaitPolicy::Standby) if fault.retryable() => {
                 let fault = fault.to_string();
                 if fault != said {
                     tracing::warn!(fault, "this standby waits for the database");
@@ -227,8 +227,8 @@ async fn wait_for_session(
             }
         }
         tokio::time::sleep(match patience {
-            Patience::Standby => STANDBY_INTERVAL,
-            Patience::UntilStopped => RETRY_INTERVAL,
+            WaitPolicy::Standby => STANDBY_INTERVAL,
+            WaitPolicy::UntilStopped => RETRY_INTERVAL,
         })
         .await;
     }
@@ -236,7 +236,7 @@ async fn wait_for_session(
 
 impl LockHandle {
     /// Checks the session from now on; it was given the lock after `checked`.
-    fn watching(mut session: Session, checked: Instant, lead: &Lead) -> Self {
+    fn watching(mut session: Session, checked: Instant, lead: &LeaderLease) -> Self {
         lead.extend(checked);
         let (id, lead) = (session.id().clone(), lead.clone());
         let mut watch = JoinSet::new();
@@ -342,7 +342,7 @@ pub(crate) async fn lock_file(path: &Path, started: Instant, shown: &str) -> Res
 }
 
 /// Checks the session until it may have lost the lock, and extends the lead with each check.
-async fn until_lost(session: &mut Session, lead: &Lead) -> StoreError {
+async fn until_lost(session: &mut Session, lead: &LeaderLease) -> StoreError {
     loop {
         let checked = Instant::now();
         match tokio::time::timeout(CHECK_TIMEOUT, session.holds()).await {

@@ -22,7 +22,7 @@ use crate::{
 
 /// Site note with the generation.
 const NOTE: &str = "login_generation";
-/// Key of the file's entry whose `changed_at` is the generation. It has the form of a login, as earlier releases expect.
+/// Key of the file's entry whose `changed_at` is the generation. It has the form of a login, as release 4a98ad9f expects.
 const ENTRY: &str = "generation";
 /// Time between a standby's looks at the file.
 const STANDBY_INTERVAL: Duration = Duration::from_secs(30);

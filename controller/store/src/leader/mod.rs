@@ -6,6 +6,6 @@ mod login_generation;
 mod term;
 
 pub(crate) use lock::lock_file;
-pub use lock::{LeadClaim, LeaderLock, Patience};
+pub use lock::{LeadClaim, LeaderLock, WaitPolicy};
 pub(crate) use login_generation::{Unreadable, generation_of, lost_since, noted_in};
 pub use login_generation::{check_login_file, login_file_of};

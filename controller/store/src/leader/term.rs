@@ -50,7 +50,7 @@ impl Store {
         let is_own = self.has_term(&mut begun, doing).await?;
         begun.rollback().await.map_err(failed(doing))?;
         // A restored database lacks the last commits.
-        self.forget_cache();
+        self.clear_cache();
         self.in_use.forget();
         self.lead.known().is_unverified = !is_own;
         Ok(is_own)
@@ -72,7 +72,7 @@ impl Store {
         .map_err(failed(doing))?;
         begun.commit().await.map_err(failed(doing))?;
         self.lead.begin_term(session.name());
-        self.forget_cache();
+        self.clear_cache();
         self.in_use.forget();
         Ok(())
     }

@@ -18,10 +18,10 @@ use crate::error::{Result, StoreError};
 
 /// Logins of all BMCs.
 #[derive(Debug, Default)]
-pub(crate) struct Credentials(Mutex<KnownLogins>);
+pub(crate) struct Credentials(Mutex<CachedLogins>);
 
 #[derive(Debug, Default)]
-struct KnownLogins {
+struct CachedLogins {
     logins: Logins,
     /// `None` for a database in memory.
     file: Option<LoginFile>,
@@ -32,7 +32,7 @@ impl Credentials {
     pub(crate) fn open(file: Option<PathBuf>, fence: Option<LoginFence>) -> io::Result<Self> {
         let Some(file) = file else { return Ok(Self::default()) };
         let (file, logins) = LoginFile::read(file, fence)?;
-        Ok(Self(Mutex::new(KnownLogins { logins, file: Some(file) })))
+        Ok(Self(Mutex::new(CachedLogins { logins, file: Some(file) })))
     }
 
     /// The same logins, whose changes are not written.
@@ -41,7 +41,7 @@ impl Credentials {
         self
     }
 
-    fn known(&self) -> MutexGuard<'_, KnownLogins> {
+    fn known(&self) -> MutexGuard<'_, CachedLogins> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -67,7 +67,7 @@ impl Credentials {
 
     /// Writes the file again if it was removed or changed by others. Only for the leader.
     pub(crate) fn repair(&self) -> Result<()> {
-        let KnownLogins { logins, file } = &mut *self.known();
+        let CachedLogins { logins, file } = &mut *self.known();
         let Some(file) = file else { return Ok(()) };
         file.renew_fence().and_then(|()| file.repair(logins)).map_err(|error| not_stored(file, &error))
     }
@@ -89,7 +89,7 @@ impl Credentials {
     /// # Errors
     /// If the file cannot be written; then nothing has changed.
     pub(crate) fn keep(&self, mut changes: Logins) -> Result<Logins> {
-        let KnownLogins { logins, file } = &mut *self.known();
+        let CachedLogins { logins, file } = &mut *self.known();
         changes.retain(|machine, login| logins.get(machine).unwrap_or(&Login::default()) != login);
         if changes.is_empty() {
             return Ok(changes);
@@ -112,7 +112,7 @@ impl Credentials {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub(crate) fn put_back(&self, mut former: Logins, may_be_committed: bool) -> Result<()> {
+    pub(crate) fn roll_back(&self, mut former: Logins, may_be_committed: bool) -> Result<()> {
         if may_be_committed {
             let known = self.known();
             former.retain(|machine, _| !known.logins.contains_key(machine));

@@ -23,7 +23,7 @@ pub(crate) struct Login {
     /// UEFI passwords that the machine behind the BMC was given.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) uefi: UefiPasswords,
-    /// When any of this was last changed, in microseconds; 0 if an earlier release did that.
+    /// When any of this was last changed, in microseconds; 0 in a login file from before schema 33.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) changed_at: u64,
 }

@@ -12,8 +12,8 @@ use super::{counted::Counted, placeholders};
 use crate::error::{Result, StoreError, failed};
 
 /// Rows in one statement. Others are filled up to the next of these, so that there are few statements to prepare.
-const SIZES: [usize; 4] = [1, 4, 8, MOST];
-const MOST: usize = 16;
+const SIZES: [usize; 4] = [1, 4, 8, MAX_ROWS];
+const MAX_ROWS: usize = 16;
 
 /// A statement for any number of rows. It must not matter whether it runs before or after other kinds of them, unless
 /// it always follows those.
@@ -53,8 +53,8 @@ impl BatchStatement {
         static TEXTS: Mutex<BTreeMap<(&str, usize), Arc<str>>> = Mutex::new(BTreeMap::new());
         let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(texts.entry((self.text, rows)).or_insert_with(|| {
-            let places = placeholders::rows(columns, rows);
-            let table = format!("(SELECT * FROM (VALUES {places}) AS filled WHERE column1 IS NOT NULL) AS given");
+            let placeholders = placeholders::rows(columns, rows);
+            let table = format!("(SELECT * FROM (VALUES {placeholders}) AS filled WHERE column1 IS NOT NULL) AS given");
             self.text.replace("$rows", &table).into()
         }))
     }
@@ -110,7 +110,7 @@ pub(crate) async fn write_each(connection: &mut Counted, rows: &[BatchRow]) -> R
 pub(crate) async fn write_together(connection: &mut Counted, mut rows: Vec<&BatchRow>) -> Result<()> {
     while let Some(statement) = rows.first().map(|row| row.statement) {
         let alike: Vec<_> = rows.extract_if(.., |row| std::ptr::eq(row.statement, statement)).collect();
-        for some in alike.chunks(MOST) {
+        for some in alike.chunks(MAX_ROWS) {
             statement.run(connection, some).await?;
         }
     }

@@ -63,7 +63,7 @@ pub(crate) async fn set_up_sqlite(connection: &mut AnyConnection) -> Result<(), 
         "PRAGMA journal_mode = WAL",
         "PRAGMA synchronous = FULL",
         "PRAGMA foreign_keys = ON",
-        // What savepoints may have to take back is not written to temporary files.
+        // What savepoints may have to roll back is not written to temporary files.
         "PRAGMA temp_store = MEMORY",
         // 8 MiB, for the inner pages of a large site's indexes. Not more: many commits go through the whole cache.
         "PRAGMA cache_size = -8192",

@@ -15,7 +15,7 @@ pub(crate) use connections::{MIGRATOR, TIMEOUT, is_file_reusable, postgres_pool,
 pub use counted::DatabaseLoad;
 pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
 pub use interference::{CommitFate, Interference};
-pub(crate) use placeholders::{CHUNK, places, rows};
+pub(crate) use placeholders::{CHUNK, placeholders, rows};
 pub(crate) use row::{Row, micros, to_json};
 pub(crate) use session::{Attempt, Session, SessionId};
 pub(crate) use transaction::SharedTransaction;

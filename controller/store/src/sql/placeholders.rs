@@ -2,17 +2,17 @@
 
 use std::fmt::Write as _;
 
-/// Rows or keys in one statement. Not more, because SQLite goes through all places of a statement for the name of each.
+/// Rows or keys in one statement. Not more, because SQLite goes through all placeholders of a statement for the name of each.
 pub(crate) const CHUNK: usize = 50;
 
 /// Places for the values of so many rows: `($1, $2), ($3, $4)`.
 pub(crate) fn rows(columns: usize, rows: usize) -> String {
-    let rows = (0..rows).map(|row| format!("({})", places(row * columns + 1, columns)));
+    let rows = (0..rows).map(|row| format!("({})", placeholders(row * columns + 1, columns)));
     rows.collect::<Vec<_>>().join(", ")
 }
 
-/// So many places from a number on: `$2, $3, $4`.
-pub(crate) fn places(first: usize, count: usize) -> String {
+/// So many placeholders from a number on: `$2, $3, $4`.
+pub(crate) fn placeholders(first: usize, count: usize) -> String {
     let mut text = String::new();
     for place in first..first + count {
         // Writing to a string does not fail.
@@ -28,6 +28,6 @@ mod tests {
     #[test]
     fn places_are_numbered_through() {
         assert_eq!(rows(2, 3), "($1, $2), ($3, $4), ($5, $6)");
-        assert_eq!(places(2, 3), "$2, $3, $4");
+        assert_eq!(placeholders(2, 3), "$2, $3, $4");
     }
 }

@@ -1,4 +1,4 @@
-//! A transaction of the database in which writers take turns, and only a failed writer's changes are taken back.
+//! A transaction of the database in which writers take turns, and only a failed writer's changes are rolled back.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -37,14 +37,14 @@ pub(crate) struct SharedTransaction {
 /// A caller can go away at any `await`, so this always says what the next one has to clean up.
 #[derive(Debug)]
 enum WriteState {
-    /// What comes next can be taken back: nothing was written since the last savepoint.
+    /// What comes next can be rolled back: nothing was written since the last savepoint.
     Saved,
     /// All that was written is of finished writers.
     Finished,
     /// The present writer has run statements since the savepoint.
     Writing,
-    /// What was written since the savepoint has to be taken back.
-    Spoiled,
+    /// What was written since the savepoint has to be rolled back.
+    NeedsRollback,
     /// The transaction cannot be committed.
     Lost(StoreError),
 }
@@ -57,7 +57,7 @@ impl SharedTransaction {
         Box::new(Self { connection, state, has_failed: false, own: None, waiting, refused })
     }
 
-    /// Whether a statement has failed. PostgreSQL then refuses all others, and a commit takes everything back silently.
+    /// Whether a statement has failed. PostgreSQL then refuses all others, and a commit rolls everything back silently.
     pub(crate) fn has_failed(&self) -> bool {
         self.has_failed
     }
@@ -120,12 +120,12 @@ impl SharedTransaction {
         }
     }
 
-    /// Whether there is nothing to take back, so that [`Self::next_writer`] does not wait.
+    /// Whether there is nothing to roll back, so that [`Self::next_writer`] does not wait.
     pub(crate) fn is_clean(&self) -> bool {
         matches!(self.state, WriteState::Saved | WriteState::Finished)
     }
 
-    /// Takes back the changes of a writer that has not finished.
+    /// Rolls back the changes of a writer that has not finished.
     pub(crate) async fn next_writer(&mut self) -> Result<()> {
         (self.own, self.has_failed) = (None, false);
         if self.is_clean() { Ok(()) } else { self.save().await }
@@ -150,7 +150,7 @@ impl SharedTransaction {
             WriteState::Saved => return Ok(()),
             WriteState::Lost(error) => return Err(error.clone()),
             WriteState::Finished => "SAVEPOINT writer",
-            WriteState::Writing | WriteState::Spoiled => "ROLLBACK TO writer",
+            WriteState::Writing | WriteState::NeedsRollback => "ROLLBACK TO writer",
         };
         if let Err(error) = self.connection.execute(sqlx::raw_sql(statement)).await {
             // A full disk can end the whole transaction. All can be repeated.
@@ -169,7 +169,7 @@ impl SharedTransaction {
         let mut together = true;
         while !self.waiting.is_empty() {
             self.save().await?;
-            self.state = WriteState::Spoiled;
+            self.state = WriteState::NeedsRollback;
             let (writers, done) = match self.waiting.front().filter(|_| !together) {
                 Some((_, rows)) => (1, write_each(&mut self.connection, rows).await),
                 None => {

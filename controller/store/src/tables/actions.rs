@@ -91,9 +91,6 @@ impl Tx {
 
     /// Takes the lines up to this number out of the host's record, except those of one action. [`Tx::actions`] still has
     /// them.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn archive_actions(&mut self, host: &MachineId, last: u32, except: &str) -> Result<()> {
         sqlx::query(
             "UPDATE actions SET archived = 1 WHERE host_id = $1 AND number <= $2 AND name <> $3 AND archived = 0",
@@ -108,9 +105,6 @@ impl Tx {
     }
 
     /// Replaces the stored arguments of an action.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_action_arguments(&mut self, host: &MachineId, number: u32, arguments: &Value) -> Result<()> {
         sqlx::query("UPDATE actions SET arguments = $1 WHERE host_id = $2 AND number = $3")
             .bind(to_json("arguments", arguments)?)
@@ -123,9 +117,6 @@ impl Tx {
     }
 
     /// Journal of a host, newest first, at most `limit`.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn actions(&mut self, host: &MachineId, limit: u32) -> Result<Vec<Action>> {
         let rows = sqlx::query("SELECT * FROM actions WHERE host_id = $1 ORDER BY number DESC LIMIT $2")
             .bind(host.as_str())

@@ -9,7 +9,7 @@ use tokio_stream::StreamExt as _;
 
 use crate::{
     error::{Result, StoreError, failed},
-    sql::{BatchStatement, CHUNK, Row, micros, places, rows},
+    sql::{BatchStatement, CHUNK, Row, micros, placeholders, rows},
     writer::Tx,
 };
 
@@ -30,9 +30,6 @@ impl Tx {
     }
 
     /// Gives addresses to their owners. Returns those that were free; the others keep the owner that they have.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn claim_addresses(&mut self, wanted: &[Address]) -> Result<HashSet<IpAddr>> {
         let mut given = HashSet::new();
         for some in wanted.chunks(CHUNK) {
@@ -70,17 +67,11 @@ impl Tx {
     }
 
     /// Those of the machines that have no address of this pool, in their order.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn without_address(&mut self, pool: AddressPool, machines: &[MachineId]) -> Result<Vec<MachineId>> {
         self.not_owners("addresses", &pool.to_string(), machines).await
     }
 
     /// Every address in use, by pool.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn addresses(&mut self) -> Result<Vec<Address>> {
         self.unsorted_addresses().await.map(by_pool)
     }
@@ -91,9 +82,6 @@ impl Tx {
     }
 
     /// Addresses of forgotten owners, which are few.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn forgotten_addresses(&mut self) -> Result<Vec<Address>> {
         let rows = sqlx::query("SELECT * FROM addresses WHERE forgotten_at IS NOT NULL")
             .fetch_all(&mut *self.inner)
@@ -103,9 +91,6 @@ impl Tx {
     }
 
     /// An address, if it is in use.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn address(&mut self, address: IpAddr) -> Result<Option<Address>> {
         let row = sqlx::query("SELECT * FROM addresses WHERE address = $1")
             .bind(address.to_string())
@@ -116,9 +101,6 @@ impl Tx {
     }
 
     /// Addresses of one owner.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn addresses_of(&mut self, owner: &str) -> Result<Vec<Address>> {
         let rows = sqlx::query("SELECT * FROM addresses WHERE owner = $1")
             .bind(owner)
@@ -132,7 +114,7 @@ impl Tx {
     pub(crate) async fn addresses_where(&mut self, column: &'static str, values: &[String]) -> Result<Vec<Address>> {
         let mut all = Vec::new();
         for some in values.chunks(CHUNK) {
-            let text = format!("SELECT * FROM addresses WHERE {column} IN ({})", places(1, some.len()));
+            let text = format!("SELECT * FROM addresses WHERE {column} IN ({})", placeholders(1, some.len()));
             let query = some.iter().fold(sqlx::query(AssertSqlSafe(text)), |query, value| query.bind(value));
             all.extend(query.fetch_all(&mut *self.inner).await.map_err(failed("reading addresses"))?);
         }
@@ -141,9 +123,6 @@ impl Tx {
 
     /// Releases one address of an owner, unless the site forgot the owner. The caller ensures that no DPU uses it any
     /// more.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn release_address(&mut self, address: IpAddr, owner: &str) -> Result<()> {
         let released = sqlx::query(
             "DELETE FROM addresses WHERE address = $1 AND owner = $2 AND forgotten_at IS NULL RETURNING address",
@@ -157,9 +136,6 @@ impl Tx {
 
     /// Releases all addresses of an owner, except those that it had when the site forgot it. The caller ensures that no
     /// DPU uses them any more.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn release_addresses(&mut self, owner: &str) -> Result<()> {
         let released = sqlx::query("DELETE FROM addresses WHERE owner = $1 AND forgotten_at IS NULL RETURNING address")
             .bind(owner)

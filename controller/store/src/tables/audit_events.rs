@@ -15,7 +15,7 @@ use crate::{
 
 /// A recorded change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Act {
+pub struct AuditEvent {
     /// When.
     pub at: Timestamp,
     /// Who.
@@ -35,7 +35,7 @@ pub struct Act {
 }
 
 /// Machines for whose hosts a change is recorded. A larger one would hold other writers up, and is recorded once.
-const MOST_MACHINES: usize = 3_000;
+const MAX_MACHINES: usize = 3_000;
 
 static ADD: BatchStatement = BatchStatement {
     text: "INSERT INTO acts (id, at, host, author, what, reason, method) SELECT * FROM $rows",
@@ -55,18 +55,18 @@ impl Tx {
         self.author.as_deref()
     }
 
-    /// Describes the change for [`Act::what`].
+    /// Describes the change for [`AuditEvent::what`].
     pub fn describe(&mut self, what: impl Into<String>) {
         self.what = what.into();
     }
 
     /// Records the change if it has an author, and returns its description then.
-    pub(crate) async fn record_act(&mut self) -> Result<Option<String>> {
+    pub(crate) async fn record_audit_event(&mut self) -> Result<Option<String>> {
         let Some(author) = self.author.take() else { return Ok(None) };
         author.check_reason()?;
         let what = if self.what.is_empty() { author.call.clone() } else { std::mem::take(&mut self.what) };
         let mut hosts = BTreeSet::new();
-        if self.touched.machines.len() <= MOST_MACHINES {
+        if self.touched.machines.len() <= MAX_MACHINES {
             for machine in self.changed_machines() {
                 hosts.extend(self.host_name(&machine).await?);
             }
@@ -101,10 +101,7 @@ impl Tx {
     }
 
     /// Recorded changes, newest first: those of a host if `host` is not empty, and those of an author in the same way.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub async fn acts(&mut self, host: &str, author: &str, since: Timestamp, limit: u32) -> Result<Vec<Act>> {
+    pub async fn acts(&mut self, host: &str, author: &str, since: Timestamp, limit: u32) -> Result<Vec<AuditEvent>> {
         self.acts_of_kind(host, author, "", since, limit).await
     }
 
@@ -116,7 +113,7 @@ impl Tx {
         kind: &str,
         since: Timestamp,
         limit: u32,
-    ) -> Result<Vec<Act>> {
+    ) -> Result<Vec<AuditEvent>> {
         macro_rules! select {
             ($of_host:literal) => {
                 concat!(
@@ -138,11 +135,11 @@ impl Tx {
             .fetch_all(&mut *self.inner)
             .await
             .map_err(failed("reading who changed something"))?;
-        rows.iter().map(|row| read_act(&Row(row))).collect()
+        rows.iter().map(|row| read_audit_event(&Row(row))).collect()
     }
 
     /// The changes with this description that affected hosts which are deleted now, oldest first.
-    pub async fn acts_on_deleted_hosts(&mut self, what: &str) -> Result<Vec<Act>> {
+    pub async fn acts_on_deleted_hosts(&mut self, what: &str) -> Result<Vec<AuditEvent>> {
         let rows = sqlx::query(
             "SELECT acts.*, CAST(1 AS BIGINT) AS hosts FROM acts WHERE what = $1 \
              AND host IN (SELECT name FROM forgotten_machines WHERE stays_away = 1) ORDER BY at",
@@ -151,13 +148,13 @@ impl Tx {
         .fetch_all(&mut *self.inner)
         .await
         .map_err(failed("reading who deleted hosts"))?;
-        rows.iter().map(|row| read_act(&Row(row))).collect()
+        rows.iter().map(|row| read_audit_event(&Row(row))).collect()
     }
 }
 
-fn read_act(row: &Row<'_>) -> Result<Act> {
+fn read_audit_event(row: &Row<'_>) -> Result<AuditEvent> {
     let text = |column| row.text(column);
     let (author, host, what, reason) = (text("author")?, text("host")?, text("what")?, text("reason")?);
     let (request_id, call, other_hosts) = (text("id")?, text("method")?, row.number::<u32>("hosts")?.saturating_sub(1));
-    Ok(Act { at: row.timestamp("at")?, author, host, what, reason, request_id, call, other_hosts })
+    Ok(AuditEvent { at: row.timestamp("at")?, author, host, what, reason, request_id, call, other_hosts })
 }

@@ -124,9 +124,6 @@ impl Tx {
     }
 
     /// The last canaries, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn canaries(&mut self, limit: u32) -> Result<Vec<StoredCanary>> {
         let rows = sqlx::query("SELECT * FROM canaries ORDER BY number DESC LIMIT $1")
             .bind(i64::from(limit))

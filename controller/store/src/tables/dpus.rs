@@ -56,11 +56,8 @@ impl Tx {
     }
 
     /// A DPU by machine id.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn dpu(&mut self, id: &MachineId) -> Result<Option<Dpu>> {
-        if let Some((record, _)) = self.remembered(id) {
+        if let Some((record, _)) = self.cached_record(id) {
             return Ok(record.dpu(id).cloned());
         }
         let row = sqlx::query("SELECT * FROM dpus WHERE id = $1")
@@ -90,9 +87,6 @@ impl Tx {
     }
 
     /// DPUs of one host, the primary first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn dpus_of(&mut self, host: &MachineId) -> Result<Vec<Dpu>> {
         let rows = sqlx::query("SELECT * FROM dpus WHERE host_id = $1 ORDER BY position")
             .bind(host.as_str())
@@ -103,9 +97,6 @@ impl Tx {
     }
 
     /// All DPUs, by host and position.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn dpus(&mut self) -> Result<Vec<Dpu>> {
         let rows = sqlx::query("SELECT * FROM dpus ORDER BY host_id, position")
             .fetch_all(&mut *self.inner)

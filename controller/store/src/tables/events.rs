@@ -11,9 +11,6 @@ use crate::{
 
 impl Tx {
     /// Records an event; the last of each kind is kept.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_event(&mut self, machine: &MachineId, event: &Event) -> Result<()> {
         self.write_event(machine, event, None).await
     }
@@ -44,9 +41,6 @@ impl Tx {
     }
 
     /// Events of a host or DPU, in the order of their kinds' names.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn events(&mut self, machine: &MachineId) -> Result<Vec<Event>> {
         let rows = sqlx::query("SELECT kind, at, arguments FROM events WHERE machine_id = $1 ORDER BY kind")
             .bind(machine.as_str())
@@ -57,7 +51,7 @@ impl Tx {
     }
 }
 
-/// `None` for a kind that an earlier release stored and that no longer exists.
+/// `None` for a kind from schema 5 that no longer exists.
 pub(crate) fn read_event(row: &Row<'_>) -> Result<Option<Event>> {
     let Ok(kind) = row.text("kind")?.parse() else { return Ok(None) };
     Ok(Some(Event { kind, at: row.timestamp("at")?, arguments: row.json("arguments")? }))

@@ -11,9 +11,6 @@ use crate::{
 
 impl Tx {
     /// Records a finding; the last of each name is kept. If an action has made the fact stale, it belongs to that.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_finding(&mut self, machine: &MachineId, finding: &Finding) -> Result<()> {
         self.write_finding(machine, finding, None).await
     }
@@ -41,9 +38,6 @@ impl Tx {
     }
 
     /// Deletes a finding. Returns whether there was one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn remove_finding(&mut self, machine: &MachineId, id: impl Into<FindingId>) -> Result<bool> {
         let done = sqlx::query("DELETE FROM findings WHERE machine_id = $1 AND name = $2")
             .bind(machine.as_str())
@@ -55,9 +49,6 @@ impl Tx {
     }
 
     /// Findings about a host or DPU, by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn findings(&mut self, machine: &MachineId) -> Result<Vec<Finding>> {
         let rows =
             sqlx::query("SELECT name, value, at FROM findings WHERE machine_id = $1 AND awaited = 0 ORDER BY name")

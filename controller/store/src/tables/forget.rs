@@ -91,9 +91,6 @@ impl Tx {
 
     /// Releases an address of a forgotten owner, and with its last address also its numbers. False if the address has
     /// no forgotten owner. The caller ensures that nothing uses the address any more.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn release_forgotten(&mut self, address: IpAddr) -> Result<bool> {
         let doing = "releasing a forgotten address";
         let freed =
@@ -117,9 +114,6 @@ impl Tx {
     }
 
     /// Whether the site knows any DPU, or has forgotten one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn has_had_dpus(&mut self) -> Result<bool> {
         let row = sqlx::query("SELECT COUNT(*) AS dpus FROM (SELECT 1 AS one FROM dpus LIMIT 1) known")
             .fetch_one(&mut *self.inner)

@@ -36,9 +36,6 @@ const DOING: &str = "recording forgotten machines";
 
 impl Tx {
     /// Deleted hosts, by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn deleted_hosts(&mut self) -> Result<Vec<DeletedHost>> {
         let rows = sqlx::query("SELECT * FROM forgotten_machines WHERE stays_away = 1 ORDER BY name, id")
             .fetch_all(&mut *self.inner)
@@ -64,9 +61,6 @@ impl Tx {
     }
 
     /// Whether the site has or ever had a host or DPU. A database without any is new.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn has_had_hosts(&mut self) -> Result<bool> {
         let row =
             sqlx::query("SELECT (SELECT COUNT(*) FROM hosts) + (SELECT COUNT(*) FROM forgotten_machines) AS known")

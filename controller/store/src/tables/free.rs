@@ -2,7 +2,7 @@
 
 use std::{net::IpAddr, sync::Arc};
 
-use fleet::{Holdings, NumberPool};
+use fleet::{NumberPool, PoolUsage};
 use ipnet::IpNet;
 
 use crate::{
@@ -13,9 +13,6 @@ use crate::{
 
 impl Tx {
     /// The lowest free address from `first` on, or the lowest odd one. It can lie beyond any prefix.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn next_free_address(&mut self, first: IpAddr, only_odd: bool) -> Result<Option<IpAddr>> {
         let (ipv6, first) = (first.is_ipv6(), bits(first));
         let next = self.with_ranges(|ranges| {
@@ -30,18 +27,12 @@ impl Tx {
     }
 
     /// The lowest free number of a pool from `first` on. It can lie beyond the pool's end.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn next_free_number(&mut self, pool: NumberPool, first: u32) -> Result<Option<u32>> {
         let next = self.with_ranges(|ranges| next_free(ranges, Space::Numbers(pool), first.into())).await?;
         Ok(next.and_then(|number| u32::try_from(number).ok()))
     }
 
     /// The lowest address from `first` on within a prefix that somebody has.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn next_address_in_use(&mut self, prefix: IpNet, first: IpAddr) -> Result<Option<IpAddr>> {
         let ipv6 = first.is_ipv6();
         let (first, last) = (bits(first), bits(prefix.broadcast()));
@@ -66,10 +57,7 @@ impl Tx {
     }
 
     /// How many addresses of a prefix are assigned. For writers.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub async fn addresses_in_use(&mut self, prefix: IpNet) -> Result<Holdings> {
+    pub async fn addresses_in_use(&mut self, prefix: IpNet) -> Result<PoolUsage> {
         let (ipv6, first, last) = (prefix.addr().is_ipv6(), bits(prefix.network()), bits(prefix.broadcast()));
         let held = self.with_ranges(|ranges| {
             // A prefix of one address has either an odd or an even one.
@@ -78,17 +66,14 @@ impl Tx {
         });
         let held = held.await?;
         let forgotten = self.forgotten_addresses().await?.iter().filter(|one| prefix.contains(&one.address)).count();
-        Ok(Holdings { held, forgotten: forgotten as u64 })
+        Ok(PoolUsage { held, forgotten: forgotten as u64 })
     }
 
     /// The same for the numbers of a pool.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub async fn numbers_in_use(&mut self, pool: NumberPool) -> Result<Holdings> {
+    pub async fn numbers_in_use(&mut self, pool: NumberPool) -> Result<PoolUsage> {
         let held = self.with_ranges(|ranges| count(ranges, Space::Numbers(pool), &(0..=u32::MAX.into()))).await?;
         let forgotten = self.count_numbers(true).await?.get(&pool).copied().unwrap_or_default();
-        Ok(Holdings { held, forgotten })
+        Ok(PoolUsage { held, forgotten })
     }
 
     async fn with_ranges<T>(&mut self, read: impl FnOnce(&Ranges) -> T) -> Result<T> {

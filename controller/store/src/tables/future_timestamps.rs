@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fleet::Life;
+use fleet::LifecycleState;
 use proto::MachineId;
 use types::Timestamp;
 
@@ -55,7 +55,7 @@ impl Tx {
         }
         let mut life = record.life;
         let read = life.version;
-        set_life_times(&mut life, &back);
+        set_lifecycle_times(&mut life, &back);
         for statement in VERSIONS {
             sqlx::query(statement)
                 .bind(life.version.to_string())
@@ -99,7 +99,7 @@ fn clamped(times: impl Iterator<Item = Timestamp>, now: Timestamp) -> BTreeMap<T
     back
 }
 
-fn set_life_times(life: &mut Life, back: &BTreeMap<Timestamp, Timestamp>) {
+fn set_lifecycle_times(life: &mut LifecycleState, back: &BTreeMap<Timestamp, Timestamp>) {
     let moved = |at: Timestamp| back.get(&at).copied().unwrap_or(at);
     life.version = life.version.made_at(moved(Timestamp::from_micros(life.version.micros())).micros());
     life.outcome.at = moved(life.outcome.at);

@@ -24,9 +24,6 @@ static PUT: BatchStatement = BatchStatement {
 impl Tx {
     /// Stores a report. It replaces the machine's former report from that source, whatever its mode; a Replace report
     /// also replaces the machine's former Replace report.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_health_report(&mut self, machine: &MachineId, report: &AppliedReport) -> Result<()> {
         if report.mode == ApplyMode::Replace {
             sqlx::query("DELETE FROM health_reports WHERE machine_id = $1 AND mode = 'replace'")
@@ -45,9 +42,6 @@ impl Tx {
     }
 
     /// Removes the report of a source. Returns whether there was one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn remove_health_report(&mut self, machine: &MachineId, source: &str) -> Result<bool> {
         let done = sqlx::query("DELETE FROM health_reports WHERE machine_id = $1 AND source = $2")
             .bind(machine.as_str())
@@ -59,9 +53,6 @@ impl Tx {
     }
 
     /// Reports on a host or DPU, by source.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn health_reports(&mut self, machine: &MachineId) -> Result<Vec<AppliedReport>> {
         let rows = sqlx::query("SELECT mode, report FROM health_reports WHERE machine_id = $1 ORDER BY source")
             .bind(machine.as_str())

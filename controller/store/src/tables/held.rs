@@ -13,9 +13,6 @@ const DOING: &str = "holding a DPU";
 
 impl Tx {
     /// The versions of a DPU, if it is held.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn held(&mut self, dpu: &MachineId) -> Result<Option<HeldVersions>> {
         let row = sqlx::query("SELECT * FROM held_dpus WHERE dpu_id = $1")
             .bind(dpu.as_str())
@@ -26,9 +23,6 @@ impl Tx {
     }
 
     /// Holds a DPU: it keeps the configuration that it runs. If it is held already, `since` stays.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn hold(&mut self, dpu: &MachineId, held: &HeldVersions) -> Result<()> {
         let text = |version: Option<ConfigVersion>| version.map(|version| version.to_string());
         sqlx::query(
@@ -47,9 +41,6 @@ impl Tx {
     }
 
     /// Ends the hold of a DPU. Returns whether there was one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn release_hold(&mut self, dpu: &MachineId) -> Result<bool> {
         Ok(self.run_all(DOING, &["DELETE FROM held_dpus WHERE dpu_id = $1"], dpu.as_str()).await? > 0)
     }

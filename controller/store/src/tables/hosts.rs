@@ -130,9 +130,6 @@ impl Tx {
     }
 
     /// Whether a host has left management, so that no logins are stored for its BMCs.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn logins_are_deleted(&mut self, host: &MachineId) -> Result<bool> {
         Ok(self.findings(host).await?.iter().any(|finding| finding.is(FindingId::LOGINS_DELETED)))
     }
@@ -171,9 +168,6 @@ impl Tx {
     }
 
     /// A host by machine id.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn host(&mut self, id: &MachineId) -> Result<Option<Host>> {
         if let Some(record) = self.unchanged(id, Parts::NETWORK) {
             return Ok(Some(record.host.clone()));
@@ -206,9 +200,6 @@ impl Tx {
     }
 
     /// All hosts by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn hosts(&mut self) -> Result<Vec<Host>> {
         let rows = sqlx::query(
             "SELECT id, name, mac, oob_macs, bmc, added_at, network_version, use_admin_network, quarantine, \
@@ -221,9 +212,6 @@ impl Tx {
     }
 
     /// Machine ids of all hosts.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn host_ids(&mut self) -> Result<Vec<MachineId>> {
         let rows = sqlx::query("SELECT id FROM hosts ORDER BY id")
             .fetch_all(&mut *self.inner)

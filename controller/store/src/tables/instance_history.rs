@@ -13,7 +13,7 @@ use types::Timestamp;
 
 use crate::{
     error::{Result, StoreError, failed},
-    sql::{BatchRow, BatchStatement, CHUNK, Row, micros, places, to_json},
+    sql::{BatchRow, BatchStatement, CHUNK, Row, micros, placeholders, to_json},
     writer::{Parts, Tx},
 };
 
@@ -118,9 +118,6 @@ impl Tx {
     }
 
     /// Adds an entry to the history of an instance as it is now. `author` counts if the transaction has none.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn note_instance(
         &mut self,
         instance: &Instance,
@@ -134,9 +131,6 @@ impl Tx {
     }
 
     /// Adds what DPUs have answered to the present versions of an instance, unless that author has answered to them.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn note_answer(&mut self, instance: &Instance, answer: &str, author: &str, now: Timestamp) -> Result<()> {
         self.inner.write(entry(&ANSWER, instance, answer, author, now)?).await?;
         self.inner.write(TRIM_AFTER_ANSWER.row(&instance.host).int(KEPT)).await
@@ -166,9 +160,6 @@ impl Tx {
     }
 
     /// The history of an instance, which may be gone, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn instance_history(&mut self, id: InstanceId) -> Result<Vec<InstanceChange>> {
         let rows = sqlx::query("SELECT * FROM instance_history WHERE instance_id = $1 ORDER BY number DESC")
             .bind(id.to_string())
@@ -182,7 +173,7 @@ impl Tx {
     pub async fn released_instances(&mut self, ids: &[InstanceId], since: Timestamp) -> Result<Vec<InstanceChange>> {
         let mut rows = Vec::new();
         for some in ids.chunks(CHUNK) {
-            let ids = places(4, some.len());
+            let ids = placeholders(4, some.len());
             let text = format!(
                 "SELECT * FROM instance_history WHERE cause IN ($1, $2) AND at > $3 AND instance_id IN ({ids})"
             );

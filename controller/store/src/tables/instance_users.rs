@@ -9,24 +9,21 @@ use sqlx::AssertSqlSafe;
 use super::instances::read_instance;
 use crate::{
     error::{Result, failed},
-    sql::{CHUNK, Row, places},
+    sql::{CHUNK, Row, placeholders},
     writer::{Parts, Tx, TxConnection},
 };
 
 impl Tx {
     /// The instances that use something, oldest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn instances_using(&mut self, used: Used<'_>) -> Result<Vec<Instance>> {
         let mut instances = match &self.inner {
             TxConnection::Own(_) => self.instances().await?,
-            TxConnection::Shared(seat) => {
+            TxConnection::Shared(guard) => {
                 // Memory does not have yet what this transaction has changed.
-                let touched = self.touched.machines.iter().chain(&seat.touched_before().machines);
+                let touched = self.touched.machines.iter().chain(&guard.touched_before().machines);
                 let changed = touched.filter(|(_, parts)| parts.contains(Parts::INSTANCE));
                 let changed: BTreeSet<MachineId> = changed.map(|(host, _)| host.clone()).collect();
-                let known = seat.cache().hosts_using(used);
+                let known = guard.cache().hosts_using(used);
                 let known = known.iter().filter(|record| !changed.contains(&record.host.id));
                 let mut instances: Vec<Instance> = known.filter_map(|record| record.instance.clone()).collect();
                 instances.extend(self.instances_on(&Vec::from_iter(changed)).await?);
@@ -39,10 +36,7 @@ impl Tx {
     }
 
     /// [`Tx::instance`] from memory where that is up to date, for writers that look at many.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub async fn remembered_instance(&mut self, id: InstanceId) -> Result<Option<Instance>> {
+    pub async fn cached_instance(&mut self, id: InstanceId) -> Result<Option<Instance>> {
         let host = self.cache.as_ref().and_then(|cache| cache.host_of_instance(id));
         match host.and_then(|host| self.unchanged(&host, Parts::INSTANCE)) {
             Some(record) => Ok(record.instance.clone()),
@@ -53,7 +47,7 @@ impl Tx {
     async fn instances_on(&mut self, hosts: &[MachineId]) -> Result<Vec<Instance>> {
         let mut rows = Vec::new();
         for some in hosts.chunks(CHUNK) {
-            let text = format!("SELECT * FROM instances WHERE host_id IN ({})", places(1, some.len()));
+            let text = format!("SELECT * FROM instances WHERE host_id IN ({})", placeholders(1, some.len()));
             let query = some.iter().fold(sqlx::query(AssertSqlSafe(text)), |query, host| query.bind(host.as_str()));
             rows.extend(query.fetch_all(&mut *self.inner).await.map_err(failed("reading instances"))?);
         }

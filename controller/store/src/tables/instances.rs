@@ -43,9 +43,6 @@ impl Tx {
     }
 
     /// An instance by id.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn instance(&mut self, id: InstanceId) -> Result<Option<Instance>> {
         let row = sqlx::query("SELECT * FROM instances WHERE id = $1")
             .bind(id.to_string())
@@ -56,9 +53,6 @@ impl Tx {
     }
 
     /// The instance on a host.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn instance_on(&mut self, host: &MachineId) -> Result<Option<Instance>> {
         let row = sqlx::query("SELECT * FROM instances WHERE host_id = $1")
             .bind(host.as_str())
@@ -69,9 +63,6 @@ impl Tx {
     }
 
     /// All instances, oldest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn instances(&mut self) -> Result<Vec<Instance>> {
         let rows = sqlx::query("SELECT * FROM instances ORDER BY created_at, id")
             .fetch_all(&mut *self.inner)

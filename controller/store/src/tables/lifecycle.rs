@@ -1,6 +1,6 @@
 //! A host's lifecycle: state, version, counters, notes, last outcome. Transitions are compare-and-set.
 
-use fleet::{Life, Transition, TransitionRecord};
+use fleet::{LifecycleState, Transition, TransitionRecord};
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
@@ -13,7 +13,7 @@ use crate::{
 /// Transitions kept for one host.
 const HISTORY_KEPT: i64 = 250;
 
-static SET_LIFE: BatchStatement = BatchStatement {
+static SET_LIFECYCLE: BatchStatement = BatchStatement {
     text: "UPDATE hosts SET dpu_states = column3, counters = column4, notes = column5, failure = column6, \
            outcome = column7, state_version = column8, state = COALESCE(column9, state) \
            FROM $rows WHERE id = column1 AND state_version = column2",
@@ -41,7 +41,7 @@ impl Tx {
     ///
     /// # Errors
     /// [`StoreError::Missing`] if the host is not known.
-    pub async fn life(&mut self, host: &MachineId) -> Result<Life> {
+    pub async fn life(&mut self, host: &MachineId) -> Result<LifecycleState> {
         if let Some(record) = self.unchanged(host, Parts::LIFE) {
             return Ok(record.life.clone());
         }
@@ -53,7 +53,7 @@ impl Tx {
         .await
         .map_err(failed("reading a host's state"))?
         .ok_or_else(|| StoreError::missing("host", host))?;
-        read_life(&Row(&row))
+        read_lifecycle(&Row(&row))
     }
 
     /// Moves a host to another state, with the next version and a history entry. Work orders of the former state are
@@ -76,8 +76,8 @@ impl Tx {
         let Transition { to, dpus, counters, notes, failure, outcome, pack_hash, snapshot } = transition.clone();
         let entry = ADD_HISTORY.row(host).text(&before.state).text(&to).text(next).int(micros(now));
         let entry = entry.text(pack_hash).text(&outcome.reason).text_if_any(snapshot);
-        let life = Life { state: to, version: next, dpus, counters, notes, failure, outcome };
-        self.changing_only(host, Parts::LIFE).write(life_row(host, read, &life)?).await?;
+        let life = LifecycleState { state: to, version: next, dpus, counters, notes, failure, outcome };
+        self.changing_only(host, Parts::LIFE).write(lifecycle_row(host, read, &life)?).await?;
         self.inner.write(entry).await?;
         // Each entry has a version of its own.
         if next.number() > HISTORY_KEPT.unsigned_abs() {
@@ -92,14 +92,11 @@ impl Tx {
     ///
     /// # Errors
     /// [`StoreError::Conflict`] if `life.version` is no longer the host's state version.
-    pub async fn store_stay(&mut self, host: &MachineId, life: &Life) -> Result<()> {
-        self.changing_only(host, Parts::LIFE).write(life_row(host, life.version, life)?).await
+    pub async fn store_stay(&mut self, host: &MachineId, life: &LifecycleState) -> Result<()> {
+        self.changing_only(host, Parts::LIFE).write(lifecycle_row(host, life.version, life)?).await
     }
 
     /// Transitions of a host, newest first, at most `limit`.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn history(&mut self, host: &MachineId, limit: u32) -> Result<Vec<TransitionRecord>> {
         let rows = sqlx::query("SELECT * FROM history WHERE host_id = $1 ORDER BY number DESC LIMIT $2")
             .bind(host.as_str())
@@ -125,8 +122,8 @@ impl Tx {
 }
 
 /// What replaces a host's life of the version that was `read`. The state changes only with its version.
-fn life_row(host: &MachineId, read: ConfigVersion, life: &Life) -> Result<BatchRow> {
-    Ok(SET_LIFE
+fn lifecycle_row(host: &MachineId, read: ConfigVersion, life: &LifecycleState) -> Result<BatchRow> {
+    Ok(SET_LIFECYCLE
         .row(host)
         .text(read)
         .text(to_json("dpu_states", &life.dpus)?)
@@ -138,8 +135,8 @@ fn life_row(host: &MachineId, read: ConfigVersion, life: &Life) -> Result<BatchR
         .text_if_any((life.version != read).then_some(&life.state)))
 }
 
-pub(crate) fn read_life(row: &Row<'_>) -> Result<Life> {
-    Ok(Life {
+pub(crate) fn read_lifecycle(row: &Row<'_>) -> Result<LifecycleState> {
+    Ok(LifecycleState {
         state: row.text("state")?.as_str().into(),
         version: row.parsed("state_version")?,
         dpus: row.json("dpu_states")?,

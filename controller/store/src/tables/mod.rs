@@ -43,7 +43,7 @@ mod vpc_prefixes;
 mod vpcs;
 mod work_orders;
 
-pub use audit_events::Act;
+pub use audit_events::AuditEvent;
 pub use canaries::{CanaryEnd, CanaryOutcome, CanaryPlan, StoredCanary};
 pub use decision_batches::DecisionBatch;
 pub use enrolment_tokens::EnrolmentToken;

@@ -19,9 +19,6 @@ const DOING: &str = "adding hosts";
 
 impl Tx {
     /// Ids of machines and others that the site knew once, and that go on where they ended if they come back.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn former_owners(&mut self) -> Result<HashSet<String>> {
         let found = sqlx::query(
             "SELECT id FROM forgotten_machines UNION SELECT owner FROM addresses WHERE forgotten_at IS NOT NULL \

@@ -25,9 +25,6 @@ static PUT: BatchStatement = BatchStatement {
 
 impl Tx {
     /// Stores a DPU's report, which replaces its former one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_observation(&mut self, seen: &Observation) -> Result<()> {
         let row = PUT
             .row(&seen.dpu)
@@ -44,9 +41,6 @@ impl Tx {
     }
 
     /// A DPU's last report.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn observation(&mut self, dpu: &MachineId) -> Result<Option<Observation>> {
         let row = sqlx::query("SELECT * FROM observations WHERE dpu_id = $1")
             .bind(dpu.as_str())

@@ -7,7 +7,7 @@ use sqlx::AssertSqlSafe;
 
 use crate::{
     error::{Result, failed},
-    sql::{CHUNK, Row, places},
+    sql::{CHUNK, Row, placeholders},
     writer::Tx,
 };
 
@@ -21,7 +21,7 @@ impl Tx {
     ) -> Result<Vec<MachineId>> {
         let mut others = Vec::new();
         for some in machines.chunks(CHUNK) {
-            let keys = places(2, some.len());
+            let keys = placeholders(2, some.len());
             let text = format!("SELECT owner FROM {table} WHERE pool = $1 AND owner IN ({keys})");
             let query = sqlx::query(AssertSqlSafe(text)).bind(pool);
             let query = some.iter().fold(query, |query, id| query.bind(id.as_str()));

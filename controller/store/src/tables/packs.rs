@@ -50,9 +50,6 @@ pub struct PackUse {
 
 impl Tx {
     /// Stores a pack. One with the same hash has the same rules, but may have other tests.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_pack(&mut self, pack: &StoredPack) -> Result<()> {
         sqlx::query(
             "INSERT INTO rule_packs (hash, files, stored_at) VALUES ($1, $2, $3)
@@ -68,9 +65,6 @@ impl Tx {
     }
 
     /// A pack by its content hash.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn pack(&mut self, hash: &str) -> Result<Option<StoredPack>> {
         let row = sqlx::query("SELECT * FROM rule_packs WHERE hash = $1")
             .bind(hash)
@@ -108,9 +102,6 @@ impl Tx {
     }
 
     /// Which packs were activated when, newest first; the first is active.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn pack_uses(&mut self, limit: u32) -> Result<Vec<PackUse>> {
         let rows = sqlx::query("SELECT * FROM rule_pack_uses ORDER BY number DESC LIMIT $1")
             .bind(i64::from(limit))

@@ -53,17 +53,11 @@ impl Tx {
     }
 
     /// Those of the machines that have no number of this pool, in their order.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn without_number(&mut self, pool: NumberPool, machines: &[MachineId]) -> Result<Vec<MachineId>> {
         self.not_owners("pool_numbers", pool.name(), machines).await
     }
 
     /// The number of an owner, if any.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn number_of(&mut self, pool: NumberPool, owner: &str) -> Result<Option<u32>> {
         let row = sqlx::query("SELECT number FROM pool_numbers WHERE pool = $1 AND owner = $2")
             .bind(pool.name())
@@ -75,9 +69,6 @@ impl Tx {
     }
 
     /// Assigned numbers of a pool, in ascending order.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn numbers_taken(&mut self, pool: NumberPool) -> Result<Vec<u32>> {
         let rows = sqlx::query("SELECT number FROM pool_numbers WHERE pool = $1 ORDER BY number")
             .bind(pool.name())
@@ -88,9 +79,6 @@ impl Tx {
     }
 
     /// Releases all numbers of an owner.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn release_numbers(&mut self, owner: &str) -> Result<()> {
         let released = sqlx::query("DELETE FROM pool_numbers WHERE owner = $1 RETURNING pool, number")
             .bind(owner)

@@ -17,7 +17,7 @@ use super::{
     held::read_held,
     hosts::read_host,
     instances::read_instance,
-    lifecycle::read_life,
+    lifecycle::read_lifecycle,
     observations::read_observation,
     requests::read_request,
     results::{SeenOrigins, read_origin},
@@ -25,7 +25,7 @@ use super::{
 };
 use crate::{
     error::{Result, StoreError, failed},
-    sql::{Row, places},
+    sql::{Row, placeholders},
     writer::{Parts, Tx},
 };
 
@@ -42,7 +42,7 @@ const HOST: &str = "host_id";
 const MACHINE: &str = "machine_id";
 
 /// Ids in one query at most. Fewer are filled up to a power of two, so that there are few statements to prepare.
-const IDS_AT_ONCE: usize = 64;
+const ID_BATCH_SIZE: usize = 64;
 
 impl Tx {
     /// Reads the record of a host, given its id or that of one of its DPUs.
@@ -59,7 +59,7 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Missing`] if the host is not known.
     pub async fn host_record(&mut self, id: &MachineId) -> Result<HostRecord> {
-        let record = match self.remembered(id).filter(|(record, _)| record.host.id == *id) {
+        let record = match self.cached_record(id).filter(|(record, _)| record.host.id == *id) {
             Some((record, changed)) if changed.is_empty() => Some(HostRecord::clone(&record)),
             Some((record, changed)) => self.refreshed(vec![(HostRecord::clone(&record), changed)]).await?.pop(),
             None => self.host_records(std::slice::from_ref(id)).await?.pop(),
@@ -73,9 +73,6 @@ impl Tx {
 
     /// Reads the records of several hosts, without those that are not known. The times of the last reports are those in
     /// the database.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn host_records(&mut self, hosts: &[MachineId]) -> Result<Vec<HostRecord>> {
         self.whole_records(Some(hosts)).await
     }
@@ -92,7 +89,7 @@ impl Tx {
         self.fill(&mut found, Parts::NETWORK | Parts::LIFE, "id", HOSTS, |record, row| {
             // The row lacks the login.
             record.host = Host { bmc: std::mem::take(&mut record.host.bmc), ..read_host(row)? };
-            record.life = read_life(row)?;
+            record.life = read_lifecycle(row)?;
             Ok(())
         })
         .await?;
@@ -102,7 +99,7 @@ impl Tx {
     async fn whole_records(&mut self, hosts: Option<&[MachineId]>) -> Result<Vec<HostRecord>> {
         let mut found = Records { are_all: hosts.is_none(), ..Records::default() };
         self.each_row(HOSTS, hosts, |row| {
-            found.add(HostRecord::new(read_host(row)?, read_life(row)?), Parts::all());
+            found.add(HostRecord::new(read_host(row)?, read_lifecycle(row)?), Parts::all());
             Ok(())
         })
         .await?;
@@ -245,11 +242,11 @@ impl Tx {
     ) -> Result<()> {
         let of_some = |some: &[MachineId]| {
             let count = some.len().next_power_of_two();
-            let query = sqlx::query(AssertSqlSafe(query.replace('$', &places(1, count))));
+            let query = sqlx::query(AssertSqlSafe(query.replace('$', &placeholders(1, count))));
             some.iter().cycle().take(count).fold(query, |query, id| query.bind(id.as_str()))
         };
         let queries: Vec<_> = match ids {
-            Some(ids) => ids.chunks(IDS_AT_ONCE).map(of_some).collect(),
+            Some(ids) => ids.chunks(ID_BATCH_SIZE).map(of_some).collect(),
             None => vec![sqlx::query(AssertSqlSafe(query.replace("IN ($)", "IS NOT NULL")))],
         };
         for query in queries {
@@ -305,21 +302,21 @@ struct Records {
     /// What has to be read of each.
     parts: Vec<Parts>,
     /// The place of the record of each host and DPU.
-    places: HashMap<MachineId, usize>,
+    placeholders: HashMap<MachineId, usize>,
     /// Whether everything of the whole site is read.
     are_all: bool,
 }
 
 impl Records {
     fn add(&mut self, record: HostRecord, parts: Parts) {
-        self.places.extend(record.machines().map(|machine| (machine.clone(), self.records.len())));
+        self.placeholders.extend(record.machines().map(|machine| (machine.clone(), self.records.len())));
         self.records.push(record);
         self.parts.push(parts);
     }
 
     fn add_dpu(&mut self, dpu: Dpu) {
-        let Some(&place) = self.places.get(&dpu.host) else { return };
-        self.places.insert(dpu.id.clone(), place);
+        let Some(&place) = self.placeholders.get(&dpu.host) else { return };
+        self.placeholders.insert(dpu.id.clone(), place);
         let record = &mut self.records[place];
         record.dpu_numbers.insert(dpu.id.clone(), DpuNumbers::default());
         record.dpus.reserve_exact(1);
@@ -328,7 +325,7 @@ impl Records {
 
     /// The record of a host, or of a DPU's host.
     fn of(&mut self, machine: &str) -> Option<&mut HostRecord> {
-        self.records.get_mut(*self.places.get(machine)?)
+        self.records.get_mut(*self.placeholders.get(machine)?)
     }
 
     /// The machines whose records need one of these parts; `None` for all of the site.

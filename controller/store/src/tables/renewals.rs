@@ -1,12 +1,12 @@
 //! New versions for the networks of instances, after a change of something that they share.
 //!
-//! Many would hold all other writers up. So the change only stores which are due, and slices of them follow in transactions
-//! of their own, also after a crash. Until its slice, an instance counts as not confirmed, for its tenant and for the release
+//! Many would hold all other writers up. So the change only stores which are due, and batches of them follow in transactions
+//! of their own, also after a crash. Until its batch, an instance counts as not confirmed, for its tenant and for the release
 //! of a VPC or segment. Its DPU can get the new content under the present version, but never the old one under the next.
 
 use std::collections::HashSet;
 
-use fleet::{DueSlices, Instance, InstanceId};
+use fleet::{DueBatches, Instance, InstanceId};
 use types::Timestamp;
 
 use crate::{
@@ -17,9 +17,9 @@ use crate::{
 };
 
 /// So many get their versions in the transaction of the change.
-const AT_ONCE: usize = 1_000;
-/// More get them in slices of so many.
-const SLICE: usize = 100;
+const MAX_IMMEDIATE: usize = 1_000;
+/// More get them in batches of so many.
+const BATCH_SIZE: usize = 100;
 
 const DOING: &str = "giving many instances new versions";
 
@@ -39,7 +39,7 @@ impl Tx {
         now: Timestamp,
     ) -> Result<()> {
         let author = self.author_name_or(author).to_owned();
-        if instances.len() <= AT_ONCE {
+        if instances.len() <= MAX_IMMEDIATE {
             return self.renew_instances(instances, cause, &author, now).await;
         }
         let due = self.due_renewals().await?;
@@ -50,18 +50,18 @@ impl Tx {
         let ids: Vec<_> = ids.map(|instance| instance.id.to_string()).collect();
         let row = |(number, ids): (i64, &[String])| ADD.row(ids.join(" ")).int(number).text(cause).text(&author);
         self.touched.renewals = true;
-        self.inner.write_all(&(next..).zip(ids.chunks(SLICE)).map(row).collect::<Vec<_>>()).await
+        self.inner.write_all(&(next..).zip(ids.chunks(BATCH_SIZE)).map(row).collect::<Vec<_>>()).await
     }
 
     /// The instances whose networks have changed since their present versions.
-    pub async fn due_renewals(&mut self) -> Result<DueSlices> {
+    pub async fn due_renewals(&mut self) -> Result<DueBatches> {
         let rows = sqlx::query("SELECT number, instances FROM due_renewals").fetch_all(&mut *self.inner).await;
-        let slice = |row: Row<'_>| Ok((row.int("number")?, HashSet::from_iter(row.list("instances")?)));
-        rows.map_err(failed(DOING))?.iter().map(Row).map(slice).collect()
+        let batch = |row: Row<'_>| Ok((row.int("number")?, HashSet::from_iter(row.list("instances")?)));
+        rows.map_err(failed(DOING))?.iter().map(Row).map(batch).collect()
     }
 
-    /// Renews those of the oldest slice that still exist.
-    async fn renew_slice(&mut self) -> Result<()> {
+    /// Renews those of the oldest batch that still exist.
+    async fn renew_batch(&mut self) -> Result<()> {
         let oldest = sqlx::query("SELECT * FROM due_renewals ORDER BY number LIMIT 1");
         let Some(row) = oldest.fetch_optional(&mut *self.inner).await.map_err(failed(DOING))? else {
             // So that memory hears of it.
@@ -70,7 +70,7 @@ impl Tx {
         };
         let (row, mut instances) = (Row(&row), Vec::new());
         for id in row.list("instances")? {
-            instances.extend(self.remembered_instance(id).await?);
+            instances.extend(self.cached_instance(id).await?);
         }
         self.renew_instances(instances, &row.text("cause")?, &row.text("author")?, Timestamp::now()).await?;
         let number = row.int("number")?;
@@ -90,7 +90,7 @@ impl Store {
             return Ok(());
         }
         let (mut tx, _) = self.write_alone().await?;
-        tx.renew_slice().await?;
+        tx.renew_batch().await?;
         let hosts = tx.changed_machines();
         tx.commit().await.map(|()| dirty.mark_routine(hosts))
     }

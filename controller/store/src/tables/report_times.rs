@@ -1,4 +1,4 @@
-//! When DPUs last reported the same as before, and discovery images last asked for work. Known in memory, and written to
+//! When DPUs last reported the same as before, and discovery images last asked for work. Kept in memory, and written to
 //! the database in batches: after a crash the times are older than they were, never newer.
 
 use std::fmt::Write as _;

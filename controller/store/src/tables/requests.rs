@@ -11,9 +11,6 @@ use crate::{
 
 impl Tx {
     /// Records a request, which replaces an older one of its kind.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_request(&mut self, host: &MachineId, request: &Request) -> Result<()> {
         sqlx::query(
             "INSERT INTO requests (host_id, kind, at, arguments, author) VALUES ($1, $2, $3, $4, $5) \
@@ -32,9 +29,6 @@ impl Tx {
     }
 
     /// Removes a request that is done or withdrawn. Returns whether there was one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn remove_request(&mut self, host: &MachineId, kind: RequestKind) -> Result<bool> {
         let done = sqlx::query("DELETE FROM requests WHERE host_id = $1 AND kind = $2")
             .bind(host.as_str())
@@ -46,7 +40,7 @@ impl Tx {
     }
 }
 
-/// `None` for a kind that an earlier release stored and that no longer exists.
+/// `None` for a kind from schema 5 that no longer exists.
 pub(crate) fn read_request(row: &Row<'_>) -> Result<Option<Request>> {
     let Ok(kind) = row.text("kind")?.parse() else { return Ok(None) };
     Ok(Some(Request { kind, at: row.timestamp("at")?, author: row.text("author")?, arguments: row.json("arguments")? }))

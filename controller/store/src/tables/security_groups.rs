@@ -51,9 +51,6 @@ impl Tx {
     }
 
     /// All security groups by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn security_groups(&mut self) -> Result<Vec<SecurityGroup>> {
         let rows = sqlx::query("SELECT * FROM security_groups ORDER BY name")
             .fetch_all(&mut *self.inner)
@@ -63,9 +60,6 @@ impl Tx {
     }
 
     /// A security group by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn security_group(&mut self, name: &str) -> Result<Option<SecurityGroup>> {
         let row = sqlx::query("SELECT * FROM security_groups WHERE name = $1")
             .bind(name)

@@ -8,9 +8,6 @@ use crate::{
 
 impl Tx {
     /// The site's note with this name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn site_note(&mut self, name: &str) -> Result<Option<String>> {
         let row = sqlx::query("SELECT value FROM site_notes WHERE name = $1")
             .bind(name)
@@ -21,9 +18,6 @@ impl Tx {
     }
 
     /// Stores a note of the site.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn put_site_note(&mut self, name: &str, value: &str) -> Result<()> {
         sqlx::query(
             "INSERT INTO site_notes (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value",

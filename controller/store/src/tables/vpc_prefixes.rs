@@ -7,7 +7,7 @@ use types::Timestamp;
 
 use crate::{
     error::{Result, failed, taken_or_failed},
-    sql::{Row, places},
+    sql::{Row, placeholders},
     writer::Tx,
 };
 
@@ -37,7 +37,7 @@ impl Tx {
         let Some(shared) = self.first_in_vpc(prefix).await? else { return Ok(None) };
         // Prefixes are stored as texts, so each one that the address could be in is looked up.
         let nets: Vec<IpNet> = std::iter::successors(Some(shared.into()), IpNet::supernet).collect();
-        let keys = places(1, nets.len());
+        let keys = placeholders(1, nets.len());
         let text = format!("SELECT vpc_id FROM vpc_prefixes WHERE prefix IN ({keys}) OR ipv6_prefix IN ({keys})");
         let query = nets.iter().fold(sqlx::query(AssertSqlSafe(text)), |query, net| query.bind(net.to_string()));
         let row = query.fetch_optional(&mut *self.inner).await.map_err(failed("reading VPC prefixes"))?;

@@ -7,7 +7,7 @@ use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use crate::{
     error::{Result, StoreError, failed, taken_or_failed},
-    sql::{BatchStatement, CHUNK, Row, micros, places},
+    sql::{BatchStatement, CHUNK, Row, micros, placeholders},
     writer::Tx,
 };
 
@@ -57,32 +57,23 @@ impl Tx {
     }
 
     /// All VPCs by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn vpcs(&mut self) -> Result<Vec<Vpc>> {
         self.read_vpcs(None).await
     }
 
     /// Some VPCs by name, without those that do not exist.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn vpcs_by_id(&mut self, ids: &[VpcId]) -> Result<Vec<Vpc>> {
         if ids.is_empty() { Ok(Vec::new()) } else { self.read_vpcs(Some(ids)).await }
     }
 
     /// VPCs that have one of the prefixes, by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn vpcs_of_prefixes(&mut self, prefixes: &[VpcPrefixId]) -> Result<Vec<Vpc>> {
         if let Some(vpcs) = self.unchanged_vpcs(prefixes) {
             return Ok(vpcs);
         }
         let mut ids = BTreeSet::new();
         for some in prefixes.chunks(CHUNK) {
-            let text = format!("SELECT vpc_id FROM vpc_prefixes WHERE id IN ({})", places(1, some.len()));
+            let text = format!("SELECT vpc_id FROM vpc_prefixes WHERE id IN ({})", placeholders(1, some.len()));
             let query = some.iter().fold(sqlx::query(AssertSqlSafe(text)), |query, id| query.bind(id.to_string()));
             let rows = query.fetch_all(&mut *self.inner).await.map_err(failed("reading VPC prefixes"))?;
             ids.extend(rows.iter().map(|row| Row(row).parsed::<VpcId>("vpc_id")).collect::<Result<Vec<_>>>()?);
@@ -91,9 +82,6 @@ impl Tx {
     }
 
     /// The VPC with this id, or otherwise with this name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn find_vpc(&mut self, id_or_name: &str) -> Result<Option<Vpc>> {
         let select =
             "SELECT id FROM vpcs WHERE id = $1 OR name = $1 ORDER BY CASE WHEN id = $1 THEN 0 ELSE 1 END LIMIT 1";
@@ -101,9 +89,6 @@ impl Tx {
     }
 
     /// VPCs that have this security group.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn vpcs_with_group(&mut self, group: &str) -> Result<Vec<Vpc>> {
         if let Some(known) = self.unchanged_vpcs_with_group(group) {
             return Ok(known);
@@ -174,7 +159,7 @@ impl Tx {
         };
         let mut rows = Vec::new();
         for some in ids.chunks(CHUNK) {
-            let text = format!("{select} WHERE {id} IN ({}) ORDER BY {order}", places(1, some.len()));
+            let text = format!("{select} WHERE {id} IN ({}) ORDER BY {order}", placeholders(1, some.len()));
             let query = some.iter().fold(sqlx::query(AssertSqlSafe(text)), |query, id| query.bind(id.to_string()));
             rows.extend(query.fetch_all(&mut *self.inner).await.map_err(failed("reading VPCs"))?);
         }
@@ -216,18 +201,12 @@ impl Tx {
     }
 
     /// Records that the DPUs of instances, which own addresses, may use a VPC although none of their interfaces is in it.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn add_vpc_holders(&mut self, vpc: VpcId, owners: &BTreeSet<String>) -> Result<()> {
         let rows: Vec<_> = owners.iter().map(|owner| ADD_HOLDER.row(owner).text(vpc)).collect();
         self.inner.write_all(&rows).await
     }
 
     /// Owners that were recorded as holders of a VPC.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn vpc_holders(&mut self, vpc: VpcId) -> Result<Vec<String>> {
         let rows = sqlx::query("SELECT owner FROM vpc_holders WHERE vpc_id = $1 ORDER BY owner")
             .bind(vpc.to_string())

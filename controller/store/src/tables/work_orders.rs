@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use fleet::{DpuLife, Stay, WorkEnd, WorkLease, WorkOrder, WorkResult, ids::WorkOrderId};
+use fleet::{DpuLifecycleState, StateVisit, WorkEnd, WorkLease, WorkOrder, WorkResult, ids::WorkOrderId};
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
@@ -42,7 +42,7 @@ impl Tx {
         &mut self,
         host: &MachineId,
         number: u32,
-        stay: &Stay,
+        stay: &StateVisit,
         limit: Duration,
     ) -> Result<WorkOrderId> {
         let id = WorkOrderId::random();
@@ -88,9 +88,6 @@ impl Tx {
     }
 
     /// Open orders of a host, oldest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn open_work_of(&mut self, host: &MachineId) -> Result<Vec<WorkOrder>> {
         if let Some(record) = self.unchanged(host, Parts::JOURNAL) {
             return Ok(record.work.clone());
@@ -121,12 +118,12 @@ impl Tx {
         }
     }
 
-    /// Withdraws the open orders of a host whose stay has ended with a transition.
+    /// Withdraws the open orders of a host whose visit has ended with a transition.
     pub(crate) async fn withdraw_work(
         &mut self,
         host: &MachineId,
         version: ConfigVersion,
-        dpus: &BTreeMap<String, DpuLife>,
+        dpus: &BTreeMap<String, DpuLifecycleState>,
         now: Timestamp,
     ) -> Result<()> {
         for mut order in self.open_work_of(host).await? {
@@ -150,7 +147,7 @@ pub(crate) fn read(row: &Row<'_>) -> Result<WorkOrder> {
         id: row.parsed("id")?,
         host: row.parsed("host_id")?,
         line: read_action(row)?,
-        stay: Stay { dpu: row.parsed_if_any("dpu_id")?, since: row.timestamp("stay_since")? },
+        stay: StateVisit { dpu: row.parsed_if_any("dpu_id")?, since: row.timestamp("stay_since")? },
         limit: Duration::from_micros(row.number("time_limit")?),
         lease: (lease.number > 0).then_some(lease),
         progress: row.text("progress")?,

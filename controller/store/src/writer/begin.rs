@@ -9,7 +9,7 @@ use super::{
     handle::{Backend, Replica, Store},
     in_use::Changes,
     touched::Touched,
-    tx::{Seat, Tx, TxConnection},
+    tx::{Tx, TxConnection, WriterGuard},
 };
 use crate::{
     error::{Result, failed},
@@ -28,7 +28,7 @@ impl Store {
     /// [`StoreError::Unavailable`] if it does not get the lock in time.
     pub async fn write(&self) -> Result<Tx> {
         self.before_transaction().await;
-        Ok(self.writer(self.seat(false).await?))
+        Ok(self.writer(self.guard(false).await?))
     }
 
     /// The same for frequent changes, whose rows are written together with those of other callers. So any later call, and
@@ -48,9 +48,9 @@ impl Store {
     /// [`StoreError::Unavailable`] if it does not get the lock in time.
     pub async fn write_alone(&self) -> Result<(Tx, Arc<SiteCache>)> {
         self.before_transaction().await;
-        let seat = self.seat(true).await?;
-        let site = seat.cache().reader();
-        Ok((self.writer(seat), site))
+        let guard = self.guard(true).await?;
+        let site = guard.cache().reader();
+        Ok((self.writer(guard), site))
     }
 
     /// How a transaction begins that may write: with the savepoint of its first writer, to save a round trip.
@@ -62,11 +62,11 @@ impl Store {
         }
     }
 
-    fn writer(&self, seat: Seat) -> Tx {
+    fn writer(&self, guard: WriterGuard) -> Tx {
         Tx {
             in_use: Changes::of(&self.in_use),
-            cache: Some(Arc::clone(seat.cache())),
-            inner: TxConnection::Shared(seat),
+            cache: Some(Arc::clone(guard.cache())),
+            inner: TxConnection::Shared(guard),
             changes_work: false,
             credentials: Arc::clone(&self.credentials),
             logins: Logins::new(),
@@ -134,7 +134,7 @@ impl Store {
     /// All hosts in any order, unless the site has to be read first. For simulations, which look after every step.
     #[must_use]
     pub fn hosts_in_memory(&self) -> Option<Vec<Arc<HostRecord>>> {
-        self.known_site().map(|site| site.all())
+        self.cached_now().map(|site| site.all())
     }
 
     pub(crate) async fn before_transaction(&self) {

@@ -10,7 +10,7 @@ use super::{
     handle::Store,
     in_use::Changes,
     touched::{Parts, Touched},
-    tx::{Seat, Tx, TxConnection},
+    tx::{Tx, TxConnection, WriterGuard},
 };
 use crate::{
     error::{Result, StoreError, failed},
@@ -34,16 +34,16 @@ impl Store {
 
     /// A place in the transaction of the writers before, or in a new one, always if it has to be `alone`. If that takes
     /// statements, they run in a task of their own: a caller that goes away must not leave a transaction that nobody ends.
-    pub(crate) async fn seat(&self, alone: bool) -> Result<Seat> {
+    pub(crate) async fn guard(&self, alone: bool) -> Result<WriterGuard> {
         let permit = self.next_permit().await?;
         let is_ready = permit.as_ref().is_some_and(|group| !alone && group.has_room() && group.connection.is_clean());
         let store = self.clone();
-        let seat = Box::pin(async move { store.take_seat(permit, alone).await });
-        let seat = if is_ready { Ok(seat.await) } else { tokio::spawn(seat).await };
-        seat.unwrap_or_else(|error| Err(StoreError::Failed { doing: BEGINNING, fault: error.to_string() }))
+        let guard = Box::pin(async move { store.join_group(permit, alone).await });
+        let guard = if is_ready { Ok(guard.await) } else { tokio::spawn(guard).await };
+        guard.unwrap_or_else(|error| Err(StoreError::Failed { doing: BEGINNING, fault: error.to_string() }))
     }
 
-    async fn take_seat(&self, mut permit: WritePermit, alone: bool) -> Result<Seat> {
+    async fn join_group(&self, mut permit: WritePermit, alone: bool) -> Result<WriterGuard> {
         let has_room = match &mut *permit {
             Some(group) if !alone && group.has_room() => group.connection.next_writer().await.is_ok(),
             _ => false,
@@ -53,7 +53,7 @@ impl Store {
         }
         loop {
             match OwnedMutexGuard::try_map(permit, Option::as_mut) {
-                Ok(group) => return Ok(Seat { group, store: self.clone() }),
+                Ok(group) => return Ok(WriterGuard { group, store: self.clone() }),
                 Err(free) => permit = free,
             }
             let group = self.new_group(&mut permit).await?;
@@ -149,7 +149,7 @@ impl Store {
                 tokio::spawn(async move { drop(former) });
             }
             Err(error) => {
-                self.credentials.put_back(former_logins, cache.is_invalid())?;
+                self.credentials.roll_back(former_logins, cache.is_invalid())?;
                 return Err(error);
             }
         }
@@ -168,7 +168,7 @@ impl Tx {
     /// # Errors
     /// If the database fails; then nothing was written. [`StoreError::Gone`] if the database's file was removed.
     pub async fn commit(mut self) -> Result<()> {
-        let act = self.record_act().await?;
+        let act = self.record_audit_event().await?;
         self.confirm().await?;
         if let Some(what) = act {
             tracing::info!(what, "the site was changed");
@@ -177,9 +177,6 @@ impl Tx {
     }
 
     /// Ends a transaction that has changed nothing, once what it has read is committed.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn confirm(mut self) -> Result<()> {
         let doing = "committing";
         if self.inner.has_failed() {
@@ -187,7 +184,7 @@ impl Tx {
             return Err(StoreError::Failed { doing, fault });
         }
         if !self.logins.is_empty() {
-            // Logins are not taken back for one writer of a batch.
+            // Logins are not rolled back for one writer of a batch.
             self.inner.catch_up().await?;
             self.stamp_logins().await?;
         }
@@ -197,9 +194,9 @@ impl Tx {
         }
         let former_logins = self.credentials.keep(std::mem::take(&mut self.logins))?;
         match self.inner {
-            TxConnection::Shared(seat) => {
+            TxConnection::Shared(guard) => {
                 let Self { in_use, touched, changes_work, .. } = self;
-                let answer = seat.finish(Finished { in_use, touched, former_logins, changes_work });
+                let answer = guard.finish(Finished { in_use, touched, former_logins, changes_work });
                 let broken_off = |_| Err(StoreError::Failed { doing, fault: "the commit broke off".to_owned() });
                 answer.await.unwrap_or_else(broken_off)
             }

@@ -19,12 +19,12 @@ pub(crate) type WriterQueue = Arc<Mutex<Option<CommitGroup>>>;
 pub(crate) type WritePermit = OwnedMutexGuard<Option<CommitGroup>>;
 
 /// Writers in one transaction at most. PostgreSQL becomes slow with more than 64 savepoints.
-const MOST: usize = 60;
+const MAX_WRITERS: usize = 60;
 
 /// A transaction of the database in which several writers work, one after the other.
 #[derive(Debug)]
 pub(crate) struct CommitGroup {
-    /// Taken back before the next transaction can begin, so it stands before `connection`.
+    /// Rolled back before the next transaction can begin, so it stands before `connection`.
     pub(super) finished: Finished,
     /// Where to tell the finished writers how the commit went.
     pub(super) callers: Vec<oneshot::Sender<Result<()>>>,
@@ -39,7 +39,7 @@ pub(crate) struct CommitGroup {
 impl CommitGroup {
     /// Whether another writer can join it.
     pub(super) fn has_room(&self) -> bool {
-        (1..MOST).contains(&self.callers.len())
+        (1..MAX_WRITERS).contains(&self.callers.len())
     }
 }
 

@@ -6,7 +6,7 @@ use arc_swap::ArcSwapOption;
 use fleet::CacheWriter;
 use sqlx::{AnyPool, any::AnyConnectOptions};
 
-use super::{commit_group::WriterQueue, in_use::InUse, lease::Lead, pause::Pause, writing::Writing};
+use super::{commit_group::WriterQueue, in_use::InUse, lease::LeaderLease, pause::Pause, writing::Writing};
 use crate::{
     error::{Result, StoreError, failed},
     logins::Credentials,
@@ -31,7 +31,7 @@ pub struct Store {
     pub(crate) queue: WriterQueue,
     pub(crate) in_use: Arc<InUse>,
     pub(crate) load: Arc<DatabaseLoad>,
-    pub(crate) lead: Lead,
+    pub(crate) lead: LeaderLease,
     pub(crate) pause: Arc<Pause>,
 }
 

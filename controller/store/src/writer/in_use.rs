@@ -1,7 +1,7 @@
 //! Which addresses, numbers and prefixes are in use: a copy in memory, so that free ones are found without a search.
 //!
 //! Only one process changes a database, and one writer at a time, so the copy is changed at once, and a writer that does
-//! not commit takes its changes back before it is the next one's turn. The database decides all the same who holds
+//! not commit rolls its changes back before it is the next one's turn. The database decides all the same who holds
 //! what: if it refuses an address that counts as free here, the copy is corrected.
 
 use std::{
@@ -165,7 +165,7 @@ impl Changes {
         self.shared.forget();
     }
 
-    /// Adds later changes, which are now committed or taken back together with these.
+    /// Adds later changes, which are now committed or rolled back together with these.
     pub(crate) fn append(&mut self, mut later: Self) {
         self.done.append(&mut later.done);
     }

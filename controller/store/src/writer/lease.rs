@@ -11,11 +11,11 @@ const LEASE: Duration = Duration::from_secs(4);
 
 /// The lead over a database. Clones share it; without a lock, nobody leads.
 #[derive(Debug, Clone, Default)]
-pub struct Lead(Arc<Mutex<Known>>);
+pub struct LeaderLease(Arc<Mutex<LeaseState>>);
 
 #[derive(Debug, Default)]
-pub(crate) struct Known {
-    right: Right,
+pub(crate) struct LeaseState {
+    right: Validity,
     /// Name of this process's first session with the lock. The database has it, too, until another controller leads.
     term: Option<Arc<str>>,
     /// Whether the lock was lost, and another controller may have led since.
@@ -23,7 +23,7 @@ pub(crate) struct Known {
 }
 
 #[derive(Debug, Default, Clone, Copy)]
-enum Right {
+enum Validity {
     #[default]
     None,
     Until(Instant),
@@ -31,8 +31,8 @@ enum Right {
     Always,
 }
 
-impl Lead {
-    pub(crate) fn known(&self) -> MutexGuard<'_, Known> {
+impl LeaderLease {
+    pub(crate) fn known(&self) -> MutexGuard<'_, LeaseState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -43,23 +43,23 @@ impl Lead {
         let known = self.known();
         match known.right {
             _ if known.is_unverified => false,
-            Right::None => false,
-            Right::Until(end) => Instant::now() < end,
-            Right::Always => true,
+            Validity::None => false,
+            Validity::Until(end) => Instant::now() < end,
+            Validity::Always => true,
         }
     }
 
     pub(crate) fn hold_always(&self) {
-        self.known().right = Right::Always;
+        self.known().right = Validity::Always;
     }
 
     /// The lock was held at a check that began at `checked`.
     pub(crate) fn extend(&self, checked: Instant) {
-        self.known().right = Right::Until(checked + LEASE);
+        self.known().right = Validity::Until(checked + LEASE);
     }
 
     pub(crate) fn end(&self) {
-        self.known().right = Right::None;
+        self.known().right = Validity::None;
     }
 
     /// The lock alone does not count until the term is resumed.
@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn a_lead_lasts_four_seconds_from_its_last_check() {
-        let (lead, now) = (Lead::default(), Instant::now());
+        let (lead, now) = (LeaderLease::default(), Instant::now());
         assert!(!lead.is_held());
         for (age, held) in [(0, true), (3, true), (5, false)] {
             lead.extend(now.checked_sub(Duration::from_secs(age)).unwrap());

@@ -26,7 +26,7 @@ pub(crate) use begin::BEGIN_ON_SERVER;
 pub(crate) use handle::{Backend, file_of, text, without_password};
 pub use handle::{Replica, Store};
 pub(crate) use in_use::{Item, Ranges, Space, address_of, bits, count, next_free, set};
-pub use lease::Lead;
+pub use lease::LeaderLease;
 pub(crate) use publish::stored;
 pub(crate) use touched::Parts;
 pub use tx::Tx;

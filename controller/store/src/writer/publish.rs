@@ -16,7 +16,7 @@ use crate::error::Result;
 type StoredHosts = Vec<(MachineId, Option<Arc<HostRecord>>)>;
 
 /// Hosts that one check compares.
-const CHECKED_AT_ONCE: usize = 50;
+const CHECK_BATCH_SIZE: usize = 50;
 
 impl Store {
     /// The site in memory. Call it before a write transaction, not within one.
@@ -24,7 +24,7 @@ impl Store {
     /// # Errors
     /// If it is not filled yet and the database fails.
     pub async fn cached(&self) -> Result<Arc<SiteCache>> {
-        match self.known_site() {
+        match self.cached_now() {
             Some(cache) => Ok(cache),
             None => self.cache_writer().await.map(|cache| cache.reader()),
         }
@@ -50,7 +50,7 @@ impl Store {
     }
 
     /// The site in memory, unless it has to be read first.
-    pub fn known_site(&self) -> Option<Arc<SiteCache>> {
+    pub fn cached_now(&self) -> Option<Arc<SiteCache>> {
         self.cache.load().as_ref().filter(|cache| !cache.is_invalid()).map(|cache| cache.reader())
     }
 
@@ -59,19 +59,16 @@ impl Store {
     }
 
     /// Has the site read again: another process may have changed the database.
-    pub(crate) fn forget_cache(&self) {
+    pub(crate) fn clear_cache(&self) {
         self.cache.store(None);
     }
 
     /// Compares some hosts in memory, their addresses, and the VPCs and security groups of their instances, with the
     /// database, which is right if they differ. Each call compares others. Returns how many differed.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn check_cache(&self) -> Result<usize> {
         let mut permit = self.write_permit().await?;
         let cache = self.cached_for_writer(&mut permit).await?;
-        let (mut tx, sample) = (self.read().await?, cache.next_to_check(CHECKED_AT_ONCE));
+        let (mut tx, sample) = (self.read().await?, cache.next_to_check(CHECK_BATCH_SIZE));
         let hosts = tx.differences(&cache, &sample).await?;
         let addresses = tx.differing_addresses(&cache, &sample).await?;
         let mut stored = SiteUpdate { hosts, ..tx.differing_networks(&cache, &sample).await? };
@@ -205,7 +202,7 @@ impl Tx {
     async fn check_unchanged(&mut self, cache: &CacheWriter, changed: &SiteUpdate) -> Result<()> {
         let is_changed = |host: &MachineId| changed.hosts.iter().any(|(changed, _)| changed == host);
         let others: Vec<MachineId> = cache.next_to_check(1).into_iter().filter(|host| !is_changed(host)).collect();
-        for (host, record) in changed.hosts.iter().take(CHECKED_AT_ONCE) {
+        for (host, record) in changed.hosts.iter().take(CHECK_BATCH_SIZE) {
             let whole = self.host_records(std::slice::from_ref(host)).await?.pop();
             debug_assert_eq!(record.as_deref(), whole.as_ref(), "a statement changed a part of a host unnoticed");
         }

@@ -39,7 +39,7 @@ pub(crate) struct Touched {
     pub(crate) services: bool,
     /// Whether new versions of instances have become due.
     pub(crate) renewals: bool,
-    /// Numbers of the slices of those that are done.
+    /// Numbers of the batches of those that are done.
     pub(crate) renewed: Vec<i64>,
     /// Addresses and numbers, in order.
     pub(crate) held: Vec<PoolChange>,

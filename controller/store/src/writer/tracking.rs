@@ -17,16 +17,16 @@ use crate::sql::SharedTransaction;
 impl Tx {
     /// For a writer, the record in memory of a host or a DPU's host, with the parts that the transaction has changed
     /// since. No other one can change it meanwhile.
-    pub(crate) fn remembered(&self, machine: &MachineId) -> Option<(Arc<HostRecord>, Parts)> {
-        let TxConnection::Shared(seat) = &self.inner else { return None };
-        let record = seat.cache().host_of(machine).filter(|_| self.logins.is_empty())?;
-        let changed = self.touched.of(&record) | seat.touched_before().of(&record);
+    pub(crate) fn cached_record(&self, machine: &MachineId) -> Option<(Arc<HostRecord>, Parts)> {
+        let TxConnection::Shared(guard) = &self.inner else { return None };
+        let record = guard.cache().host_of(machine).filter(|_| self.logins.is_empty())?;
+        let changed = self.touched.of(&record) | guard.touched_before().of(&record);
         (!changed.contains(Parts::MACHINES)).then_some((record, changed))
     }
 
     /// That record of a host, if these parts of it are up to date.
     pub(crate) fn unchanged(&self, host: &MachineId, parts: Parts) -> Option<Arc<HostRecord>> {
-        let (record, changed) = self.remembered(host)?;
+        let (record, changed) = self.cached_record(host)?;
         (record.host.id == *host && !changed.intersects(parts)).then_some(record)
     }
 
@@ -37,10 +37,10 @@ impl Tx {
 
     /// The VPCs of prefixes by name, if all are in memory and up to date.
     pub(crate) fn unchanged_vpcs(&self, prefixes: &[VpcPrefixId]) -> Option<Vec<Vpc>> {
-        let TxConnection::Shared(seat) = &self.inner else { return None };
+        let TxConnection::Shared(guard) = &self.inner else { return None };
         let is_changed =
-            |vpc: &Vpc| [&self.touched, seat.touched_before()].iter().any(|all| all.vpcs.contains(&vpc.id));
-        let networks = seat.cache().networks();
+            |vpc: &Vpc| [&self.touched, guard.touched_before()].iter().any(|all| all.vpcs.contains(&vpc.id));
+        let networks = guard.cache().networks();
         let vpcs = prefixes.iter().map(|id| networks.vpc_of_prefix(*id).filter(|vpc| !is_changed(vpc)));
         let by_name: BTreeMap<_, _> = vpcs.map(|vpc| vpc.map(|vpc| (&vpc.name, vpc))).collect::<Option<_>>()?;
         Some(by_name.into_values().cloned().collect())
@@ -48,9 +48,9 @@ impl Tx {
 
     /// The VPCs that have a security group by name, if all in memory are up to date.
     pub(crate) fn unchanged_vpcs_with_group(&self, group: &str) -> Option<Vec<Vpc>> {
-        let TxConnection::Shared(seat) = &self.inner else { return None };
-        (self.touched.vpcs.is_empty() && seat.touched_before().vpcs.is_empty()).then_some(())?;
-        let networks = seat.cache().networks();
+        let TxConnection::Shared(guard) = &self.inner else { return None };
+        (self.touched.vpcs.is_empty() && guard.touched_before().vpcs.is_empty()).then_some(())?;
+        let networks = guard.cache().networks();
         let mut vpcs: Vec<_> = networks.vpcs().filter(|vpc| vpc.security_group.as_deref() == Some(group)).collect();
         vpcs.sort_by_key(|vpc| &vpc.name);
         Some(vpcs.into_iter().cloned().collect())

@@ -26,12 +26,12 @@ use crate::{
 
 /// A writer's place in the transaction. When it is dropped, it is the next writer's turn.
 #[derive(Debug)]
-pub(crate) struct Seat {
+pub(crate) struct WriterGuard {
     pub(super) group: OwnedMappedMutexGuard<Option<CommitGroup>, CommitGroup>,
     pub(super) store: Store,
 }
 
-impl Seat {
+impl WriterGuard {
     pub(crate) fn cache(&self) -> &Arc<CacheWriter> {
         &self.group.cache
     }
@@ -53,7 +53,7 @@ impl Seat {
     }
 }
 
-impl Drop for Seat {
+impl Drop for WriterGuard {
     fn drop(&mut self) {
         if std::mem::replace(&mut self.group.is_awaited, true) {
             return;
@@ -72,7 +72,7 @@ impl Drop for Seat {
     }
 }
 
-impl Deref for Seat {
+impl Deref for WriterGuard {
     type Target = SharedTransaction;
 
     fn deref(&self) -> &SharedTransaction {
@@ -80,7 +80,7 @@ impl Deref for Seat {
     }
 }
 
-impl DerefMut for Seat {
+impl DerefMut for WriterGuard {
     fn deref_mut(&mut self) -> &mut SharedTransaction {
         &mut self.group.connection
     }
@@ -92,7 +92,7 @@ pub(crate) enum TxConnection {
     /// Only this one does: a reader, or whoever commits for all writers.
     Own(Box<SharedTransaction>),
     /// A writer, which has its turn.
-    Shared(Seat),
+    Shared(WriterGuard),
 }
 
 impl Deref for TxConnection {
@@ -101,7 +101,7 @@ impl Deref for TxConnection {
     fn deref(&self) -> &SharedTransaction {
         match self {
             Self::Own(connection) => connection,
-            Self::Shared(seat) => seat,
+            Self::Shared(guard) => guard,
         }
     }
 }
@@ -110,7 +110,7 @@ impl DerefMut for TxConnection {
     fn deref_mut(&mut self) -> &mut SharedTransaction {
         match self {
             Self::Own(connection) => connection,
-            Self::Shared(seat) => seat,
+            Self::Shared(guard) => guard,
         }
     }
 }
@@ -118,7 +118,7 @@ impl DerefMut for TxConnection {
 /// A transaction. It is rolled back when dropped without [`Tx::commit`].
 #[derive(Debug)]
 pub struct Tx {
-    /// Taken back before the next writer has its turn, so it stands before `inner`.
+    /// Rolled back before the next writer has its turn, so it stands before `inner`.
     pub(crate) in_use: Changes,
     pub(crate) inner: TxConnection,
     /// Whether it changes work orders, which others wait for.

@@ -39,13 +39,13 @@ hosts:
             "site.yaml:3: network.loopback_prefix: 10.0.0.1/24 has bits beyond its length: did you mean 10.0.0.0/24?",
             "site.yaml:4: network.admin.gateway: 10.1.0.1 is not in 10.0.0.0/16",
             "site.yaml:4: network.admin.vlan: must be 1 to 4094",
-            "site.yaml:5: network.vni_pool: 5-3 is no range within 1-16777215",
+            "site.yaml:5: network.vni_pool: 5-3 is not a range within 1-16777215",
             "site.yaml:6: network.vlan_pool.last: is missing",
             "site.yaml:7: network.route_server: unknown key, did you mean `route_servers`?",
             "site.yaml:8: network.deny_prefixes: `10.0.0.0/33`: invalid IP address syntax",
             "site.yaml:9: network.vpc_isolation: `closed`: expected mutual or open",
             "site.yaml:11: hosts[0].machine_id: is missing",
-            "site.yaml:12: hosts[1].name: `A b` is no DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)",
+            "site.yaml:12: hosts[1].name: `A b` is not a DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)",
             "site.yaml:13: hosts[1].machine_id: `fm100` is no machine id: it must be 59 characters long",
             "site.yaml:14: hosts[1].dpu: unknown key, did you mean `dpus`?",
             "site.yaml:15: hosts[2]: expected a mapping",
@@ -88,7 +88,7 @@ fn a_routed_site_names_all_that_routing_needs() {
     let fnn = "  fnn:\n    asn_pool: {first: 0, last: 9}\n    common_internal_route_target: '7'\n";
     let found = faults(&format!("{network}{fnn}"));
     for fault in [
-        "site.yaml:9: network.fnn.asn_pool: 0-9 is no range within 1-4294967295",
+        "site.yaml:9: network.fnn.asn_pool: 0-9 is not a range within 1-4294967295",
         "site.yaml:9: network.fnn.vrf_loopback_prefix: is missing",
         "site.yaml:10: network.fnn.common_internal_route_target: `7`: expected ASN:VNI",
     ] {
@@ -124,7 +124,7 @@ network:
         faults(text),
         [
             "site.yaml:2: network.asn: 0 is not within 1-4294967295",
-            "site.yaml:3: network.loopback_prefix: 2001:db8::/64 is no IPv4 prefix",
+            "site.yaml:3: network.loopback_prefix: 2001:db8::/64 is not an IPv4 prefix",
             "site.yaml:6: network.admin.gateway: 10.0.0.0 is not one for hosts in 10.0.0.0/24",
             "site.yaml:8: network.admin.vni: 99999999 is not within 0-16777215",
             "site.yaml:10: network.admin.svi: must be an address of the prefix beside the gateway's",

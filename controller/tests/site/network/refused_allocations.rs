@@ -66,7 +66,7 @@ async fn an_allocation_with_wrong_fields_is_refused(database: &Database) {
         (
             with(&|it| it.config.as_mut().unwrap().tenant.as_mut().unwrap().hostname = Some("a b".into())),
             Code::InvalidArgument,
-            "config.tenant.hostname: `a b` is no host name",
+            "config.tenant.hostname: `a b` is not a host name",
         ),
         (
             with(&|it| it.config.as_mut().unwrap().tenant.as_mut().unwrap().tenant_organization_id = "other".into()),

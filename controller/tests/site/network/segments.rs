@@ -152,7 +152,7 @@ async fn a_link_has_the_ipv6_prefix_and_address_that_it_names() {
     for (wanted, expected) in [
         (
             wish(both, other.prefixes[0].id, ""),
-            "[0].ipv6_interface_config.vpc_prefix_id: is no prefix of the interface's VPC",
+            "[0].ipv6_interface_config.vpc_prefix_id: is not a prefix of the interface's VPC",
         ),
         (wish(both, only.id, "fd00::3"), "[0].ipv6_interface_config.ip_address: fd00::3 is not in prefix fd01::/64"),
         (wish(only, only.id, ""), "[0].vpc_prefix_id: has IPv6 only, and this host needs IPv4"),

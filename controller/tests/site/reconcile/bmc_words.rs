@@ -38,7 +38,7 @@ async fn a_forgotten_task_is_looked_at_from_the_other_side() {
         bmc.set_faults(|faults| faults.garbled = Some("/Tasks/JID_000000000001".into()));
         let running = site.reconcile(settings());
         site.until(1, "an answer that cannot be read to be told", |record| {
-            record.life.outcome.reason.contains("/Tasks/JID_000000000001 is no JSON")
+            record.life.outcome.reason.contains("/Tasks/JID_000000000001 is not valid JSON")
         })
         .await;
         if let Some(version) = new {

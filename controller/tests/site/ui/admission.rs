@@ -36,7 +36,7 @@ async fn an_open_page_is_for_this_machine_and_only_for_reading() {
 
     let dir = testbed::test_dir();
     let refusal = refused(config(dir.path(), "ui_listen = '0.0.0.0:0'")).await;
-    assert!(refusal.starts_with("ui_listen: 0.0.0.0:0 is no address of this machine alone"), "{refusal}");
+    assert!(refusal.starts_with("ui_listen: 0.0.0.0:0 is not an address of this machine alone"), "{refusal}");
 }
 
 fn browser(site: &Guarded, pair: Option<&Pair>) -> Client {

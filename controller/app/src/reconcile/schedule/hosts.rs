@@ -39,15 +39,15 @@ impl Hosts for Store {
     type Version = RecordIdentity;
 
     fn version(&self, host: &MachineId) -> Option<RecordIdentity> {
-        Some(RecordIdentity(Arc::downgrade(&self.known_site()?.host(host)?)))
+        Some(RecordIdentity(Arc::downgrade(&self.cached_now()?.host(host)?)))
     }
 
     fn next_batch(&self, cursor: &mut String, limit: usize) -> Option<Vec<MachineId>> {
-        Some(self.known_site()?.next_in_turn(cursor, limit))
+        Some(self.cached_now()?.next_in_turn(cursor, limit))
     }
 
     fn silence(&self, host: &MachineId) -> Option<Duration> {
-        let site = self.known_site()?;
+        let site = self.cached_now()?;
         // The timer may be that of a health report which expires.
         if site.host(host)?.next_report_expiry().is_some() {
             return None;

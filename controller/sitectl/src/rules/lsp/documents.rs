@@ -17,7 +17,7 @@ use super::{
 };
 
 /// More than a pack may have, so that the checker says so.
-const MOST_FILES: usize = 256;
+const MAX_FILES: usize = 256;
 
 #[derive(Default)]
 pub(super) struct Documents {
@@ -62,7 +62,7 @@ impl Documents {
 
     /// The files of a pack, and why those that are not open cannot be read.
     fn sources(&self, dir: &Path) -> (Sources, Option<String>) {
-        let saved = rules::read_pack_files(dir, "rhai", MOST_FILES);
+        let saved = rules::read_pack_files(dir, "rhai", MAX_FILES);
         let unreadable = saved.as_ref().err().map(ToString::to_string);
         let saved = saved
             .into_iter()
