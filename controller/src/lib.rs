@@ -1,7 +1,7 @@
 //! The daemon of a site: serves gRPC, the web page and metrics, and runs the background tasks.
 //!
-//! A handler parses its request, calls one operation of the crate `app`, and converts the result. It knows no
-//! transactions and decides nothing. `docs/architecture.md` describes the crates below this one.
+//! A handler parses its request, calls one operation of the crate `app`, and converts the result. It opens no
+//! transaction and decides nothing. `docs/architecture.md` describes the crates below this one.
 //!
 //! ```text
 //! serve             opens the site, starts tasks, serves, stops

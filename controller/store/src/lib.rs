@@ -1,4 +1,4 @@
-//! The database of a site. It is the only crate that knows SQL, and must not know rules, roles or gRPC.
+//! The database of a site. It is the only crate that knows SQL, and must not know how rules decide, nor roles or gRPC.
 //!
 //! All work happens in a [`Tx`]: a write transaction that takes its lock at the start, or a read transaction with a
 //! consistent snapshot of the database. Rows are changed by compare-and-set on the version that was read; on

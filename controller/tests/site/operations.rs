@@ -128,7 +128,9 @@ async fn the_alert_of_a_fenced_dpu_has_the_classifications_of_the_rules() {
     let pack = dir.path().join("pack");
     copy_pack(&pack);
     for path in fs::read_dir(&pack).unwrap().map(|entry| entry.unwrap().path()) {
-        fs::write(&path, fs::read_to_string(&path).unwrap().replace("PreventAllocations", "NoTenants")).unwrap();
+        let text = fs::read_to_string(&path).unwrap().replace("PreventAllocations", "NoTenants");
+        // Its moves are stopped even if no classification prevents readiness.
+        fs::write(&path, text.replace(r#".prevents("readiness")"#, "")).unwrap();
     }
     let (ops, _) = operations(&site, &pack);
     let running = RunningVersions { network: "V70-T1733950583707475".parse().ok(), instance: None };

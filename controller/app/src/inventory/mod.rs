@@ -42,12 +42,12 @@ const BATCH_SIZE: usize = 2_000;
 /// is left are added, but cannot be configured until there is one.
 ///
 /// Everything is checked before anything is written. All changes of known hosts and the first [`BATCH_SIZE`] new ones are
-/// written together or not at all; further new ones follow in slices. If that is interrupted, the same call adds the
+/// written together or not at all; further new ones follow in batches. If that is interrupted, the same call adds the
 /// rest.
 ///
 /// # Errors
 /// If a name, a DPU or an address of a machine belongs to another one; then nothing changed. If the database fails; then
-/// slices before that are there.
+/// batches before that are there.
 pub async fn add_hosts(
     store: &Store,
     site: Option<&SiteNetwork>,
@@ -99,19 +99,19 @@ pub async fn add_hosts_under(
         give_dpu_addresses(&mut tx, site, &dpus_of(&others), now).await?;
     }
     tx.describe(described(0, others.len()));
-    for (place, slice) in new.chunks(BATCH_SIZE).enumerate() {
+    for (place, batch) in new.chunks(BATCH_SIZE).enumerate() {
         if place > 0 {
             tx.commit().await?;
             info!(added = place * BATCH_SIZE, of = new.len(), "hosts are being added");
             tx = store.write().await?;
             tx.set_author(author);
         }
-        tx.add_new_hosts(slice, now).await?;
-        tx.describe(described(slice.len(), if place == 0 { others.len() } else { 0 }));
+        tx.add_new_hosts(batch, now).await?;
+        tx.describe(described(batch.len(), if place == 0 { others.len() } else { 0 }));
         if let Some(site) = site {
-            give_dpu_addresses(&mut tx, site, &dpus_of(slice), now).await?;
+            give_dpu_addresses(&mut tx, site, &dpus_of(batch), now).await?;
         }
-        counts.added += u32::try_from(slice.len()).unwrap_or(u32::MAX);
+        counts.added += u32::try_from(batch.len()).unwrap_or(u32::MAX);
     }
     tx.commit().await?;
     Ok(counts)

@@ -1,5 +1,4 @@
-//! Security groups: which one an interface has, and its rules for the DPU. An instance's own group replaces those of
-//! its VPCs.
+//! Stores, attaches and deletes security groups, and renews the networks of the instances that use them.
 
 use fleet::{Instance, SecurityGroup, Used, Vpc};
 use store::{StoreError, Tx};

@@ -93,7 +93,7 @@ pub(super) async fn holder(tx: &mut Tx, vpc: &Vpc, change: &str) -> Result<Optio
     for owner in tx.vpc_holders(vpc.id).await? {
         match instance_of(tx, &owner).await? {
             // Its DPUs have confirmed a version from before the change.
-            Some(instance) if due.values().any(|slice| slice.contains(&instance.id)) => {
+            Some(instance) if due.values().any(|batch| batch.contains(&instance.id)) => {
                 return Ok(Some(format!("instance {} has yet to be told that {change}", instance.id)));
             }
             Some(instance) => {

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use store::PackFile;
 
+const BYTE_ORDER_MARK: &str = "\u{feff}";
+
 /// A file that the merge changes, or cannot change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileMerge {
@@ -45,9 +47,11 @@ fn merge_file(base: Option<&str>, own: Option<&str>, shipped: Option<&str>) -> O
     }
     // Otherwise each line of a file that was saved on Windows would count as edited.
     let has_crlf = own.is_some_and(|own| own.contains("\r\n"));
+    let byte_order_mark = own.filter(|own| own.starts_with(BYTE_ORDER_MARK)).map_or("", |_| BYTE_ORDER_MARK);
     // A conflict marker would be appended to a last line that has no end.
-    let own = own.map(|own| own.lines().flat_map(|line| [line, "\n"]).collect::<String>());
-    let as_saved = |text: String| if has_crlf { text.replace('\n', "\r\n") } else { text };
+    let own = own.map(|own| own[byte_order_mark.len()..].lines().flat_map(|line| [line, "\n"]).collect::<String>());
+    let as_saved =
+        |text: String| byte_order_mark.to_owned() + &if has_crlf { text.replace('\n', "\r\n") } else { text };
     Some(match (base, own.as_deref(), shipped) {
         (_, None, None) => return None,
         (_, own, None) if own == base => MergeOutcome::Removed,
@@ -74,6 +78,8 @@ mod tests {
         assert_eq!(merge_file(base, Some("A\nb\nc\n"), shipped), Some(Merged("A\nb\nC\n".into())));
         assert_eq!(merge_file(base, Some("A\r\nb\r\nc\r\n"), shipped), Some(Merged("A\r\nb\r\nC\r\n".into())));
         assert_eq!(merge_file(base, Some("A\nb\nC\n"), shipped), None);
+        let marked = merge_file(base, Some("\u{feff}a\nb\nC\n"), Some("A\nb\nc\n"));
+        assert_eq!(marked, Some(Merged("\u{feff}A\nb\nC\n".into())));
         assert_eq!(merge_file(base, Some("x\n"), base), None);
         assert_eq!(merge_file(None, None, shipped), Some(Merged("a\nb\nC\n".into())));
         assert_eq!(merge_file(base, base, None), Some(Removed));

@@ -58,11 +58,12 @@ impl RuleQueries {
     }
 
     /// The classifications for the alert of a fenced DPU: those that keep its host from tenants and from counting as
-    /// ready.
+    /// ready, and the one that stops its moves. Gates read that one by name, so a pack has no declaration to find it by.
     pub(crate) fn fencing_classifications(&self, host: &HostRecord) -> Vec<String> {
         let rules = self.rules.of(host);
         let all = [Prevented::Allocation, Prevented::Readiness].map(|what| rules.classifications_preventing(what));
-        BTreeSet::from_iter(all.into_iter().flatten()).into_iter().map(str::to_owned).collect()
+        let all = all.into_iter().flatten().chain(["PreventHostStateChanges"]);
+        BTreeSet::from_iter(all).into_iter().map(str::to_owned).collect()
     }
 
     /// The states that hosts can be in: those of the active rules and of a canary's.

@@ -231,7 +231,7 @@ async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<Rule
         let hosts: Vec<String> = stranded.iter().map(|(host, state)| format!("{host} in {state}")).collect();
         return Err(refuse(format!("{}:\n{}", lacking(&stranded), hosts.join("\n"))));
     }
-    warn!(hash = rules.hash(), dir = %dir.display(), "the directory's rules are active, without the former gates");
+    warn!(hash = rules.hash(), dir = %dir.display(), "the directory's rules are active in place of the last active pack");
     keep(&mut tx, &rules, files).await?;
     tx.commit().await?;
     Ok(rules)

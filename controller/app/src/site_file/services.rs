@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use fleet::{
     SecurityRule,
-    network::{overlap, parse_rule},
+    network::{BGP, overlap, parse_rule},
 };
 use ipnet::IpNet;
 use proto::site;
@@ -15,7 +15,6 @@ use super::section::Section;
 const LIST: &str = "services";
 /// Each becomes rules on every port of every DPU.
 const MAX_SERVICES: usize = 64;
-const BGP: u16 = 179;
 
 /// The services as rules that permit them; `None` if the key is absent. Errors are recorded. `pools` are the prefixes
 /// whose addresses the site gives to hosts and DPUs, with their keys.

@@ -27,6 +27,6 @@ pub use link::{Attachment, changing_links, host_sides};
 pub use older_agents::close_walls_by_overrides;
 pub use pool_use::{PoolUse, capacities, pool_uses};
 pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
-pub use reach::{Destination, HostPort, Layer, Verdict, reach, reach_back};
+pub use reach::{BGP, Destination, HostPort, Layer, Verdict, reach, reach_back};
 pub use security_rules::{parse_rule, parse_rules};
 pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};

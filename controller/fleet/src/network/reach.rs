@@ -19,7 +19,8 @@ use crate::records::{
     Virtualization, Vpc, VpcPrefix,
 };
 
-const BGP: u16 = 179;
+/// The TCP port of BGP.
+pub const BGP: u16 = 179;
 const DHCP: [u16; 2] = [67, 547];
 
 /// What decides about a packet.

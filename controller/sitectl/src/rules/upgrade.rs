@@ -106,7 +106,10 @@ impl Upgrade {
                 lines.push(report.diff.clone());
                 lines.push(format!("{dir} comes from release {release}; files that {verb}: {count}"));
             }
-            None => lines.push(format!("{dir} has all corrections of the shipped rules")),
+            None => lines.push(format!(
+                "{dir} is up to date with the shipped rules; `--from RELEASE --dry-run` shows corrections that you have \
+                 declined in a conflict"
+            )),
         }
         lines.extend(report.backup.iter().map(|backup| format!("the former pack is in {}", backup.display())));
         lines.extend(report.conflicts.iter().map(|conflict| format!("CONFLICT {conflict}")));
@@ -147,7 +150,7 @@ fn merged(mut files: Files, merges: Vec<FileMerge>) -> (Files, Vec<String>) {
 }
 
 fn has_markers(text: &str) -> bool {
-    text.lines().any(|line| line.starts_with("<<<<<<< "))
+    text.trim_start_matches('\u{feff}').lines().any(|line| line.starts_with("<<<<<<< "))
 }
 
 fn diff(path: &str, before: &Files, after: &Files) -> String {
@@ -220,7 +223,7 @@ mod tests {
         let wanted = Vec::from_iter(current.iter().cloned().map(|file| PackFile { text: edit(file.text), ..file }));
         assert!(wanted != current && app::read_pack_dir(dir.path()).unwrap() == wanted);
         assert_eq!(app::read_pack_dir(&dir.path().join(".before-upgrade-1")).unwrap(), before);
-        assert!(upgrade(dir.path(), false).unwrap().contains("has all corrections"));
+        assert!(upgrade(dir.path(), false).unwrap().contains("is up to date"));
     }
 
     #[test]

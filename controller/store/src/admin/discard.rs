@@ -1,5 +1,4 @@
-//! Checks that an SQLite database still has the files that it was opened with: whatever is written to removed files is
-//! lost when the process ends.
+//! Removes a new database again after its first start was refused.
 
 use std::fs;
 

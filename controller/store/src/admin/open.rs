@@ -1,4 +1,4 @@
-//! Opens the database, checks and migrates it, and begins transactions.
+//! Opens a database, and checks and migrates it.
 
 use std::{
     path::{Path, PathBuf},

@@ -1,4 +1,4 @@
-//! What this process knows of its lead over a database: until when it may answer and act, and the term of its writes.
+//! The term of a leader, which fences the writes of all former ones.
 
 use sqlx::{Any, Transaction};
 

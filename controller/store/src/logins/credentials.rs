@@ -1,5 +1,4 @@
-//! Users and passwords of BMCs. They are never in the database, but in a file that only the controller can read; they
-//! are added when rows of hosts and DPUs are read.
+//! The logins of all BMCs in memory, and their changes to the file.
 
 use std::{
     io,

@@ -1,5 +1,5 @@
 //! Statements that write the rows of several callers at once, for the most frequent changes: a round trip to the database
-//! costs more than a row does. For this module.
+//! costs more than a row does.
 
 use std::{
     collections::BTreeMap,

@@ -1,4 +1,4 @@
-//! Pools of connections to each kind of database, and how a new connection is set up. For this module.
+//! Pools of connections to each kind of database, and how a new connection is set up.
 
 use std::time::Duration;
 

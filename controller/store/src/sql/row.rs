@@ -1,4 +1,4 @@
-//! Typed reads and writes of columns. For this module.
+//! Typed reads and writes of columns.
 
 use std::{fmt::Display, str::FromStr};
 

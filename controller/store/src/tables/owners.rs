@@ -1,4 +1,4 @@
-//! Statements for many rows at once: each statement costs more than its rows do.
+//! Finds the machines that own nothing of a pool yet.
 
 use std::collections::HashSet;
 

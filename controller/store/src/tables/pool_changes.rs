@@ -1,4 +1,4 @@
-//! Addresses in use, and how full each pool is, in memory. For the site cache alone.
+//! Reads addresses and numbers as the changes that the cache needs.
 
 use std::{collections::BTreeSet, net::IpAddr};
 

@@ -1,4 +1,4 @@
-//! How many addresses or numbers somebody has.
+//! Counts the numbers in use.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Which action of which stay a finding or an event belongs to.
+//! Which action of which visit of a state a finding or an event belongs to.
 //!
 //! An action takes over the facts that it makes stale when it begins: their values are gone, and what is learned next
 //! belongs to it. So every stored value counts, and origins in memory are only for people to see.
