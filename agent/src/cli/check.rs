@@ -7,12 +7,9 @@ use agent::{
 };
 use anyhow::Context as _;
 use clap::Args;
-use types::{HealthAlert, HealthReport};
+use types::{HealthAlert, HealthReport, one_line};
 
-use super::{
-    one_line,
-    output::{Format, write_json},
-};
+use super::output::{Format, write_json};
 
 /// Options of `check`.
 #[derive(Debug, Args)]

@@ -14,7 +14,6 @@ use std::{
 
 use agent::Settings;
 use clap::{Parser, Subcommand};
-use types::one_line;
 
 /// Makes a DPU run the configuration that its site controller wants, checks it, and reports it.
 #[derive(Debug, Parser)]

@@ -9,11 +9,9 @@ use agent::{Settings, StateDirLock, StatusFile};
 use anyhow::Context as _;
 use clap::Args;
 use serde::Serialize;
+use types::one_line;
 
-use super::{
-    one_line,
-    output::{Format, write_json},
-};
+use super::output::{Format, write_json};
 
 /// The status file, and whether its agent runs.
 #[derive(Serialize)]

@@ -51,7 +51,7 @@ fn merge_file(base: Option<&str>, own: Option<&str>, shipped: Option<&str>) -> O
     // A conflict marker would be appended to a last line that has no end.
     let own = own.map(|own| own[byte_order_mark.len()..].lines().flat_map(|line| [line, "\n"]).collect::<String>());
     let as_saved =
-        |text: String| byte_order_mark.to_owned() + &if has_crlf { text.replace('\n', "\r\n") } else { text };
+        |text: String| format!("{byte_order_mark}{}", if has_crlf { text.replace('\n', "\r\n") } else { text });
     Some(match (base, own.as_deref(), shipped) {
         (_, None, None) => return None,
         (_, own, None) if own == base => MergeOutcome::Removed,

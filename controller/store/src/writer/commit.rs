@@ -258,7 +258,7 @@ mod tests {
 
     async fn dies(url: &str, point: &str) -> (Vec<String>, bool) {
         let mut process = Command::new(env::current_exe().unwrap());
-        process.args(["--exact", "store::commit_group::tests::two_callers_until_the_process_dies"]);
+        process.args(["--exact", "writer::commit::tests::two_callers_until_the_process_dies"]);
         process.args(["--ignored", "--nocapture"]).env(DATABASE, url).env(DIES, point);
         let said = process.output().unwrap();
         assert!(!said.status.success(), "{point}: it lived");
