@@ -43,6 +43,8 @@ pub(crate) enum Call {
     Poll,
     /// Of one that does not.
     FullPoll,
+    /// The same of an agent that could, whose answer the controller does not cache.
+    UncachedPoll,
     Report,
 }
 
@@ -215,11 +217,14 @@ impl Fleet {
         let mut client = client(&self.channels, index);
         match call {
             Call::Empty => client.version(forge::VersionRequest::default()).await.map(drop),
-            Call::Poll | Call::FullPoll => {
+            Call::Poll | Call::FullPoll | Call::UncachedPoll => {
                 let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
                 let mut request = Request::new(request);
                 if let (Call::Poll, Some(tag)) = (call, &agent.tag) {
                     request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
+                }
+                if call == Call::UncachedPoll {
+                    request.metadata_mut().insert(proto::READS_WALLS, AsciiMetadataValue::from_static("1"));
                 }
                 client.get_managed_host_network_config(request).await.map(drop)
             }

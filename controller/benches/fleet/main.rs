@@ -118,10 +118,11 @@ async fn main() -> Result<()> {
 async fn single_calls(arguments: &Arguments, runs: &mut [Run<'_>]) -> Result<()> {
     const TURNS: u32 = 10;
     let time = Duration::from_secs_f64(arguments.seconds) / TURNS;
-    // Full polls first: earlier releases cache their answers until a DPU names what it has.
+    // Full polls first: their answers are kept until a DPU names what it has.
     for (call, name) in [
         (Call::Empty, "empty call"),
         (Call::FullPoll, "full poll"),
+        (Call::UncachedPoll, "full poll, not cached"),
         (Call::Poll, "poll"),
         (Call::Report, "unchanged report"),
     ] {

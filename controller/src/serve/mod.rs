@@ -25,7 +25,7 @@ use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
 use app::{Catalogue, DecisionLog, ReconcileSettings, Reconciler, Site};
 use bmc::Redfish;
 use fleet::Config;
-use proto::{forge::forge_server::ForgeServer, site::site_server::SiteServer};
+use proto::site::site_server::SiteServer;
 use sd_notify::NotifyState;
 use tonic::service::Routes;
 use tonic_health::server::HealthReporter;
@@ -44,7 +44,10 @@ use self::{
     web_page::WebPage,
 };
 use crate::{
-    api::{forge::ForgeService, site::SiteService},
+    api::{
+        forge::{ForgeService, ForgeWire},
+        site::SiteService,
+    },
     listen::{TlsFiles, accept, serve_grpc},
     metrics::{Calls, Sources, TaskRuns},
     ui::PageSources,
@@ -56,10 +59,7 @@ pub use error::ServeError;
 pub use new_site::NewSiteError;
 
 /// Limit for messages to the operator interface.
-const MAX_SITE_MESSAGE_BYTES: usize = 8 << 20;
-/// Limit for messages from machines and tenants. Reports have limits for each field, and an instance's config for 128
-/// KiB.
-const MAX_FORGE_MESSAGE_BYTES: usize = 2 << 20;
+const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// Runs a site until `stop` is ready.
 ///
@@ -150,8 +150,8 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     health::set_serving(&health, true).await;
     let routes = Routes::new(health_service)
         .add_service(reflection()?)
-        .add_service(ForgeServer::new(forge).max_decoding_message_size(MAX_FORGE_MESSAGE_BYTES))
-        .add_service(SiteServer::new(operator).max_decoding_message_size(MAX_SITE_MESSAGE_BYTES));
+        .add_service(ForgeWire::new(forge))
+        .add_service(SiteServer::new(operator).max_decoding_message_size(MAX_MESSAGE_BYTES));
     let server = ServiceBuilder::new().layer(calls).layer(gatekeeper).layer(OnlyLeader(lead)).service(routes.prepare());
     if let Some(path) = &config.address_file {
         write_address(path, address)?;

@@ -1,7 +1,8 @@
 //! Answers a DPU's poll for its desired configuration.
 
 use fleet::network::{DesiredInput, close_walls_by_overrides, desired_config};
-use proto::{MachineId, forge::ManagedHostNetworkConfigResponse};
+use prost::{Message as _, bytes::Bytes};
+use proto::MachineId;
 use store::StoreError;
 use types::Timestamp;
 
@@ -26,8 +27,8 @@ pub struct ConfigPoll<'a> {
 /// A DPU's desired configuration.
 #[derive(Debug, Clone)]
 pub struct DpuConfig {
-    /// `None` if the DPU has the one with this tag.
-    pub config: Option<ManagedHostNetworkConfigResponse>,
+    /// An encoded `ManagedHostNetworkConfigResponse`; empty if the DPU has the one with this tag.
+    pub encoded: Bytes,
     /// Changes whenever the configuration does.
     pub tag: String,
 }
@@ -72,11 +73,8 @@ impl Operations {
         }
         let networks = cache.networks();
         let (vpcs, groups) = instance.map(|instance| networks.of(instance)).unwrap_or_default();
-        // The site's settings change only with a restart, so these two revisions cover all that the DPU gets.
-        let tag = format!("{:x}-{:x}", revision.unwrap_or_default(), networks.revision_of(&vpcs, &groups));
-        if poll.known_tag == Some(tag.as_bytes()) {
-            return Ok(DpuConfig { config: None, tag });
-        }
+        let revisions = (revision.unwrap_or_default(), networks.revision_of(&vpcs, &groups));
+        let tag = format!("{:x}-{:x}", revisions.0, revisions.1);
         let input = DesiredInput {
             site,
             host,
@@ -90,11 +88,23 @@ impl Operations {
             vpcs: &vpcs,
             groups: &groups,
         };
-        let mut config = desired_config(input);
-        if !poll.reads_walls {
-            close_walls_by_overrides(site, &mut config);
-        }
-        Ok(DpuConfig { config: Some(config), tag })
+        let reads_walls = poll.reads_walls;
+        let encode = || {
+            let mut config = desired_config(input);
+            if !reads_walls {
+                close_walls_by_overrides(site, &mut config);
+            }
+            config.encode_to_vec()
+        };
+        let encoded = match poll.known_tag {
+            None if !reads_walls => cache.answers.get(id, revisions, encode),
+            // An agent that names what it has needs each answer only once.
+            known => {
+                cache.answers.remove(id);
+                if known == Some(tag.as_bytes()) { Bytes::new() } else { encode().into() }
+            }
+        };
+        Ok(DpuConfig { encoded, tag })
     }
 
     /// The error for an unknown DPU. [`OpError::NotFound`] makes a DPU isolate its host, so a site that never had a DPU

@@ -4,6 +4,7 @@
 
 mod hosts;
 mod instance_users;
+mod kept_answers;
 mod multiset;
 mod networks;
 mod pools;

@@ -19,7 +19,10 @@ use arc_swap::ArcSwap;
 use proto::MachineId;
 use types::Timestamp;
 
-use super::{hosts::CachedHosts, instance_users::Used, networks::Networks, pools::CachedPools, stats::SiteStats};
+use super::{
+    hosts::CachedHosts, instance_users::Used, kept_answers::KeptAnswers, networks::Networks, pools::CachedPools,
+    stats::SiteStats,
+};
 use crate::{
     ids::InstanceId,
     records::{Address, AppliedReport, ExtensionService, HostRecord, MachineAddress, PoolId, PoolUsage},
@@ -36,6 +39,8 @@ pub struct SiteCache {
     pub(super) pools: RwLock<CachedPools>,
     pub(super) racks: RwLock<RackReports>,
     pub(super) services: ArcSwap<Vec<ExtensionService>>,
+    /// Encoded answers to polls.
+    pub answers: KeptAnswers,
     /// Rises with each change.
     pub(super) revision: AtomicU64,
 }

@@ -114,6 +114,8 @@ impl CacheWriter {
         }
         let mut known = self.write();
         for (host, record) in changed.hosts {
+            let former_dpus = known.records.get(&host).into_iter().flat_map(|former| &former.dpus);
+            former_dpus.for_each(|dpu| self.answers.remove(&dpu.id));
             known.replace(&host, record, revision, now);
         }
         drop(known);

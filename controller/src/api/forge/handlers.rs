@@ -1,6 +1,7 @@
 //! The calls of the site protocol: each parses its request, calls one operation, and converts the result.
 
 use app::ops::{OpError, instance_id, machine_id};
+use prost::Message as _;
 use proto::{
     MachineId, common,
     forge::{self, forge_server::Forge},
@@ -43,7 +44,10 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ManagedHostNetworkConfigRequest>,
     ) -> ForgeResult<forge::ManagedHostNetworkConfigResponse> {
-        self.network_config(&caller_of(&request), request.get_ref(), request.metadata()).await
+        let answer = self.network_config(&caller_of(&request), request.get_ref(), request.metadata()).await?;
+        let (metadata, encoded, extensions) = answer.into_parts();
+        let config = forge::ManagedHostNetworkConfigResponse::decode(encoded);
+        Ok(Response::from_parts(metadata, config.map_err(|error| Status::internal(error.to_string()))?, extensions))
     }
 
     async fn record_dpu_network_status(&self, request: Request<forge::DpuNetworkStatus>) -> ForgeResult<()> {

@@ -5,8 +5,10 @@ mod dpu_status;
 mod handlers;
 mod network_config;
 mod nico_agent;
+mod polls;
 mod quarantine;
 mod scout;
 mod service;
 
+pub(crate) use polls::ForgeWire;
 pub use service::ForgeService;

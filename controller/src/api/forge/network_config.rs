@@ -2,6 +2,7 @@
 
 use app::ops::{Caller, ConfigPoll, DpuConfig, RunningVersions, dpu_id};
 use fleet::InstanceId;
+use prost::bytes::Bytes;
 use proto::forge;
 use tonic::{Response, Status, metadata::MetadataMap};
 
@@ -9,21 +10,21 @@ use super::service::ForgeService;
 use crate::api::call::forge_status;
 
 impl ForgeService {
-    /// The configuration with its tag; empty if the DPU has named that tag.
+    /// An encoded `ManagedHostNetworkConfigResponse`.
     pub(super) async fn network_config(
         &self,
         caller: &Caller,
         request: &forge::ManagedHostNetworkConfigRequest,
         metadata: &MetadataMap,
-    ) -> Result<Response<forge::ManagedHostNetworkConfigResponse>, Status> {
+    ) -> Result<Response<Bytes>, Status> {
         let id = dpu_id("dpu_machine_id", request.dpu_machine_id.as_ref()).map_err(forge_status)?;
         let poll = ConfigPoll {
             running: running_versions(metadata),
             reads_walls: metadata.contains_key(proto::READS_WALLS),
             known_tag: metadata.get(proto::CONFIG_TAG).map(|tag| tag.as_bytes()),
         };
-        let DpuConfig { config, tag } = self.ops.dpu_config(caller, &id, poll).await.map_err(forge_status)?;
-        let mut response = Response::new(config.unwrap_or_default());
+        let DpuConfig { encoded, tag } = self.ops.dpu_config(caller, &id, poll).await.map_err(forge_status)?;
+        let mut response = Response::new(encoded);
         let tag = tag.try_into().map_err(|_| Status::internal("the tag of a configuration is not ASCII"))?;
         response.metadata_mut().insert(proto::CONFIG_TAG, tag);
         Ok(response)
