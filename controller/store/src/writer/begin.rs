@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fleet::{HostRecord, SiteCache};
+use fleet::{CacheWriter, HostRecord, SiteCache};
 use sqlx::AnyPool;
 
 use super::{
@@ -63,16 +63,22 @@ impl Store {
     }
 
     fn writer(&self, guard: WriterGuard) -> Tx {
+        let cache = Arc::clone(guard.cache());
+        self.new_tx(TxConnection::Shared(guard), Some(cache))
+    }
+
+    /// A transaction on this connection that has changed nothing yet.
+    pub(super) fn new_tx(&self, inner: TxConnection, cache: Option<Arc<CacheWriter>>) -> Tx {
         Tx {
             in_use: Changes::of(&self.in_use),
-            cache: Some(Arc::clone(guard.cache())),
-            inner: TxConnection::Shared(guard),
+            inner,
             changes_work: false,
             credentials: Arc::clone(&self.credentials),
             logins: Logins::new(),
             touched: Touched::default(),
             what: String::new(),
             author: None,
+            cache,
         }
     }
 
@@ -111,21 +117,9 @@ impl Store {
             Backend::Postgres => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
         };
         let inner = pool.begin_with(begin).await.map_err(failed("starting a read transaction"))?;
-        Ok(Tx {
-            in_use: Changes::of(&self.in_use),
-            inner: TxConnection::Own(SharedTransaction::new(inner, &self.load)),
-            changes_work: false,
-            credentials: Arc::clone(&self.credentials),
-            logins: Logins::new(),
-            touched: Touched::default(),
-            what: String::new(),
-            author: None,
-            cache: self.cache.load_full(),
-        })
+        Ok(self.new_tx(TxConnection::Own(SharedTransaction::new(inner, &self.load)), self.cache.load_full()))
     }
-}
 
-impl Store {
     /// Interferes with all transactions from now on. For simulations; only the first call has an effect.
     pub fn interfere(&self, interference: Arc<dyn Interference>) {
         let _ = self.load().interference.set(interference);

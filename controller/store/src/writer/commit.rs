@@ -121,14 +121,9 @@ impl Store {
             }
             let mut tx = Tx {
                 in_use: group.finished.in_use,
-                inner: TxConnection::Own(group.connection),
                 changes_work,
-                credentials: Arc::clone(&self.credentials),
-                logins: Logins::new(),
                 touched: group.finished.touched,
-                what: String::new(),
-                author: None,
-                cache: Some(group.cache),
+                ..self.new_tx(TxConnection::Own(group.connection), Some(group.cache))
             };
             let changed = tx.read_changes().await?;
             if self.server().is_some() {
