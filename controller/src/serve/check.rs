@@ -13,7 +13,9 @@ use super::{
     error::ServeError,
     first_release, identities, inputs, missing_services,
     new_site::{self, NewSiteError},
-    rehearsal, standby,
+    rehearsal,
+    sockets::cannot_listen,
+    standby,
 };
 use crate::{access::Gatekeeper, listen::TlsFiles};
 
@@ -132,10 +134,6 @@ fn listening(address: SocketAddr) -> Checked {
         }
         Err(error) => Checked::Wrong(cannot_listen(address, &error)),
     }
-}
-
-fn cannot_listen(address: SocketAddr, error: &io::Error) -> ServeError {
-    ServeError::Listen { address, fault: error.to_string() }
 }
 
 /// Whether this user can create a file: its directory exists and is writable.

@@ -1,19 +1,41 @@
-//! Brings the site file's network settings and hosts into the database.
+//! Loads a site from its database, and brings the site file's network settings and hosts into it.
+
+use std::sync::Arc;
 
 use app::{
-    RulePacks, SiteFile, SpecFault, add_hosts, check_hosts,
+    RulePacks, Site, SiteFile, SpecFault, add_hosts, check_hosts,
     inventory::{check_dpus_in_time, give_missing_addresses},
     network::adopt_settings,
 };
 use fleet::{
-    Networks, Virtualization,
+    Config, Networks, Virtualization,
     network::{EXPOSED, SiteNetwork},
 };
 use store::Store;
 use tracing::{info, warn};
 use types::Timestamp;
 
-use super::{error::ServeError, new_site::without_deleted};
+use super::{
+    error::ServeError,
+    inputs::rule_settings,
+    new_site::{self, without_deleted},
+};
+
+/// Loads the pause and the rules, and imports the site file: all that a start and its rehearsal do with an open
+/// database. The file's hosts are left out if the database has them already.
+pub(super) async fn load_site(
+    store: &Store,
+    config: &Config,
+    file: Option<&SiteFile>,
+    has_its_hosts: bool,
+) -> Result<Site, ServeError> {
+    store.load_pause().await?;
+    new_site::check(store, file, config.new_site).await?;
+    let network = file.and_then(|file| file.network.as_ref());
+    let site = Site::open(store.clone(), network.cloned().map(Arc::new), rule_settings(config)).await?;
+    import_site_file(store, network, file.filter(|_| !has_its_hosts), site.packs()).await?;
+    Ok(site)
+}
 
 /// Imports the site file's hosts into the database, and allocates missing addresses of DPUs.
 pub(super) async fn import_site_file(

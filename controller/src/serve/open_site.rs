@@ -10,8 +10,8 @@ use tracing::warn;
 use super::{
     check,
     error::ServeError,
-    import::import_site_file,
-    inputs::{read_firmware, read_site_file, rule_settings},
+    import::load_site,
+    inputs::{read_firmware, read_site_file},
     new_site::{self, without_deleted},
     upgrade,
 };
@@ -44,18 +44,10 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
             site_file = read_site_file(config).await?;
         }
     }
-    let network = site_file.as_ref().and_then(|file| file.network.clone()).map(Arc::new);
-    if network.is_none() {
+    if site_file.as_ref().is_none_or(|file| file.network.is_none()) {
         warn!("there is no site file with `network`: DPUs cannot be configured");
     }
-    let filled = async {
-        store.load_pause().await?;
-        new_site::check(&store, site_file.as_ref(), config.new_site).await?;
-        let site = Site::open(store.clone(), network.clone(), rule_settings(config)).await?;
-        import_site_file(&store, network.as_deref(), site_file.as_ref().filter(|_| !is_imported), site.packs()).await?;
-        Ok::<_, ServeError>(site)
-    };
-    let site = match filled.await {
+    let site = match load_site(&store, config, site_file.as_ref(), is_imported).await {
         Ok(site) => site,
         Err(error) => {
             store.discard_if_unused().await;

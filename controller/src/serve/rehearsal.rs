@@ -8,7 +8,11 @@ use rules::RuleSet;
 use store::{DirtyHosts, Store};
 use tracing::{instrument::WithSubscriber as _, subscriber::NoSubscriber};
 
-use super::{error::ServeError, import::import_site_file, inputs::rule_settings, new_site};
+use super::{
+    error::ServeError,
+    import::{import_site_file, load_site},
+    inputs::rule_settings,
+};
 
 /// Names that one warning lists.
 const MAX_NAMES: usize = 10;
@@ -26,11 +30,8 @@ pub(super) async fn on_copy(config: &Config, file: Option<&SiteFile>) -> Result<
 }
 
 async fn start(store: &Store, config: &Config, file: Option<&SiteFile>) -> Result<Vec<String>, ServeError> {
-    store.load_pause().await?;
-    new_site::check(store, file, config.new_site).await?;
     let known = store.cached().await?.host_ids().len();
-    let packs = RulePacks::open(store.clone(), DirtyHosts::default(), rule_settings(config)).await?;
-    import_site_file(store, file.and_then(|file| file.network.as_ref()), file, &packs).await?;
+    load_site(store, config, file, false).await?;
 
     let mut warnings = Vec::new();
     let added = store.cached().await?.host_ids().len().saturating_sub(known);
