@@ -19,8 +19,8 @@ struct Feature {
     by: Option<OthersFulfil>,
 }
 
-/// Refuses a config with a feature that nobody fulfils. Those that `before` has already stay: an earlier release
-/// accepted them.
+/// Refuses a config with a feature that nobody fulfils. Those that `before` has already stay: an instance from
+/// schema 5 can have them.
 pub(super) fn check_features(
     config: &forge::InstanceConfig,
     before: Option<&forge::InstanceConfig>,
@@ -36,7 +36,7 @@ pub(super) fn check_features(
 }
 
 /// Refuses features that the instance's interfaces cannot fulfil. Those that were not fulfilled `before` either stay:
-/// an earlier release accepted them.
+/// an instance from schema 5 can have them.
 pub(super) fn check_interfaces_serve(
     config: &forge::InstanceConfig,
     instance: &Instance,

@@ -1,4 +1,4 @@
-//! Lowers `switch`, and finds the literals of its cases: rhai's syntax tree only keeps their hashes.
+//! Lowers `switch`.
 
 use rhai::{Dynamic, Expr as Ast, Position, RangeCase, SwitchCasesCollection};
 
