@@ -157,10 +157,15 @@ impl Site {
             return Ok(None);
         }
         let (forge, tag) = (self.controller.forge.clone(), request.metadata().get(proto::CONFIG_TAG).cloned());
-        let is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
+        let mut is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
         let answer = self.call(async move { forge.get_managed_host_network_config(request).await }).await?;
         if self.fails(3) || self.is_cut_off(at) {
             return Ok(None);
+        }
+        // The truth is that of the last step's end. This step may have deleted the host since.
+        if is_known && self.depth == 0 && answer.as_ref().is_err_and(|status| status.code() == Code::NotFound) {
+            self.read_truth().await?;
+            is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
         }
         let dpu = &mut self.dpus[at];
         match &answer {
