@@ -162,8 +162,9 @@ impl Site {
         if self.fails(3) || self.is_cut_off(at) {
             return Ok(None);
         }
-        // The truth is that of the last step's end. This step may have deleted the host since.
-        if is_known && self.depth == 0 && answer.as_ref().is_err_and(|status| status.code() == Code::NotFound) {
+        // The truth is that of the last step's end. This step may have added or deleted the host since.
+        let is_not_found = answer.as_ref().is_err_and(|status| status.code() == Code::NotFound);
+        if self.depth == 0 && if is_known { is_not_found } else { answer.is_ok() } {
             self.read_truth().await?;
             is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
         }
