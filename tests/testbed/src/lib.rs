@@ -11,9 +11,7 @@ mod access_lists;
 mod changes;
 mod dpu;
 mod fixtures;
-mod host;
 mod metadata;
-mod mutation;
 mod names;
 mod passwords;
 mod ports;
@@ -33,15 +31,19 @@ pub use dpu::{
     Tree, Trials, run_acltool, run_crictl, run_kea, run_nv, run_supervisorctl, run_vtysh, serve_nvue, sessions,
 };
 pub use fixtures::{SITE_TEST_FIXTURES, reference_fixture, reference_fixtures};
-pub use host::{BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults, serve_bmcs};
 pub use metadata::MetadataClient;
-pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};
-pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_id, dpu_name, host_id, host_name};
-pub use passwords::{PASSWORD_MARK, SITE_TEST_RECORDS, check_no_password, check_no_password_in, marked_password};
+pub use names::{dpu_id, host_id};
+pub use passwords::{check_no_password, check_no_password_in, marked_password};
 pub use ports::reserved_address;
 pub use process::Process;
 pub use reports::{acknowledgement, healthy};
 pub use rooms::{Room, check_floors, check_rooms};
+pub use simulator::{
+    BMC_PASSWORD, BMC_USER, BmcFaults, BmcView, Mutation, Power, SimBmc, SimHostConfig, SystemConfig, UEFI_PASSWORD,
+    VendorBmc, VendorFaults, dpu_name, host_name, mutated_bytes, mutated_json, mutated_text,
+    passwords::{PASSWORD_MARK, SITE_TEST_RECORDS},
+    serve_bmcs,
+};
 pub use site::{
     Binaries, DpuPlan, HostPlan, SECS, Site, SitePlan, is_acknowledged, is_current, on_prepared, on_site, workspace,
 };

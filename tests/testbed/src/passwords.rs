@@ -3,22 +3,17 @@
 
 use std::{
     collections::BTreeSet,
-    fs::{self, File, OpenOptions},
+    fs::{self, File},
     io::{ErrorKind, Write as _},
     os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
     process::{Command, Stdio},
-    sync::{Mutex, PoisonError},
     thread,
 };
 
 use anyhow::{Context as _, Result, bail, ensure};
 use data_encoding::{BASE64_NOPAD, HEXLOWER, HEXUPPER};
-
-/// Part of passwords in tests, and of nothing else.
-pub const PASSWORD_MARK: &str = "canary-Zq7";
-/// Environment variable with a directory in which all tests of a run leave their logs and the generated passwords.
-pub const SITE_TEST_RECORDS: &str = "SITE_TEST_RECORDS";
+use simulator::passwords::{GENERATED_LENGTH, PASSWORD_MARK, SITE_TEST_RECORDS, recorded, shared_list};
 
 /// Where passwords belong: login files with their drafts, and the input files that name passwords.
 const EXEMPT: [&str; 7] = [
@@ -30,12 +25,8 @@ const EXEMPT: [&str; 7] = [
     "--exclude=site.yaml",
     "--exclude=uefi-password",
 ];
-/// Length of a generated password. Shorter ones, like vendors' defaults, are words that occur by accident.
-const GENERATED_LENGTH: usize = 16;
 /// Bytes before a password that are shown.
 const SHOWN: u64 = 200;
-
-static GENERATED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// A password that the search finds.
 #[must_use]
@@ -47,25 +38,8 @@ pub(crate) fn records() -> Option<PathBuf> {
     std::env::var_os(SITE_TEST_RECORDS).map(PathBuf::from)
 }
 
-fn shared_list() -> Option<PathBuf> {
-    Some(records()?.join("generated.logins"))
-}
-
-/// Adds a password that a BMC was sent to those that are searched for, also by the other processes of the run.
-#[allow(clippy::expect_used, reason = "otherwise it would be left out of the search in silence")]
-pub(crate) fn note_password(password: &str) {
-    if password.len() < GENERATED_LENGTH || password.contains(PASSWORD_MARK) {
-        return;
-    }
-    GENERATED.lock().unwrap_or_else(PoisonError::into_inner).insert(password.to_owned());
-    if let Some(list) = shared_list() {
-        let file = OpenOptions::new().create(true).append(true).open(list);
-        file.and_then(|mut file| file.write_all(format!("{password}\n").as_bytes())).expect("a list of passwords");
-    }
-}
-
 fn passwords() -> Result<BTreeSet<String>> {
-    let mut all = GENERATED.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    let mut all = recorded();
     all.insert(PASSWORD_MARK.to_owned());
     match shared_list().map(fs::read_to_string) {
         Some(Ok(list)) => all.extend(list.lines().filter(|line| line.len() >= GENERATED_LENGTH).map(str::to_owned)),
@@ -141,6 +115,7 @@ pub(crate) fn must_find_nothing(search: impl FnOnce() -> Result<()>) {
 #[cfg(test)]
 mod tests {
     use data_encoding::BASE64;
+    use simulator::passwords::note_password;
 
     use super::*;
     use crate::{BMC_PASSWORD, UEFI_PASSWORD};

@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, fs, process::Command, thread};
 
 use anyhow::{Context as _, Result, ensure};
+use simulator::controller_address;
 use tempfile::TempDir;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Identity};
 
 use super::{Binaries, DpuPlan, HostPlan, SitePlan, certificates, layout::SiteDir};
-use crate::{DpuDir, Process, check_no_password_in, host::controller_address, until};
+use crate::{DpuDir, Process, check_no_password_in, until};
 
 /// Time limit in seconds for the start of a program.
 const START_SECS: f64 = 20.0;

@@ -19,7 +19,7 @@ mod vendor_post;
 mod vendor_service;
 
 pub use bmc::{BmcFaults, BmcView, Power};
-pub(crate) use boot::controller_address;
+pub use boot::controller_address;
 pub use config::{SimHostConfig, SystemConfig};
 pub use serve::{SimBmc, serve_bmcs};
 pub use vendor_bmc::VendorBmc;

@@ -142,7 +142,10 @@ fn boots_tenant(state: &str) -> bool {
 }
 
 /// Reads the controller's gRPC address from its address file: the first of its `name=address` lines.
-pub(crate) fn controller_address(file: &Path) -> Result<String> {
+///
+/// # Errors
+/// If the file cannot be read or is empty.
+pub fn controller_address(file: &Path) -> Result<String> {
     let text = fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
     let line = text.lines().next().context("the controller has not said its address yet")?;
     Ok(line.rsplit('=').next().unwrap_or(line).trim().to_owned())
