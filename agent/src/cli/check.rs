@@ -14,7 +14,7 @@ use super::output::{Format, write_json};
 /// Options of `check`.
 #[derive(Debug, Args)]
 pub(crate) struct Check {
-    /// For people, or as the controller receives the report, with `installation` added.
+    /// Text, or the report as the controller receives it, with `installation` added.
     #[arg(long, value_enum, default_value_t)]
     output: Format,
     /// Also save what the DPU's commands print into this directory, without secrets.

@@ -36,7 +36,7 @@ enum Command {
     Parse(parse::Parse),
     /// Print or write the files for a response of the controller, without touching the DPU.
     Render(Box<render::Render>),
-    /// Show what has been running since when, and the controller's last response.
+    /// Show the applied versions, when they were applied, and the controller's last response.
     Status(status::Status),
 }
 

@@ -9,7 +9,7 @@ use types::printable;
 /// How something is printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(super) enum Format {
-    /// Lines and tables to read.
+    /// Human-readable text.
     #[default]
     Text,
     /// One JSON document.

@@ -25,7 +25,7 @@ struct AgentStatus {
 /// Options of `status`.
 #[derive(Debug, Args)]
 pub(crate) struct Status {
-    /// For people, or the whole status file.
+    /// Text, or the whole status file as JSON.
     #[arg(long, value_enum, default_value_t)]
     output: Format,
 }

@@ -12,9 +12,9 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum AddressCommand {
-    /// Every address, its pool and its owner; `forgotten` marks those that `release` is for
+    /// Lists addresses with their pool and owner; `forgotten` marks those whose owner was removed
     List,
-    /// Releases an address whose owner the site has forgotten; make sure first that nothing uses it any more
+    /// Frees an address whose owner was removed; check first that nothing uses it
     Release {
         /// The address
         address: String,

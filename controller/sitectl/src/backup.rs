@@ -15,16 +15,16 @@ use crate::{
 
 #[derive(clap::Args)]
 struct ConfigFile {
-    /// The controller's configuration, which names its database
+    /// Configuration file of the controller
     #[arg(long, value_name = "FILE", default_value = "/etc/site-controller/site-controller.toml")]
     config: PathBuf,
 }
 
 #[derive(clap::Args)]
 pub(crate) struct BackupArgs {
-    /// A new directory
+    /// Directory to create for the backup
     directory: PathBuf,
-    /// The database has just been copied by other means, e.g. pg_dump: only copy the logins of BMCs
+    /// Copies only the BMC credentials; for a database that was just backed up by another tool, e.g. pg_dump
     #[arg(long)]
     external: bool,
     #[command(flatten)]
@@ -33,17 +33,17 @@ pub(crate) struct BackupArgs {
 
 #[derive(clap::Args)]
 pub(crate) struct RestoreArgs {
-    /// A directory of `sitectl backup`
+    /// Directory that `sitectl backup` wrote
     #[arg(required_unless_present_any = ["external", "logins"])]
     directory: Option<PathBuf>,
-    /// The database was restored by other means, e.g. pg_restore: only pause the site
+    /// Only pauses the site; for a database that was restored by another tool, e.g. pg_restore
     #[arg(long, conflicts_with = "directory")]
     external: bool,
     /// Take the passwords of BMCs from this backup, or copy of the login file, unless there are newer ones. Without
     /// --external, the database stays as it is
     #[arg(long, value_name = "BACKUP", conflicts_with = "directory")]
     logins: Option<PathBuf>,
-    /// Restore although passwords of BMCs are lost that the controller had changed
+    /// Restores even if rotated BMC passwords are missing
     #[arg(long)]
     accept_lost_logins: bool,
     #[command(flatten)]
@@ -55,7 +55,7 @@ pub(crate) struct ResumeArgs {
     /// Only show which DPUs have not confirmed the restored state
     #[arg(long)]
     dry_run: bool,
-    /// Resume without them: their addresses can be given to others, and the rules can restart or erase their hosts
+    /// Resumes without those DPUs: their addresses can be reallocated, and the rules can restart or wipe their hosts
     #[arg(long, conflicts_with = "dry_run")]
     force: bool,
 }

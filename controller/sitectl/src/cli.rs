@@ -15,7 +15,7 @@ use crate::{
 pub(super) struct Cli {
     #[command(flatten)]
     pub(crate) controller: ControllerArgs,
-    /// Tables for people, or a format for programs
+    /// Output format
     #[arg(long, short, global = true, value_enum, default_value = "table")]
     pub(crate) output: Format,
     /// Shows times in UTC instead of the local zone
@@ -27,63 +27,64 @@ pub(super) struct Cli {
 
 #[derive(Subcommand)]
 pub(super) enum Command {
-    /// Hosts, and why they are in their states
+    /// Adds, lists, inspects and changes hosts
     #[command(subcommand)]
     Host(host::HostCommand),
-    /// The site on one screen that keeps itself up to date: states, hosts that need attention, last moves; Ctrl-C ends
+    /// Live overview: states, hosts that need attention, recent transitions; Ctrl-C quits
     Top(host::FilterArgs),
-    /// Instances of tenants
+    /// Allocates, updates and releases tenants' instances
     #[command(subcommand)]
     Instance(instance::InstanceCommand),
     /// VPCs and their prefixes
     #[command(subcommand)]
     Vpc(vpc::VpcCommand),
-    /// Layer-2 segments that are added to VPCs
+    /// Layer-2 segments of VPCs
     #[command(subcommand)]
     Segment(segment::SegmentCommand),
-    /// Which traffic of instances is permitted
+    /// Security groups: firewall rules of instances
     #[command(subcommand)]
     SecurityGroup(security_group::SecurityGroupCommand),
-    /// Pods that tenants can have on their DPUs
+    /// Extension services: tenants' pods on DPUs
     #[command(subcommand)]
     ExtensionService(extension_service::ServiceCommand),
-    /// Health reports by operators and tools on hosts and DPUs
+    /// Health reports and alerts of hosts, DPUs and racks
     #[command(subcommand)]
     Health(health::HealthCommand),
     /// DPUs, with their desired and applied versions
     #[command(subcommand)]
     Dpu(dpu::DpuCommand),
-    /// Work orders for services of the site
+    /// Work orders for external services
     #[command(subcommand)]
     Work(work::WorkCommand),
-    /// Addresses that the site has assigned
+    /// Allocated IP addresses
     #[command(subcommand)]
     Address(address::AddressCommand),
-    /// Who changed what, and why
+    /// Audit log: who changed what, and why
     Events(events::EventsArgs),
-    /// The controller's web page
+    /// The controller's web UI
     #[command(subcommand)]
     Ui(ui::UiCommand),
-    /// Pools that addresses and numbers come from
+    /// Pools of addresses, VNIs, VLANs and AS numbers
     #[command(subcommand)]
     Pool(pool::PoolCommand),
-    /// The active rules, and tools for changing them safely
+    /// Rule packs: check, test, canary, apply and roll back
     #[command(subcommand)]
     Rules(rules::RulesCommand),
-    /// Copies the SQLite database and the passwords of BMCs while the controller runs; on the controller's machine
+    /// Backs up the SQLite database and the BMC credentials while the controller runs; run it on the controller's
+    /// machine
     Backup(backup::BackupArgs),
-    /// Puts a backup in place of the database of a stopped controller, and pauses the site
+    /// Restores a backup for a stopped controller, and pauses the site
     Restore(backup::RestoreArgs),
     /// Ends the pause after a restore, once all DPUs have confirmed the restored state
     Resume(backup::ResumeArgs),
-    /// Certificates of a new site, its operators, services and DPUs
+    /// Creates CAs, and issues certificates for the controller, operators, services and DPUs
     Pki(pki::PkiArgs),
     /// Writes the manual pages into a directory
     Man {
         /// The directory, e.g. /usr/local/share/man/man1
         dir: std::path::PathBuf,
     },
-    /// Prints completions of this command for a shell; they ask the controller for the names of hosts
+    /// Prints a shell completion script, which also completes host names
     #[command(after_help = "Example:\n  source <(sitectl completions bash)")]
     Completions {
         /// The shell

@@ -24,7 +24,7 @@ use crate::{failure::Failure, transport::reason};
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "Options of all commands")]
 pub(crate) struct ControllerArgs {
-    /// Address of the site controller; with a standby, both, separated by a comma: the active one is found
+    /// Address of the controller; with a standby, both addresses, separated by a comma
     #[arg(
         long,
         env = "SITECTL_CONTROLLER",
@@ -42,7 +42,7 @@ pub(crate) struct ControllerArgs {
     /// Key (PEM) of this operator
     #[arg(long, env = "SITECTL_KEY", global = true, value_name = "FILE", requires = "cert")]
     pub(crate) key: Option<PathBuf>,
-    /// Why you change something; `sitectl events` shows it
+    /// Reason for the change, recorded in the audit log (`sitectl events`)
     #[arg(long = "reason", global = true, value_name = "TEXT")]
     pub(crate) why: Option<String>,
 }

@@ -26,27 +26,27 @@ pub(crate) enum DpuCommand {
         #[arg(default_value = "")]
         host: String,
     },
-    /// Prints a token with which DPUs get their first certificate
+    /// Prints an enrolment token, with which DPUs get their first certificate
     Token(crate::token::TokenArgs),
     /// Removes a DPU from the site; its agent then isolates the host, unless it is NICo's
     Forget {
         /// Machine id or name
         dpu: String,
-        /// Does not ask on a terminal
+        /// Skips the confirmation prompt
         #[arg(long, short)]
         yes: bool,
     },
-    /// Makes a DPU that runs a version that the site never assigned run the site's configuration; this disconnects its
+    /// Overwrites a configuration that this site never assigned to the DPU with this site's; this disconnects its
     /// current tenant
     Accept {
         /// Machine id or name
         dpu: String,
     },
-    /// Makes the DPUs of a host block all its traffic, or ends that; such a host cannot be allocated, and shows `--reason`
+    /// Blocks all traffic of a host at its DPUs; a quarantined host cannot be allocated, and shows `--reason`
     Quarantine {
         /// Machine id or name of the host
         host: String,
-        /// Permits the traffic again
+        /// Ends the quarantine
         #[arg(long)]
         clear: bool,
     },

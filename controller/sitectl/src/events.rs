@@ -12,7 +12,7 @@ use crate::{
 
 #[derive(clap::Args)]
 pub(crate) struct EventsArgs {
-    /// Only changes that affected this host, which may be deleted
+    /// Only changes that affected this host, even a deleted one
     #[arg(long, default_value = "")]
     host: String,
     /// Only changes by this person or service
@@ -21,10 +21,10 @@ pub(crate) struct EventsArgs {
     /// Only changes whose description contains this, e.g. `force_delete`, `label`, `VPC` or `rules`
     #[arg(long, default_value = "")]
     kind: String,
-    /// Only changes of this time until now, e.g. `90m`, `24h` or `7d`
+    /// Only changes within this duration, e.g. `90m`, `24h` or `7d`
     #[arg(long, value_parser = duration)]
     since: Option<Duration>,
-    /// At most this many, up to 1000
+    /// Maximum number of events, up to 1000
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     limit: u32,
 }

@@ -15,20 +15,20 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum ServiceCommand {
-    /// Creates a service, or its next version; instances keep the version that they have
+    /// Creates a service or a new version of it; instances keep their current version
     Put {
         /// Name of the service
         name: String,
-        /// Organization whose instances can have it
+        /// Organization whose instances can use it
         #[arg(long)]
         tenant: String,
         /// Manifest of a Kubernetes pod
         #[arg(long)]
         file: PathBuf,
     },
-    /// Every version of every service
+    /// Lists all services and their versions
     List,
-    /// Deletes all versions of a service that no instance has
+    /// Deletes an unused service with all its versions
     Delete {
         /// Id or name
         service: String,

@@ -38,7 +38,7 @@ pub(crate) use watch::Watch;
 pub(crate) enum HostCommand {
     /// Adds the hosts of a site file, or one host given by options
     Add(Box<Add>),
-    /// Every host with its state and what it waits for
+    /// Lists hosts with their state and what they wait for
     List(list::List),
     /// Sets or removes labels of a host, which selectors and rules can read
     Label {
@@ -51,27 +51,27 @@ pub(crate) enum HostCommand {
         #[arg(long, value_name = "KEY")]
         remove: Vec<String>,
     },
-    /// One host with its DPUs, alerts, requests, last actions, and who changed it last
+    /// Shows a host with its DPUs, alerts, requests, recent actions and last change
     Show {
         /// Machine id or name
         host: String,
         /// Shows what the BMCs of the host and its DPUs have reported, and when
         #[arg(long)]
         bmc: bool,
-        /// Reads everything from the BMCs now
+        /// Queries the BMCs now, instead of showing cached values
         #[arg(long, requires = "bmc")]
         ask: bool,
     },
-    /// Why the host is in its state: evaluates the rules for it now
+    /// Explains why a host is in its state, by evaluating the rules now
     Explain {
         /// Machine id or name
         host: String,
     },
-    /// The host's transitions, newest first
+    /// Lists a host's state transitions, newest first
     History {
         /// Machine id or name
         host: String,
-        /// At most this many
+        /// Maximum number of transitions
         #[arg(long, default_value_t = 50)]
         limit: u32,
         /// Includes the rules' input, for `sitectl rules replay`; with --output json
@@ -89,7 +89,7 @@ pub(crate) enum HostCommand {
     Event {
         /// Machine id or name
         host: String,
-        /// An event that the rules know
+        /// Name of an event that the rules declare
         kind: String,
         /// Argument of the event
         #[arg(long = "argument", value_name = "NAME=VALUE", value_parser = pair)]
@@ -129,19 +129,19 @@ pub(crate) struct Add {
     /// MAC address of the host's first port
     #[arg(long, default_value = "")]
     mac: String,
-    /// MAC address of the host's own out-of-band port, or `none`; a host can leave management only if this is known
+    /// MAC address of the host's out-of-band port, or `none`; needed for decommissioning
     #[arg(long = "oob-mac", value_name = "MAC")]
     oob_macs: Vec<String>,
-    /// The kind of machine, as tenants ask for it
+    /// Instance type, by which tenants request a host
     #[arg(long = "type", default_value = "")]
     instance_type: String,
-    /// The rack whose health reports count for it
+    /// Rack of the host; its health reports apply to the host
     #[arg(long, default_value = "")]
     rack: String,
     /// Label of the host
     #[arg(long = "label", value_name = "KEY=VALUE", value_parser = pair, conflicts_with = "file")]
     labels: Vec<(String, String)>,
-    /// State to start in, for a host taken over from another system
+    /// Initial state, for a host imported from another system
     #[arg(long, default_value = "")]
     state: String,
 }

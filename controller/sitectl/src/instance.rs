@@ -35,7 +35,7 @@ use crate::{
 pub(crate) enum InstanceCommand {
     /// Allocates a host to a tenant
     Create(Box<Create>),
-    /// Changes the network of an instance while it runs
+    /// Changes the network of a running instance
     Update {
         /// Id or name of the instance, or the name of its host
         instance: String,
@@ -49,7 +49,7 @@ pub(crate) enum InstanceCommand {
     Services {
         /// Id or name of the instance, or the name of its host
         instance: String,
-        /// All that it is to have, by default in their newest versions, or `none`
+        /// Complete list of its services, by default in their newest versions, or `none`
         #[arg(value_name = "NAME[@VERSION]", required = true)]
         services: Vec<String>,
     },
@@ -57,43 +57,43 @@ pub(crate) enum InstanceCommand {
     Delete {
         /// Id or name of the instance, or the name of its host
         instance: String,
-        /// Returns when the instance is gone
+        /// Waits until the instance is deleted
         #[arg(long)]
         wait: bool,
-        /// Gives up waiting after this time, e.g. `5m`; a number alone is in seconds
+        /// Timeout of the wait, e.g. `5m`; a bare number means seconds
         #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
         timeout: u64,
     },
-    /// One instance and its network
+    /// Shows an instance and its network
     Show {
         /// Id or name of the instance, or the name of its host
         instance: String,
-        /// Returns when the instance is in this state
+        /// Waits until the instance is in this state
         #[arg(long, value_parser = state)]
         wait_for: Option<TenantState>,
-        /// Gives up waiting after this time, e.g. `5m`; a number alone is in seconds
+        /// Timeout of the wait, e.g. `5m`; a bare number means seconds
         #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
         timeout: u64,
     },
-    /// Waits until an instance is in a state, and shows meanwhile what its host waits for
+    /// Waits until an instance is in a state, and shows its progress
     Wait {
         /// Id or name of the instance, or the name of its host
         instance: String,
         /// The state
         #[arg(long = "for", value_name = "STATE", value_parser = state, default_value = "ready")]
         wanted: TenantState,
-        /// Gives up after this time, e.g. `5m`; a number alone is in seconds
+        /// Timeout, e.g. `5m`; a bare number means seconds
         #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
         timeout: u64,
     },
-    /// What was asked of an instance, when and by whom, newest first
+    /// Lists the audit events of an instance, newest first
     History {
         /// Id or name of the instance, or the name of its host; the id if the instance is gone
         instance: String,
     },
-    /// Whether an instance may reach another one or an address, and by which rule of whom
+    /// Checks whether an instance can reach another instance or an address, and shows the deciding rule
     Reach(reach::ReachArgs),
-    /// Every instance
+    /// Lists instances
     List,
 }
 

@@ -40,21 +40,21 @@ pub(crate) fn width() -> Option<u16> {
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
-    /// Tables and lines for people.
+    /// Human-readable tables and text.
     Table,
-    /// The same with all columns, however narrow the terminal is.
+    /// Tables with all columns, regardless of the terminal's width.
     Wide,
     /// One JSON document with the field names of the operator API.
     Json,
-    /// The same as YAML.
+    /// The same document as YAML.
     Yaml,
     /// Comma-separated values, for `host list`.
     Csv,
-    /// A name in each line, for `host list`.
+    /// One name per line, for `host list`.
     Name,
     /// Graphviz, for `rules graph` only.
     Dot,
-    /// A picture, for `rules graph` only.
+    /// An SVG image, for `rules graph` only.
     Svg,
     /// Mermaid, for `rules graph` only.
     Mermaid,

@@ -10,7 +10,7 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum PoolCommand {
-    /// Every pool of addresses and numbers, and how full it is; `address release` frees forgotten addresses
+    /// Lists the pools and their usage; `address release` frees addresses whose owner was removed
     List,
 }
 

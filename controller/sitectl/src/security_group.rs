@@ -27,7 +27,7 @@ pub(crate) enum SecurityGroupCommand {
         #[arg(long)]
         file: PathBuf,
     },
-    /// Every security group with its rules
+    /// Lists security groups with their rules
     List,
     /// Sets the security group of all interfaces in a VPC, except for instances that have their own
     Attach {

@@ -22,7 +22,7 @@ pub(crate) enum SegmentCommand {
         #[arg(long = "prefix", value_name = "CIDR", required = true)]
         prefixes: Vec<String>,
     },
-    /// Every segment that was added to a VPC
+    /// Lists the segments that were added to VPCs
     List,
     /// Deletes a segment that no instance uses; repeat it if DPUs have to confirm that first
     Delete {

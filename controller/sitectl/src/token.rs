@@ -23,7 +23,7 @@ pub(crate) struct TokenArgs {
     /// How long it is valid, up to 30d
     #[arg(long = "for", value_name = "TIME", default_value = "24h", value_parser = duration)]
     valid: Duration,
-    /// Revokes the tokens of these DPUs instead; certificates that they have got stay valid
+    /// Revokes the tokens of these DPUs instead; issued certificates stay valid
     #[arg(long, conflicts_with = "valid")]
     revoke: bool,
 }

@@ -13,7 +13,7 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum UiCommand {
-    /// Prints a link to the page; on a site with certificates, it logs one browser in with your name
+    /// Prints a link to the web UI; on a site with certificates, it logs one browser in under your name
     Login,
 }
 

@@ -32,19 +32,19 @@ pub(crate) enum VpcCommand {
         #[arg(long)]
         no_source_check: bool,
     },
-    /// Every VPC with its VNI and prefixes
+    /// Lists VPCs with their VNI and prefixes
     List,
-    /// Lets the hosts of two VPCs reach each other
+    /// Peers two VPCs, so that their hosts can reach each other
     Peer {
         /// Id or name
         vpc: String,
-        /// Id or name of the other
+        /// Id or name of the peer VPC
         peer: String,
         /// Ends the peering instead
         #[arg(long)]
         end: bool,
     },
-    /// Whether the hosts of a VPC may send only from its prefixes and from those that they may announce
+    /// Turns source address checks (anti-spoofing) of a VPC on or off
     SourceCheck {
         /// Id or name
         vpc: String,

@@ -20,36 +20,36 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum WorkCommand {
-    /// Open work orders, oldest first
+    /// Lists open work orders, oldest first
     List {
         /// Only this host's
         #[arg(default_value = "")]
         host: String,
     },
-    /// Open work orders, and then every change, one per line
+    /// Prints the open work orders, and then each change, one per line
     Follow {
         /// Only this host's
         #[arg(default_value = "")]
         host: String,
     },
-    /// One order: what to do with which machines, and who has it
+    /// Shows a work order with its machines and its holder
     Show {
-        /// The order, or the beginning of its id
+        /// Id of the work order, or a prefix of it
         order: String,
     },
-    /// Takes an order, so that nobody else works on it
+    /// Takes a lease on a work order, so that nobody else works on it
     Take {
-        /// The order, or the beginning of its id
+        /// Id of the work order, or a prefix of it
         order: String,
         #[command(flatten)]
         holder: Holder,
-        /// For how long, in seconds
+        /// Length of the lease, in seconds
         #[arg(long = "for", value_name = "SECONDS", default_value_t = 3600)]
         seconds: u32,
     },
     /// Reports that the work is done, with the facts that it found
     Done {
-        /// The order, or the beginning of its id
+        /// Id of the work order, or a prefix of it
         order: String,
         #[command(flatten)]
         holder: Holder,
@@ -59,7 +59,7 @@ pub(crate) enum WorkCommand {
     },
     /// Reports that the work cannot be done
     Fail {
-        /// The order, or the beginning of its id
+        /// Id of the work order, or a prefix of it
         order: String,
         /// Why, for operators and rules
         reason: String,
@@ -70,7 +70,7 @@ pub(crate) enum WorkCommand {
 
 #[derive(clap::Args)]
 pub(crate) struct Holder {
-    /// Who does the work; by default, you on this machine
+    /// Name of the worker [default: your user and machine]
     #[arg(long = "as", value_name = "NAME")]
     name: Option<String>,
 }

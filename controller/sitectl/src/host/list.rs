@@ -41,10 +41,10 @@ pub(crate) struct FilterArgs {
     /// Only hosts with an alert of this probe or classification
     #[arg(long, value_name = "NAME")]
     alert: Option<String>,
-    /// Only hosts that have exceeded their state's time limit
+    /// Only hosts that are over the time limit of their state
     #[arg(long)]
     above_limit: bool,
-    /// Only hosts without an instance that no tenant can get now
+    /// Only unassigned hosts that cannot be allocated
     #[arg(long)]
     not_allocatable: bool,
     /// Only hosts of this organization
@@ -72,19 +72,19 @@ impl From<FilterArgs> for ListHostsRequest {
 pub(crate) struct List {
     #[command(flatten)]
     filter: FilterArgs,
-    /// Sorts by a column; `since` begins with the host that is longest in its state
+    /// Sorts by a column; `since` puts the longest time in state first
     #[arg(long, value_name = "COLUMN", default_value = "name")]
     sort: Column,
-    /// Shows these columns, with commas between them
+    /// Comma-separated columns to show
     #[arg(long, value_delimiter = ',')]
     columns: Vec<Column>,
-    /// Counts the hosts that have the same of this
+    /// Groups the hosts by this, and counts them
     #[arg(long, conflicts_with_all = ["columns", "sort", "watch"])]
     group_by: Option<GroupBy>,
-    /// Goes on with a line for each host that changes
+    /// Keeps running, and prints a line for each host that changes
     #[arg(long, short)]
     watch: bool,
-    /// Lists the hosts that were deleted instead, with who did that and why
+    /// Lists deleted hosts instead, with who deleted them and why
     #[arg(long, conflicts_with_all = [
         "state", "label", "why", "alert", "above_limit", "not_allocatable", "tenant", "sort", "columns", "group_by", "watch"
     ])]

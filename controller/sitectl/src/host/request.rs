@@ -25,7 +25,7 @@ pub(crate) struct RequestArgs {
     /// Machine id or name; left out with --selector
     #[arg(required_unless_present = "plan")]
     host: Option<String>,
-    /// A request that the rules know (`sitectl rules facts` lists them)
+    /// Name of a request that the rules declare (`sitectl rules facts` lists them)
     #[arg(conflicts_with_all = ["selector", "plan"])]
     kind: Option<String>,
     /// Withdraws the request instead
@@ -43,7 +43,7 @@ pub(crate) struct RequestArgs {
     /// With --selector and --dry-run, writes those hosts to this file; alone, makes the request for them
     #[arg(long, value_name = "FILE")]
     plan: Option<PathBuf>,
-    /// Does not ask before `force_delete`, `decommission` and `reset`
+    /// Skips the confirmation prompt of `force_delete`, `decommission` and `reset`
     #[arg(long, short)]
     yes: bool,
 }

@@ -33,7 +33,7 @@ pub(crate) struct NetworkArgs {
     /// Prefix that its IPv6 address is from, in a routed VPC with several
     #[arg(long, value_name = "ID|CIDR", conflicts_with = "auto")]
     ipv6_prefix: Option<String>,
-    /// Leaves the host in the site's own network: for hosts without DPUs
+    /// Keeps the host on the site's own network; for hosts without DPUs
     #[arg(long, conflicts_with_all = ["vpc", "vpc_prefix", "virtual_functions", "ip", "ipv6"])]
     auto: bool,
     /// One interface in full, instead of the other options; may be repeated. KEY=VALUE with commas between them:

@@ -17,17 +17,17 @@ The answer is for the desired configuration; `instance show` says whether the DP
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ReachArgs {
-    /// Id or name of the instance that sends, or the name of its host
+    /// Source: id or name of an instance, or the name of its host
     from: String,
-    /// The same for the one that receives, or an IP address
+    /// Destination: an instance, its host, or an IP address
     to: String,
     /// `tcp/PORT`, `udp/PORT` or `icmp`
     #[arg(long, value_name = "PROTOCOL/PORT", default_value = "icmp", value_parser = port)]
     port: (String, u16),
-    /// Between the instances' IPv6 addresses
+    /// Uses the instances' IPv6 addresses
     #[arg(long)]
     ipv6: bool,
-    /// Source address: that of one of several interfaces, or any other
+    /// Source IP address, to choose an interface or to test a spoofed address
     #[arg(long, value_name = "ADDRESS")]
     source: Option<IpAddr>,
 }

@@ -30,7 +30,7 @@ enum PkiCommand {
     },
     /// Issues a certificate and its key
     Issue {
-        /// How long it is valid [default: 365, for machines 30]
+        /// Validity in days [default: 365, for machines 30]
         #[arg(long, global = true, value_parser = clap::value_parser!(u16).range(1..=3650))]
         days: Option<u16>,
         /// Replace the certificate and key of the same name
@@ -43,7 +43,7 @@ enum PkiCommand {
     Renew {
         /// `controller`, the name of a person or service, or a machine id
         name: String,
-        /// How long it is valid [default: 365, for machines 30]
+        /// Validity in days [default: 365, for machines 30]
         #[arg(long, value_parser = clap::value_parser!(u16).range(1..=3650))]
         days: Option<u16>,
     },

@@ -17,7 +17,7 @@ pub(super) enum Subject {
         #[arg(required = true)]
         addresses: Vec<String>,
     },
-    /// For a person who may do everything
+    /// For an operator, who has all permissions
     Operator {
         /// Name of the person
         name: String,

@@ -16,19 +16,19 @@ const MAX_ROWS: usize = 20;
 
 #[derive(clap::Args)]
 pub(crate) struct CanaryArgs {
-    /// Gives the pack to some hosts first, and to all after a time, unless too many of them are in trouble
+    /// Applies the pack to some hosts first, and promotes it to all unless too many of them need attention
     #[arg(long, requires_all = ["selector", "time"])]
     canary: bool,
-    /// The hosts of the canary, as for `sitectl host list --selector`
+    /// Selects the canary's hosts, as in `sitectl host list --selector`
     #[arg(long, requires = "canary")]
     selector: Option<String>,
     /// How long the canary runs, e.g. `30m`
     #[arg(long = "for", requires = "canary", value_parser = duration)]
     time: Option<Duration>,
-    /// How long a host has to wait or fail until it counts as in trouble [default: a fifth of --for]
+    /// How long a host must wait or fail before it counts against the canary [default: a fifth of --for]
     #[arg(long, requires = "canary", value_name = "TIME", value_parser = duration)]
     patience: Option<Duration>,
-    /// The share of the canary's hosts that may be in trouble
+    /// Share of the canary's hosts that may need attention
     #[arg(long, requires = "canary", value_name = "PERCENT", default_value_t = 10)]
     tolerate: u32,
 }
@@ -48,9 +48,9 @@ impl CanaryArgs {
 
 #[derive(clap::Subcommand)]
 pub(crate) enum CanaryCommand {
-    /// Gives the canary's pack to all hosts now
+    /// Promotes the canary's pack to all hosts now
     Promote,
-    /// Gives the canary's hosts back to the active pack
+    /// Aborts the canary: its hosts return to the active pack
     Abort,
 }
 

@@ -20,10 +20,10 @@ use crate::{
 pub(crate) struct Graph {
     #[command(flatten)]
     pack: Pack,
-    /// Only this top state, e.g. Assigned, and where it leads to
+    /// Only this top-level state, e.g. Assigned, and the states that follow it
     #[arg(long)]
     top: Option<String>,
-    /// Draws the controller's active pack instead of a directory, with the hosts in each state and their troubles
+    /// Draws the controller's active pack instead of a directory, with the hosts in each state and their problems
     #[arg(long)]
     site: bool,
     /// Shows the controller's hosts in the states of the directory's pack

@@ -31,54 +31,54 @@ use crate::{
 pub(crate) enum RulesCommand {
     /// Checks a pack; shows every error with its source line
     Check(Pack),
-    /// Runs a pack's tests and lists the arms that none of them reaches
+    /// Runs a pack's tests, and lists the branches (arms) that they do not cover
     Test(test::Test),
-    /// The facts that rules can read
+    /// Lists the facts that rules can read
     Facts {
         /// Only facts whose name contains this
         #[arg(default_value = "")]
         part: String,
     },
-    /// The actions that rules can name
+    /// Lists the actions that rules can run
     Actions {
         /// Only actions whose name contains this
         #[arg(default_value = "")]
         part: String,
     },
-    /// What the rules decide for a snapshot, and why
+    /// Explains what the rules decide for a snapshot
     Explain(explain::Explain),
     /// Prints a snapshot to start from
     SnapshotExample(explain::Example),
-    /// States and transitions as a drawing
+    /// Draws the states and transitions
     Graph(graph::Graph),
-    /// What changed from one pack to another: states, arms, gates, limits
+    /// Compares two packs: states, branches, gates and time limits
     Diff(compare::Diff),
-    /// Which hosts a pack would have decided differently in the past, when and why
+    /// Replays recorded decisions with a pack, and shows those that would differ
     Replay(replay::Replay),
     /// Formats the files of a pack
     Fmt(fmt::Fmt),
-    /// Merges the corrections of the shipped rules into an edited copy of them, and runs its tests
+    /// Merges the changes of the shipped rules into an edited copy, and runs its tests
     Upgrade(upgrade::Upgrade),
     /// A language server for editors, on standard input and output
     Lsp {
-        /// Changes nothing; some editors pass it
+        /// Ignored; some editors pass it
         #[arg(long, hide = true)]
         stdio: bool,
     },
-    /// The files of the active pack or an earlier one, or a place in one of them
+    /// Prints the files of the active or an earlier pack, or a location in one of them
     Show(stored::Show),
     /// Writes the active pack to a directory, to be changed and applied
     Pull(stored::Pull),
     /// Evaluates a pack for all hosts and activates it
     Apply(activate::Apply),
-    /// Activates an earlier pack again
+    /// Rolls back to an earlier pack
     Rollback(activate::Rollback),
-    /// Shows how the pack of `apply --canary` is doing, or ends its trial
+    /// Shows the status of the running canary, promotes it or aborts it
     Canary {
         #[command(subcommand)]
         command: Option<canary::CanaryCommand>,
     },
-    /// Which packs were active or tried, since when, and who wanted that
+    /// Lists activations and canaries of packs, with time and author
     History,
 }
 

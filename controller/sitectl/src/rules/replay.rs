@@ -19,10 +19,10 @@ pub(crate) struct Replay {
     /// Directory of the pack, instead of DIR
     #[arg(long, value_name = "DIR")]
     against: Option<PathBuf>,
-    /// The site's decisions of this time until now, e.g. `90m` or `7d`
+    /// Replays the site's decisions within this duration, e.g. `90m` or `7d`
     #[arg(long, value_parser = duration, default_value = "24h")]
     since: Duration,
-    /// Only this host, which may be deleted, with all its differences instead of the first
+    /// Only this host, even a deleted one, with all its differences instead of the first
     #[arg(long, default_value = "")]
     host: String,
     /// Without a controller, the transitions in a file of `sitectl host history HOST --snapshots --output json`

@@ -26,7 +26,7 @@ const AROUND: usize = 5;
 
 #[derive(clap::Args)]
 pub(crate) struct Show {
-    /// Hash of the pack, or the start of it [default: the active pack]
+    /// Hash of the pack, or a prefix of it [default: the active pack]
     hash: Option<String>,
     /// A file of the pack, or a place in it as `host explain` names it; without it, the files are listed
     #[arg(value_name = "FILE[:LINE]")]

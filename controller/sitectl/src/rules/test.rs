@@ -23,7 +23,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(300);
 pub(crate) struct Test {
     #[command(flatten)]
     pack: Pack,
-    /// Also fails if no test reaches an arm
+    /// Also fails if a branch (arm) is not covered by a test
     #[arg(long)]
     covered: bool,
     /// Only the cases whose name or file contains this, in any case

@@ -19,7 +19,7 @@ use crate::{failure::Failure, output::Format};
 pub(crate) struct Upgrade {
     /// Directory of the pack
     dir: PathBuf,
-    /// The release whose shipped rules the pack was made from [default: that which it differs least from]
+    /// Release whose shipped rules the pack is based on [default: the closest match]
     #[arg(long, value_name = "RELEASE")]
     from: Option<String>,
     /// Only show what would change

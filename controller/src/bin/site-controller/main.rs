@@ -32,7 +32,7 @@ struct Arguments {
     /// this machine can read command lines.
     #[arg(global = true, long, value_name = "URL")]
     database: Option<String>,
-    /// Serve everybody who can reach the address, without certificates, even from other machines.
+    /// Serve without authentication, even on an address that other machines can reach.
     #[arg(global = true, long)]
     open: bool,
     /// Address, instead of the configured one.
@@ -44,7 +44,7 @@ struct Arguments {
     /// Start with the rule pack of the directory if this controller cannot use the last active one.
     #[arg(global = true, long)]
     replace_rules: bool,
-    /// Start although the login file lacks passwords that the controller has changed. It cannot log in to those BMCs.
+    /// Start even if the login file lacks rotated BMC passwords. The controller cannot log in to those BMCs.
     #[arg(global = true, long)]
     accept_lost_logins: bool,
     /// Create a new site: adds the hosts of the site file to an empty database. For the first start only.
@@ -62,7 +62,7 @@ struct Arguments {
 enum Command {
     /// Check the configuration, the files that it names and the database, without changing anything.
     CheckConfig,
-    /// Create a new site like --new-site, and end. For a controller that runs as a service.
+    /// Create a new site as --new-site does, and exit. For a controller that runs as a service.
     Init,
 }
 
