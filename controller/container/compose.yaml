@@ -1,5 +1,5 @@
 # A controller with PostgreSQL. The directory `site` beside this file has what /etc/site-controller would, and `.env` has
-# POSTGRES_PASSWORD, of letters and digits. See ../INSTALL.md.
+# POSTGRES_PASSWORD, of letters and digits. See docs/containers.md.
 name: site-controller
 
 services:

@@ -63,5 +63,6 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
+        runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#dpussilent
         summary: 2 DPUs do not report
         description: "`sitectl dpu status` shows the time of each last report."

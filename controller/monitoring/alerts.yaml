@@ -7,6 +7,7 @@ groups:
     for: 2m
     labels: {severity: critical}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollerdown
       summary: No site controller is active
       description: DPUs keep their configuration, but nothing changes any more. See the controller's log.
   - alert: SiteControllerDatabaseNotWritable
@@ -14,6 +15,7 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollerdatabasenotwritable
       summary: The controller cannot write its database
       description: Nothing changes until the cause, e.g. a full disk, is gone. See the controller's log.
   - alert: SitePaused
@@ -21,17 +23,20 @@ groups:
     for: 10m
     labels: {severity: critical}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitepaused
       summary: The site is paused, because its database was restored
       description: "`sitectl resume --dry-run` shows the DPUs that have not confirmed the restored state."
   - alert: SiteControllerTaskHangs
     expr: time() - site_controller_task_last_run_timestamp_seconds{task=~"hosts|database|memory|logins"} > 900
     labels: {severity: critical}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollertaskhangs
       summary: The controller's background task {{ $labels.task }} has not run for {{ $value | humanizeDuration }}
   - alert: SiteControllerMemoryDiffered
     expr: increase(site_controller_memory_differences_total[1h]) > 0
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollermemorydiffered
       summary: Hosts in the controller's memory differed from its database
       description: The log names them. Others can still differ, so find out who else writes the database, and restart.
   - alert: DpusSilent
@@ -39,6 +44,7 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#dpussilent
       summary: "{{ $value }} DPUs do not report"
       description: "`sitectl dpu status` shows the time of each last report."
   - alert: DpusAhead
@@ -46,6 +52,7 @@ groups:
     for: 5m
     labels: {severity: critical}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#dpusahead
       summary: "{{ $value }} DPUs run a version that the site never assigned"
       description: The database may be older than the site. `sitectl dpu status` shows the DPUs as NeverGivenVersion.
   - alert: SiteControllerCertificateExpires
@@ -53,6 +60,7 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollercertificateexpires
       summary: The controller's own certificate expires soon, or has expired
       description: No DPU connects after that. See `sitectl pki renew`.
   - alert: DpuCertificateExpires
@@ -60,6 +68,7 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#dpucertificateexpires
       summary: The certificate of a DPU expires soon, or has expired
       description: Agents renew their certificates every few days. Look at the agent's log, and at `[issuer]`.
   - alert: HostsAboveTimeLimit
@@ -67,6 +76,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsabovetimelimit
       summary: "{{ $value }} hosts are in {{ $labels.state }} for too long"
       description: "`sitectl host list --above-limit` lists them, and `sitectl host explain HOST` says why."
   - alert: HostsWithheld
@@ -74,6 +84,7 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostswithheld
       summary: "{{ $value }} free hosts cannot be allocated"
       description: "`sitectl host list --not-allocatable --group-by reason` shows the reasons."
   - alert: WorkNotDone
@@ -82,6 +93,7 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#worknotdone
       summary: "Hosts wait for {{ $value }} orders of {{ $labels.action }}"
       description: "`sitectl work list` shows whether a service has taken them."
   - alert: RulesStale
@@ -89,5 +101,6 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#rulesstale
       summary: New rules were refused, and the former ones are still active
       description: "`sitectl rules history` shows the reason."

@@ -1,7 +1,7 @@
 //! The rule engine: a pack of declarations becomes an immutable [`RuleSet`] that decides what happens to a host.
 //!
 //! [`load_pack`] loads and checks a pack. [`RuleSet::decide`] is a pure function of a [`Snapshot`]. [`fact_dictionary`]
-//! lists the facts that rules can read; this crate's README explains how to write rules.
+//! lists the facts that rules can read; `docs/rule-language.md` explains how to write rules.
 //!
 //! There are four layers, each of which imports only those before it: `ir` (plain data), `lang` (from scripts to data)
 //! and `eval` (from data and a snapshot to decisions), which do not import each other, and `suite` (tests, graph and

@@ -1,4 +1,4 @@
-//! Operators change the rules of a site that runs, as the README shows it.
+//! Operators change the rules of a site that runs, as docs/change-a-rule.md shows it.
 
 use std::{fs, path::Path, process::Command, time::Duration};
 

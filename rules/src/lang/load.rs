@@ -181,9 +181,9 @@ fn runtime_error(file: &Arc<str>, error: &EvalAltResult, engine: &Engine, diagno
             let known = signatures.iter().filter_map(|known| known.split('(').next()).collect::<HashSet<_>>();
             if known.contains(name) {
                 let message = format!("`{name}` does not take these arguments here: {signature}");
-                diagnostics.error("unknown-verb", &at, message, "the verbs are listed in the README of the rules");
+                diagnostics.error("unknown-verb", &at, message, "the verbs are listed in docs/rule-language.md");
             } else {
-                let hint = did_you_mean(name, known, || "the verbs are listed in the README of the rules".to_owned());
+                let hint = did_you_mean(name, known, || "the verbs are listed in docs/rule-language.md".to_owned());
                 diagnostics.error("unknown-verb", &at, format!("unknown verb `{name}`"), hint);
             }
         }

@@ -61,7 +61,7 @@ impl Lowerer<'_> {
             }
             _ if self.known.builtins.contains(name) => {
                 let message = format!("`{name}` is not supported in a guard");
-                self.unsupported(position, message, "the README of the rules lists what guards can use")
+                self.unsupported(position, message, "docs/rule-language.md lists what guards can use")
             }
             _ => {
                 let place = self.place(position);

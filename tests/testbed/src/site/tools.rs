@@ -57,11 +57,11 @@ impl Site {
         self.controller.signal("HUP")
     }
 
-    /// One value of the controller's metrics, by its name with labels; `None` if it is missing.
+    /// The controller's response to a scrape.
     ///
     /// # Errors
-    /// If there are no metrics, or the value is not a number.
-    pub fn metric(&self, name: &str) -> Result<Option<f64>> {
+    /// If there are no metrics.
+    pub fn metrics(&self) -> Result<String> {
         let log = self.controller.tail(usize::MAX);
         let served = log.lines().rfind(|line| line.contains("metrics are served")).context("no metrics are served")?;
         let address = served.split("address=").nth(1).context("metrics without address")?.trim();
@@ -69,6 +69,15 @@ impl Site {
         stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer)?;
+        Ok(answer)
+    }
+
+    /// One value of the controller's metrics, by its name with labels; `None` if it is missing.
+    ///
+    /// # Errors
+    /// If there are no metrics, or the value is not a number.
+    pub fn metric(&self, name: &str) -> Result<Option<f64>> {
+        let answer = self.metrics()?;
         let value = answer
             .lines()
             .find_map(|line| line.strip_prefix("site_controller_")?.strip_prefix(name)?.strip_prefix(' '));

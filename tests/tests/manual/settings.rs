@@ -1,10 +1,12 @@
 //! Generates the configuration references from the types that read the files: keys and meanings from their source,
-//! defaults from their values. `UPDATE_REFERENCE=1 cargo test --workspace --test reference` writes the pages.
+//! defaults from their values.
 
 use std::{collections::BTreeMap, fmt::Write as _, fs};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result};
 use syn::{Attribute, Expr, ExprLit, Field, GenericArgument, Item, Lit, LitStr, PathArguments, Type};
+
+use crate::generated::is_current;
 
 /// The structs and enums of a configuration, and a value that has the defaults.
 struct Source {
@@ -32,7 +34,7 @@ impl Source {
     fn table(&self, page: &mut String, name: &str, path: &str) -> Result<()> {
         let Some(Item::Struct(table)) = self.items.get(name) else { anyhow::bail!("no struct {name}") };
         let mut inner = Vec::new();
-        writeln!(page, "\n| key | value | default | meaning |\n|---|---|---|---|")?;
+        writeln!(page, "\n| Key | Value | Default | Meaning |\n|---|---|---|---|")?;
         for field in table.fields.iter().filter(|field| serde(&field.attrs, "skip").is_none()) {
             let ident = field.ident.as_ref().context("a field without a name")?.to_string();
             let key = serde(&field.attrs, "rename").unwrap_or_else(|| ident.clone());
@@ -140,38 +142,27 @@ fn snake(name: &str) -> String {
     letters.skip(1).collect()
 }
 
-fn is_current(file: &str, head: &str, source: &Source, root: &str) -> Result<()> {
-    let mut page = format!("<!-- Generated from the types by tests/tests/reference.rs. -->\n{head}");
-    source.table(&mut page, root, "")?;
-    let path = testbed::workspace().join(file);
-    if std::env::var_os("UPDATE_REFERENCE").is_some() {
-        fs::write(&path, &page)?;
-    }
-    let update = "UPDATE_REFERENCE=1 cargo test --workspace --test reference";
-    ensure!(fs::read_to_string(path)? == page, "{file} is out of date: run `{update}`");
-    Ok(())
+fn reference_is_current(name: &str, head: &str, directory: &str, defaults: String, root: &str) -> Result<()> {
+    let mut page = head.to_owned();
+    Source::read(directory, defaults)?.table(&mut page, root, "")?;
+    is_current(name, directory, &page)
 }
 
 #[test]
-fn the_controllers_reference_is_current() -> Result<()> {
+fn the_reference_of_the_controllers_settings_is_current() -> Result<()> {
     let least = controller::Config::parse("", "[access]\n[issuer]\ncert = ''\nkey = ''")?;
-    let head = "# Configuration of `site-controller`\n\n\
-        A TOML file; [site-controller.example.toml](site-controller.example.toml) is one. Relative paths start from its\n\
+    let head = "# Controller settings\n\n\
+        A TOML file, such as [the example](../../controller/site-controller.example.toml). Relative paths start from its\n\
         directory, and unknown keys are refused. `site-controller --config FILE check-config` checks it.\n";
-    is_current(
-        "controller/CONFIGURATION.md",
-        head,
-        &Source::read("controller/fleet/src/config", format!("{least:?}"))?,
-        "Config",
-    )
+    reference_is_current("controller-settings.md", head, "controller/fleet/src/config", format!("{least:?}"), "Config")
 }
 
 #[test]
-fn the_agents_reference_is_current() -> Result<()> {
+fn the_reference_of_the_agents_settings_is_current() -> Result<()> {
     let least = format!("controller = 'http://c'\nmachine_id = '{}'", testbed::dpu_id(1, 0));
     let least = agent::Settings::parse(&least).map_err(anyhow::Error::msg)?;
-    let head = "# Configuration of `dpu-agent`\n\n\
-        A TOML file, by default `/etc/dpu-agent/config.toml`; [config.example.toml](config.example.toml) is one. Unknown\n\
-        keys are refused. `dpu-agent check` checks it, and what it names.\n";
-    is_current("agent/CONFIGURATION.md", head, &Source::read("agent/src/config", format!("{least:?}"))?, "Settings")
+    let head = "# Agent settings\n\n\
+        A TOML file, by default `/etc/dpu-agent/config.toml`, such as [the example](../../agent/config.example.toml).\n\
+        Unknown keys are refused. `dpu-agent check` checks it, and the files and programs that it names.\n";
+    reference_is_current("agent-settings.md", head, "agent/src/config", format!("{least:?}"), "Settings")
 }
