@@ -11,7 +11,9 @@ mod nearest;
 mod nesting;
 mod printable;
 mod regular_file;
+mod text;
 mod timestamp;
+mod value;
 
 #[cfg(feature = "simulated-clock")]
 pub use clock::simulate;
@@ -23,4 +25,6 @@ pub use nearest::{did_you_mean, nearest};
 pub use nesting::{MAX_LEVELS, nesting};
 pub use printable::{one_line, printable};
 pub use regular_file::{open_file, read_file, read_text};
+pub use text::{TextError, decode_text, read_document, read_secret, typographic_hint};
 pub use timestamp::Timestamp;
+pub use value::{Address, HostName, MacAddress, PortList, Prefix, TimeSpan, Truth, ValueError};

@@ -37,7 +37,7 @@ pub fn read_file(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The content of a regular file, as text.
+/// The exact content of a regular file that a program wrote. Files that people write take `read_document`.
 ///
 /// # Errors
 /// As [`read_file`], and if it is not UTF-8.
