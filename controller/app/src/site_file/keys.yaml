@@ -1,0 +1,162 @@
+# The keys of the site file, from which docs/reference/site-file.md is generated. A test compares them with the parser.
+# `at` lists the mappings that have a section's keys. A key is [name, value, default, meaning].
+
+# The modules of this folder that read other files.
+other_formats: [firmware.rs]
+about: |
+  A YAML file that describes a site's networks and hosts. `site_file` in the [controller's settings](controller-settings.md)
+  names it, `sitectl init` writes one to start from, and [site.example.yaml](../../controller/site.example.yaml) is a full
+  example. [File formats](../file-formats.md) lists the accepted spellings of addresses and other values.
+
+  The controller reads the file when it starts. A file with errors is not used at all, and each error is reported with its
+  line; `site-controller check-config` finds them beforehand. Hosts that you remove from the file stay in the site. A change
+  of `network` gives every host a new network version, which its DPUs have to confirm. The file has at most 64 MiB;
+  [add further hosts](../add-a-server.md) with `sitectl host add`.
+sections:
+- title: Top level
+  at: [""]
+  about: All three keys are optional.
+  keys:
+  - [network, mapping, "", "The site's [networks](#network)."]
+  - [hosts, list, "", "The site's [hosts](#hosts)."]
+  - [bmc, mapping, "", "[Credentials](#bmc-credentials) for all BMCs that have neither a user nor a password of their own."]
+- title: network
+  at: [network]
+  about: "[What the switches must provide](../switches.md) describes the other side of these settings."
+  keys:
+  - [asn, AS number, required, "BGP AS number of the DPUs."]
+  - [datacenter_asn, AS number, "`0`", "Left half of the route targets of routed VPCs."]
+  - [loopback_prefix, IPv4 prefix, required, "One address for each DPU: its router id and VXLAN endpoint."]
+  - [admin, mapping, required, "The [network of hosts without a tenant](#networkadmin)."]
+  - [vni_pool, "[range](#ranges)", required, "VNIs for VPCs and segments. Must not contain those of the admin network."]
+  - [vlan_pool, "[range](#ranges)", required, "VLAN ids that each DPU uses for its own interfaces. Must not contain the admin VLAN."]
+  - [route_servers, list of addresses, "", "EVPN route servers. Without any, the top-of-rack switches carry EVPN."]
+  - [deny_prefixes, list of prefixes, "", "Prefixes that tenants can never reach, except for `services`."]
+  - [site_fabric_prefixes, list of prefixes, "", "Prefixes that are blocked between VPCs. They have to contain all bridged VPCs, and should contain the underlay and the BMCs."]
+  - [services, list, "", "[What hosts may reach](#networkservices) although it is in a blocked prefix."]
+  - [anycast_site_prefixes, list of prefixes, "", "Prefixes from which hosts may announce addresses by BGP."]
+  - [vpc_isolation, "`mutual`, `open`", "`mutual`", "Whether VPCs are isolated from each other."]
+  - [virtualization, "`etv`, `fnn`", "`etv`", "Type of the admin network, and of VPCs that name none: bridged (`etv`) or routed (`fnn`)."]
+  - [min_dpu_functioning_links, integer, "the agent's", "Uplinks that a DPU needs; see [BgpPeeringTor](../alerts.md#bgppeeringtor)."]
+  - [dhcp_servers, list of addresses, "", "DHCP servers of the site, for agents that relay."]
+  - [boot_url, URL, "the agent's", "What hosts boot from, by DHCP. At most 255 bytes."]
+  - [domain, domain name, "`site.internal`", "Domain of host names. At most 189 bytes."]
+  - [mtu, 1280 to 9216, "", "MTU of hosts' interfaces."]
+  - [policy_overrides, list, "", "[Rules for the traffic of all instances](#networkpolicy_overrides)."]
+  - [fnn, mapping, "", "[Settings of routed VPCs](#networkfnn). Without them the site has only bridged VPCs."]
+  - [traffic_intercept, mapping, "", "[A gateway on each DPU](#networktraffic_intercept)."]
+- title: network.admin
+  at: [network.admin]
+  about: "The network of hosts without a tenant. With `virtualization: fnn`, it needs `vni`, `vpc_vni` and `svi`."
+  keys:
+  - [prefix, IPv4 prefix, required, "One address for each DPU's host port."]
+  - [gateway, address, "the first of `prefix`", "The hosts' gateway."]
+  - [vlan, 1 to 4094, required, "VLAN id."]
+  - [vni, integer, "`0`", "Layer-2 VNI; 0 for none."]
+  - [vpc_vni, integer, "`0`", "VNI of its VRF; 0 for none."]
+  - [svi, address, "", "The DPUs' own address in a routed admin network, besides the gateway's."]
+- title: network.services
+  at: ["network.services[]"]
+  about: "Up to 64 [services](../isolation.md#services). List all that the discovery image needs."
+  keys:
+  - [name, text, required, "Shown by `sitectl instance reach`."]
+  - [address, address or prefix, required, "Must not overlap with the admin network, the DPUs' loopbacks or a VPC."]
+  - [protocol, protocol, "TCP and UDP with `ports`, else all", "For example `tcp` or `udp`."]
+  - [ports, ports, all, "For example `53` or `80-90`."]
+- title: network.policy_overrides
+  at: ["network.policy_overrides[]"]
+  about: Rules that come before those of [security groups](../security-groups.md), which have the same keys.
+  keys:
+  - [direction, "`ingress`, `egress`", required, "Seen from the instance."]
+  - [action, "`permit`, `deny`", required, "The first rule that matches decides."]
+  - [protocol, protocol, required, "`tcp`, `udp`, `icmp`, `icmp6` or `any`."]
+  - [source, prefix, any, "Source addresses."]
+  - [destination, prefix, any, "Destination addresses."]
+  - [source_ports, ports, any, "For TCP and UDP."]
+  - [destination_ports, ports, any, "For TCP and UDP."]
+  - [ipv6, boolean, "`false`", "Whether the rule is for IPv6 instead of IPv4."]
+  - [priority, integer, "`0`", "Lower numbers come first."]
+  - [id, text, "", "The rule's name in `sitectl instance reach`."]
+- title: network.fnn
+  at: [network.fnn]
+  about: Settings of routed VPCs. A route target is written `ASN:NUMBER`.
+  keys:
+  - [asn_pool, "[range](#ranges)", required, "One AS number for each DPU."]
+  - [vrf_loopback_prefix, IPv4 prefix, required, "One address for each DPU and VPC."]
+  - [common_internal_route_target, route target, "", "Every VPC exports to it."]
+  - [additional_route_target_imports, list of route targets, "", "Every VPC imports them."]
+  - [tenant_host_asn, AS number, any, "AS number of hosts that speak BGP with their DPU."]
+  - [site_global_vpc_vni, integer, "", "A VNI that all VPCs use in EVPN instead of their own."]
+  - [leaf_session_password, text, "", "Password of the BGP sessions with the top-of-rack switches."]
+  - [routing_profile, "[profile](#routing-profiles)", "", "For VPCs that name no profile."]
+  - [routing_profiles, "[profiles](#routing-profiles) by name", "", "For `sitectl vpc create --routing-profile`."]
+- title: Routing profiles
+  at: [network.fnn.routing_profile, network.fnn.routing_profiles.example]
+  about: Which routes enter and leave a routed VPC.
+  keys:
+  - [route_target_imports, list of route targets, "", "Route targets to import."]
+  - [route_targets_on_exports, list of route targets, "", "Route targets to export."]
+  - [leak_default_route_from_underlay, boolean, "`false`", "Imports the underlay's default route."]
+  - [leak_tenant_host_routes_to_underlay, boolean, "`false`", "Exports the routes of hosts to the underlay."]
+  - [tenant_leak_communities_accepted, boolean, "`false`", "Lets tenants request route leaks by BGP community."]
+  - [accepted_leaks_from_underlay, list of prefixes, "", "Routes of the underlay to import."]
+  - [allowed_anycast_prefixes, list of prefixes, "", "Prefixes that hosts may announce."]
+- title: network.traffic_intercept
+  at: [network.traffic_intercept]
+  about: For a gateway on each DPU that intercepts traffic. `dpu-agent` routes to it, but does not set up its bridges.
+  keys:
+  - [vtep_prefix, IPv4 prefix, required, "One address for each DPU."]
+  - [bridge_prefix, IPv4 prefix, required, "Between HBN and the gateway; the same on each DPU."]
+  - [host_bridge, device name, required, "The bridge of the host's physical function."]
+  - [host_bridge_port, port name, required, "Its patch port."]
+  - [vf_bridge, device name, required, "The bridge of the virtual functions."]
+  - [vf_bridge_port, port name, required, "Its patch port."]
+  - [vf_bridge_sf, device name, required, "The scalable function between that bridge and HBN."]
+  - [public_prefixes, list of prefixes, "", "What the gateway may announce."]
+- title: Ranges
+  at: [network.vni_pool, network.vlan_pool, network.fnn.asn_pool]
+  about: "For example `{first: 10000, last: 19999}`."
+  keys:
+  - [first, integer, required, "The lowest number."]
+  - [last, integer, required, "The highest number."]
+- title: hosts
+  at: ["hosts[]"]
+  about: Every name, machine id, MAC address and BMC belongs to one machine only. Another port or scheme does not make another BMC.
+  keys:
+  - [name, DNS label, required, "The host's name in commands and in the web UI."]
+  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", required, "Its sixth character is `h`."]
+  - [mac, MAC address, "", "The port that the host boots from."]
+  - [oob_macs, list of MAC addresses, "", "The host's own out-of-band ports, without BMCs. [Decommissioning](../decommission.md) needs it, if only as `[]`."]
+  - [bmc, mapping, "", "The host's [BMC](#bmcs)."]
+  - [dpus, list, "", "Up to 16 [DPUs](#hostsdpus), the primary one first."]
+  - [rack, text, "", "Health reports on the rack count for the host."]
+  - [instance_type, text, "", "The kind of machine, as tenants ask for it."]
+  - [labels, mapping, "", "[Labels](../find-hosts.md#labels-and-selectors) for selectors and rules."]
+  - [initial_state, state, "the rules' first state", "`Ready` for a host that another system has prepared."]
+- title: hosts.dpus
+  at: ["hosts[].dpus[]"]
+  about: The host boots over the first one, its primary DPU.
+  keys:
+  - [name, DNS label, "`HOST-dpu0`, …", "The DPU's name in commands and in the web UI."]
+  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", required, "Its sixth character is `d`. The agent's `machine_id` has to be the same."]
+  - [bmc, mapping, "", "The DPU's [BMC](#bmcs)."]
+  - [oob_mac, MAC address, "", "The DPU's out-of-band port. Decommissioning needs it."]
+- title: BMCs
+  at: ["hosts[].bmc", "hosts[].dpus[].bmc"]
+  about: The `bmc` of a host or DPU. It also takes the keys of [BMC credentials](#bmc-credentials).
+  keys:
+  - [url, URL, "", "The Redfish service, for example `https://192.0.2.10`."]
+  - [mac, MAC address, "", "The BMC's own. Decommissioning needs it."]
+  - [system_id, text, detected, "The id of the system in Redfish, if the BMC has several."]
+  - [vendor, "[vendor](../vendors.md)", detected, "For a BMC that is not recognised. With `generic`, you manage BIOS settings, boot order and lockdown yourself."]
+  - [maker, vendor, "", "Another name for `vendor`."]
+  - [never_lock, boolean, "`false`", "The host is never locked down."]
+- title: BMC credentials
+  at: [bmc, "hosts[].bmc", "hosts[].dpus[].bmc"]
+  about: Give the password in one way only. [BMC credentials](../bmc-credentials.md) has the details.
+  keys:
+  - [username, text, "", "The BMC's user."]
+  - [password, text, "", "The password itself."]
+  - [password_file, path, "", "A file with the password, relative to the site file."]
+  - [password_env, text, "", "An environment variable with the password."]
+  - [password_command, list, "", "A program and its arguments; it prints the password."]
