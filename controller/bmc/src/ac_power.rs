@@ -22,7 +22,7 @@ pub(crate) async fn cycle(machine: &Machine<'_>) -> Result<(), BmcError> {
         _ => machine.system().await?,
     };
     let action = machine.action(&resource, name).await?;
-    match machine.post(&action.target, &json!({ "ResetType": word })).await {
+    match machine.post_bmc_reset(&action.target, &json!({ "ResetType": word })).await {
         // The BMC responded a moment ago: if it is unreachable now, it has lost power.
         Err(error) if error.is_silence() => match machine.call.root().await {
             Err(gone) if gone.is_silence() => Ok(()),

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use reqwest::Url;
 use serde::{Deserialize, Serialize};
 
 use crate::{Class, words};
@@ -50,6 +51,13 @@ impl fmt::Debug for UefiPasswords {
 }
 
 impl Access {
+    /// Scheme, host and port of the BMC, the same for every spelling of its URL; `None` if that is not valid.
+    #[must_use]
+    pub fn origin(&self) -> Option<String> {
+        let origin = Url::parse(&self.url).ok()?.origin();
+        origin.is_tuple().then(|| origin.ascii_serialization())
+    }
+
     /// Masks the password, which error bodies can repeat.
     pub(crate) fn without_password(&self, text: &str) -> String {
         words::masked(text, &[&self.password])

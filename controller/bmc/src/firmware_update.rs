@@ -1,6 +1,6 @@
 //! Firmware updates: an image is uploaded to the BMC, or downloaded by it, and installed in a task. For [`crate::service`].
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use serde_json::{Value, json};
 use types::Timestamp;
@@ -36,6 +36,15 @@ pub enum ImageSource {
 /// Number of newest tasks to check.
 const TASKS_READ: usize = 10;
 
+/// How long after the start of its update a BMC may present a new TLS key.
+const NEW_KEY_AFTER_UPDATE: Duration = Duration::from_secs(2 * 3600);
+
+/// Whether an image is the BMC's own firmware.
+fn is_for_bmc(image: &FirmwareImage) -> bool {
+    let name = image.component.to_ascii_lowercase();
+    name.contains("bmc") || ["idrac", "ilo", "xcc"].iter().any(|own| name.starts_with(own))
+}
+
 /// Has the BMC install an image; returns the path of the update task.
 pub(crate) async fn update(machine: &Machine<'_>, image: &FirmwareImage) -> Result<String, BmcError> {
     let began = Timestamp::now();
@@ -55,6 +64,9 @@ pub(crate) async fn update(machine: &Machine<'_>, image: &FirmwareImage) -> Resu
         }
         ImageSource::Url(url) => fetch(machine, url, &targets).await?,
     };
+    if is_for_bmc(image) {
+        machine.call.expect_new_key(None, NEW_KEY_AFTER_UPDATE).await;
+    }
     if let Some(task) = answer.task(&machine.call) {
         return Ok(task);
     }
@@ -90,7 +102,7 @@ pub(crate) async fn fetch(machine: &Machine<'_>, url: &str, targets: &[String]) 
     if let Some(protocol) = protocol {
         body["TransferProtocol"] = protocol.into();
     }
-    machine.post(&target, &body).await
+    machine.start(&target, &body).await
 }
 
 /// `Targets` of an update, for vendors whose BMCs do not take them from the image.

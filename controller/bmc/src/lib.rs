@@ -19,6 +19,7 @@ mod firmware;
 mod firmware_update;
 mod gate;
 mod idrac;
+mod keys;
 mod lockdown;
 mod login;
 mod machine;
@@ -30,10 +31,12 @@ mod service;
 mod setup;
 mod storage;
 mod task;
+mod tls;
 mod transport;
 mod vendors;
 mod wire;
 mod words;
+mod write;
 
 use async_trait::async_trait;
 use types::Timestamp;
@@ -44,6 +47,7 @@ pub use error::BmcError;
 pub use firmware::{InstalledFirmware, Model, fits, inventory_of, plain_version};
 pub use firmware_update::{FirmwareImage, ImageSource};
 pub use gate::Gate;
+pub use keys::KeyStore;
 pub use lockdown::Lockdown;
 pub use power::{PowerState, ResetType};
 pub use reqwest::Url;
@@ -107,7 +111,7 @@ pub trait BmcClient: Send + Sync {
     /// Id of the newest job for the boot storage that is still running or started at `since` or later, if there is one.
     async fn boot_storage_job(&self, access: &Access, since: Timestamp) -> Result<Option<String>, BmcError>;
 
-    /// Resets the machine or changes its power state. Returns once the BMC has accepted that.
+    /// Resets the machine or changes its power state. Returns once the BMC has accepted that, and its task has ended.
     async fn reset(&self, access: &Access, reset: ResetType) -> Result<(), BmcError>;
 
     /// AC power cycle of a machine that is off, if its vendor supports that. The BMC may lose power, too, and the

@@ -15,13 +15,18 @@ use crate::Access;
 /// Maximum backoff. BMCs that lock accounts after four failures forget the failures within twenty minutes.
 const MAX_BACKOFF: Duration = Duration::from_secs(30 * 60);
 
+/// The first backoffs of a login that has worked: its refusal is more likely a fault of the BMC than a new password.
+const SHORT_BACKOFFS: [Duration; 2] = [Duration::from_secs(10), Duration::from_secs(60)];
+
+/// The BMC's address, and a hash of the credentials with a random key.
+pub(crate) type LoginId = (String, u64);
+
 /// The last result of each login at each BMC. Clones share it.
 #[derive(Debug, Clone)]
 pub(crate) struct Logins {
     first_rest: Duration,
     hasher: RandomState,
-    /// By the BMC's address and a hash of the credentials with a random key.
-    last: Arc<Mutex<HashMap<(String, u64), Login>>>,
+    last: Arc<Mutex<HashMap<LoginId, Login>>>,
 }
 
 /// The last result of a login.
@@ -29,6 +34,8 @@ pub(crate) struct Logins {
 pub(crate) struct Login {
     /// Refusals in a row; 0 if it was accepted.
     failures: u32,
+    /// The BMC accepted it before these refusals.
+    has_worked: bool,
     /// When it may be tried again.
     pub(crate) next: Timestamp,
     /// What the BMC said.
@@ -40,37 +47,55 @@ impl Logins {
         Self { first_rest, hasher: RandomState::new(), last: Arc::default() }
     }
 
-    fn last(&self) -> MutexGuard<'_, HashMap<(String, u64), Login>> {
+    fn last(&self) -> MutexGuard<'_, HashMap<LoginId, Login>> {
         self.last.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn key(&self, access: &Access) -> (String, u64) {
+    pub(crate) fn id(&self, access: &Access) -> LoginId {
         (access.url.clone(), self.hasher.hash_one((&access.username, &access.password)))
     }
 
     /// The refusal because of which this login is not tried at `now`.
     pub(crate) fn resting(&self, access: &Access, now: Timestamp) -> Option<Login> {
-        self.last().get(&self.key(access)).filter(|last| last.failures > 0 && now < last.next).cloned()
+        self.last().get(&self.id(access)).filter(|last| last.failures > 0 && now < last.next).cloned()
     }
 
     /// Whether the BMC accepted it last time; `None` if it was never tried.
     pub(crate) fn was_accepted(&self, access: &Access) -> Option<bool> {
-        self.last().get(&self.key(access)).map(|last| last.failures == 0)
+        self.last().get(&self.id(access)).map(|last| last.failures == 0)
+    }
+
+    /// Whether a session is tried after basic authentication was refused. With a wrong password that is a second failure
+    /// towards a lockout, so where basic authentication is offered or has worked, it is tried only now and then.
+    pub(crate) fn may_try_session(&self, access: &Access, offers_basic: bool) -> bool {
+        let login = self.last().get(&self.id(access)).cloned().unwrap_or_default();
+        match (login.has_worked, offers_basic) {
+            (true, _) => login.failures % 4 == 2,
+            (false, true) => login.failures % 4 == 1,
+            (false, false) => login.failures.is_multiple_of(2),
+        }
     }
 
     /// Records that the BMC refused it at `now`. Returns when it may be tried again.
     pub(crate) fn refuse(&self, access: &Access, message: &str, now: Timestamp) -> Timestamp {
         let mut last = self.last();
-        let login = last.entry(self.key(access)).or_default();
-        let rest =
-            self.first_rest.saturating_mul(1_u32.checked_shl(login.failures).unwrap_or(u32::MAX)).min(MAX_BACKOFF);
-        *login = Login { failures: login.failures + 1, next: now.after(rest), message: message.to_owned() };
+        let login = last.entry(self.id(access)).or_default();
+        let short: &[Duration] = if login.has_worked { &SHORT_BACKOFFS } else { &[] };
+        let rest = match short.get(login.failures as usize) {
+            Some(short) => self.first_rest.min(*short),
+            None => {
+                let doublings = login.failures - short.len() as u32;
+                self.first_rest.saturating_mul(1_u32.checked_shl(doublings).unwrap_or(u32::MAX)).min(MAX_BACKOFF)
+            }
+        };
+        login.failures += 1;
+        (login.next, login.message) = (now.after(rest), message.to_owned());
         login.next
     }
 
     /// Records that the BMC accepted it.
     pub(crate) fn accept(&self, access: &Access) {
-        self.last().insert(self.key(access), Login::default());
+        self.last().insert(self.id(access), Login { has_worked: true, ..Login::default() });
     }
 
     /// Forgets all logins at the BMC, because it has other users or passwords now.
@@ -100,6 +125,8 @@ mod tests {
         }
         logins.accept(&wrong);
         assert_eq!((logins.was_accepted(&wrong), logins.was_accepted(&access("b"))), (Some(true), None));
-        assert_eq!(logins.refuse(&wrong, "", now).since(now), Duration::from_secs(300));
+        for seconds in [10, 60, 300, 600] {
+            assert_eq!(logins.refuse(&wrong, "", now).since(now), Duration::from_secs(seconds), "it has worked");
+        }
     }
 }

@@ -1,16 +1,10 @@
-//! A BMC whose class is known, and the resources of its host. Changes are sent in the way that the class needs. For the
-//! operations of this crate.
+//! A BMC whose class is known, and the resources of its host. For the operations of this crate.
 
-use std::sync::Arc;
-
-use nv_redfish::{bmc_http::HttpBmc, core::Bmc, quirks::CompatBmc};
-use reqwest::header::{self, HeaderMap, HeaderValue};
 use serde_json::{Value, json};
 
 use crate::{
     BmcError, Class,
-    transport::{Answer, Call, Resource, id_of},
-    wire::{Wire, WireError},
+    transport::{Call, Resource, id_of},
     words::link,
 };
 
@@ -99,41 +93,6 @@ impl<'a> Machine<'a> {
     /// Where to write changes of a resource: its settings object, or itself.
     pub(crate) fn settings_path(resource: &Resource) -> String {
         link(&resource.body["@Redfish.Settings"]["SettingsObject"]).unwrap_or_else(|| resource.path.clone())
-    }
-
-    /// The BMC with nv-redfish's workarounds for its class, for one change.
-    fn bmc(&self, headers: HeaderMap) -> CompatBmc<HttpBmc<Wire>> {
-        self.call.forget_resources();
-        CompatBmc::new(Arc::new(self.call.bmc(headers)), Arc::new(self.class.quirks()))
-    }
-
-    /// Changes a resource. nv-redfish sends the `If-Match` that the class accepts; after 412 or 428 the current ETag is
-    /// tried once.
-    pub(crate) async fn patch(&self, path: &str, body: &Value) -> Result<Answer, BmcError> {
-        let id = self.call.id(path)?;
-        let mut done = self.bmc(HeaderMap::new()).update(&id, None, body).await.map_err(WireError::from);
-        if done.as_ref().is_err_and(WireError::wants_etag) {
-            let etag = self.call.get(path).await?.etag;
-            done = self.bmc(HeaderMap::new()).update(&id, etag.as_ref(), body).await.map_err(WireError::from);
-        }
-        done.map(Answer).map_err(|error| self.call.failed(error))
-    }
-
-    /// Runs an action, or creates a member of a collection. BMCs that require an ETag for that get the resource's.
-    pub(crate) async fn post(&self, path: &str, body: &Value) -> Result<Answer, BmcError> {
-        let id = self.call.id(path)?;
-        let mut done = self.bmc(HeaderMap::new()).create(&id, body).await.map_err(WireError::from);
-        if done.as_ref().is_err_and(WireError::wants_etag) {
-            let resource = path.split_once("/Actions/").map_or(path, |(resource, _)| resource);
-            let etag = match self.class.wants_any_etag() {
-                true => None,
-                false => self.call.get(resource).await?.etag,
-            };
-            let etag = etag.and_then(|etag| etag.to_string().parse().ok());
-            let headers = [(header::IF_MATCH, etag.unwrap_or(HeaderValue::from_static("*")))];
-            done = self.bmc(headers.into_iter().collect()).create(&id, body).await.map_err(WireError::from);
-        }
-        done.map(Answer).map_err(|error| self.call.failed(error))
     }
 
     /// An action of a resource, by its name without `#`; its parameters are checked against what it declares.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::{
@@ -93,15 +92,7 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
         tokio::time::sleep(OFF_FOR_RESTART).await;
         return machine.post(&target, &json!({ "ResetType": ResetType::On })).await.map(drop);
     }
-    match machine.post(&target, &body).await {
-        // iDRACs respond with this if the machine is already in that state.
-        Err(BmcError::Refused { status, .. })
-            if status == StatusCode::CONFLICT.as_u16() && machine.class == Class::Dell =>
-        {
-            Ok(())
-        }
-        done => done.map(drop),
-    }
+    machine.post_power(&target, &body, wanted).await
 }
 
 /// How long a machine stays off instead of a restart.
@@ -126,7 +117,7 @@ pub(crate) async fn restart(machine: &Machine<'_>) -> Result<(), BmcError> {
         _ => ["GracefulRestart", "ForceRestart"],
     };
     let body = action.with("ResetType", &words).ok_or_else(|| machine.call.unsupported("a restart of the BMC"))?;
-    machine.post(&action.target, &body).await.map(drop)
+    machine.post_bmc_reset(&action.target, &body).await.map(drop)
 }
 
 /// Resets the BMC to factory defaults, by the vendor's action or the standard one.
@@ -135,7 +126,7 @@ pub(crate) async fn factory_reset(machine: &Machine<'_>) -> Result<(), BmcError>
     let own = async |name: &str, option: &str, kinds: &[&str]| {
         let action = machine.action(&manager, name).await?;
         let body = action.with(option, kinds).ok_or_else(|| machine.call.unsupported("a reset of its users"))?;
-        machine.post(&action.target, &body).await.map(drop)
+        machine.post_bmc_reset(&action.target, &body).await.map(drop)
     };
     if machine.class == Class::Hpe {
         return own("HpeiLO.ResetToFactoryDefaults", "ResetType", &["Default"]).await;
@@ -153,11 +144,11 @@ pub(crate) async fn factory_reset(machine: &Machine<'_>) -> Result<(), BmcError>
     };
     let by_type = machine.class == Class::BlueField || action.declares("ResetToDefaultsType");
     let names = if by_type { ["ResetToDefaultsType", "ResetType"] } else { ["ResetType", "ResetToDefaultsType"] };
-    match machine.post(&action.target, &json!({ names[0]: "ResetAll" })).await {
+    match machine.post_bmc_reset(&action.target, &json!({ names[0]: "ResetAll" })).await {
         Err(BmcError::Refused { status: 400, message, .. })
             if message.contains("ActionParameter") || message.contains(names[1]) =>
         {
-            machine.post(&action.target, &json!({ names[1]: "ResetAll" })).await.map(drop)
+            machine.post_bmc_reset(&action.target, &json!({ names[1]: "ResetAll" })).await.map(drop)
         }
         done => done.map(drop),
     }

@@ -90,8 +90,8 @@ async fn of_dell(machine: &Machine<'_>, bios: &Resource, new: &str, former: &[&s
 async fn job_for(machine: &Machine<'_>, bios: &Resource) -> Result<String, BmcError> {
     let [jobs, other] = idrac::jobs(machine).await?;
     let body = json!({ "TargetSettingsURI": Machine::settings_path(bios) });
-    let answer = match machine.post(&jobs, &body).await {
-        Err(BmcError::Refused { status: 404 | 405, .. }) => machine.post(&other, &body).await,
+    let answer = match machine.start(&jobs, &body).await {
+        Err(BmcError::Refused { status: 404 | 405, .. }) => machine.start(&other, &body).await,
         answer => answer,
     };
     // The password is accepted already, and another job may apply it.
@@ -175,7 +175,7 @@ async fn by_profile(machine: &Machine<'_>, new: &str, old: &str) -> Result<Strin
         "ShareParameters": { "Target": "BIOS" },
         "ImportBuffer": profile,
     });
-    let answer = machine.post(&action.target, &body).await.map_err(|error| without(error, &[old, new]))?;
+    let answer = machine.start(&action.target, &body).await.map_err(|error| without(error, &[old, new]))?;
     job_of(machine, &answer)
 }
 

@@ -74,6 +74,15 @@ impl ResetType {
         }
     }
 
+    /// Whether a system in this power state is where the reset leads, or on its way. No state shows a restart.
+    pub(crate) fn is_reached(self, power: Option<PowerState>) -> bool {
+        matches!(
+            (self, power),
+            (Self::On, Some(PowerState::On | PowerState::PoweringOn))
+                | (Self::ForceOff | Self::GracefulShutdown, Some(PowerState::Off | PowerState::PoweringOff))
+        )
+    }
+
     /// A nearly equivalent type, for BMCs that lack this one. There is none for a power cycle.
     #[must_use]
     pub fn fallback(self) -> Option<Self> {

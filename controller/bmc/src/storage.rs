@@ -79,7 +79,7 @@ pub(crate) async fn erase(machine: &Machine<'_>) -> Result<String, BmcError> {
     let path = path(machine).await?;
     idrac::check_ready(machine).await?;
     let target = machine.target(&path, "Oem/DellStorage.ControllerDrivesDecommission").await?;
-    let answer = machine.post(&target, &json!({ "@Redfish.OperationApplyTime": "Immediate" })).await?;
+    let answer = machine.start(&target, &json!({ "@Redfish.OperationApplyTime": "Immediate" })).await?;
     let job = answer.task(&machine.call).map(|path| job_id(&path));
     job.ok_or_else(|| machine.call.unexpected("the iDRAC named no job for erasing the boot storage".into()))
 }
@@ -90,7 +90,7 @@ pub(crate) async fn create_volume(machine: &Machine<'_>) -> Result<String, BmcEr
     idrac::check_ready(machine).await?;
     let storage = machine.call.get(&path).await?;
     let body = json!({ "Name": "VD_0", "RAIDType": "RAID1", "Drives": storage.body["Drives"] });
-    let answer = machine.post(&storage.below("Volumes"), &body).await?;
+    let answer = machine.start(&storage.below("Volumes"), &body).await?;
     let job = answer.task(&machine.call).map(|path| job_id(&path));
     job.ok_or_else(|| machine.call.unexpected("the iDRAC named no job for the boot volume".into()))
 }

@@ -47,10 +47,22 @@ pub(crate) async fn read(call: &Call<'_>, path: &str) -> Result<Task, BmcError> 
 /// The same with the resource that it was read from; null if there was none.
 pub(crate) async fn read_with_resource(call: &Call<'_>, path: &str) -> Result<(Task, Value), BmcError> {
     let plain = |state, percent| Ok((Task { state, percent, message: String::new() }, Value::Null));
-    // `TaskMonitors/4`, or `Tasks/4/Monitor`.
-    let is_monitor = path.contains("Monitor");
-    let body = match call.poll(path).await {
-        Err(BmcError::Refused { status: 404, .. }) => return Ok((missing(), Value::Null)),
+    let is_monitor = is_monitor(path);
+    let failed = |message| Ok((Task { state: TaskState::Exception, percent: 0, message }, Value::Null));
+    let polled = match call.poll(path).await {
+        // This is the task's result or a passing fault of the BMC. A result stays, or is deleted once it was read.
+        Err(BmcError::Refused { status: 500, message, .. }) if is_monitor => match call.poll(path).await {
+            Err(BmcError::Refused { status: 404 | 410 | 500, .. }) => return failed(message),
+            again => again,
+        },
+        polled => polled,
+    };
+    let body = match polled {
+        // A monitor ends with the response that the request would have got.
+        Err(BmcError::Refused { status: 400 | 405..=407 | 409 | 411..=428 | 501, message, .. }) if is_monitor => {
+            return failed(message);
+        }
+        Err(BmcError::Refused { status: 404 | 410, .. }) => return Ok((missing(), Value::Null)),
         Ok(ModificationResponse::Empty) if !is_monitor => return Err(call.unexpected(format!("{path} is empty"))),
         Ok(ModificationResponse::Empty) => return plain(TaskState::Completed, 100),
         Ok(ModificationResponse::Task(running)) => match running.task.map(|task| task.to_string()) {
@@ -67,6 +79,12 @@ pub(crate) async fn read_with_resource(call: &Call<'_>, path: &str) -> Result<(T
     }
     task.message = call.without_password(&task.message);
     Ok((task, body))
+}
+
+/// The path of a monitor can be any: `TaskMonitors/4`, `Tasks/4/Monitor`, `/taskmon/4`.
+fn is_monitor(path: &str) -> bool {
+    let path = path.to_ascii_lowercase();
+    path.contains("monitor") || !["/tasks/", "/jobs/", "/jid_"].iter().any(|part| path.contains(part))
 }
 
 fn missing() -> Task {
@@ -96,7 +114,9 @@ pub(crate) fn of(resource: &Value) -> Task {
         "New" | "Pending" | "Scheduling" => TaskState::New,
         "Scheduled" => TaskState::Scheduled,
         "Starting" | "ReadyForExecution" => TaskState::Starting,
-        "Running" | "Service" | "Stopping" | "Suspended" | "Downloading" | "Waiting" => TaskState::Running,
+        "Running" | "Service" | "Stopping" | "Cancelling" | "Suspended" | "Downloading" | "Waiting" => {
+            TaskState::Running
+        }
         "Completed" => TaskState::Completed,
         "Interrupted" => TaskState::Interrupted,
         "Exception" | "Killed" | "Cancelled" | "Failed" | "CompletedWithErrors" | "RebootFailed" => {

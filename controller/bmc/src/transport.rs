@@ -15,13 +15,17 @@ use nv_redfish::{
     bmc_http::{BmcCredentials, CacheSettings, HttpBmc, HttpClient},
     core::{Bmc, EntityTypeRef, ModificationResponse, NoRepair, ODataETag, ODataId, Raw},
 };
-use reqwest::{Certificate, Client, StatusCode, Url, header::HeaderMap};
+use reqwest::{
+    Certificate, Client, ClientBuilder, Method, StatusCode, Url,
+    header::{self, HeaderMap},
+};
 use serde_json::Value;
 
 use crate::{
-    Access, BmcError, Gate, Secret,
+    Access, BmcError, Gate, KeyStore, Secret,
     login::Logins,
-    wire::{Wire, WireError, path_and_query},
+    tls::{self, KeyVerifier},
+    wire::{self, Connection, KeyCheck, Pauses, Sessions, Wire, WireError, path_and_query},
     words::{self, ROOT},
 };
 
@@ -30,8 +34,8 @@ pub(crate) use links::id_of;
 /// Settings for requests to BMCs.
 #[derive(Debug, Clone)]
 pub struct RedfishSettings {
-    /// PEM certificate of the CA that issued the BMCs' certificates. Without it, they are not checked, because BMCs
-    /// come with self-signed ones.
+    /// PEM certificate of the CA that issued the BMCs' certificates. BMCs come with self-signed ones: for those, see
+    /// [`Redfish::with_key_store`].
     pub ca: Option<PathBuf>,
     /// Limit for one request.
     pub timeout: Duration,
@@ -56,13 +60,17 @@ impl Default for RedfishSettings {
     }
 }
 
-/// Redfish over HTTP or HTTPS with basic authentication.
+/// Redfish over HTTP or HTTPS with basic authentication or sessions.
 #[derive(Debug, Clone)]
 pub struct Redfish {
     http: Client,
     timeout: Duration,
     uefi_password: Option<Secret>,
     logins: Logins,
+    sessions: Sessions,
+    pauses: Pauses,
+    has_ca: bool,
+    keys: Option<Arc<dyn KeyStore>>,
     gate: Gate,
     unknown_is_generic: bool,
 }
@@ -83,6 +91,18 @@ pub enum RedfishSetupError {
     Tls(String),
 }
 
+fn client_builder(timeout: Duration) -> ClientBuilder {
+    Client::builder()
+        .timeout(timeout)
+        .connect_timeout(timeout.min(Duration::from_secs(10)))
+        // Redirects would take the password to any host that the BMC names, and turn a POST into a GET.
+        .redirect(reqwest::redirect::Policy::none())
+        // Only the requests of one question or action share a connection: a site can have more BMCs than descriptors.
+        .pool_idle_timeout(Duration::from_secs(2))
+        .pool_max_idle_per_host(1)
+        .no_proxy()
+}
+
 impl Redfish {
     /// A client for all BMCs of the site.
     ///
@@ -91,15 +111,7 @@ impl Redfish {
     pub fn new(settings: &RedfishSettings) -> Result<Self, RedfishSetupError> {
         // This fails if a provider is already installed, which is fine.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let builder = Client::builder()
-            .timeout(settings.timeout)
-            .connect_timeout(settings.timeout.min(Duration::from_secs(10)))
-            // Redirects would take the password to any host that the BMC names, and turn a POST into a GET.
-            .redirect(reqwest::redirect::Policy::none())
-            // Only the requests of one question or action share a connection: a site can have more BMCs than descriptors.
-            .pool_idle_timeout(Duration::from_secs(2))
-            .pool_max_idle_per_host(1)
-            .no_proxy();
+        let builder = client_builder(settings.timeout);
         let builder = match &settings.ca {
             Some(path) => {
                 let fault = |why: &dyn Display| RedfishSetupError::Ca {
@@ -118,6 +130,10 @@ impl Redfish {
             timeout: settings.timeout,
             uefi_password: settings.uefi_password.clone(),
             logins: Logins::new(settings.login_rest),
+            sessions: Sessions::default(),
+            pauses: Pauses::default(),
+            has_ca: settings.ca.is_some(),
+            keys: None,
             gate: settings.gate.clone(),
             unknown_is_generic: false,
         })
@@ -127,6 +143,31 @@ impl Redfish {
     #[must_use]
     pub fn with_unknown_as_generic(self, unknown_is_generic: bool) -> Self {
         Self { unknown_is_generic, ..self }
+    }
+
+    /// Sends requests over TLS only to BMCs whose keys this store trusts. With a CA, that decides instead.
+    #[must_use]
+    pub fn with_key_store(self, keys: Arc<dyn KeyStore>) -> Self {
+        Self { keys: (!self.has_ca).then_some(keys), ..self }
+    }
+
+    /// Ends the sessions that this client and its clones have at BMCs.
+    pub async fn end_sessions(&self) {
+        self.sessions.end_all().await;
+    }
+
+    /// A verifier sees no port, so where keys are checked, each operation has an HTTP client of its own.
+    fn connection(&self, base: &Url) -> Result<Connection, String> {
+        let (gate, pauses) = (self.gate.clone(), self.pauses.clone());
+        let Some(store) = self.keys.clone().filter(|_| base.scheme() == "https") else {
+            return Ok(Connection { http: self.http.clone(), gate, pauses, key: None });
+        };
+        let verifier = Arc::new(KeyVerifier::new(store.is_enforced()));
+        let tls = Arc::clone(&verifier).config().map_err(|error| error.to_string())?;
+        let http =
+            client_builder(self.timeout).tls_backend_preconfigured(tls).build().map_err(|error| causes(&error))?;
+        let key = KeyCheck { store, bmc: base.origin().ascii_serialization(), verifier, loaded: Default::default() };
+        Ok(Connection { http, gate, pauses, key: Some(Arc::new(key)) })
     }
 
     /// UEFI passwords that a machine can have, the likeliest first: its own, the site's, the one it is being given.
@@ -147,12 +188,9 @@ impl Redfish {
         if !matches!(base.scheme(), "http" | "https") {
             return Err(BmcError::BadAddress { bmc: name, why: "expected http or https".into() });
         }
-        let wire = Wire {
-            http: self.http.clone(),
-            logins: self.logins.clone(),
-            access: access.clone(),
-            gate: self.gate.clone(),
-        };
+        let connection = self.connection(&base).map_err(|why| BmcError::BadAddress { bmc: name.clone(), why })?;
+        let (logins, sessions) = (self.logins.clone(), self.sessions.clone());
+        let wire = Wire { connection, logins, sessions, access: access.clone() };
         Ok(Call { redfish: self, access, wire, base, name, doing, new_password: "", read: Mutex::default() })
     }
 }
@@ -205,6 +243,21 @@ impl Call<'_> {
     /// Forgets which logins the BMC accepted or refused.
     pub(crate) fn forget_logins(&self) {
         self.redfish.logins.forget(self.access);
+        self.redfish.sessions.end_at(&self.access.url);
+    }
+
+    /// Allows a new TLS key after a request that resets or updates the BMC, unless its `error` shows that it had no effect.
+    pub(crate) async fn expect_new_key(&self, error: Option<&BmcError>, within: Duration) {
+        let is_unknown =
+            |error: &BmcError| error.is_silence() || matches!(error, BmcError::Refused { status: 500 | 502 | 504, .. });
+        if let Some(key) = self.wire.connection.key.as_ref().filter(|_| error.is_none_or(is_unknown)) {
+            key.store.expect_change(&key.bmc, within).await;
+        }
+    }
+
+    /// Limit for one request.
+    pub(crate) fn timeout(&self) -> Duration {
+        self.redfish.timeout
     }
 
     /// The BMC as nv-redfish takes it, with extra request headers. Caching is off, because facts have to be fresh.
@@ -256,7 +309,23 @@ impl Call<'_> {
 
     /// Polls a task, a job or a task monitor.
     pub(crate) async fn poll(&self, path: &str) -> Result<ModificationResponse<Value>, BmcError> {
-        self.bmc(HeaderMap::new()).poll(&self.id(path)?).await.map_err(|error| self.failed(error))
+        // A monitor can be outside `/redfish`.
+        let url = wire::at(&self.base, path).map_err(|error| self.failed(error))?;
+        self.wire.poll(url, &self.user(), &HeaderMap::new()).await.map_err(|error| self.failed(error))
+    }
+
+    /// Sends a change with exactly this `If-Match`, or without one.
+    pub(crate) async fn write(
+        &self,
+        method: Method,
+        path: &str,
+        etag: Option<String>,
+        body: &Value,
+    ) -> Result<ModificationResponse<Value>, WireError> {
+        self.forget_resources();
+        let request = self.wire.request(method, wire::at(&self.base, path)?).json(body);
+        let request = etag.into_iter().fold(request, |request, etag| request.header(header::IF_MATCH, etag));
+        self.wire.change(request, &self.user()).await
     }
 
     /// Error bodies and jobs can repeat what was sent.
@@ -288,10 +357,16 @@ impl Call<'_> {
     pub(crate) fn failed(&self, error: WireError) -> BmcError {
         let (bmc, doing) = (self.name.clone(), self.doing);
         match error {
-            WireError::Http(error) if error.is_timeout() && !error.is_connect() => {
-                BmcError::Late { bmc, doing, seconds: self.redfish.timeout.as_secs().max(1) }
+            WireError::Http(error) if error.is_timeout() && !error.is_connect() => self.late(doing),
+            WireError::Http(error) => BmcError::Unreachable {
+                bmc,
+                doing,
+                why: tls::incompatibility(&error).unwrap_or_else(|| causes(&error)),
+            },
+            WireError::NotReady(why) => self.not_ready(why),
+            WireError::Paused { status, until } => {
+                self.refused(status.as_u16(), format!("it has asked for no requests before {until}"))
             }
-            WireError::Http(error) => BmcError::Unreachable { bmc, doing, why: causes(&error) },
             WireError::Closed => {
                 BmcError::Unreachable { bmc, doing, why: "this controller may not send requests now".to_owned() }
             }
@@ -314,6 +389,14 @@ impl Call<'_> {
                 BmcError::Refused { bmc, doing, status: status.as_u16(), message }
             }
         }
+    }
+
+    pub(crate) fn late(&self, doing: &'static str) -> BmcError {
+        BmcError::Late { bmc: self.name.clone(), doing, seconds: self.redfish.timeout.as_secs().max(1) }
+    }
+
+    pub(crate) fn refused(&self, status: u16, message: String) -> BmcError {
+        BmcError::Refused { bmc: self.name.clone(), doing: self.doing, status, message }
     }
 
     pub(crate) fn unexpected(&self, why: String) -> BmcError {
@@ -341,7 +424,7 @@ impl Answer {
     /// Path of the task or job that the request started, if it started one.
     pub(crate) fn task(&self, call: &Call<'_>) -> Option<String> {
         let ModificationResponse::Task(task) = &self.0 else { return None };
-        call.own_path(&task.location.0.to_string()).ok()
+        wire::at(&call.base, &task.location.0.to_string()).ok().map(|url| path_and_query(&url))
     }
 }
 

@@ -8,11 +8,14 @@ const MAX_LENGTH: usize = 2000;
 /// All messages of a body, in order and without duplicates; empty if there are none.
 pub(crate) fn messages(body: &Value) -> String {
     let error = &body["error"];
-    let lists = [&error["@Message.ExtendedInfo"], &body["@Message.ExtendedInfo"], &body["Messages"]];
+    let of_task = body["Messages"].as_array().into_iter().flatten().map(|entry| ("", entry));
     let mut texts: Vec<String> = Vec::new();
-    for entry in lists.into_iter().filter_map(Value::as_array).flatten().chain([body]) {
-        // An iDRAC's job is an entry itself.
-        let text = message(entry);
+    // An iDRAC's job is an entry itself.
+    for (property, entry) in extended_info(body).into_iter().chain(of_task).chain([("", body)]) {
+        let text = match message(entry) {
+            text if property.is_empty() || text.is_empty() => text,
+            text => format!("{property}: {text}"),
+        };
         if !text.is_empty() && !texts.contains(&text) {
             texts.push(text);
         }
@@ -21,6 +24,20 @@ pub(crate) fn messages(body: &Value) -> String {
         texts.extend(error["message"].as_str().map(str::to_owned));
     }
     texts.join("; ")
+}
+
+/// The entries of every `@Message.ExtendedInfo` in a body, each with the property that it is about; empty for the
+/// request as a whole.
+fn extended_info(body: &Value) -> Vec<(&str, &Value)> {
+    let mut entries = Vec::new();
+    for (name, value) in body.as_object().into_iter().flatten() {
+        match (name.strip_suffix("@Message.ExtendedInfo"), value) {
+            (Some(property), Value::Array(list)) => entries.extend(list.iter().map(|entry| (property, entry))),
+            (Some(property), only) => entries.push((property, only)),
+            (None, nested) => entries.extend(extended_info(nested)),
+        }
+    }
+    entries
 }
 
 /// A BMC's text as it may be shown: without these secrets, also as XML and JSON write them, and only then cut to length.
@@ -60,16 +77,13 @@ fn message(entry: &Value) -> String {
 
 /// Whether any message's id ends with this, in any registry.
 pub(crate) fn has_message(body: &Value, id: &str) -> bool {
-    let lists = [&body["error"]["@Message.ExtendedInfo"], &body["@Message.ExtendedInfo"]];
-    let ids = lists.into_iter().filter_map(Value::as_array).flatten().filter_map(|entry| entry["MessageId"].as_str());
+    let ids = extended_info(body).into_iter().filter_map(|(_, entry)| entry["MessageId"].as_str());
     ids.chain(body["error"]["code"].as_str()).any(|known| known.ends_with(id))
 }
 
 /// The first path among the arguments of the messages.
 pub(crate) fn path_argument(body: &Value) -> Option<String> {
-    let lists = [&body["error"]["@Message.ExtendedInfo"], &body["@Message.ExtendedInfo"]];
-    let entries = lists.into_iter().filter_map(Value::as_array).flatten();
-    entries.filter_map(|entry| entry["MessageArgs"].as_array()).flatten().find_map(link)
+    extended_info(body).into_iter().filter_map(|(_, entry)| entry["MessageArgs"].as_array()).flatten().find_map(link)
 }
 
 /// The path that a property links to. AMI writes some links as plain text. A link to a part of a resource is none.
@@ -98,6 +112,9 @@ mod tests {
         let entry = |id: &str, args: &[&str]| json!({ "MessageId": id, "MessageArgs": args });
         for (body, text) in [
             (json!({}), ""),
+            (json!({ "ResetType@Message.ExtendedInfo": [{ "Message": "Not allowed." }] }), "ResetType: Not allowed."),
+            (json!({ "Boot": { "BootOrder@Message.ExtendedInfo": [{ "Message": "Short." }] } }), "BootOrder: Short."),
+            (json!({ "error": { "@Message.ExtendedInfo": { "Message": "No list." } } }), "No list."),
             (json!({ "error": { "message": "See ExtendedInfo" } }), "See ExtendedInfo"),
             (
                 json!({ "error": { "message": "no", "@Message.ExtendedInfo": [{ "Message": "One." }, { "Message": "Two." }] } }),

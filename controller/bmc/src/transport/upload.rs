@@ -2,11 +2,14 @@
 
 use std::{io, path::Path, time::Duration};
 
-use reqwest::{Body, header, multipart};
+use reqwest::{Body, Method, header, multipart};
 use serde_json::Value;
 
 use super::{Answer, Call};
-use crate::{BmcError, wire::WireError};
+use crate::{
+    BmcError,
+    wire::{self, WireError},
+};
 
 /// Minimum time limit: a BMC checks the image before it responds.
 const MIN_TIMEOUT: Duration = Duration::from_secs(120);
@@ -17,16 +20,13 @@ impl Call<'_> {
     /// Posts a file to the push URI that the BMC declares, which may be outside `/redfish`: as a multipart form with
     /// `parameters`, or as the raw body without them.
     pub(crate) async fn upload(&self, link: &str, file: &Path, parameters: Option<&Value>) -> Result<Answer, BmcError> {
-        let odd = |error: &dyn std::fmt::Display| self.unexpected(format!("link `{link}`: {error}"));
-        // Only the path of the link is used, so that credentials are never sent to another host.
-        let named = self.base.join(link).map_err(|error| odd(&error))?;
-        let url = self.base.join(named.path()).map_err(|error| odd(&error))?;
+        let url = wire::at(&self.base, link).map_err(|error| self.failed(error))?;
         let unread = |error: io::Error| BmcError::File { path: file.display().to_string(), why: error.to_string() };
         let opened = types::open_file(file).map_err(unread)?;
         let length = opened.metadata().map_err(unread)?.len();
         let limit = MIN_TIMEOUT + Duration::from_secs(length / BYTES_PER_SECOND);
         let content = Body::from(tokio::fs::File::from_std(opened));
-        let request = self.redfish.http.post(url).timeout(limit);
+        let request = self.wire.request(Method::POST, url).timeout(limit);
         let request = match parameters {
             Some(parameters) => request.multipart(self.form(file, content, length, parameters)?),
             None => request
