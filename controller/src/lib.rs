@@ -4,6 +4,7 @@
 //! transaction and decides nothing. `docs/architecture.md` describes the crates below this one.
 //!
 //! ```text
+//! dev               a development site: `serve` with simulated machines around it
 //! serve             opens the site, starts tasks, serves, stops
 //! metrics           for Prometheus
 //! ui                the web page
@@ -13,6 +14,8 @@
 
 mod access;
 mod api;
+#[cfg(feature = "dev")]
+pub mod dev;
 mod listen;
 mod metrics;
 pub mod network;

@@ -73,6 +73,8 @@ pub struct Redfish {
     keys: Option<Arc<dyn KeyStore>>,
     gate: Gate,
     unknown_is_generic: bool,
+    /// The only BMCs that are called, as `scheme://host:port`; `None` for all.
+    simulated: Option<Arc<std::collections::HashSet<String>>>,
 }
 
 /// The client cannot be set up.
@@ -136,6 +138,7 @@ impl Redfish {
             keys: None,
             gate: settings.gate.clone(),
             unknown_is_generic: false,
+            simulated: None,
         })
     }
 
@@ -143,6 +146,12 @@ impl Redfish {
     #[must_use]
     pub fn with_unknown_as_generic(self, unknown_is_generic: bool) -> Self {
         Self { unknown_is_generic, ..self }
+    }
+
+    /// Calls no BMC but these simulated ones, each given as `scheme://host:port`.
+    #[must_use]
+    pub fn only_reaching(self, simulated: impl IntoIterator<Item = String>) -> Self {
+        Self { simulated: Some(Arc::new(simulated.into_iter().collect())), ..self }
     }
 
     /// Sends requests over TLS only to BMCs whose keys this store trusts. With a CA, that decides instead.
@@ -187,6 +196,10 @@ impl Redfish {
         let name = format!("{}://{host}{port}", base.scheme());
         if !matches!(base.scheme(), "http" | "https") {
             return Err(BmcError::BadAddress { bmc: name, why: "expected http or https".into() });
+        }
+        if self.simulated.as_ref().is_some_and(|simulated| !simulated.contains(&name)) {
+            let why = "a development site calls only its own simulated BMCs".into();
+            return Err(BmcError::BadAddress { bmc: name, why });
         }
         let connection = self.connection(&base).map_err(|why| BmcError::BadAddress { bmc: name.clone(), why })?;
         let (logins, sessions) = (self.logins.clone(), self.sessions.clone());

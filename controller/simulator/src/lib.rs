@@ -1,13 +1,20 @@
 //! Simulated machines, for `site-controller dev` and the tests.
 //!
 //! [`SimBmc`] is a minimal BMC on a loopback port, [`VendorBmc`] that of a certain vendor, and [`serve_bmcs`] runs a
-//! rack of hosts and their BMCs.
+//! rack of hosts and their BMCs. [`Hbn`] answers an agent's commands from memory; with the feature `agents`, `run_dpus`
+//! runs the real agent on it.
 
+#[cfg(feature = "agents")]
+mod dpu;
+mod hbn;
 mod host;
 mod mutation;
 mod names;
 pub mod passwords;
 
+#[cfg(feature = "agents")]
+pub use dpu::{SimDpu, run_dpus};
+pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
 pub use host::{
     BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults, controller_address,
     serve_bmcs,

@@ -3,6 +3,7 @@
 mod check;
 mod check_logins;
 mod checked;
+mod development;
 mod error;
 mod first_release;
 mod health;
@@ -55,6 +56,7 @@ use crate::{
 
 pub use check::check_config;
 pub use checked::Checked;
+pub(crate) use development::{Addresses, Development};
 pub use error::ServeError;
 pub use new_site::NewSiteError;
 
@@ -66,6 +68,15 @@ const MAX_MESSAGE_BYTES: usize = 8 << 20;
 /// # Errors
 /// If it cannot start, or its server fails. Faults of requests, hosts and BMCs are not errors of the daemon.
 pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'static) -> Result<(), ServeError> {
+    serve_as(config, stop, None).await
+}
+
+/// Runs a real site, or a development site.
+pub(crate) async fn serve_as(
+    config: Config,
+    stop: impl Future<Output = ()> + Send + 'static,
+    development: Option<Development>,
+) -> Result<(), ServeError> {
     let (gatekeeper, issuer) = identities::open(&config)?;
     // With an issuer, clients may connect without a certificate, as theirs may have expired.
     let tls = config.tls.as_ref().map(|tls| TlsFiles::open(tls, issuer.is_some())).transpose()?.map(Arc::new);
@@ -108,7 +119,11 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     let page = WebPage::listen(&config, &gatekeeper).await?;
     let lead = site.store().lead().clone();
     let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
-    let reconciler = reconciler(&config, &site, firmware, inputs::redfish(&config, lead.clone())?, &runs, log.clone());
+    let mut redfish = inputs::redfish(&config, lead.clone())?;
+    if let Some(development) = &development {
+        redfish = redfish.only_reaching(development.bmcs.iter().cloned());
+    }
+    let reconciler = reconciler(&config, &site, firmware, redfish, &runs, log.clone());
     let bmc_query = reconciler.bmc_query();
     start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
     if let Some(log) = log.clone() {
@@ -127,9 +142,11 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
         unprefixed,
     });
     // Not before the site is open: the controller that this one waited for may have had the address.
-    if !config.standby {
-        start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?;
-    }
+    let metrics = match config.standby {
+        true => None,
+        false => start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?,
+    };
+    let addresses = Addresses { grpc: address, page: page.as_ref().map(|page| page.entrance.address), metrics };
 
     let admission = gatekeeper.clone();
     let incoming = accept(listener, tls, Arc::new(move |peer| admission.is_operator(peer)));
@@ -142,6 +159,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
         .enrolling(config.issuer.is_some())
         .with_page(page.as_ref().map(|page| page.entrance.clone()))
         .replaying(log.clone())
+        .developing_in(development.as_ref().map(|development| development.directory.as_path()))
         .until(stop.receiver());
     if let Some(page) = page {
         let packs = Arc::clone(site.packs());
@@ -158,6 +176,9 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()> + Send + 'stat
     }
     info!(%address, tls = config.tls.is_some(), "site is served");
     notify_ready("active");
+    if let Some(development) = development {
+        let _ = development.serving.send(addresses);
+    }
     let drain = config.timing.drain();
     let serving = async {
         tokio::select! {
@@ -211,18 +232,19 @@ fn grow_by_small_pages() {
     let _ = rustix::thread::disable_transparent_huge_pages(true);
 }
 
-/// Starts the server of metrics and health checks, if there is to be one.
+/// Starts the server of metrics and health checks, if there is to be one, and returns its address.
 async fn start_metrics(
     tasks: &mut Tasks,
     config: &Config,
     sources: &metrics_page::OpenSources,
     tls: Option<Arc<TlsFiles>>,
-) -> Result<(), ServeError> {
-    let Some(wanted) = config.metrics_listen else { return Ok(()) };
+) -> Result<Option<SocketAddr>, ServeError> {
+    let Some(wanted) = config.metrics_listen else { return Ok(None) };
     let listener = listen(wanted).await?;
-    info!(address = %local(&listener, wanted)?, "metrics are served");
+    let address = local(&listener, wanted)?;
+    info!(%address, "metrics are served");
     tasks.start("metrics", |heartbeat| metrics_page::run(listener, Arc::clone(sources), tls, heartbeat));
-    Ok(())
+    Ok(Some(address))
 }
 
 /// Starts the tasks that reload files and watch the database.

@@ -1,17 +1,13 @@
-//! NVUE, FRR and the DHCP server of one DPU, in memory and simulated time: they answer the agent's commands.
+//! The simulated HBN of one DPU, with what the safety rules ask about it.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs,
-    hash::{DefaultHasher, Hash as _, Hasher as _},
-    net::IpAddr,
+    ops::{Deref, DerefMut},
     path::PathBuf,
-    rc::Rc,
-    time::Duration,
 };
 
-use anyhow::{Context as _, Result, bail};
-use serde_json::{Value, json};
+use anyhow::Result;
+pub(crate) use simulator::CommandEffect as Effect;
+use simulator::NvueConfig;
 
 use crate::{
     config::Config,
@@ -19,71 +15,50 @@ use crate::{
     plane::{Plane, addresses_in},
 };
 
-const NO_DIFF: &str = "config apply executed with no config diff\n";
+impl NvueConfig for Plane {
+    fn read(text: String) -> Result<Self> {
+        Plane::read(text)
+    }
 
-/// Exit code and output of a command.
-type Output = (u8, String);
+    fn text(&self) -> &str {
+        &self.text
+    }
 
-/// How much of its work a command does.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effect {
-    All,
-    Refused,
-    /// An apply breaks off. Other commands are refused.
-    Half,
+    fn has_bgp(&self) -> bool {
+        self.asn.is_some()
+    }
+
+    fn rejected_line(&self) -> &str {
+        self.text.lines().find(|line| line.contains(SECRET)).unwrap_or("vlan").trim()
+    }
 }
 
-#[derive(Debug, Clone, Default)]
-struct Revision {
-    id: u32,
-    plane: Rc<Plane>,
+#[derive(Debug)]
+pub(crate) struct Hbn(simulator::Hbn<Plane>);
+
+impl Deref for Hbn {
+    type Target = simulator::Hbn<Plane>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
 }
 
-#[derive(Debug, Default)]
-pub(crate) struct Hbn {
-    applied: Revision,
-    pending: Option<Revision>,
-    /// What comes back unless the applied revision is confirmed, and when.
-    trial: Option<(Revision, Duration)>,
-    /// Of these, any part may run beside the applied revision.
-    halves: Vec<Rc<Plane>>,
-    /// The last revisions, with their states.
-    states: BTreeMap<u32, &'static str>,
-    last_id: u32,
-    /// If not, it has only the commands that are known to work on HBN.
-    lists_revisions: bool,
-    /// The last texts, which need not be read again.
-    known: Vec<Rc<Plane>>,
-    dhcp_file: PathBuf,
-    /// The addresses that the DHCP server gives out.
-    pub(crate) leases: BTreeSet<IpAddr>,
-    /// Until when no command reaches NVUE and FRR.
-    pub(crate) away_until: Duration,
-    /// It is away until the agent ends its pass, too: a start takes longer than one.
-    pub(crate) misses_pass: bool,
-    /// Until when each uplink is down.
-    pub(crate) down_until: [Duration; 2],
-    /// It has lost its configuration behind the back of a running agent, and was given none since.
-    pub(crate) has_forgotten: bool,
-    /// Rises whenever what runs may have changed.
-    pub(crate) changes: u64,
+impl DerefMut for Hbn {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.0
+    }
 }
 
 impl Hbn {
     pub(crate) fn new(dhcp_file: PathBuf, lists_revisions: bool) -> Self {
-        Self { dhcp_file, lists_revisions, ..Self::default() }
-    }
-
-    /// The configurations by which it forwards.
-    pub(crate) fn planes(&self) -> impl Iterator<Item = &Plane> {
-        [&self.applied.plane].into_iter().chain(&self.halves).map(|plane| &**plane)
+        Self(simulator::Hbn::new(dhcp_file, lists_revisions))
     }
 
     /// Why it does not run a configuration wholly and for good.
     pub(crate) fn differs_from(&self, config: &Config) -> Option<String> {
-        let back = self.trial.iter().map(|(back, _)| &*back.plane);
         let leases = || (self.leases != addresses_in(config)).then(|| format!("DHCP gives out {:?}", self.leases));
-        self.planes().chain(back).find_map(|plane| plane.differs_from(config)).or_else(leases)
+        self.planes().chain(self.fallback()).find_map(|plane| plane.differs_from(config)).or_else(leases)
     }
 
     pub(crate) fn is_closed(&self) -> bool {
@@ -92,185 +67,6 @@ impl Hbn {
 
     /// Whether it forwards nothing for its host, not even after the end of a trial.
     pub(crate) fn has_no_ports(&self) -> bool {
-        self.planes().chain(self.trial.iter().map(|(back, _)| &*back.plane)).all(|plane| plane.ports.is_empty())
+        self.planes().chain(self.fallback()).all(|plane| plane.ports.is_empty())
     }
-
-    /// A trial ends when its time is up.
-    pub(crate) fn follow_time(&mut self, now: Duration) {
-        if self.trial.as_ref().is_some_and(|(_, end)| *end <= now) {
-            self.roll_back();
-        }
-    }
-
-    /// NVUE starts with what was confirmed last, or with nothing.
-    pub(crate) fn restart(&mut self, forgets: bool) {
-        self.roll_back();
-        self.pending = None;
-        let kept = if forgets { Revision::default() } else { self.applied.clone() };
-        if forgets {
-            self.states.clear();
-        }
-        self.activate(kept, "applied");
-    }
-
-    fn activate(&mut self, revision: Revision, state: &'static str) -> Output {
-        self.applied = revision;
-        self.halves.clear();
-        self.changes += 1;
-        self.mark(self.applied.id, state);
-        (0, format!("{state} [rev_id: {}]\n", self.applied.id))
-    }
-
-    fn mark(&mut self, id: u32, state: &'static str) {
-        self.states.insert(id, state);
-        if self.states.len() > 8 {
-            self.states.pop_first();
-        }
-    }
-
-    fn roll_back(&mut self) -> Option<Output> {
-        let (id, (back, _)) = (self.applied.id, self.trial.take()?);
-        self.mark(id, "confirm_fail");
-        self.has_forgotten &= back.id == 0;
-        self.activate(back, "applied");
-        Some((0, format!("confirm_fail [rev_id: {id}]\n")))
-    }
-
-    pub(crate) fn run(&mut self, command: &[&str], effect: Effect, now: Duration) -> Result<Output> {
-        self.follow_time(now);
-        let nothing = || (1, "Unknown state: 'pending'\n".to_owned());
-        let on_trial = self.trial.as_ref().map(|_| self.applied.id.to_string());
-        Ok(match command {
-            ["nv" | "vtysh" | "supervisorctl" | "cl-acltool", ..] if now < self.away_until || self.misses_pass => {
-                (1, "Error: the container is not running\n".to_owned())
-            }
-            ["nv", "config", "revision", ..] | ["nv", "config", "diff", _, _] if !self.lists_revisions => {
-                (1, "Error: Invalid command\n".to_owned())
-            }
-            ["nv", "config", "apply", how @ .., "-y"] => self.apply(how, effect, now)?,
-            _ if effect != Effect::All => (1, "Error: out of memory\n".to_owned()),
-            ["nv", "config", "apply", id, _] if on_trial.as_deref() != Some(id) => nothing(),
-            ["nv", "config", "apply", .., "--confirm-no"] => {
-                self.roll_back().map_or_else(nothing, |_| Output::default())
-            }
-            ["nv", "config", "apply", _, "--confirm-yes"] => {
-                (self.trial, self.has_forgotten) = (None, false);
-                self.activate(self.applied.clone(), "applied");
-                Output::default()
-            }
-            ["supervisorctl", "restart", "nl2doca"] | ["cl-acltool", "-i"] => Output::default(),
-            ["nv", "config", "replace", file] => (0, self.replace(fs::read_to_string(file)?)?),
-            ["nv", "config", "detach"] => {
-                self.pending.take().and_then(|pending| self.states.remove(&pending.id));
-                Output::default()
-            }
-            ["nv", "config", "diff"] => {
-                let other = self.pending.as_ref().filter(|pending| pending.plane.text != self.applied.plane.text);
-                (0, other.map(printed).unwrap_or_default())
-            }
-            ["nv", "config", "diff", _, "applied"] => (0, printed(&self.applied)),
-            ["nv", "config", "diff", "empty", _] => (0, self.pending.as_ref().map(printed).unwrap_or_default()),
-            ["nv", "config", "revision", "-o", "json"] => {
-                let mut all: Value =
-                    self.states.iter().map(|(id, it)| (id.to_string(), json!({"state": it}))).collect();
-                all["applied"] = json!({"additional-data": {"parent-revision-id": self.applied.id.to_string()}});
-                (0, all.to_string())
-            }
-            ["vtysh", "-c", "show bgp summary json"] => (0, self.sessions(now)),
-            ["nv", "show", "interface", "-o", "json"] => (0, "{}".to_owned()),
-            ["ip", "-j", "link", "show"] => (0, "[]".to_owned()),
-            ["dhcp", "check", _] => Output::default(),
-            ["dhcp", "reload"] => self.start_dhcp().map(|()| Output::default())?,
-            ["dhcp", "stop"] => {
-                self.leases.clear();
-                Output::default()
-            }
-            _ => bail!("the model of a DPU lacks the command {command:?}"),
-        })
-    }
-
-    fn replace(&mut self, text: String) -> Result<String> {
-        let plane = match self.known.iter().position(|plane| plane.text == text) {
-            Some(at) => self.known.remove(at),
-            None => Rc::new(Plane::read(text)?),
-        };
-        self.known.insert(0, Rc::clone(&plane));
-        self.known.truncate(16);
-        if let Some(pending) = &mut self.pending {
-            pending.plane = plane;
-            return Ok(String::new());
-        }
-        self.last_id += 1;
-        self.pending = Some(Revision { id: self.last_id, plane });
-        self.mark(self.last_id, "pending");
-        Ok(format!("created [rev_id: {}]\n", self.last_id))
-    }
-
-    fn apply(&mut self, how: &[&str], effect: Effect, now: Duration) -> Result<Output> {
-        let Some(pending) = self.pending.clone() else { return Ok((0, NO_DIFF.to_owned())) };
-        if self.trial.is_some() {
-            return Ok((1, "Error: Another configuration waits to be confirmed.\n".to_owned()));
-        }
-        // Even if only a part of the applied revision runs.
-        if pending.plane.text == self.applied.plane.text {
-            return Ok((0, NO_DIFF.to_owned()));
-        }
-        let id = pending.id;
-        Ok(match (effect, how) {
-            (Effect::Refused, _) => {
-                // NVUE quotes what it does not like.
-                let quoted = pending.plane.text.lines().find(|line| line.contains(SECRET)).unwrap_or("vlan").trim();
-                self.mark(id, "invalid");
-                (1, format!("Invalid config [rev_id: {id}]\n  {quoted} is not valid\n"))
-            }
-            (Effect::Half, _) => {
-                self.halves.push(pending.plane);
-                self.changes += 1;
-                self.mark(id, "apply_fail");
-                (1, format!("Failed to apply [rev_id: {id}]\n"))
-            }
-            (Effect::All, ["--confirm", time]) => {
-                let time = Duration::from_secs(time.trim_end_matches('s').parse()?);
-                (self.pending, self.trial) = (None, Some((self.applied.clone(), now + time)));
-                self.activate(pending, "confirm");
-                (0, "Applied configuration will be rolled back after 2 minutes unless confirmed.\n".to_owned())
-            }
-            (Effect::All, _) => {
-                (self.pending, self.has_forgotten) = (None, false);
-                self.activate(pending, "applied")
-            }
-        })
-    }
-
-    /// The DHCP server reads its file, if there is one.
-    pub(crate) fn start_dhcp(&mut self) -> Result<()> {
-        self.leases.clear();
-        self.changes += 1;
-        let Ok(text) = fs::read_to_string(&self.dhcp_file) else { return Ok(()) };
-        let file: Value = serde_json::from_str(&text)?;
-        let networks = file["Dhcp4"]["subnet4"].as_array().into_iter().flatten();
-        for pool in networks.filter_map(|network| network["pools"].as_array()).flatten() {
-            for end in pool["pool"].as_str().context("a pool of DHCP has no addresses")?.split(" - ") {
-                self.leases.insert(end.parse()?);
-            }
-        }
-        Ok(())
-    }
-
-    fn sessions(&self, now: Duration) -> String {
-        if self.applied.plane.asn.is_none() {
-            return "{}\n".to_owned();
-        }
-        let [p0, p1] = self.down_until.map(|until| if now < until { "Active" } else { "Established" });
-        let uplinks = format!(r#""p0_if":{{"state":"{p0}"}},"p1_if":{{"state":"{p1}"}}"#);
-        let server = r#""10.180.61.5":{"state":"Established"}"#;
-        format!(r#"{{"ipv4Unicast":{{"peers":{{{uplinks}}}}},"l2VpnEvpn":{{"peers":{{{server}}}}}}}"#)
-    }
-}
-
-/// The agent only compares what NVUE prints, so a hash stands for the whole text.
-fn printed(revision: &Revision) -> String {
-    let mut hasher = DefaultHasher::new();
-    revision.plane.text.hash(&mut hasher);
-    format!("- set:\n    system:\n      hash: h{}\n", hasher.finish())
 }

@@ -1,7 +1,12 @@
 //! A booted host: its discovery image gets its task from the controller and reports it as done. The BMC's service
 //! starts it.
 
-use std::{fs, path::Path, sync::Arc, time::Duration};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use anyhow::{Context as _, Result};
 use proto::{
@@ -14,6 +19,7 @@ use proto::{
 };
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
+use tracing::{info, warn};
 
 use super::{
     bmc::{Bmc, BootedAs},
@@ -41,11 +47,19 @@ pub(super) async fn boot(bmc: Arc<Bmc>, generation: u64) {
                 Ok(Next::TenantRuns) => return,
                 Err(error) => {
                     failures += 1;
-                    eprintln!("{}: {error:#}", host.booted.host);
+                    warn!("{}: {error:#}", host.booted.host);
                 }
             }
         }
         sleep(host.booted.poll).await;
+    }
+}
+
+impl VendorBmc {
+    /// Puts a host behind this BMC. `boot_time` after each restart, it reports as `host`, a name or machine id, to the
+    /// controller whose address is in `controller_file`, and asks for its task at the interval `poll`.
+    pub fn attach_host(&self, host: String, controller_file: PathBuf, boot_time: Duration, poll: Duration) {
+        tokio::spawn(boot_of_vendor(self.clone(), BootedAs { host, controller_file, poll }, boot_time));
     }
 }
 
@@ -64,7 +78,7 @@ pub(super) async fn boot_of_vendor(bmc: VendorBmc, booted: BootedAs, time: Durat
             match host.look().await {
                 Ok(Next::Again) => {}
                 Ok(Next::TenantRuns) => break,
-                Err(error) => eprintln!("{}: {error:#}", booted.host),
+                Err(error) => warn!("{}: {error:#}", booted.host),
             }
             sleep(booted.poll).await;
         }
@@ -132,7 +146,7 @@ impl BootedHost {
     }
 
     fn says(&self, what: &str) {
-        println!("{}: reported {what}", self.booted.host);
+        info!("{}: reported {what}", self.booted.host);
     }
 }
 

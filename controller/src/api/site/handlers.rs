@@ -289,7 +289,9 @@ impl Site for SiteService {
     async fn get_caller(&self, request: Request<()>) -> SiteResult<site::CallerTerms> {
         let caller = caller_of(&request);
         let Author { name, needs_reason, .. } = caller.author().cloned().unwrap_or_default();
-        respond(Ok(site::CallerTerms { name, needs_reason, pause: self.ops.pause_notice().unwrap_or_default() }))
+        let (pause, development_directory) =
+            (self.ops.pause_notice().unwrap_or_default(), self.development.to_string());
+        respond(Ok(site::CallerTerms { name, needs_reason, pause, development_directory }))
     }
 
     async fn insert_rack_report(&self, request: Request<site::InsertRackReportRequest>) -> SiteResult<()> {

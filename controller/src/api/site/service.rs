@@ -46,6 +46,8 @@ pub struct SiteService {
     pub(super) page: Option<PageEntrance>,
     /// `None` if this controller records no decisions.
     pub(super) decisions: Option<Arc<DecisionLog>>,
+    /// The directory of a development site; empty on a real one.
+    pub(super) development: Arc<str>,
     pub(super) stop: watch::Receiver<bool>,
 }
 
@@ -83,6 +85,7 @@ impl SiteService {
             signs_certificates: false,
             page: None,
             decisions: None,
+            development: Arc::default(),
             stop,
         }
     }
@@ -97,6 +100,11 @@ impl SiteService {
     #[must_use]
     pub(crate) fn enrolling(self, signs_certificates: bool) -> Self {
         Self { signs_certificates, ..self }
+    }
+
+    /// Tells callers that this is a development site with this directory, if there is one.
+    pub(crate) fn developing_in(self, directory: Option<&std::path::Path>) -> Self {
+        Self { development: directory.map(|path| path.to_string_lossy().into()).unwrap_or_default(), ..self }
     }
 
     /// Also replays the decisions of this log.

@@ -38,7 +38,7 @@ struct Arguments {
     /// Address, instead of the configured one.
     #[arg(global = true, long, value_name = "ADDRESS:PORT")]
     listen: Option<SocketAddr>,
-    /// Rule pack, instead of the configured one.
+    /// Rule pack, instead of the configured or the built-in one.
     #[arg(global = true, long, value_name = "DIRECTORY")]
     rules: Option<PathBuf>,
     /// Start with the rule pack of the directory if this controller cannot use the last active one.
@@ -64,6 +64,9 @@ enum Command {
     CheckConfig,
     /// Create a new site as --new-site does, and exit. For a controller that runs as a service.
     Init,
+    /// Run a development site with simulated hosts, to try the product or your rules. Needs no files and no root.
+    #[cfg(feature = "dev")]
+    Dev(controller::dev::Options),
 }
 
 fn main() -> ExitCode {
@@ -82,6 +85,10 @@ fn main() -> ExitCode {
 }
 
 async fn run(arguments: Arguments) -> Result<()> {
+    #[cfg(feature = "dev")]
+    if let Some(Command::Dev(options)) = &arguments.command {
+        return develop(&arguments, options.clone()).await;
+    }
     if arguments.database.as_deref().is_some_and(has_password) {
         bail!(
             "--database holds a password, which everybody on this machine can read: give it by the environment variable \
@@ -127,6 +134,23 @@ async fn run(arguments: Arguments) -> Result<()> {
     .await;
     log::finish(traces).await;
     Ok(served?)
+}
+
+/// Runs a development site, which takes nothing from a real one but its rules.
+#[cfg(feature = "dev")]
+async fn develop(arguments: &Arguments, options: controller::dev::Options) -> Result<()> {
+    for (option, is_given) in [
+        ("--config", arguments.config.is_some()),
+        ("--database", arguments.database.is_some()),
+        ("--site-file", arguments.site_file.is_some()),
+        ("--open", arguments.open),
+        ("--new-site", arguments.new_site),
+        ("--replace-rules", arguments.replace_rules),
+        ("--accept-lost-logins", arguments.accept_lost_logins),
+    ] {
+        ensure!(!is_given, "{option} is for a real site: `dev` makes its own files, and listens only on loopback");
+    }
+    controller::dev::run(options, arguments.listen, arguments.rules.clone()).await
 }
 
 /// Prints a line for each part of the configuration.

@@ -15,5 +15,6 @@ struct SimHostArgs {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
+    tracing_subscriber::fmt().with_ansi(false).init();
     serve_bmcs(&SimHostConfig::load(&SimHostArgs::parse().config)?).await
 }

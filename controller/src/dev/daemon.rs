@@ -1,0 +1,77 @@
+//! The controller of a development site. It has a runtime of its own, so that it can stop and start again like a
+//! process while the simulated machines go on.
+
+use std::{fs, path::PathBuf, time::Duration};
+
+use anyhow::{Context as _, Result, bail};
+use fleet::Config;
+use tokio::{sync::oneshot, task::JoinHandle};
+
+use super::machines::ADDRESS_FILE;
+use crate::serve::{Addresses, Development, serve_as};
+
+/// How long a stop waits for work that blocks a thread.
+const LAST_WORK: Duration = Duration::from_secs(5);
+
+/// A controller that runs or is stopped.
+pub(super) struct Daemon {
+    config: Config,
+    directory: PathBuf,
+    bmcs: Vec<String>,
+    /// Dropping the sender stops it.
+    running: Option<(oneshot::Sender<()>, JoinHandle<Result<()>>)>,
+}
+
+impl Daemon {
+    /// A stopped controller of a new site, which will call only these BMCs.
+    pub(super) fn new(config: Config, directory: PathBuf, bmcs: Vec<String>) -> Self {
+        Self { config: Config { new_site: true, ..config }, directory, bmcs, running: None }
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    /// Starts it, on the addresses that it had before.
+    pub(super) async fn start(&mut self) -> Result<Addresses> {
+        let ((stop, stopped), (serving, served)) = (oneshot::channel::<()>(), oneshot::channel());
+        let development = Development { directory: self.directory.clone(), bmcs: self.bmcs.clone(), serving };
+        let config = self.config.clone();
+        let thread = tokio::task::spawn_blocking(move || -> Result<()> {
+            let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+            let stopped = async move {
+                let _ = stopped.await;
+            };
+            let ended = runtime.block_on(runtime.spawn(serve_as(config, stopped, Some(development))));
+            runtime.shutdown_timeout(LAST_WORK);
+            Ok(ended??)
+        });
+        self.running = Some((stop, thread));
+        let Ok(addresses) = served.await else {
+            self.stop().await?;
+            bail!("the controller ended before it served");
+        };
+        self.config.new_site = false;
+        self.config.listen = addresses.grpc;
+        self.config.ui_listen = addresses.page;
+        self.config.metrics_listen = addresses.metrics;
+        Ok(addresses)
+    }
+
+    /// Stops it, if it runs, and then removes its address file.
+    pub(super) async fn stop(&mut self) -> Result<()> {
+        let Some((stop, thread)) = self.running.take() else { return Ok(()) };
+        drop(stop);
+        let ended = thread.await;
+        let _ = fs::remove_file(self.directory.join(ADDRESS_FILE));
+        ended.context("the controller failed")?
+    }
+
+    /// Waits until it ends without being stopped.
+    pub(super) async fn ended(&mut self) -> Result<()> {
+        let Some((_, thread)) = &mut self.running else { return std::future::pending().await };
+        let ended = thread.await;
+        self.running = None;
+        ended.context("the controller failed")?
+    }
+}

@@ -1,0 +1,60 @@
+//! The temporary directory of a development site, with the files that a real site has.
+
+use std::{
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt as _,
+    path::Path,
+};
+
+use anyhow::{Context as _, Result};
+use data_encoding::HEXLOWER;
+use fleet::Config;
+use sha2::{Digest as _, Sha256};
+use tempfile::TempDir;
+
+use super::machines::{BMC_PASSWORD, BMC_USER, Host, Machines, UPLINK_DOWN};
+
+/// A simulated BMC reads the component and its new version from the first line of an image.
+const UEFI_IMAGE: &str = "Installed-159-2.1.5__BIOS.Setup.1-1 2.7.5\n";
+
+/// Creates the directory, for this user alone.
+pub(super) fn create_directory() -> Result<TempDir> {
+    let mut builder = tempfile::Builder::new();
+    builder.prefix("site-controller-dev-").permissions(Permissions::from_mode(0o700));
+    builder.tempdir().context("cannot create a temporary directory; TMPDIR chooses its place")
+}
+
+/// Writes a file of the directory.
+pub(super) fn write(path: &Path, text: &str) -> Result<()> {
+    fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Writes the files of a site with these machines, and returns its configuration.
+pub(super) fn write_site(directory: &Path, machines: &Machines) -> Result<Config> {
+    for name in ["firmware", UPLINK_DOWN] {
+        fs::create_dir(directory.join(name)).with_context(|| format!("cannot write to {}", directory.display()))?;
+    }
+    let network = include_str!("files/network.yaml").replace("ROUTE_SERVER", simulator::ROUTE_SERVER);
+    let checksum = HEXLOWER.encode(&Sha256::digest(UEFI_IMAGE));
+    for (name, text) in [
+        ("README.txt", include_str!("files/README.txt")),
+        ("site-controller.toml", include_str!("files/site-controller.toml")),
+        ("site.yaml", (network + &hosts(&machines.hosts)).as_str()),
+        ("spare-host.yaml", hosts(std::slice::from_ref(&machines.spare_host)).as_str()),
+        ("spare-dpu.yaml", hosts(std::slice::from_ref(&machines.with_spare_dpu)).as_str()),
+        ("firmware.yaml", include_str!("files/firmware.yaml").replace("SHA256", &checksum).as_str()),
+        ("firmware/uefi-2.7.5.bin", UEFI_IMAGE),
+        ("uefi-password", "simulated-uefi"),
+        ("pid", format!("{}\n", std::process::id()).as_str()),
+    ] {
+        write(&directory.join(name), text)?;
+    }
+    write(&machines.stuck().uplink_down(directory), "")?;
+    Ok(Config::read(&directory.join("site-controller.toml"))?)
+}
+
+/// The part of a site file that describes hosts.
+fn hosts(hosts: &[Host]) -> String {
+    let entries: String = hosts.iter().map(Host::entry).collect();
+    format!("bmc: {{username: {BMC_USER}, password: {BMC_PASSWORD}}}\nhosts:\n{entries}")
+}

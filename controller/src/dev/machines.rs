@@ -1,0 +1,172 @@
+//! The simulated machines of a development site: their names, their BMCs, and their entries in a site file.
+
+use std::{
+    fmt::Write as _,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use anyhow::{Context as _, Result};
+use proto::MachineId;
+use simulator::{SimDpu, VendorBmc, dpu_name, host_name};
+
+/// User of all BMCs.
+pub(super) const BMC_USER: &str = "root";
+/// Their first password.
+pub(super) const BMC_PASSWORD: &str = "simulated-bmc";
+/// File to which the controller writes its address, where booted hosts find it.
+pub(super) const ADDRESS_FILE: &str = "controller.address";
+/// Directory with a file for each DPU whose first uplink is down.
+pub(super) const UPLINK_DOWN: &str = "uplink-down";
+
+const BOOT_TIME: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const MAX_RACK_SIZE: usize = 20;
+
+/// A host or a DPU.
+#[derive(Debug, Clone)]
+pub(super) struct Machine {
+    pub(super) name: String,
+    pub(super) id: MachineId,
+    /// Unique among the machines of its kind.
+    number: usize,
+    bmc: VendorBmc,
+}
+
+/// A host with its DPU.
+#[derive(Debug, Clone)]
+pub(super) struct Host {
+    pub(super) machine: Machine,
+    pub(super) dpu: Machine,
+    rack: usize,
+    /// It starts as `Ready`, like a host that another system has prepared.
+    is_prepared: bool,
+}
+
+/// All machines. Their BMCs run until the runtime ends.
+#[derive(Debug)]
+pub(super) struct Machines {
+    /// Those of the site file; at least one.
+    pub(super) hosts: Vec<Host>,
+    /// A host that the site does not know.
+    pub(super) spare_host: Host,
+    /// The last host as it is with a replacement DPU.
+    pub(super) with_spare_dpu: Host,
+}
+
+/// The kinds of MAC addresses.
+#[derive(Clone, Copy)]
+enum Port {
+    Host,
+    HostBmc,
+    DpuOutOfBand,
+    DpuBmc,
+}
+
+/// A locally administered address.
+fn mac(port: Port, number: usize) -> String {
+    format!("02:00:5e:{:02x}:{:02x}:{:02x}", port as u8, number >> 8, number & 0xff)
+}
+
+impl Machine {
+    /// Starts its BMC. `kind` is the letter of its machine id.
+    async fn start(name: String, kind: char, number: usize, vendor: &str) -> Result<Self> {
+        let id = format!("fm100{kind}s{number:0>52}").parse()?;
+        let bmc = VendorBmc::start_at(vendor, &mac(Port::Host, number), 0).await;
+        let bmc = bmc.with_context(|| format!("cannot start the simulated BMC of {name}"))?;
+        bmc.set_login(BMC_USER, BMC_PASSWORD);
+        Ok(Self { name, id, number, bmc })
+    }
+
+    async fn start_dpu(name: String, number: usize) -> Result<Self> {
+        Self::start(name, 'd', number, "bluefield").await
+    }
+}
+
+impl Host {
+    async fn start(name: String, dpu: String, number: usize, rack: usize, directory: &Path) -> Result<Self> {
+        let machine = Machine::start(name, 'h', number, "dell").await?;
+        machine.bmc.attach_host(machine.id.to_string(), directory.join(ADDRESS_FILE), BOOT_TIME, POLL_INTERVAL);
+        Ok(Self { machine, dpu: Machine::start_dpu(dpu, number).await?, rack, is_prepared: true })
+    }
+
+    /// Its entry in the list `hosts` of a site file.
+    pub(super) fn entry(&self) -> String {
+        let Self { machine: host, dpu, rack, is_prepared } = self;
+        let bmc = |of: &Machine, port| format!("{{url: \"{}\", mac: \"{}\"}}", of.bmc.url(), mac(port, of.number));
+        let mut lines = vec![
+            format!("- name: {}", host.name),
+            format!("  machine_id: {}", host.id),
+            format!("  mac: \"{}\"", mac(Port::Host, host.number)),
+            "  oob_macs: []".to_owned(),
+            format!("  bmc: {}", bmc(host, Port::HostBmc)),
+            "  instance_type: gpu-8".to_owned(),
+            format!("  rack: r{rack}"),
+        ];
+        lines.extend(is_prepared.then(|| "  initial_state: Ready".to_owned()));
+        lines.extend([
+            "  dpus:".to_owned(),
+            format!("    - name: {}", dpu.name),
+            format!("      machine_id: {}", dpu.id),
+            format!("      bmc: {}", bmc(dpu, Port::DpuBmc)),
+            format!("      oob_mac: \"{}\"", mac(Port::DpuOutOfBand, dpu.number)),
+        ]);
+        lines.iter().fold(String::new(), |mut text, line| {
+            let _ = writeln!(text, "  {line}");
+            text
+        })
+    }
+
+    /// While this file exists, the first uplink of its DPU is down.
+    pub(super) fn uplink_down(&self, directory: &Path) -> PathBuf {
+        directory.join(UPLINK_DOWN).join(&self.dpu.name)
+    }
+}
+
+impl Machines {
+    /// Starts the BMCs of `count` hosts, and those of the spare machines.
+    pub(super) async fn start(count: usize, directory: &Path) -> Result<Self> {
+        let rack = |number: usize| number.div_ceil(count.div_ceil(2).clamp(1, MAX_RACK_SIZE));
+        let mut hosts = Vec::new();
+        for number in 1..=count {
+            hosts.push(Host::start(host_name(number), dpu_name(number, 0), number, rack(number), directory).await?);
+            // Lets a signal end the start of a large site.
+            tokio::task::yield_now().await;
+        }
+        let spare = Host::start("spare-1".into(), "spare-1-dpu0".into(), count + 1, rack(count), directory).await?;
+        let last = hosts.last().context("a site needs a host")?.clone();
+        let dpu = Machine::start_dpu(last.dpu.name.clone(), count + 2).await?;
+        Ok(Self { hosts, spare_host: Host { is_prepared: false, ..spare }, with_spare_dpu: Host { dpu, ..last } })
+    }
+
+    /// The host that is stuck: the second, or the only one.
+    pub(super) fn stuck(&self) -> &Host {
+        self.hosts.get(1).unwrap_or(&self.hosts[0])
+    }
+
+    /// The host whose instance runs, unless there is only one.
+    pub(super) fn running(&self) -> Option<&Host> {
+        self.hosts.first().filter(|_| self.hosts.len() > 1)
+    }
+
+    fn all(&self) -> impl Iterator<Item = &Host> {
+        self.hosts.iter().chain([&self.spare_host, &self.with_spare_dpu])
+    }
+
+    /// URLs of all BMCs.
+    pub(super) fn bmcs(&self) -> Vec<String> {
+        self.all().flat_map(|host| [&host.machine, &host.dpu]).map(|machine| machine.bmc.url().to_owned()).collect()
+    }
+
+    /// All DPUs. In a larger site their agents poll less often, except on the first hosts, which a start waits for.
+    pub(super) fn dpus(&self, directory: &Path) -> Vec<SimDpu> {
+        let interval = Duration::from_millis((self.hosts.len() as u64 * 15).clamp(1_000, 15_000));
+        let dpu = |host: &Host| SimDpu {
+            id: host.dpu.id.clone(),
+            directory: directory.join("dpus").join(host.dpu.id.as_str()),
+            uplink_down: host.uplink_down(directory),
+            interval: if host.dpu.number <= 2 { POLL_INTERVAL } else { interval },
+        };
+        self.all().map(dpu).collect()
+    }
+}

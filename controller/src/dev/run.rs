@@ -1,0 +1,196 @@
+//! Starts the parts of a development site in their order, and ends them.
+
+use std::{
+    fs::File,
+    io::{self, Write as _},
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use anyhow::{Context as _, Result, anyhow};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::{sync::watch, task::JoinSet, time::timeout};
+use tonic::transport::Channel;
+
+use super::{
+    daemon::Daemon,
+    files,
+    greeting::greeting,
+    machines::Machines,
+    options::{Listen, Options},
+    seed,
+    signals::{Request, Signals},
+};
+
+/// Threads for the agents, which block while they write their files.
+const AGENT_THREADS: usize = 4;
+/// Timeouts of the rules that wait minutes for real hardware, in seconds. Rules that lack one are not affected.
+const SHORT_TIMEOUTS: [(&str, i64); 7] = [
+    ("power_down_wait", 1),
+    ("uefi_boot_wait", 1),
+    ("dpu_wait_time", 1),
+    ("dpu_reboot_wait", 1),
+    ("power_drain_off", 1),
+    ("power_drain_cycle", 1),
+    ("power_drain_on", 1),
+];
+/// How long a start waits for the hosts to settle. An operator's rules may never let them.
+const SETTLING: Duration = Duration::from_secs(120);
+const SETTLING_WITH_OTHER_RULES: Duration = Duration::from_secs(7);
+
+/// Runs a development site until SIGINT or SIGTERM, and removes its files. `listen` is the address of its API, instead of
+/// a port in `options`; `rules` is a directory, instead of the built-in rules.
+///
+/// # Errors
+/// If a port is taken, the rules are invalid, or a part of the site fails.
+pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<PathBuf>) -> Result<()> {
+    let mut signals = Signals::install()?;
+    let listen = options.listen(listen)?;
+    let reserved = listen.reserve()?;
+    let temporary = files::create_directory()?;
+    let directory = temporary.path();
+    start_log(directory)?;
+    raise_file_limit();
+    let machines = tokio::select! {
+        machines = Machines::start(options.hosts.into(), directory) => Arc::new(machines?),
+        () = signals.end() => return Ok(()),
+    };
+    let settling = if rules.is_some() { SETTLING_WITH_OTHER_RULES } else { SETTLING };
+    let config = configure(files::write_site(directory, &machines)?, listen, rules)?;
+    drop(reserved);
+    let mut site = Site {
+        daemon: Daemon::new(config, directory.to_owned(), machines.bmcs()),
+        directory,
+        machines,
+        agents: JoinSet::new(),
+        stop_agents: watch::channel(false).0,
+    };
+    let started = tokio::select! {
+        started = site.start(settling) => started.map(|()| true),
+        () = signals.end() => Ok(false),
+    };
+    let ran = match started {
+        Ok(true) => site.follow(&mut signals).await,
+        ended => ended.map(drop),
+    };
+    // Before the directory is removed: both write to it.
+    site.stop_agents.send_replace(true);
+    while site.agents.join_next().await.is_some() {}
+    let stopped = site.daemon.stop().await;
+    let removed = temporary.close().context("cannot remove the temporary directory");
+    ran.and(stopped).and(removed)
+}
+
+/// Completes the configuration of the directory with the options.
+fn configure(mut config: fleet::Config, listen: Listen, rules: Option<PathBuf>) -> Result<fleet::Config> {
+    // A timeout that the rules lack must not be set.
+    let declared = match &rules {
+        Some(directory) => app::read_pack_dir(directory)?,
+        None => app::ShippedPack::current().files(),
+    };
+    for (name, seconds) in SHORT_TIMEOUTS {
+        if declared.iter().any(|file| file.text.contains(&format!("timeout(\"{name}\","))) {
+            config.rule_timeouts.insert(name.to_owned(), seconds);
+        }
+    }
+    Ok(fleet::Config {
+        listen: listen.grpc,
+        ui_listen: Some(listen.page),
+        metrics_listen: Some(listen.metrics),
+        rules,
+        ..config
+    })
+}
+
+/// The running parts.
+struct Site<'a> {
+    directory: &'a Path,
+    machines: Arc<Machines>,
+    daemon: Daemon,
+    agents: JoinSet<Result<()>>,
+    stop_agents: watch::Sender<bool>,
+}
+
+impl Site<'_> {
+    /// Starts the controller and the agents, adds the tenant, and says what to try.
+    async fn start(&mut self, settling: Duration) -> Result<()> {
+        let at = self.daemon.start().await?;
+        let url = format!("http://{}", at.grpc);
+        let named = [("controller", Some(at.grpc)), ("page", at.page), ("metrics", at.metrics)];
+        let lines = named.into_iter().filter_map(|(name, address)| Some(format!("{name}=http://{}\n", address?)));
+        files::write(&self.directory.join("addresses"), &String::from_iter(lines))?;
+        self.start_agents(&url);
+        let controller = Channel::from_shared(url)?.connect_lazy();
+        let prefix = seed::create_vpc(&controller).await?;
+        let machines = Arc::clone(&self.machines);
+        let seeding = tokio::spawn(async move { seed::create_instances(&controller, &machines, &prefix).await });
+        let has_settled = tokio::select! {
+            seeded = timeout(settling, seeding) => seeded.is_ok(),
+            Some(ended) = self.agents.join_next() => return ended?,
+            ended = self.daemon.ended() => return ended,
+        };
+        let variable = std::env::var("SITECTL_CONTROLLER").ok();
+        let (hosts, stuck) = (self.machines.hosts.len(), &self.machines.stuck().machine.name);
+        let _ = writeln!(io::stdout(), "{}", greeting(hosts, stuck, self.directory, &at, variable.as_deref()));
+        if !has_settled {
+            say("not all hosts have reached their usual states yet: `sitectl host list` shows what they wait for");
+        }
+        Ok(())
+    }
+
+    fn start_agents(&mut self, url: &str) {
+        let all = self.machines.dpus(self.directory);
+        for first in 0..AGENT_THREADS {
+            let dpus = all.iter().skip(first).step_by(AGENT_THREADS).cloned().collect();
+            let (url, mut stop) = (url.to_owned(), self.stop_agents.subscribe());
+            let stopped = async move {
+                let _ = stop.wait_for(|stop| *stop).await;
+            };
+            self.agents.spawn_blocking(move || simulator::run_dpus(dpus, &url, stopped));
+        }
+    }
+
+    /// Does what signals ask for, until one ends the site or a part fails.
+    async fn follow(&mut self, signals: &mut Signals) -> Result<()> {
+        loop {
+            let request = tokio::select! {
+                request = signals.next() => request,
+                Some(ended) = self.agents.join_next() => return ended?,
+                ended = self.daemon.ended() => return ended,
+            };
+            match request {
+                Request::End => return Ok(()),
+                Request::StopController => {
+                    self.daemon.stop().await?;
+                    say("the controller is stopped; SIGUSR2 starts it");
+                }
+                Request::StartController if self.daemon.is_running() => {}
+                Request::StartController => match self.daemon.start().await {
+                    Ok(_) => say("the controller runs again"),
+                    Err(error) => say(&format!("the controller does not start: {error:#}")),
+                },
+            }
+        }
+    }
+}
+
+/// Prints a note, unless the terminal is gone.
+fn say(text: &str) {
+    let _ = writeln!(io::stderr(), "site-controller: {text}");
+}
+
+/// Logs to a file, so that the terminal keeps showing what to try. Agents are left out: their lines do not name the DPU.
+fn start_log(directory: &Path) -> Result<()> {
+    let file = File::create(directory.join("controller.log")).context("cannot create the log")?;
+    let log = tracing_subscriber::fmt().with_env_filter("info,agent=off").with_ansi(false);
+    log.with_writer(Mutex::new(file)).try_init().map_err(|error| anyhow!("cannot start the log: {error}"))
+}
+
+/// Each host takes about six descriptors, and the usual soft limit is 1024.
+fn raise_file_limit() {
+    let limit = getrlimit(Resource::Nofile);
+    // If this fails, the error of a socket says why.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
+}

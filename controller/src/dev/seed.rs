@@ -1,0 +1,95 @@
+//! Gives a development site its tenant, through the API like any client: a VPC, an instance that runs, and one that is
+//! stuck.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use proto::{
+    common::VpcPrefixId,
+    forge::{
+        InstanceAllocationRequest, InstanceConfig, InstanceInterfaceConfig, InstanceNetworkConfig, Metadata,
+        TenantConfig, forge_client::ForgeClient, instance_interface_config::NetworkDetails,
+    },
+    site::{CreateVpcRequest, DpuStatus, HostRef, site_client::SiteClient},
+};
+use tokio::time::sleep;
+use tonic::transport::Channel;
+use tracing::debug;
+
+use super::machines::{Host, Machines};
+
+/// The tenant's VPC.
+pub(super) const VPC: &str = "blue";
+const TENANT: &str = "acme";
+const PREFIX: &str = "10.20.0.0/22";
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Creates the VPC, and returns the id of its prefix.
+pub(super) async fn create_vpc(controller: &Channel) -> Result<String> {
+    let request = CreateVpcRequest {
+        name: VPC.to_owned(),
+        tenant_organization_id: TENANT.to_owned(),
+        prefixes: vec![PREFIX.to_owned()],
+        ..Default::default()
+    };
+    let vpc = SiteClient::new(controller.clone()).create_vpc(request).await.context("cannot create the VPC")?;
+    Ok(vpc.into_inner().prefixes.pop().context("the VPC has no prefix")?.id)
+}
+
+/// Creates the instances, and returns when all hosts are where they will stay. With other rules, that may be never.
+pub(super) async fn create_instances(controller: &Channel, machines: &Machines, prefix: &str) {
+    let (running, stuck) = (machines.running(), machines.stuck());
+    allocate(controller, stuck, "cache", prefix).await;
+    if let Some(host) = running {
+        allocate(controller, host, "db", prefix).await;
+    }
+    for host in &machines.hosts {
+        let is = |other: &Host| other.machine.id == host.machine.id;
+        let state = match (is(stuck), running.is_some_and(is)) {
+            (true, _) => "Assigned/WaitingForNetworkConfig",
+            (_, true) => "Assigned/Ready",
+            _ => "Ready",
+        };
+        while !has_settled(controller, host, state).await {
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+/// Tries until the host can be allocated. Its health does not count: the rules wait for that.
+async fn allocate(controller: &Channel, host: &Host, name: &str, prefix: &str) {
+    let interface = InstanceInterfaceConfig {
+        network_details: Some(NetworkDetails::VpcPrefixId(VpcPrefixId { value: prefix.to_owned() })),
+        ..Default::default()
+    };
+    let config = InstanceConfig {
+        tenant: Some(TenantConfig { tenant_organization_id: TENANT.to_owned(), ..Default::default() }),
+        network: Some(InstanceNetworkConfig { interfaces: vec![interface], auto: false }),
+        ..Default::default()
+    };
+    let request = InstanceAllocationRequest {
+        machine_id: Some((&host.machine.id).into()),
+        config: Some(config),
+        metadata: Some(Metadata { name: name.to_owned(), ..Default::default() }),
+        allow_unhealthy_machine: true,
+        ..Default::default()
+    };
+    let mut forge = ForgeClient::new(controller.clone());
+    while let Err(status) = forge.allocate_instance(request.clone()).await {
+        debug!(host = host.machine.name, "not allocated yet: {}", status.message());
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Whether the host is in this state, and its DPU has run its configuration for long enough to judge it.
+async fn has_settled(controller: &Channel, host: &Host, state: &str) -> bool {
+    let request = HostRef { host: host.machine.name.clone() };
+    let Ok(detail) = SiteClient::new(controller.clone()).get_host(request).await else { return false };
+    let detail = detail.into_inner();
+    let is_current = |dpu: &DpuStatus| {
+        dpu.applied_network_config_version == dpu.desired_network_config_version
+            && dpu.applied_instance_network_config_version == dpu.desired_instance_network_config_version
+            && dpu.alerts.iter().all(|alert| alert.probe != "PostConfigCheckWait")
+    };
+    detail.dpus.iter().all(is_current) && detail.summary.is_some_and(|summary| summary.state == state)
+}
