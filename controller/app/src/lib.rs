@@ -10,11 +10,13 @@
 //! facts                   the snapshot that rules read, from records
 //! act                     actions: rows, BMCs, the journal
 //! site_file, inventory    reads the site file, imports its hosts and networks, selects hosts
+//! bmc_keys                which TLS keys of BMCs are trusted
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
 //! ```
 
 pub mod act;
+mod bmc_keys;
 pub mod dpu_health;
 
 pub mod explanation;
@@ -32,6 +34,7 @@ pub mod state_map;
 pub mod trouble;
 
 pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
+pub use bmc_keys::BmcKeys;
 pub use explanation::explanation;
 pub use firmware::Catalogue;
 pub use inventory::{AddedHosts, add_hosts};

@@ -141,6 +141,17 @@ impl BmcError {
         matches!(self, Self::Unreachable { .. } | Self::Late { .. })
     }
 
+    /// Whether a stored text is that of a [`Self::Refused`] which blames the request, so that repeating it is pointless.
+    #[must_use]
+    pub fn is_refusal_text(text: &str) -> bool {
+        let mut words = text.split(' ');
+        let status = match [(); 5].map(|()| words.next()) {
+            [Some("BMC"), _, Some("answered"), Some(status), Some("while")] => status.parse::<u16>().ok(),
+            _ => None,
+        };
+        status.is_some_and(|status| (400..500).contains(&status) && !matches!(status, 408 | 429))
+    }
+
     /// Whether a BMC refuses the login, or wants its password changed.
     #[must_use]
     pub fn is_about_login(&self) -> bool {
@@ -170,5 +181,20 @@ impl BmcError {
             | Self::File { .. }
             | Self::Unexpected { .. } => false,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_is_recognised_by_its_text() {
+        let (bmc, doing) = ("https://b".to_owned(), "resetting the system");
+        for (status, is_refusal) in [(400, true), (412, true), (429, false), (503, false)] {
+            let error = BmcError::Refused { bmc: bmc.clone(), doing, status, message: String::new() };
+            assert_eq!(BmcError::is_refusal_text(&error.to_string()), is_refusal, "{error}");
+        }
+        assert!(!BmcError::is_refusal_text(&BmcError::Late { bmc, doing, seconds: 400 }.to_string()));
     }
 }

@@ -3,8 +3,8 @@
 use clap::{Parser, Subcommand};
 
 use crate::{
-    address, backup, connect::ControllerArgs, dpu, events, extension_service, failure::Failure, health, host, instance,
-    output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
+    address, backup, bmc_command, connect::ControllerArgs, dpu, events, extension_service, failure::Failure, health,
+    host, instance, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -53,6 +53,9 @@ pub(super) enum Command {
     /// DPUs, with their desired and applied versions
     #[command(subcommand)]
     Dpu(dpu::DpuCommand),
+    /// TLS keys of BMCs, and actions that BMCs have refused
+    #[command(subcommand)]
+    Bmc(bmc_command::BmcCommand),
     /// Work orders for external services
     #[command(subcommand)]
     Work(work::WorkCommand),

@@ -6,6 +6,7 @@ mod address;
 mod arguments;
 mod backup;
 mod bmc;
+mod bmc_command;
 mod cli;
 mod connect;
 mod dpu;
@@ -78,6 +79,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::ExtensionService(command) => extension_service::run(command, connect().await?, format).await,
         Command::Health(command) => health::run(command, connect().await?, format).await,
         Command::Dpu(command) => dpu::run(command, connect().await?, format).await,
+        Command::Bmc(command) => bmc_command::run(command, connect().await?, format).await,
         Command::Work(command) => work::run(command, connect().await?, format).await,
         Command::Address(command) => address::run(command, connect().await?, format).await,
         Command::Events(args) => events::run(args, connect().await?, format).await,

@@ -40,7 +40,7 @@ pub(super) async fn check_with(
     found.extend(invalid.map(|warning| ("access.refused", Checked::Warning(warning))));
     let bmc = inputs::redfish(config, LeaderLease::default()).map(|_| match &config.bmc.ca {
         Some(_) => "certificates of BMCs are checked".to_owned(),
-        None => "certificates of BMCs are not checked".to_owned(),
+        None => "TLS keys of BMCs are remembered at first contact".to_owned(),
     });
     found.push(("bmc", bmc.into()));
     found.push(match (&config.firmware.catalogue, inputs::read_firmware(config)) {

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use app::{Catalogue, RuleSettings, SiteFile};
+use app::{BmcKeys, Catalogue, RuleSettings, SiteFile};
 use bmc::{Gate, Redfish, RedfishSettings};
 use fleet::Config;
-use store::LeaderLease;
+use store::{LeaderLease, Store};
 
 use super::{error::ServeError, tasks::firmware_reload};
 
@@ -44,4 +44,16 @@ pub(super) fn redfish(config: &Config, lead: LeaderLease) -> Result<Redfish, Ser
         ..RedfishSettings::default()
     })?
     .with_unknown_as_generic(config.bmc.unknown_is_generic.unwrap_or_default()))
+}
+
+/// The remembered TLS keys of BMCs. A site that ran without them only warns of a changed one, until it opts in.
+pub(super) async fn bmc_keys(config: &Config, store: &Store) -> Result<Arc<BmcKeys>, ServeError> {
+    let predates_keys = store.read().await?.predates_bmc_keys().await?;
+    if predates_keys && config.bmc.enforce_keys.is_none() && config.bmc.ca.is_none() {
+        tracing::warn!(
+            "a BMC whose TLS key has changed still gets its password, as in earlier releases; review `sitectl bmc keys \
+             --changed`, and add to [bmc]: enforce_keys = true"
+        );
+    }
+    Ok(Arc::new(BmcKeys::new(store.clone(), config.bmc.enforce_keys.unwrap_or(!predates_keys))))
 }

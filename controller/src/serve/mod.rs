@@ -63,6 +63,9 @@ pub use new_site::NewSiteError;
 /// Limit for messages to the operator interface.
 const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
+/// How long a stop waits for the end of sessions at BMCs.
+const LOGOUT_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);
+
 /// Runs a site until `stop` is ready.
 ///
 /// # Errors
@@ -119,11 +122,12 @@ pub(crate) async fn serve_as(
     let page = WebPage::listen(&config, &gatekeeper).await?;
     let lead = site.store().lead().clone();
     let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
-    let mut redfish = inputs::redfish(&config, lead.clone())?;
+    let mut redfish =
+        inputs::redfish(&config, lead.clone())?.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
     if let Some(development) = &development {
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
     }
-    let reconciler = reconciler(&config, &site, firmware, redfish, &runs, log.clone());
+    let reconciler = reconciler(&config, &site, firmware, redfish.clone(), &runs, log.clone());
     let bmc_query = reconciler.bmc_query();
     start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
     if let Some(log) = log.clone() {
@@ -197,6 +201,8 @@ pub(crate) async fn serve_as(
     if let Some(log) = log.filter(|_| lock.is_some()) {
         log.flush().await;
     }
+    // A session that cannot be ended in time expires at its BMC.
+    let _ = tokio::time::timeout(LOGOUT_LIMIT, redfish.end_sessions()).await;
     tasks::login_file::before_stop(&store);
     drop(lock);
     store.close().await;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use fleet::{ActionStatus, HostRecord, Origin, StateVisit};
+use bmc::BmcError;
+use fleet::{ActionStatus, FindingId, HostRecord, Origin, StateVisit};
 use proto::{ConfigVersion, MachineId};
 use rules::{Action, OnFailure};
 use store::{self, Store, StoreError, Tx};
@@ -14,6 +15,9 @@ use super::{
     remote::{Progress, Remote},
     target::{dpu_of, machine_of, machines},
 };
+
+/// An action that a BMC has refused this often in a row is given up. The backoff spreads that over about half an hour.
+const MAX_REFUSALS: usize = 15;
 
 /// What the journal has about an action that is about to run.
 #[derive(Debug, Clone, PartialEq)]
@@ -74,12 +78,29 @@ impl<'a> Journal<'a> {
                 let failures = 1 + lines.take_while(|(line, _)| has_failed(line.status)).count();
                 let next = self.next_try(last.number, last.finished_at.unwrap_or(last.intended_at), failures);
                 match last.status {
-                    _ if now < next || self.failure_decides() => PriorRun::Resting { error: last.error.clone(), next },
+                    _ if (now < next && !self.is_retry_requested(last)) || self.failure_decides() => {
+                        PriorRun::Resting { error: last.error.clone(), next }
+                    }
                     ActionStatus::Unclear => unclear(Progress::after(entry.done)),
                     _ => PriorRun::Due(Progress::after(entry.done)),
                 }
             }
         }
+    }
+
+    /// The last error, if a BMC has refused the action so often that it is not sent again before an operator asks for that.
+    pub(crate) fn given_up(&self) -> Option<&'a str> {
+        let is_refusal =
+            |line: &&fleet::Action| BmcError::is_refusal_text(&line.error) && !self.is_retry_requested(line);
+        let mut refusals = self.lines().map(|(line, _)| line).take_while(is_refusal);
+        let last = refusals.next()?;
+        (1 + refusals.count() >= MAX_REFUSALS).then_some(last.error.as_str())
+    }
+
+    /// Whether an operator has asked for a retry at BMCs since this try.
+    fn is_retry_requested(&self, line: &fleet::Action) -> bool {
+        let request = self.record.finding(&self.record.host.id, FindingId::BMC_RETRY);
+        self.spec.kind != Kind::Service && request.is_some_and(|request| request.at > line.intended_at)
     }
 
     /// A failed firmware update pauses the next one even if the host has changed its state meanwhile: rules repeat it

@@ -152,6 +152,14 @@ pub enum ActionError {
         /// The time limit that was exceeded.
         seconds: u64,
     },
+    /// A BMC keeps refusing it.
+    #[error("{error}; it is not sent again until `sitectl bmc retry {host}`")]
+    GivenUp {
+        /// The last refusal.
+        error: String,
+        /// Name of the host.
+        host: String,
+    },
     /// It failed, and will be tried again later.
     #[error("{error}; next try at {next}")]
     Resting {

@@ -12,6 +12,7 @@
 mod addresses;
 mod allocate;
 mod arguments;
+mod bmcs;
 mod caller;
 mod context;
 mod dhcp_evidence;

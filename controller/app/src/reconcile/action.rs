@@ -42,6 +42,9 @@ impl ActionRunner<'_> {
         remote: Remote,
         action: &Action,
     ) -> Result<(), ActionError> {
+        if let Some(error) = journal.given_up() {
+            return Err(ActionError::GivenUp { error: error.to_owned(), host: self.record.host.name.clone() });
+        }
         let (bmc, firmware) = (self.context.bmc.as_ref(), &self.context.firmware);
         let target = BmcContext { bmc, firmware, passwords: self.context.passwords(), record: self.record };
         let mut progress = match journal.prior_run(Timestamp::now()) {

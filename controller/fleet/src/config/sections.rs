@@ -31,8 +31,12 @@ pub struct Firmware {
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct BmcAccess {
-    /// PEM certificate of the CA that issued the BMCs' certificates; they are not checked without it.
+    /// PEM certificate of the CA that issued the BMCs' certificates. Without it, the TLS key of each BMC is remembered at
+    /// first contact.
     pub ca: Option<PathBuf>,
+    /// A BMC whose TLS key has changed gets no password until `sitectl bmc accept-key`; if false, there is only a warning.
+    /// If absent: true, except on a site that has run a release without this setting. Not used with `ca`.
+    pub enforce_keys: Option<bool>,
     /// Limit for one request, in seconds.
     pub timeout_secs: f64,
     /// File with the UEFI password of the site's hosts; without one, hosts that need a password wait.
@@ -57,6 +61,7 @@ impl Default for BmcAccess {
     fn default() -> Self {
         Self {
             ca: None,
+            enforce_keys: None,
             timeout_secs: 30.0,
             uefi_password_file: None,
             uefi_password_command: Vec::new(),

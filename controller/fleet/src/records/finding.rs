@@ -32,6 +32,8 @@ impl FindingId {
     pub const FACTORY_RESET: Self = Self("requested.factory_reset");
     /// MAC addresses whose DHCP requests were refused, each with the time in microseconds.
     pub const DHCP_ACKNOWLEDGED: Self = Self("acknowledged.dhcp");
+    /// An operator has asked for a retry of the host's failed actions at BMCs.
+    pub const BMC_RETRY: Self = Self("requested.bmc_retry");
     /// The site has forgotten a DPU of the host, so the host is not one without DPUs.
     pub const DPU_FORGOTTEN: Self = Self("forgotten.dpu");
     /// The host has left management: no logins are stored for its BMCs.

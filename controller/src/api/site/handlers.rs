@@ -165,6 +165,21 @@ impl Site for SiteService {
         respond(self.ops.revoke_enrolment_tokens(&caller, &request).await.map(|dpus| site::RevokedTokens { dpus }))
     }
 
+    async fn list_bmc_keys(&self, request: Request<site::ListBmcKeysRequest>) -> SiteResult<site::BmcKeys> {
+        let (caller, request) = split(request);
+        respond(self.ops.bmc_keys(&caller, &request).await.map(|keys| site::BmcKeys { keys }))
+    }
+
+    async fn accept_bmc_key(&self, request: Request<site::AcceptBmcKeyRequest>) -> SiteResult<site::BmcKey> {
+        let (caller, request) = split(request);
+        respond(self.ops.accept_bmc_key(&caller, &request).await)
+    }
+
+    async fn retry_bmc_actions(&self, request: Request<site::HostRef>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.retry_bmc_actions(&caller, &request.host).await)
+    }
+
     async fn accept_dpu(&self, request: Request<site::AcceptDpuRequest>) -> SiteResult<()> {
         let (caller, request) = split(request);
         respond(self.ops.accept_dpu(&caller, &request.dpu).await)

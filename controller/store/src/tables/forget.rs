@@ -52,6 +52,7 @@ impl Tx {
         self.run_all(DOING, &OF_A_MACHINE, id.as_str()).await?;
         self.run_all(DOING, &["DELETE FROM dpus WHERE id = $1"], id.as_str()).await?;
         self.forget_known_login(id);
+        self.forget_bmc_key(id, &dpu.bmc).await?;
         self.put_site_note(FORGOTTEN, id.as_str()).await
     }
 
@@ -84,6 +85,7 @@ impl Tx {
         }
         self.hold_of(id.as_str()).await?;
         self.forget_known_login(id);
+        self.forget_bmc_key(id, &host.bmc).await?;
         self.run_all(DOING, &OF_A_MACHINE, id.as_str()).await?;
         self.run_all(DOING, &OF_A_HOST, id.as_str()).await?;
         self.run_all(DOING, &["DELETE FROM hosts WHERE id = $1"], id.as_str()).await.map(drop)

@@ -3,6 +3,7 @@
 mod actions;
 mod addresses;
 mod audit_events;
+mod bmc_keys;
 mod canaries;
 mod decision_batches;
 mod dpus;
@@ -44,6 +45,7 @@ mod vpcs;
 mod work_orders;
 
 pub use audit_events::AuditEvent;
+pub use bmc_keys::BmcKey;
 pub use canaries::{CanaryEnd, CanaryOutcome, CanaryPlan, StoredCanary};
 pub use decision_batches::DecisionBatch;
 pub use enrolment_tokens::EnrolmentToken;

@@ -67,8 +67,8 @@ impl NewPasswords<'_> {
             // The BMC refuses the old one if an earlier, interrupted try has already changed it.
             Ok(()) | Err(BmcError::Unauthorized { .. }) => {}
             Err(error) => {
-                // A password that the BMC rejects is not tried again.
-                if matches!(error, BmcError::Refused { .. }) {
+                // A password that the BMC rejects is not tried again. After a server error it may be in effect.
+                if matches!(error, BmcError::Refused { status: 400..=499 | 501, .. }) {
                     let mut tx = self.store.write().await?;
                     tx.drop_next_password(target.id);
                     tx.commit().await?;

@@ -1,0 +1,75 @@
+//! `sitectl bmc`: the TLS keys of BMCs, and actions that BMCs have refused.
+
+use std::time::SystemTime;
+
+use clap::Subcommand;
+use proto::site::{AcceptBmcKeyRequest, BmcKey, HostRef, ListBmcKeysRequest};
+use types::one_line;
+
+use crate::{
+    connect::Controller,
+    failure::Failure,
+    output::{Format, ago, table},
+};
+
+#[derive(Subcommand)]
+pub(crate) enum BmcCommand {
+    /// Lists the TLS keys that BMCs have presented
+    #[command(after_help = "Example:\n  sitectl bmc keys --changed")]
+    Keys {
+        /// Only those of this host and its DPUs, by machine id or name
+        host: Option<String>,
+        /// Only BMCs that present another key than the trusted one
+        #[arg(long)]
+        changed: bool,
+    },
+    /// Trusts the changed TLS key of a BMC, which then gets its password again
+    #[command(after_help = "Example:\n  sitectl bmc accept-key host-1 --reason 'mainboard replaced'")]
+    AcceptKey {
+        /// The host or DPU, by machine id or name
+        machine: String,
+        /// The SHA-256 fingerprint of the public key that you have verified; any other is refused
+        #[arg(long, value_name = "FINGERPRINT")]
+        key: Option<String>,
+    },
+    /// Retries the failed actions of a host at its BMCs now, also those that were given up
+    #[command(after_help = "Example:\n  sitectl bmc retry host-1")]
+    Retry {
+        /// The host, by machine id or name
+        host: String,
+    },
+}
+
+pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
+    let failure = controller.failure();
+    match command {
+        BmcCommand::Keys { host, changed } => {
+            let request = ListBmcKeysRequest { host: host.unwrap_or_default(), changed };
+            let answer = controller.site.list_bmc_keys(request).await.map_err(failure)?.into_inner();
+            let none = if changed { "no BMC presents a changed key" } else { "no BMC has presented a key" };
+            format.answer(&answer, |answer| {
+                table(["MACHINE", "BMC", "STATUS", "SINCE", "KEY"], answer.keys.iter().map(row).collect(), none)
+            })
+        }
+        BmcCommand::AcceptKey { machine, key } => {
+            let request = AcceptBmcKeyRequest { machine, key: key.unwrap_or_default() };
+            let answer = controller.site.accept_bmc_key(request).await.map_err(failure)?.into_inner();
+            format
+                .answer(&answer, |key| format!("the BMC of {} is trusted with {}", one_line(&key.machine), key.trusted))
+        }
+        BmcCommand::Retry { host } => {
+            let request = HostRef { host };
+            controller.site.retry_bmc_actions(request.clone()).await.map_err(failure)?;
+            format.answer(&request, |request| format!("failed actions of {} are retried", one_line(&request.host)))
+        }
+    }
+}
+
+/// It shows the key that the BMC has presented last.
+fn row(key: &BmcKey) -> [String; 5] {
+    let (status, since, shown) = match key.presented.as_str() {
+        "" => ("trusted", &key.trusted_at, &key.trusted),
+        _ => ("changed", &key.presented_at, &key.presented),
+    };
+    [key.machine.clone(), key.url.clone(), status.to_owned(), ago(since, SystemTime::now()), shown.clone()]
+}
