@@ -104,7 +104,7 @@ pub(super) fn device_name(field: impl fmt::Display, text: &str, longest: usize) 
 /// A host name with or without domain; it must be valid, as the DHCP server sends it to the host.
 pub(super) fn host_name(field: impl fmt::Display, text: &str) -> Result<Option<String>, ConfigError> {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
-    let label = |label: &str| (1..=63).contains(&label.len()) && label.bytes().all(plain);
+    let label = |label: &str| (1..=traffic::limits::MAX_LABEL).contains(&label.len()) && label.bytes().all(plain);
     match text {
         "" => Ok(None),
         name if name.len() <= 253 && name.strip_suffix('.').unwrap_or(name).split('.').all(label) => {

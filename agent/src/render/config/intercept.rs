@@ -47,7 +47,7 @@ impl Intercept {
             let (Some(bridge), Some(own), Some(gateway)) = (hosts.next(), hosts.next(), hosts.next()) else {
                 return Err(fault(&field, format_args!("is `{prefix}`, which has fewer than three hosts")));
             };
-            let room = 15_usize.saturating_sub(port_suffix_room);
+            let room = traffic::limits::MAX_DEVICE_NAME.saturating_sub(port_suffix_room);
             Ok(Bridging {
                 port: device_name(
                     format_args!("{at}.bridging.vf_intercept_bridge_sf"),

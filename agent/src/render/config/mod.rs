@@ -15,6 +15,7 @@ mod versions;
 mod walls;
 
 use proto::forge::{ManagedHostNetworkConfigResponse, VpcIsolationBehaviorType};
+use traffic::Walls;
 
 use self::{
     field::{fault, networks, option_text},
@@ -31,10 +32,8 @@ pub(crate) use port::{Function, Port};
 pub(crate) use prefix::Prefix;
 pub(crate) use routing::{RouteTarget, Routing, RoutingProfile};
 pub(crate) use scope::{Network, Virtualization};
-pub(crate) use security::{Action, Direction, SecurityGroup, SecurityRule};
-pub(crate) use size::MAX_RULES;
+pub(crate) use security::{Action, SecurityGroup, SecurityRule};
 pub use versions::Acknowledgement;
-pub(crate) use walls::Walls;
 
 impl NetworkConfig {
     /// The part that stays when the DPU is isolated.

@@ -8,7 +8,7 @@ use std::{
 
 use ipnet::IpNet;
 use proto::forge::ManagedHostNetworkConfigResponse;
-use traffic::Addresses;
+use traffic::{Addresses, WallPrefixes, Walls};
 
 use super::{
     field::{self, ConfigError, fault},
@@ -19,7 +19,7 @@ use super::{
     scope::{Network, Virtualization, virtualization},
     security::{SecurityGroup, SecurityRule},
     versions::Acknowledgement,
-    walls::{SiteWalls, Walls, nets},
+    walls::{SiteWalls, nets},
 };
 
 /// A complete, valid configuration of one DPU.
@@ -103,28 +103,17 @@ impl NetworkConfig {
         if self.quarantined {
             return Walls::default();
         }
-        let bridged = self.virtualization == Virtualization::Etv;
-        // The admin segment is bridged, and the only network that its hosts share with the site.
-        let segment = port.subnet.as_ref().filter(|_| self.network.is_admin()).map(Prefix::net);
-        let own = || nets(&port.vpc_prefixes).chain(segment.filter(|_| bridged));
-        let fabric = || nets(if self.isolation { &self.site_fabric_prefixes } else { &[] });
-        let infrastructure = Addresses::from_iter(nets(&self.site.infrastructure)).without(segment).prefixes();
-        let closed = Addresses::from_iter(fabric()).without(nets(&port.peer_prefixes));
-        // Bridged VPCs may lie within the denied prefixes, which then keep them apart.
-        let closed = match bridged {
-            true => closed.with(nets(&self.deny_prefixes)).without(own()),
-            false => closed.without(own()).with(nets(&self.deny_prefixes)),
-        };
         let anycast = [true, false].into_iter().flat_map(|v4| self.announced(port, v4)).map(Prefix::net);
-        let sources = own().chain(anycast).chain(nets(&self.intercept.public_prefixes));
-        Walls {
-            destinations: closed.with(infrastructure.iter().copied()),
-            enclosing: fabric().chain(nets(&self.deny_prefixes)).chain(infrastructure).collect(),
-            sources: match port.source_check {
-                true => Addresses::all_but(sources.chain(traffic::unrouted_sources())),
-                false => Addresses::default(),
-            },
-        }
+        Walls::from(WallPrefixes {
+            bridged: self.virtualization == Virtualization::Etv,
+            own: nets(&port.vpc_prefixes).collect(),
+            peers: nets(&port.peer_prefixes).collect(),
+            fabric: nets(&self.site_fabric_prefixes).filter(|_| self.isolation).collect(),
+            denied: nets(&self.deny_prefixes).collect(),
+            infrastructure: nets(&self.site.infrastructure).collect(),
+            admin_segment: port.subnet.as_ref().filter(|_| self.network.is_admin()).map(Prefix::net),
+            other_sources: port.source_check.then(|| anycast.chain(nets(&self.intercept.public_prefixes)).collect()),
+        })
     }
 
     /// The prefixes that a host may announce on a port: those that its VPC allows, or the port's own subset. IPv4 falls

@@ -6,9 +6,13 @@ use std::{
 };
 
 use proto::forge::{FlatInterfaceConfig, InterfaceFunctionType};
+use traffic::{
+    Walls,
+    limits::{MAX_VLAN, MAX_VNI},
+};
 
 use super::{
-    ConfigError, Prefix, RoutingProfile, Walls,
+    ConfigError, Prefix, RoutingProfile,
     field::{fault, host_name, networks, number_some, option_text, parse_some},
     routing,
     scope::Scope,
@@ -63,8 +67,6 @@ pub(crate) struct PortIpv6 {
     pub(crate) svi: Option<Prefix>,
 }
 
-const MAX_VLAN: u32 = 4094;
-const MAX_VNI: u32 = (1 << 24) - 1;
 const VNI: &str = "a VNI, 1 to 16777215";
 
 impl Port {

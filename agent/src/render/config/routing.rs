@@ -54,7 +54,7 @@ impl Routing {
             site_profile: profile.map(|profile| RoutingProfile::parse("routing_profile", profile)).transpose()?,
             tenant_asn: message.tenant_host_asn.filter(|asn| *asn != 0),
             site_global_vpc_vni: match message.site_global_vpc_vni {
-                Some(vni) => number_some("site_global_vpc_vni", vni, (1 << 24) - 1, "a VNI, 1 to 16777215")?,
+                Some(vni) => number_some("site_global_vpc_vni", vni, traffic::limits::MAX_VNI, "a VNI, 1 to 16777215")?,
                 None => None,
             },
         })

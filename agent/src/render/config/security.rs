@@ -7,25 +7,13 @@ use proto::forge::{
     NetworkSecurityGroupRuleDirection as WireDirection, NetworkSecurityGroupRuleProtocol as WireProtocol,
     ResolvedNetworkSecurityGroupRule,
 };
-use traffic::{Match, Ports, Protocol};
+use traffic::{Direction, Match, Ports, Protocol, limits::MAX_EXPANDED};
 
 use super::{
     ConfigError, Prefix,
     field::{self, fault, prefixes},
     scope::Scope,
 };
-
-/// Most ACL rules that one set of rules may expand to.
-const MAX_EXPANDED: u64 = 10_000;
-
-/// The direction, from the host's point of view.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Direction {
-    /// To the host.
-    Ingress,
-    /// From the host.
-    Egress,
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Action {

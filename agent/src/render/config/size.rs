@@ -1,11 +1,9 @@
 //! Limits the size of one DPU's configuration. At this limit NVUE takes minutes, and the hardware's tables are full
 //! long before. A response that exceeds it is refused before anything is rendered.
 
-use super::{ConfigError, Port, Walls, field::fault, parsed::NetworkConfig, scope::Virtualization, security::expanded};
+use traffic::limits::MAX_RULES;
 
-/// Most rules of all access and prefix lists. A thousand prefixes on each of sixteen ports, in two lists, stay below
-/// it. A larger configuration does not fit into the memory that the agent's service may use.
-pub(crate) const MAX_RULES: u32 = 35_000;
+use super::{ConfigError, Port, field::fault, parsed::NetworkConfig, scope::Virtualization, security::expanded};
 
 impl NetworkConfig {
     /// Checks the number of rules. The error names the field that causes most of them.
@@ -59,17 +57,8 @@ impl NetworkConfig {
 
     /// The rules and blackhole routes of all distinct walls.
     fn wall_rules(&self) -> u64 {
-        let mut counted: Vec<(&Walls, bool)> = Vec::new();
-        let mut count = 0;
-        for port in &self.ports {
-            let walls = (&port.walls, port.security_group.is_none() && self.overrides.is_empty());
-            if !counted.contains(&walls) {
-                counted.push(walls);
-                let (permits, denies) = port.walls.rules(walls.1);
-                let routes = if self.virtualization == Virtualization::Fnn { self.blackholes(&[]).len() } else { 0 };
-                count += (permits.len() + denies.len() + port.walls.sources.prefixes().len() + routes) as u64;
-            }
-        }
-        count
+        let routes = if self.virtualization == Virtualization::Fnn { self.blackholes(&[]).len() } else { 0 };
+        let is_last = |port: &Port| port.security_group.is_none() && self.overrides.is_empty();
+        traffic::wall_entries(self.ports.iter().map(|port| (&port.walls, is_last(port))), routes)
     }
 }

@@ -1,8 +1,8 @@
-//! The site's walls: what a host's port must neither send to nor send from, whatever later rules permit.
+//! What a response says about the site's walls.
 
 use ipnet::IpNet;
 use proto::forge::ManagedHostNetworkConfigResponse;
-use traffic::{Addresses, Match};
+use traffic::Match;
 
 use super::{ConfigError, Prefix, SecurityRule, field::networks, scope::Scope, security};
 
@@ -32,33 +32,6 @@ impl SiteWalls {
             services: services.iter().flat_map(SecurityRule::matches).collect(),
             null_routes,
         })
-    }
-}
-
-/// The walls around one port.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Walls {
-    /// Destinations that are closed, except for the site's services.
-    pub(crate) destinations: Addresses,
-    /// The same before the port's VPC and its peers were taken out.
-    pub(super) enclosing: Addresses,
-    /// Source addresses that the host must not use.
-    pub(crate) sources: Addresses,
-}
-
-impl Walls {
-    /// Prefixes to permit, and then prefixes to deny, that close just the destinations. A permit ends the evaluation, so
-    /// there are none unless the list `is_last`; then they can save thousands of denies.
-    pub(crate) fn rules(&self, is_last: bool) -> (Vec<IpNet>, Vec<IpNet>) {
-        let denies = self.destinations.prefixes();
-        if is_last {
-            let open = self.enclosing.clone().without(denies.iter().copied()).prefixes();
-            let enclosing = self.enclosing.prefixes();
-            if open.len() + enclosing.len() < denies.len() {
-                return (open, enclosing);
-            }
-        }
-        (Vec::new(), denies)
     }
 }
 

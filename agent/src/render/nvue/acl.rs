@@ -1,10 +1,10 @@
 //! Access lists as the templates get them: numbered rules.
 
 use serde::Serialize;
-use traffic::{Match, NEIGHBOR_DISCOVERY, Ports, Protocol};
+use traffic::{Effect, Match, NEIGHBOR_DISCOVERY, Ports, Protocol, Rule};
 
 use super::numbers::Numbers;
-use crate::render::{config::Action, error::RenderError};
+use crate::render::error::RenderError;
 
 /// The number of the rule that ends a list, if it has one that matches everything.
 const CATCH_ALL: u32 = 65535;
@@ -44,29 +44,6 @@ impl AclPorts {
         Some(if first == last { Self::One(first) } else { Self::Range(format!("{first}:{last}")) })
     }
 }
-
-/// What a rule does with the packets that it matches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Effect {
-    Deny,
-    Permit,
-    /// Permits them, and tracks their connections.
-    Track,
-    /// Permits those that belong to a tracked connection.
-    PermitReplies,
-}
-
-impl From<Action> for Effect {
-    fn from(action: Action) -> Self {
-        match action {
-            Action::Deny => Self::Deny,
-            Action::Permit => Self::Permit,
-        }
-    }
-}
-
-/// A rule before it has a number.
-pub(super) type Rule = (Match, Effect);
 
 /// A protocol family, with the names that lists and NVUE give it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

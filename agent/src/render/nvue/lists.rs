@@ -12,20 +12,19 @@
 //! | `p0004` | the site's overrides, or a quarantine; also to the host |
 //! | `p0005` | the port's security group; also to the host |
 
-use traffic::{Match, Ports, Protocol};
+use traffic::{Direction, ListKind, PortPolicy, Rule, limits::MAX_RULES};
 
 use super::{
-    acl::{Acl, Effect, IpFamily, Rule},
+    acl::{Acl, IpFamily},
     security,
 };
 use crate::render::{
-    config::{Direction, MAX_RULES, NetworkConfig, Port, Virtualization},
+    config::{NetworkConfig, Port, Prefix, Virtualization},
     error::RenderError,
 };
 
 /// The first number of the rules of overrides and groups.
 const SECURITY_FROM: u32 = 2000;
-const VXLAN: u16 = 4789;
 
 /// Names of the lists attached to a port. Inbound lists apply to traffic that the host sends.
 #[derive(Default)]
@@ -41,35 +40,23 @@ pub(super) struct Lists {
     /// In the order of the configuration's ports.
     pub(super) attached: Vec<Attached>,
     /// The rules that lists were made of, with the lists' names, so that ports with equal rules share them.
-    made: Vec<(Kind, Vec<Rule>, Vec<String>)>,
+    made: Vec<(ListKind, Vec<Rule>, Vec<String>)>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Sources,
-    Services,
-    Walls,
-    NeighborDiscovery,
-    Overrides(Direction),
-    Group(usize, Direction),
-}
-
-impl Kind {
-    /// The name of a list, and the number of its first rule. `variant` tells lists of one kind apart.
-    fn list(self, variant: usize, family: IpFamily) -> (String, u32) {
-        let family = family.name();
-        let side = |direction| if direction == Direction::Egress { "egress" } else { "ingress" };
-        match self {
-            Self::Sources => (format!("p0000_{variant}_sources_{family}"), 1),
-            Self::Services => (format!("p0001_{variant}_services_{family}"), 1),
-            Self::Walls => (format!("p0002_{variant}_walls_{family}"), 1),
-            Self::NeighborDiscovery => (format!("p0003_{variant}_neighbor_discovery"), 1),
-            Self::Overrides(to) => {
-                (format!("p0004_security_policy_override_{family}_host_{}", side(to)), SECURITY_FROM)
-            }
-            Self::Group(number, to) => {
-                (format!("p0005_{number}_security_group_{family}_host_{}", side(to)), SECURITY_FROM)
-            }
+/// The name of a list, and the number of its first rule. `variant` tells lists of one kind apart.
+fn name_and_first(kind: ListKind, variant: usize, family: IpFamily) -> (String, u32) {
+    let family = family.name();
+    let side = |direction| if direction == Direction::Egress { "egress" } else { "ingress" };
+    match kind {
+        ListKind::Sources => (format!("p0000_{variant}_sources_{family}"), 1),
+        ListKind::Services => (format!("p0001_{variant}_services_{family}"), 1),
+        ListKind::Walls => (format!("p0002_{variant}_walls_{family}"), 1),
+        ListKind::NeighborDiscovery => (format!("p0003_{variant}_neighbor_discovery"), 1),
+        ListKind::Overrides(to) => {
+            (format!("p0004_security_policy_override_{family}_host_{}", side(to)), SECURITY_FROM)
+        }
+        ListKind::Group(number, to) => {
+            (format!("p0005_{number}_security_group_{family}_host_{}", side(to)), SECURITY_FROM)
         }
     }
 }
@@ -77,14 +64,25 @@ impl Kind {
 impl Lists {
     pub(super) fn of(config: &NetworkConfig) -> Result<Self, RenderError> {
         let mut lists = Self::default();
+        let overrides = security::overrides(config);
         for port in &config.ports {
+            let group =
+                port.security_group.and_then(|at| Some((at, security::group(config, config.security_groups.get(at)?))));
+            let policy = PortPolicy {
+                walls: &port.walls,
+                services: &config.site.services,
+                overrides: &overrides,
+                group: group.as_ref().map(|(number, rules)| (*number, rules)),
+                has_ipv6: port.ipv6.is_some() && !config.quarantined,
+                ipv6_link: port.ipv6.as_ref().and_then(|ipv6| ipv6.gateway.as_ref()).map(Prefix::net),
+                // The admin network shares its routes with the DPUs' loopbacks, which only our own controller names.
+                denies_tunnels: config.network.is_admin() && !config.quarantined,
+            };
             let mut attached = Attached { inbound: lists.against_floods(config, port), outbound: Vec::new() };
-            let (sent, received) =
-                (narrowing(config, port, Direction::Egress), narrowing(config, port, Direction::Ingress));
-            for (kind, rules) in walls(config, port, &sent).into_iter().chain(sent) {
+            for (kind, rules) in policy.lists(Direction::Egress) {
                 attached.inbound.extend(lists.add(kind, rules)?);
             }
-            for (kind, rules) in received {
+            for (kind, rules) in policy.lists(Direction::Ingress) {
                 attached.outbound.extend(lists.add(kind, rules)?);
             }
             lists.attached.push(attached);
@@ -94,7 +92,7 @@ impl Lists {
     }
 
     /// The names of the lists with these rules, one a family.
-    fn add(&mut self, kind: Kind, rules: Vec<Rule>) -> Result<Vec<String>, RenderError> {
+    fn add(&mut self, kind: ListKind, rules: Vec<Rule>) -> Result<Vec<String>, RenderError> {
         if rules.is_empty() {
             return Ok(Vec::new());
         }
@@ -104,7 +102,7 @@ impl Lists {
         }
         let (variant, mut names) = (of_kind().count(), Vec::new());
         for family in IpFamily::BOTH {
-            let (name, first) = kind.list(variant, family);
+            let (name, first) = name_and_first(kind, variant, family);
             let Some(acl) = Acl::new(name.clone(), family, first, &rules)? else { continue };
             self.acls.push(acl);
             if self.acls.iter().map(|acl| acl.rules.len()).sum::<usize>() > MAX_RULES as usize {
@@ -133,42 +131,4 @@ impl Lists {
         }
         names
     }
-}
-
-/// The lists that follow the walls; none if nothing narrows the port's traffic in this direction.
-fn narrowing(config: &NetworkConfig, port: &Port, direction: Direction) -> Vec<(Kind, Vec<Rule>)> {
-    let mut lists = vec![(Kind::Overrides(direction), security::overrides(config, direction))];
-    if let Some((number, group)) = port.security_group.and_then(|at| Some((at, config.security_groups.get(at)?))) {
-        lists.push((Kind::Group(number, direction), security::group(config, group, direction)));
-    }
-    lists.retain(|(_, rules)| !rules.is_empty());
-    if !lists.is_empty() && !config.quarantined {
-        lists.insert(0, (Kind::NeighborDiscovery, security::neighbor_discovery(port)));
-    }
-    lists
-}
-
-/// The lists of a port's walls, which the lists `later` follow.
-fn walls(config: &NetworkConfig, port: &Port, later: &[(Kind, Vec<Rule>)]) -> [(Kind, Vec<Rule>); 3] {
-    let forged = port.walls.sources.prefixes().into_iter().map(|prefix| (Match::to(prefix).reversed(), Effect::Deny));
-    let walled = config.site.services.iter().filter(|service| port.walls.destinations.overlaps(service.destination));
-    let service = |service: &Match| {
-        let rules = later.iter().filter(|(kind, _)| *kind != Kind::NeighborDiscovery).flat_map(|(_, rules)| rules);
-        traffic::narrowed(*service, rules.copied().chain([(*service, Effect::Permit)]))
-    };
-    let (permits, denies) = port.walls.rules(later.is_empty());
-    let permits = permits.into_iter().map(|prefix| (Match::to(prefix), Effect::Permit));
-    let denies = denies.into_iter().map(|prefix| (Match::to(prefix), Effect::Deny));
-    // The admin network shares its routes with the DPUs' loopbacks, which only our own controller names.
-    let vxlan = Match {
-        protocol: Some(Protocol::UDP),
-        destination_ports: Ports::new(VXLAN, VXLAN),
-        ..IpFamily::V4.everything()
-    };
-    let tunnels = (config.network.is_admin() && !config.quarantined).then_some((vxlan, Effect::Deny));
-    [
-        (Kind::Sources, forged.collect()),
-        (Kind::Services, walled.flat_map(service).collect()),
-        (Kind::Walls, tunnels.into_iter().chain(permits).chain(denies).collect()),
-    ]
 }
