@@ -21,6 +21,11 @@ state("Assigned/WaitingForNetworkSegmentToBeReady")
 state("Assigned/WaitingForNetworkConfig")
     .sla(minutes(30))
     .go("Assigned/WaitingForRebootToReady").when(|h| h.instance.deletion_requested)
+    // A tenant can change a network that a DPU refuses. The former addresses are released later, as after a live update.
+    .steps("prepare_segments").when(|h| update_is_waiting(h))
+    .pass("segments_ready").when(|h| update_is_waiting(h))
+    .wait("Sending the changed network to the DPUs").when(|h| update_is_waiting(h))
+        .does("network.promote_update").count("updates_promoted")
     .pass("managed_host_config_synced").when(|h| h.host.associated_dpus > 0)
     .pass("other_nics_synced")
     .pass("instance_config_synced")
@@ -73,17 +78,20 @@ state("Assigned/WaitingForRebootToReady")
     .go("Assigned/Ready").does("redfish.force_restart");
 
 // A pending network update comes before deletion: its old resources have to be released first.
+//
+// The time limit is for the operating system's call home. `no_sla_while` suspends it once nobody waits for that.
 state("Assigned/Ready")
-    .no_sla()
+    .sla(|h| timeout("failure_retry_time"))
     .go("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
         .when(|h| h.instance.network_update_pending)
     .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| h.instance.deletion_requested)
     .go("Assigned/HostPlatformConfiguration/UnlockHost/DisableLockdown")
         .when(|h| h.instance.custom_ipxe_requested || reprovisioning_approved(h))
+    .wait("Waiting for the tenant's operating system to call home").unless(|h| h.instance.phone_home_seen)
     .wait("The tenant owns the host");
 
 // A live update keeps the old resources until every DPU has acknowledged the new ones. It restarts nothing, and
-// deletion does not interrupt it.
+// deletion interrupts it only if a DPU refuses its configuration. Then all resources are kept until the instance's end.
 state("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
     .steps("prepare_segments")
@@ -93,6 +101,7 @@ state("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
 state("Assigned/NetworkConfigUpdate/WaitingForConfigSynced")
     .sla(minutes(30))
     .go("Assigned/NetworkConfigUpdate/ReleaseOldResources").when(|h| h.host.associated_dpus == 0)
+    .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| release_is_held_up(h))
     .pass("managed_host_config_synced")
     .pass("instance_config_synced")
     .pass("no_blocking_health").or_fail()
@@ -103,6 +112,7 @@ state("Assigned/NetworkConfigUpdate/ReleaseOldResources")
     .sla(minutes(30))
     .go("Assigned/Ready").when(|h| h.host.associated_dpus == 0)
         .does("network.release_old_resources")
+    .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| release_is_held_up(h))
     .pass("managed_host_config_synced")
     .pass("instance_config_synced")
     .pass("no_blocking_health").or_fail()
@@ -116,9 +126,15 @@ state("Assigned/Failed")
         .when(|h| h.failure.cause == "BiosSetupFailed" && (h.bmc.bios_setup == "yes" || h.requests.retry))
         .does("db.clear_request", #{ kind: "retry" })
         .clears_failure()
+    // Whatever failed, a release can go on. The host is cleaned and checked before its next tenant.
+    .go("Assigned/HostPlatformConfiguration/FactoryResetBmc")
+        .when(|h| h.instance.deletion_requested && h.requests.retry)
+        .does("db.clear_request", #{ kind: "retry" })
+        .clears_failure()
     .wait("What failed cannot be tried again alone").when(|h| h.requests.retry)
         .does("db.clear_request", #{ kind: "retry" })
-    .wait("An operator is needed: force deletion, or a restart of the DPU reprovisioning");
+    .wait("An operator is needed: a retry lets the release go on").when(|h| h.instance.deletion_requested)
+    .wait("An operator is needed: a restart of the DPU reprovisioning, or a release of the instance and a retry");
 
 steps("prepare_segments")
     .wait("Preparing the instance's network segments")
@@ -140,6 +156,14 @@ steps("lock_for_tenant")
         .does("redfish.enable_lockdown")
         .does("redfish.force_restart").count("locks")
     .wait("Waiting for the BMC to confirm the lockdown");
+
+fn update_is_waiting(h) {
+    h.instance.network_update_pending && h.counter("updates_promoted") == 0
+}
+
+fn release_is_held_up(h) {
+    h.instance.deletion_requested && h.dpus.any(|d| d.config_error != "")
+}
 
 fn lock_is_overdue(h) {
     h.action_age("redfish.force_restart").or(0) >= timeout("check_boot_order_timeout")

@@ -1,6 +1,6 @@
 //! Rows that change in the transaction that commits a decision. Called by `reconcile/commit` alone.
 
-use fleet::{AppliedReport, ApplyMode, Finding, FindingId, HostRecord, Origin, RequestKind};
+use fleet::{AppliedReport, ApplyMode, Finding, FindingId, HostRecord, Instance, Origin, RequestKind, UpdateStage};
 use rules::{Action, FactId};
 use store::{RELEASED, Store, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
@@ -34,6 +34,8 @@ pub enum Rows {
     PutOrRemoveReport,
     /// A request is done.
     ClearRequest(RequestKind),
+    /// The host boots into its iPXE script: the request is done, and the new system has yet to call home.
+    BeginReinstallation,
     /// The request of the argument `kind` is done.
     ClearNamedRequest,
     /// A fact is true from now on.
@@ -92,6 +94,9 @@ impl Rows {
                 tx.set_host_network(&host.id, host.desired_network_version, admin, host.quarantine.as_ref(), now)
                     .await?;
             }
+            // An update that replaced another one has taken effect already.
+            Self::PromoteUpdate
+                if instance()?.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Promoted) => {}
             Self::PromoteUpdate => {
                 let id = instance()?.id;
                 tx.promote_network_update(id, now).await?;
@@ -122,6 +127,13 @@ impl Rows {
                 }
             }
             Self::ClearRequest(kind) => drop(tx.remove_request(&host.id, kind).await?),
+            Self::BeginReinstallation => {
+                tx.remove_request(&host.id, RequestKind::CustomIpxe).await?;
+                if let Some(instance) = record.instance.as_ref().filter(|instance| instance.phone_home_at.is_some()) {
+                    let instance = Instance { phone_home_at: None, ..instance.clone() };
+                    tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+                }
+            }
             Self::ClearNamedRequest => {
                 let wrong = |_| ActionError::Argument {
                     action: action.name.to_string(),

@@ -48,16 +48,16 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
         services.iter().filter(|one| one.removed.is_some() == removed).all(|one| one.unconfirmed(record).is_none())
     };
     let waits_for_home = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
+    // A request from before the instance was a former tenant's.
+    let custom_ipxe_requested =
+        record.request(RequestKind::CustomIpxe).is_some_and(|request| request.at >= instance.created_at);
     rules::Instance {
         present: true,
         tenant: instance.tenant.clone(),
         deletion_requested: instance.deletion_requested_at.is_some(),
-        // A request from before the instance was a former tenant's.
-        custom_ipxe_requested: record
-            .request(RequestKind::CustomIpxe)
-            .is_some_and(|request| request.at >= instance.created_at),
+        custom_ipxe_requested,
         network_update_pending: instance.network_update.is_some(),
-        phone_home_seen: !waits_for_home || instance.phone_home_at.is_some(),
+        phone_home_seen: !waits_for_home || (instance.phone_home_at.is_some() && !custom_ipxe_requested),
         network_version: Some(instance.desired_instance_version),
         generated_segments: i64::try_from(changing_links(&record.host, instance).len()).unwrap_or(i64::MAX),
         // The controller itself generates segments without delay.
