@@ -22,7 +22,7 @@ pub use cache::{
 };
 pub use config::{
     Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
-    NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, has_password,
+    NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, VirtualFunctions, has_password,
 };
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use records::{

@@ -6,6 +6,7 @@ use app::{
     RulePacks, Site, SiteFile, SpecFault, add_hosts, check_hosts,
     inventory::{check_dpus_in_time, give_missing_addresses},
     network::adopt_settings,
+    site_file::check_new_addresses,
 };
 use fleet::{
     Config, Networks, Virtualization,
@@ -51,6 +52,7 @@ pub(super) async fn import_site_file(
         info!("the site's network settings have changed: all hosts have a new network version");
     }
     if let Some(site) = site {
+        site.unworkable_values().iter().for_each(|fault| warn!("this setting cannot work: network.{fault}"));
         warn_of_exposed_vpcs(site, &store.cached().await?.networks());
     }
     if let Some(file) = site_file {
@@ -71,7 +73,16 @@ pub(super) async fn import_site_file(
         if !unknown_states.is_empty() {
             return Err(refuse(unknown_states));
         }
+        let mut unusable = check_new_addresses(&hosts, site, &*store.cached().await?).err().unwrap_or_default();
         let (mut hosts, known) = (without_deleted(store, hosts).await?, store.cached().await?);
+        // The entry of a deleted host does not enter the site.
+        let enters = |place: usize| {
+            file.hosts.get(place).is_some_and(|spec| hosts.iter().any(|one| one.name.eq_ignore_ascii_case(&spec.name)))
+        };
+        unusable.retain(|fault| fault.field.split(['[', ']']).nth(1).and_then(|at| at.parse().ok()).is_none_or(enters));
+        if !unusable.is_empty() {
+            return Err(refuse(unusable));
+        }
         // One such host must not keep the whole site from starting.
         hosts.retain(|host| {
             let checked = check_dpus_in_time(&|record| packs.rules().of(record), &known, host);

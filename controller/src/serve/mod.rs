@@ -157,7 +157,8 @@ pub(crate) async fn serve_as(
     let forge = ForgeService::of(&site)
         .signing(issuer)
         .with_nico_agent(config.nico_agent.clone())
-        .with_others(config.instances.fulfilled_by_others.clone());
+        .with_others(config.instances.fulfilled_by_others.clone())
+        .with_virtual_functions(config.instances.virtual_functions);
     let operator = SiteService::of(&site)
         .asking(bmc_query)
         .enrolling(config.issuer.is_some())

@@ -33,7 +33,9 @@ async fn start(store: &Store, config: &Config, file: Option<&SiteFile>) -> Resul
     let known = store.cached().await?.host_ids().len();
     load_site(store, config, file, false).await?;
 
-    let mut warnings = Vec::new();
+    let unworkable = file.and_then(|file| file.network.as_ref()).map(|site| site.unworkable_values());
+    let mut warnings: Vec<String> =
+        unworkable.into_iter().flatten().map(|fault| format!("this setting cannot work: network.{fault}")).collect();
     let added = store.cached().await?.host_ids().len().saturating_sub(known);
     if added > 0 && !config.new_site {
         warnings.push(format!("the next start adds {added} of the site file's hosts, which the site does not know"));

@@ -42,19 +42,28 @@ pub enum AddressError {
     Store(#[from] StoreError),
 }
 
-/// Allocates an address of `prefix` to `owner`: the `wanted` one, or else the lowest free one.
+/// Which address of a prefix to allocate.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Choice<'a> {
+    /// This one.
+    Named(IpAddr),
+    /// The lowest free one, except for those that are named elsewhere in the same request.
+    LowestBut(&'a [IpAddr]),
+}
+
+/// Allocates an address of `prefix` to `owner`.
 pub(super) async fn give_address(
     tx: &mut Tx,
     prefix: IpNet,
     usable: Usable,
-    wanted: Option<IpAddr>,
+    wanted: Choice<'_>,
     pool: AddressPool,
     owner: &str,
     now: Timestamp,
 ) -> Result<IpAddr, AddressError> {
     match wanted {
-        Some(address) if !usable.allows(prefix, address) => Err(AddressError::Unusable { address, prefix }),
-        Some(address) => {
+        Choice::Named(address) if !usable.allows(prefix, address) => Err(AddressError::Unusable { address, prefix }),
+        Choice::Named(address) => {
             let claim = Address { address, pool, owner: owner.to_owned(), since: now, forgotten_at: None };
             match tx.claim_address(&claim).await {
                 Ok(()) => Ok(address),
@@ -62,8 +71,8 @@ pub(super) async fn give_address(
                 Err(error) => Err(error.into()),
             }
         }
-        None => {
-            let given = give_addresses(tx, prefix, &usable, pool, &[owner], now).await?;
+        Choice::LowestBut(spared) => {
+            let given = give_addresses(tx, prefix, &usable, spared, pool, &[owner], now).await?;
             match given.first() {
                 Some(address) => Ok(*address),
                 None => Err(used_up(tx, prefix).await?),
@@ -77,19 +86,20 @@ pub(super) async fn used_up(tx: &mut Tx, prefix: IpNet) -> Result<AddressError, 
     Ok(AddressError::UsedUp { prefix, holdings: tx.addresses_in_use(prefix).await? })
 }
 
-/// Allocates the lowest free addresses of `prefix`, one to each owner in their order. The last owners get none if there
-/// are not enough.
+/// Allocates the lowest free addresses of `prefix` that are not `spared`, one to each owner in their order. The last
+/// owners get none if there are not enough.
 pub(super) async fn give_addresses(
     tx: &mut Tx,
     prefix: IpNet,
     usable: &Usable,
+    spared: &[IpAddr],
     pool: AddressPool,
     owners: &[&str],
     now: Timestamp,
 ) -> Result<Vec<IpAddr>, StoreError> {
     let mut given = Vec::with_capacity(owners.len());
     while let Some(waiting) = owners.get(given.len()..).filter(|waiting| !waiting.is_empty()) {
-        let free = free_addresses(tx, prefix, usable, waiting.len()).await?;
+        let free = free_addresses(tx, prefix, usable, spared, waiting.len()).await?;
         if free.is_empty() {
             break;
         }
@@ -106,12 +116,18 @@ pub(super) async fn give_addresses(
 }
 
 /// The lowest free addresses of `prefix`, as many as there are up to `count`.
-async fn free_addresses(tx: &mut Tx, prefix: IpNet, usable: &Usable, count: usize) -> Result<Vec<IpAddr>, StoreError> {
+async fn free_addresses(
+    tx: &mut Tx,
+    prefix: IpNet,
+    usable: &Usable,
+    spared: &[IpAddr],
+    count: usize,
+) -> Result<Vec<IpAddr>, StoreError> {
     let only_odd = matches!(usable, Usable::LinkEnds);
     let (mut free, mut next) = (Vec::new(), Some(prefix.network()));
     while let Some(first) = next.filter(|_| free.len() < count) {
         let found = tx.next_free_address(first, only_odd).await?.filter(|address| prefix.contains(address));
-        free.extend(found.filter(|address| usable.allows(prefix, *address)));
+        free.extend(found.filter(|address| usable.allows(prefix, *address) && !spared.contains(address)));
         next = found.and_then(after);
     }
     Ok(free)
@@ -152,12 +168,17 @@ mod tests {
         let mut given = Vec::new();
         for _ in 0..5 {
             let pool = AddressPool::Instance;
-            let address = give_address(&mut tx, prefix, usable(), None, pool, "i", Timestamp::default()).await.unwrap();
+            let address =
+                give_address(&mut tx, prefix, usable(), Choice::LowestBut(&[]), pool, "i", Timestamp::default())
+                    .await
+                    .unwrap();
             given.push(address.to_string());
         }
         assert_eq!(given, ["192.0.2.2", "192.0.2.3", "192.0.2.4", "192.0.2.5", "192.0.2.6"]);
         let pool = AddressPool::Instance;
-        let error = give_address(&mut tx, prefix, usable(), None, pool, "i", Timestamp::default()).await.unwrap_err();
+        let error = give_address(&mut tx, prefix, usable(), Choice::LowestBut(&[]), pool, "i", Timestamp::default())
+            .await
+            .unwrap_err();
         assert_eq!(error.to_string(), "prefix 192.0.2.0/29 has no free address: 5 held");
     }
 
@@ -175,7 +196,8 @@ mod tests {
         ] {
             let wanted: IpAddr = wanted.parse().unwrap();
             let pool = AddressPool::Instance;
-            let given = give_address(&mut tx, prefix, usable(), Some(wanted), pool, "i", Timestamp::default()).await;
+            let given =
+                give_address(&mut tx, prefix, usable(), Choice::Named(wanted), pool, "i", Timestamp::default()).await;
             assert_eq!(given.map(drop).map_err(|error| error.to_string()), answer.map_err(str::to_owned), "{wanted}");
         }
     }

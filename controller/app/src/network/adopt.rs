@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt};
 
 use fleet::{
     Address, AddressPool, Instance, NumberPool, Virtualization, Vpc,
-    network::{SiteNetwork, is_host_address, overlap},
+    network::{NetworkSizes, SiteNetwork, is_host_address, overlap},
 };
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
@@ -17,31 +17,54 @@ pub enum AdoptError {
     /// Allocated addresses or numbers, or VPCs, conflict with them.
     #[error("the site's network settings do not fit what is in use:\n{}", .0.join("\n"))]
     Misfits(Vec<String>),
+    /// Values cannot work, or collide. Each is given with its field.
+    #[error("the site's network settings cannot work:\n{}", .0.join("\n"))]
+    Unworkable(Vec<String>),
     /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
 const NOTE: &str = "network settings";
+/// The values that cannot work, and that the site had before they were refused; one a line.
+const TOLERATED: &str = "tolerated network settings";
 
 /// Applies the site's network settings. If they have changed since the last start, every DPU's configuration may have
 /// changed, so each host's network gets a new version for its DPUs to confirm. Returns whether they had changed.
 ///
 /// # Errors
-/// If allocated addresses or numbers, or prefixes of VPCs, do not fit the settings; then nothing is changed.
+/// If allocated addresses or numbers, or prefixes of VPCs, do not fit the settings, or if a value that
+/// cannot work is new to the site; then nothing is changed.
 pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -> Result<bool, AdoptError> {
     let mut tx = store.write().await?;
     let text = serde_json::to_string(site)
         .map_err(|error| StoreError::Unreadable { column: NOTE, fault: error.to_string() })?;
     let digest = Sha256::digest(text).iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     let before = tx.site_note(NOTE).await?;
+    let tolerated = tx.site_note(TOLERATED).await?;
     // What was given out since then was given out by these settings.
-    if before.as_ref() == Some(&digest) {
+    let is_unchanged = before.as_ref() == Some(&digest);
+    if is_unchanged && tolerated.is_some() {
         return Ok(false);
     }
-    let misfits = misfits(&mut tx, site).await?;
+    let misfits = if is_unchanged { Vec::new() } else { misfits(&mut tx, site).await? };
     if !misfits.is_empty() {
         return Err(AdoptError::Misfits(misfits));
+    }
+    // A site of an earlier release starts with whatever it has.
+    let is_upgrade = before.is_some() && tolerated.is_none();
+    let faults = unworkable(&mut tx, site).await?;
+    let known: Vec<&str> = tolerated.iter().flat_map(|all| all.lines()).collect();
+    let new = faults.iter().filter(|(key, _)| !is_upgrade && !known.contains(&key.as_str()));
+    let new: Vec<String> = new.map(|(_, fault)| fault.clone()).collect();
+    if !new.is_empty() {
+        return Err(AdoptError::Unworkable(new));
+    }
+    let keys: Vec<&str> = faults.iter().map(|(key, _)| key.as_str()).collect();
+    tx.put_site_note(TOLERATED, &keys.join("\n")).await?;
+    if is_unchanged {
+        tx.commit().await?;
+        return Ok(false);
     }
     if before.is_some() {
         for host in tx.hosts().await? {
@@ -53,6 +76,22 @@ pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -
     tx.put_site_note(NOTE, &digest).await?;
     tx.commit().await?;
     Ok(before.is_some())
+}
+
+/// Each value that cannot work, after the key by which it is recognised at a later start.
+async fn unworkable(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<(String, String)>, StoreError> {
+    let (vpcs, groups, instances) = (tx.vpcs().await?, tx.security_groups().await?, tx.instances().await?);
+    let values = site.unworkable_values().into_iter().chain(vpcs.iter().flat_map(|vpc| site.collisions_with(vpc)));
+    let mut faults: Vec<(String, String)> = values.map(|fault| (fault.clone(), format!("network.{fault}"))).collect();
+    let (vpcs, groups) = (Vec::from_iter(&vpcs), Vec::from_iter(&groups));
+    let mut sizes = NetworkSizes::new(site, &vpcs, &groups);
+    for instance in &instances {
+        if let Some(excess) = sizes.excess(instance) {
+            let (id, field) = (instance.id, site.longest_list());
+            faults.push((id.to_string(), format!("network.{field}: a DPU of instance {id} would have {excess}")));
+        }
+    }
+    Ok(faults)
 }
 
 async fn misfits(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<String>, StoreError> {

@@ -12,7 +12,7 @@ use types::Timestamp;
 use uuid::Uuid;
 
 use super::{
-    addresses::{AddressError, give_address},
+    addresses::{AddressError, Choice, give_address},
     pools::used_up,
 };
 
@@ -30,34 +30,62 @@ pub async fn allocate_interfaces(
     present: &[InstanceInterface],
     now: Timestamp,
 ) -> Result<Vec<InstanceInterface>, AddressError> {
+    allocate_sparing(tx, site, vpcs, instance, Wanted { interfaces: wanted, present, spared: &[] }, now).await
+}
+
+/// The interfaces to allocate for one instance.
+pub(crate) struct Wanted<'a> {
+    pub(crate) interfaces: &'a [DesiredInterface],
+    /// Those that it has addresses for. Of several that fit, the first is kept.
+    pub(crate) present: &'a [InstanceInterface],
+    /// Addresses that other instances of the same request name.
+    pub(crate) spared: &'a [IpAddr],
+}
+
+/// [`allocate_interfaces`] for one of several instances. No interface gets an address automatically that another names.
+pub(crate) async fn allocate_sparing(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    vpcs: &[Vpc],
+    instance: InstanceId,
+    Wanted { interfaces: wanted, present, spared }: Wanted<'_>,
+    now: Timestamp,
+) -> Result<Vec<InstanceInterface>, AddressError> {
     let owner = instance.to_string();
+    let named = wanted.iter().flat_map(|want| [want.address, want.ipv6]).flatten();
+    let spared: Vec<IpAddr> = named.chain(spared.iter().copied()).collect();
+    let choice = |named: Option<IpAddr>| named.map_or(Choice::LowestBut(&spared), Choice::Named);
     let mut interfaces = Vec::with_capacity(wanted.len());
     for want in wanted {
         let (vpc, prefix) = vpcs
             .iter()
             .find_map(|vpc| vpc.prefixes.iter().find(|prefix| prefix.id == want.prefix).map(|prefix| (vpc, prefix)))
             .ok_or_else(|| StoreError::missing("VPC prefix", want.prefix))?;
-        let former = present.iter().find(|has| {
-            has.dpu_position == want.dpu_position && has.function == want.function && has.prefix == want.prefix
-        });
+        let former: Vec<&InstanceInterface> = present
+            .iter()
+            .filter(|has| {
+                (has.dpu_position, has.function, has.prefix) == (want.dpu_position, want.function, want.prefix)
+            })
+            .collect();
         let usable = |net: IpNet| Attachment::of(vpc, prefix).usable(net);
         let is_wanted = |has: &IpAddr, wanted: Option<IpAddr>| wanted.is_none_or(|wanted| wanted == *has);
-        let address = match former.map(|has| has.address).filter(|has| is_wanted(has, want.address)) {
+        let former_address = former.iter().map(|has| has.address).find(|has| is_wanted(has, want.address));
+        let address = match former_address {
             Some(has) => has,
             None => {
                 let (net, pool) = (prefix.prefix, AddressPool::Instance);
-                give_address(tx, net, usable(net), want.address, pool, &owner, now).await?
+                give_address(tx, net, usable(net), choice(want.address), pool, &owner, now).await?
             }
         };
-        let former_ipv6 = former.and_then(|has| has.ipv6).filter(|has| is_wanted(has, want.ipv6));
+        let fits = |has: &IpAddr| is_wanted(has, want.ipv6) && want.ipv6_prefix.is_some_and(|net| net.contains(has));
+        let former_ipv6 = former.iter().filter_map(|has| has.ipv6).find(fits);
         let ipv6 = match (want.ipv6_prefix, former_ipv6) {
-            (None, _) => None,
-            (Some(net), Some(has)) if net.contains(&has) => Some(has),
-            (Some(net), _) => {
-                Some(give_address(tx, net, usable(net), want.ipv6, AddressPool::Instance, &owner, now).await?)
+            (Some(net), None) => {
+                Some(give_address(tx, net, usable(net), choice(want.ipv6), AddressPool::Instance, &owner, now).await?)
             }
+            (_, kept) => kept,
         };
-        let kept = former.filter(|has| has.address == address && has.ipv6 == ipv6);
+        let kept = former.iter().copied().find(|has| has.address == address && has.ipv6 == ipv6);
         let vrf_loopback = match (&site.routed, vpc.virtualization) {
             (Some(routed), Virtualization::Fnn) => {
                 let shared = interfaces.iter().chain(present).find(|has: &&InstanceInterface| {
@@ -68,7 +96,7 @@ pub async fn allocate_interfaces(
                     None => {
                         let (prefix, usable) = (routed.vrf_loopbacks, Usable::Hosts { without: Vec::new() });
                         let pool = AddressPool::VrfLoopback;
-                        Some(give_address(tx, prefix, usable, None, pool, &owner, now).await?)
+                        Some(give_address(tx, prefix, usable, choice(None), pool, &owner, now).await?)
                     }
                 }
             }

@@ -30,7 +30,7 @@ pub async fn give_dpu_addresses(
     for (pool, prefix, without) in pools {
         let lacking = tx.without_address(pool, dpus).await?;
         let owners: Vec<&str> = lacking.iter().map(MachineId::as_str).collect();
-        let given = give_addresses(tx, prefix, &Usable::Hosts { without }, pool, &owners, now).await?;
+        let given = give_addresses(tx, prefix, &Usable::Hosts { without }, &[], pool, &owners, now).await?;
         if given.len() < lacking.len() {
             warn_of(&lacking, given.len(), &addresses::used_up(tx, prefix).await?);
         }

@@ -15,6 +15,7 @@ mod vpc_holders;
 pub use addresses::AddressError;
 pub use adopt::{AdoptError, adopt_settings};
 pub use allocate::allocate_interfaces;
+pub(crate) use allocate::{Wanted, allocate_sparing};
 pub use dpu_addresses::give_dpu_addresses;
 pub use pools::PoolError;
 pub use security::{

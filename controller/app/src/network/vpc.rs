@@ -167,6 +167,9 @@ fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError
         if prefix.network() != prefix.addr() {
             return refuse("bits are set beyond the prefix length");
         }
+        if let Some(fault) = traffic::limits::special_purpose(*prefix) {
+            return refuse(fault);
+        }
         if prefix.hosts().take(2).count() < 2 {
             return refuse("it is too small for a gateway and a host");
         }
@@ -175,6 +178,7 @@ fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError
         let of_intercept = site.intercept.iter().flat_map(|intercept| [intercept.vteps, intercept.bridge_prefix]);
         taken.extend(of_intercept.map(|net| (net, "the addresses for traffic interception")));
         taken.extend(site.route_servers.iter().map(|server| (IpNet::from(*server), "a route server")));
+        taken.extend(site.servers().map(|(_, server)| (IpNet::from(server), "a server of the site")));
         let services = site.services.iter().flatten().filter_map(|service| service.destination);
         taken.extend(services.map(|net| (net, "a service of the site")));
         if let Some((_, with)) = taken.iter().find(|(other, _)| overlap(other, prefix)) {

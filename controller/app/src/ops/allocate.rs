@@ -1,10 +1,10 @@
 //! Allocates named hosts: checks that the rules allow it, and allocates the addresses, in one transaction.
 
-use std::sync::Arc;
+use std::{net::IpAddr, sync::Arc};
 
 use fleet::{
     HostRecord, Instance, InstanceId, Vpc,
-    network::{SiteNetwork, desired_interfaces, requested_prefixes},
+    network::{SiteNetwork, requested_addresses, requested_prefixes},
 };
 use proto::{ConfigVersion, MachineId, MachineKind, forge};
 use rules::Prevented;
@@ -14,15 +14,16 @@ use types::Timestamp;
 use super::{
     caller::{Caller, Permission, Role},
     context::Operations,
-    error::{OpError, invalid, invalid_fields},
+    error::{OpError, invalid},
     fields::{instance_id, machine_id, short_text},
     instance_config::{check_config, check_group, check_metadata},
     instance_features::{check_features, check_interfaces_serve},
     instance_services::{change_services, wanted_services},
+    limits::check_size,
     tenant_view::tenant_view,
 };
 use crate::{
-    network::allocate_interfaces,
+    network::{Wanted, allocate_sparing},
     rule_packs::{Availability, Blocker},
 };
 
@@ -42,6 +43,8 @@ struct Allocation {
     network: forge::InstanceNetworkConfig,
     metadata: forge::Metadata,
     allow_unhealthy: bool,
+    /// Addresses that requests of its batch name.
+    spared: Arc<[IpAddr]>,
 }
 
 /// A new instance with what its tenant is shown of its host.
@@ -97,10 +100,12 @@ impl Operations {
         let wanted = requests.into_iter().enumerate();
         let wanted = wanted.map(|(index, one)| self.allocation(one).map_err(|refusal| at(index, refusal)));
         let wanted = wanted.collect::<Result<Vec<_>, _>>()?;
+        let spared: Arc<[IpAddr]> = wanted.iter().flat_map(|one| requested_addresses(&one.network)).collect();
         let (site, now) = (self.network()?, Timestamp::now());
         let mut allocated = Vec::with_capacity(wanted.len());
         let mut tx = self.begin(caller).await?;
         for (index, one) in wanted.into_iter().enumerate() {
+            let one = Allocation { spared: Arc::clone(&spared), ..one };
             let one = self.allocate_in(&mut tx, caller, site, one, None, now).await;
             allocated.push(one.map_err(|refusal| at(index, refusal))?);
         }
@@ -123,7 +128,17 @@ impl Operations {
         let instance_type = request.instance_type_id.filter(|wanted| !wanted.is_empty());
         let instance_type = instance_type.map(|wanted| short_text("instance_type_id", &wanted)).transpose()?;
         let allow_unhealthy = request.allow_unhealthy_machine;
-        Ok(Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy })
+        Ok(Allocation {
+            host,
+            id,
+            instance_type,
+            tenant,
+            config,
+            network,
+            metadata,
+            allow_unhealthy,
+            spared: Arc::default(),
+        })
     }
 
     /// The host if the rules accept it now, as it is stored and with its last reports. They are asked before the
@@ -144,7 +159,7 @@ impl Operations {
         accepted: Option<HostRecord>,
         now: Timestamp,
     ) -> Result<Allocated, OpError> {
-        let Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy } = wanted;
+        let Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy, spared } = wanted;
         let is_accepted = accepted.is_some();
         let record = match accepted {
             Some(record) => record,
@@ -175,9 +190,9 @@ impl Operations {
         check_group(tx, &config, &tenant).await?;
         let services = wanted_services(tx, &config, &tenant, &record).await?;
         let vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
-        let interfaces =
-            desired_interfaces(site, &network, &vpcs, &tenant, &record).map_err(|all| invalid_fields(&all))?;
-        let interfaces = allocate_interfaces(tx, site, &vpcs, id, &interfaces, &[], now).await?;
+        let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
+        let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
+        let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await?;
         let mut instance = Instance {
             id,
             host,
@@ -195,6 +210,7 @@ impl Operations {
             phone_home_at: None,
         };
         check_interfaces_serve(&instance.config, &instance, None)?;
+        check_size(tx, site, &instance, None).await?;
         change_services(&mut instance, services, now);
         tx.add_instance(&instance).await?;
         tx.note_instance(&instance, "created", &caller.to_string(), now).await?;

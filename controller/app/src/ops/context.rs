@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use fleet::{OthersFulfil, SiteCache, network::SiteNetwork};
+use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
 use store::{DirtyHosts, Store, Tx};
 
 use super::{caller::Caller, error::OpError, host_claims::HostClaims};
@@ -21,6 +21,7 @@ pub struct Operations {
     pub(super) dirty: DirtyHosts,
     /// Features of instances that other systems on the site provide.
     pub(super) delegated: Arc<BTreeSet<OthersFulfil>>,
+    pub(super) virtual_functions: VirtualFunctions,
     pub(super) claims: Arc<HostClaims>,
 }
 
@@ -29,13 +30,27 @@ impl Operations {
     /// configured and no instance allocated.
     #[must_use]
     pub fn new(store: Store, network: Option<Arc<SiteNetwork>>, queries: RuleQueries, dirty: DirtyHosts) -> Self {
-        Self { store, network, queries, dirty, delegated: Arc::default(), claims: Arc::default() }
+        Self {
+            store,
+            network,
+            queries,
+            dirty,
+            delegated: Arc::default(),
+            virtual_functions: VirtualFunctions::default(),
+            claims: Arc::default(),
+        }
     }
 
     /// Also accepts features of instances that other systems on the site provide.
     #[must_use]
     pub fn delegating(self, features: BTreeSet<OthersFulfil>) -> Self {
         Self { delegated: Arc::new(features), ..self }
+    }
+
+    /// Accepts interfaces on so many virtual functions of each DPU.
+    #[must_use]
+    pub fn with_virtual_functions(self, virtual_functions: VirtualFunctions) -> Self {
+        Self { virtual_functions, ..self }
     }
 
     /// The site in memory, for the lists and views of operators. Whoever serves those checks for that role.

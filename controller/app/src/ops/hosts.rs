@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     inventory::{AddedHosts, add_hosts_under},
-    site_file::check_hosts,
+    site_file::{check_hosts, check_new_addresses},
 };
 
 /// Limit for hosts in one request.
@@ -28,6 +28,8 @@ impl Operations {
         }
         let rules = self.queries.rules().current();
         let hosts = check_hosts(specs, rules.initial()).map_err(|errors| invalid_fields(&errors))?;
+        check_new_addresses(&hosts, self.network.as_deref(), &*self.store.cached().await?)
+            .map_err(|errors| invalid_fields(&errors))?;
         if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
             let error = format!("host `{}`: the rules have no state `{}` to start in", host.name, host.state);
             return Err(OpError::InvalidArgument(error));

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use fleet::{Instance, OthersFulfil, PortFunction, UpdateStage};
+use fleet::{Instance, OthersFulfil, PortFunction};
 use prost::Message;
 use proto::forge::{self, instance_operating_system_config::Variant};
 
@@ -51,8 +51,7 @@ pub(super) fn check_interfaces_serve(
 
 /// Features that the interfaces which an instance is to have cannot fulfil, each with what it needs.
 fn unserved(config: &forge::InstanceConfig, instance: &Instance) -> Vec<(Feature, &'static str)> {
-    let update = instance.network_update.as_ref().filter(|update| update.stage == UpdateStage::Requested);
-    let interfaces = update.map_or(&instance.interfaces, |update| &update.interfaces);
+    let interfaces = instance.target_interfaces();
     // Only there a DPU serves metadata.
     if interfaces.iter().any(|one| one.function == PortFunction::Physical && one.address.is_ipv4()) {
         return Vec::new();

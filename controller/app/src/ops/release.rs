@@ -52,6 +52,9 @@ impl Operations {
                 tx.set_host_network(id, *desired_network_version, *use_admin_network, quarantine.as_ref(), now).await?;
             }
             tx.note_instance(&instance, "release requested", &caller.to_string(), now).await?;
+            if instance.network_update.is_some() {
+                super::pending_update::take_back_update(&mut tx, &instance.host, now).await?;
+            }
         }
         if let Some(issue) = request.issue {
             let category = forge::IssueCategory::try_from(issue.category).unwrap_or_default();

@@ -1,6 +1,6 @@
 //! Stores, deletes and attaches security groups.
 
-use fleet::{SecurityGroup, network::parse_rules};
+use fleet::{SecurityGroup, Used, network::parse_rules};
 use proto::{ConfigVersion, site};
 use types::Timestamp;
 
@@ -25,6 +25,10 @@ impl Operations {
         let group = parse_group(request, now)?;
         let mut tx = self.begin(caller).await?;
         let group = put_security_group(&mut tx, group, now).await?;
+        let users = tx.instances_using(Used::Group(&group.name)).await?;
+        self.check_change(&mut tx, "rules", &users).await?;
+        let vpcs: Vec<_> = tx.vpcs_with_group(&group.name).await?.iter().map(|vpc| vpc.id).collect();
+        self.check_change_of(&mut tx, "rules", &vpcs).await?;
         tx.describe(format!("set security group {} (V{})", group.name, group.version.number()));
         tx.commit().await?;
         Ok(group)
@@ -46,6 +50,7 @@ impl Operations {
         let vpc = &known_vpc(&mut tx, vpc).await?;
 
         attach_security_group(&mut tx, vpc, group, Timestamp::now()).await?;
+        self.check_change_of(&mut tx, "group", &[vpc.id]).await?;
         tx.describe(match group {
             Some(group) => format!("attached security group {group} to VPC {}", vpc.name),
             None => format!("detached the security group of VPC {}", vpc.name),

@@ -1,28 +1,28 @@
 //! Changes a running instance; its DPUs have to confirm it.
 
-use fleet::{
-    Instance, NetworkUpdate, UpdateStage,
-    network::{desired_interfaces, requested_prefixes},
-};
+use fleet::{Instance, NetworkUpdate, UpdateStage, network::requested_prefixes};
 use proto::forge;
 use types::Timestamp;
 
 use super::{
     caller::{Caller, Permission},
     context::Operations,
-    error::{OpError, invalid, invalid_fields},
+    error::{OpError, invalid},
     fields::{instance_id, optional_version},
     instance_config::{check_config, check_group, check_metadata},
     instance_features::{check_features, check_interfaces_serve},
     instance_services::{change_services, wanted_services},
     instances::known_instance,
+    limits::check_size,
+    pending_update::{check_replacement, renew_host_network},
     tenant_view::tenant_view,
 };
 use crate::network::allocate_interfaces;
 
 impl Operations {
     /// Records a changed config. A changed network becomes a network update: its new addresses are allocated at once,
-    /// in addition to the current ones; the rules activate the update and release the former addresses.
+    /// in addition to the current ones; the rules activate the update and release the former addresses. It replaces
+    /// an update that is under way.
     pub async fn update_instance(
         &self,
         caller: &Caller,
@@ -55,16 +55,18 @@ impl Operations {
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
         let vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
         let before = instance.clone();
+        let mut replaces_update = false;
         if instance.config.network.as_ref() != Some(network) {
-            if instance.network_update.is_some() {
-                return refuse(format!("a network update of instance {id} is under way"));
-            }
             let record = tx.host_record(&instance.host).await?;
-            let wanted =
-                desired_interfaces(site, network, &vpcs, &tenant, &record).map_err(|all| invalid_fields(&all))?;
-            let present = &instance.interfaces;
-            let interfaces = allocate_interfaces(&mut tx, site, &vpcs, id, &wanted, present, now).await?;
-            if interfaces != instance.interfaces {
+            let present = instance.interfaces_by_age();
+            let wanted = self.admitted_interfaces(network, &vpcs, &tenant, &record, &present)?;
+            let interfaces = allocate_interfaces(&mut tx, site, &vpcs, id, &wanted, &present, now).await?;
+            let differs = interfaces != instance.target_interfaces();
+            replaces_update = differs && instance.network_update.is_some();
+            if replaces_update {
+                check_replacement(&record, &instance, &interfaces, self.queries.has_segment_service())?;
+                instance.replace_update(interfaces, now);
+            } else if differs {
                 instance.network_update =
                     Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
             }
@@ -78,14 +80,18 @@ impl Operations {
         let changed = instance.config != config || instance.metadata != metadata;
         let (read_config_version, read_instance_version) = (instance.config_version, instance.desired_instance_version);
         if changed {
-            if confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config) {
+            if replaces_update || confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config) {
                 instance.desired_instance_version = read_instance_version.next(now.micros());
             }
             let cause = format!("changed {}", changed_fields(&instance, &config, &metadata).join(", "));
             instance.config = config;
             instance.metadata = metadata;
             instance.config_version = read_config_version.next(now.micros());
+            check_size(&mut tx, site, &instance, Some(&before)).await?;
             tx.store_instance(&instance, read_config_version, read_instance_version).await?;
+            if replaces_update {
+                renew_host_network(&mut tx, &instance.host, now).await?;
+            }
             tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
         }
         let record = tx.host_record(&instance.host).await?;

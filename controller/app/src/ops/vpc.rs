@@ -1,6 +1,6 @@
 //! Creates, deletes and peers VPCs, and adds and deletes their segments.
 
-use fleet::{Virtualization, Vpc, VpcPrefix};
+use fleet::{SiteCache, Virtualization, Vpc, VpcId, VpcPrefix};
 use ipnet::IpNet;
 use proto::site;
 use store::Tx;
@@ -22,12 +22,13 @@ impl Operations {
     pub async fn create_vpc(&self, caller: &Caller, request: &site::CreateVpcRequest) -> Result<Vpc, OpError> {
         caller.require(Permission::Operate)?;
         let site = self.network()?;
-        check_name("name", &request.name)?;
+        check_network_name(&request.name)?;
         check_name("tenant_organization_id", &request.tenant_organization_id)?;
         if request.prefixes.is_empty() || request.prefixes.len() > MAX_PREFIXES {
             return Err(invalid("prefixes", format!("must be 1 to {MAX_PREFIXES}")));
         }
         let prefixes = parse_prefixes(&request.prefixes)?;
+        check_no_bmc_in(&prefixes, &*self.store.cached().await?)?;
         let virtualization: Virtualization = match request.virtualization.as_str() {
             "" => site.virtualization,
             text => text.parse().map_err(|error| invalid("virtualization", error))?,
@@ -58,6 +59,10 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let (one, other) = (&known_vpc(&mut tx, &request.vpc).await?, &known_vpc(&mut tx, &request.peer).await?);
         peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await?;
+        // What separates tenants is never refused.
+        if !request.end {
+            self.check_change_of(&mut tx, "peer", &[one.id, other.id]).await?;
+        }
         let did = if request.end { "ended the peering of" } else { "peered" };
         tx.describe(format!("{did} VPCs {} and {}", one.name, other.name));
         tx.commit().await
@@ -73,6 +78,7 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let vpc = &known_vpc(&mut tx, &request.vpc).await?;
         set_source_check(&mut tx, vpc, request.source_check, Timestamp::now()).await?;
+        self.check_change_of(&mut tx, "source_check", &[vpc.id]).await?;
         let state = if request.source_check { "on" } else { "off" };
         tx.describe(format!("turned the source check of VPC {} {state}", vpc.name));
         tx.commit().await
@@ -96,8 +102,10 @@ impl Operations {
     ) -> Result<VpcPrefix, OpError> {
         caller.require(Permission::Operate)?;
         let (site, name) = (self.network()?, &request.name);
-        check_name("name", name)?;
-        let nets = match parse_prefixes(&request.prefixes)?[..] {
+        check_network_name(name)?;
+        let prefixes = parse_prefixes(&request.prefixes)?;
+        check_no_bmc_in(&prefixes, &*self.store.cached().await?)?;
+        let nets = match prefixes[..] {
             [only] => (only, None),
             [v4 @ IpNet::V4(_), v6 @ IpNet::V6(_)] | [v6 @ IpNet::V6(_), v4 @ IpNet::V4(_)] => (v4, Some(v6)),
             _ => return Err(invalid("prefixes", "must be an IPv4 prefix, an IPv6 prefix, or one of each")),
@@ -108,6 +116,7 @@ impl Operations {
             return Err(invalid("vpc", format!("has {MAX_PREFIXES} prefixes and segments already")));
         }
         let segment = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await?;
+        self.check_change_of(&mut tx, "prefixes", &[vpc.peers.as_slice(), &[vpc.id]].concat()).await?;
         tx.describe(format!("added segment {name} to VPC {}", vpc.name));
         tx.commit().await?;
         Ok(segment)
@@ -134,6 +143,27 @@ impl Operations {
         }
         Ok(held)
     }
+}
+
+/// VPCs and segments are found by id or name, so a name must not be readable as an id.
+fn check_network_name(name: &str) -> Result<(), OpError> {
+    check_name("name", name)?;
+    let is_id = name.parse::<VpcId>().is_ok_and(|id| id.to_string() == name);
+    if is_id { Err(invalid("name", "has the form of an id, which would stand for another network")) } else { Ok(()) }
+}
+
+/// Refuses prefixes from which an instance would get the address of a BMC.
+fn check_no_bmc_in(prefixes: &[IpNet], site: &SiteCache) -> Result<(), OpError> {
+    for record in site.all() {
+        let of_dpus = record.dpus.iter().map(|dpu| (&dpu.name, &dpu.bmc));
+        for (name, bmc) in [(&record.host.name, &record.host.bmc)].into_iter().chain(of_dpus) {
+            let address = fleet::network::address_in(&bmc.url).filter(|address| !address.is_loopback());
+            if let Some(prefix) = address.and_then(|address| prefixes.iter().find(|one| one.contains(&address))) {
+                return Err(OpError::AlreadyExists(format!("prefix {prefix} overlaps with the BMC of {name}")));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn parse_prefixes(texts: &[String]) -> Result<Vec<IpNet>, OpError> {

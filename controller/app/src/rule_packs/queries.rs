@@ -40,6 +40,11 @@ impl RuleQueries {
         }
     }
 
+    /// Whether a service of the site prepares and removes generated segments.
+    pub(crate) fn has_segment_service(&self) -> bool {
+        self.switches.segment_service
+    }
+
     /// The rules that answer.
     pub(crate) fn rules(&self) -> &ActiveRules {
         &self.rules

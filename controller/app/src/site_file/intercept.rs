@@ -2,11 +2,9 @@
 
 use fleet::network::{TrafficIntercept, overlap};
 use ipnet::IpNet;
+use traffic::limits::MAX_DEVICE_NAME;
 
 use super::{section::Section, single::ipv4_prefix};
-
-/// Linux allows 15 bytes for the name of a device.
-const MAX_DEVICE_LENGTH: usize = 15;
 
 /// `None` if something is missing, which is recorded. `taken` are the site's other prefixes.
 pub(super) fn read(section: &Section<'_>, mut taken: Vec<IpNet>) -> Option<TrafficIntercept> {
@@ -24,10 +22,10 @@ pub(super) fn read(section: &Section<'_>, mut taken: Vec<IpNet>) -> Option<Traff
     if bridge_prefix.is_some_and(|prefix| prefix.hosts().nth(2).is_none()) {
         section.fault("bridge_prefix", "is too small for the bridge, HBN and the gateway");
     }
-    let [host_bridge, vf_bridge] = ["host_bridge", "vf_bridge"].map(|key| device(section, key, MAX_DEVICE_LENGTH));
+    let [host_bridge, vf_bridge] = ["host_bridge", "vf_bridge"].map(|key| device(section, key, MAX_DEVICE_NAME));
     // Patch ports of Open vSwitch are no devices of Linux.
     let [host_bridge_port, vf_bridge_port] = ["host_bridge_port", "vf_bridge_port"].map(|key| device(section, key, 63));
-    let vf_bridge_sf = device(section, "vf_bridge_sf", MAX_DEVICE_LENGTH - "_if".len());
+    let vf_bridge_sf = device(section, "vf_bridge_sf", MAX_DEVICE_NAME - "_if".len());
     let public_prefixes = section.list("public_prefixes");
     Some(TrafficIntercept {
         vteps: vteps?,

@@ -6,6 +6,7 @@ mod host_spec;
 mod hosts;
 mod intercept;
 mod network;
+mod new_addresses;
 mod section;
 mod services;
 mod single;
@@ -22,6 +23,7 @@ use types::{MAX_LEVELS, nesting};
 use self::section::{Faults, Section};
 
 pub use host_spec::{SpecFault, check_hosts};
+pub use new_addresses::check_new_addresses;
 
 /// Content of a site file.
 #[derive(Debug, Clone, PartialEq)]

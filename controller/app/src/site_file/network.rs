@@ -10,6 +10,7 @@ use fleet::{
 };
 use ipnet::IpNet;
 use proto::site;
+use traffic::limits::{MAX_VLAN, MAX_VNI};
 
 use super::{
     intercept,
@@ -22,9 +23,6 @@ use super::{
 const RULE_TEXTS: [&str; 8] =
     ["direction", "action", "protocol", "source", "destination", "source_ports", "destination_ports", "id"];
 
-/// A VNI has 24 bits.
-const MAX_VNI: u32 = (1 << 24) - 1;
-const MAX_VLAN: u32 = 4094;
 /// AS number 0 is reserved.
 const ASNS: RangeInclusive<u32> = 1..=u32::MAX;
 /// IPv6 needs 1280; ports of switches and DPUs carry 9216.

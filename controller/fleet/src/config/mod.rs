@@ -24,6 +24,7 @@ pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
 pub use sections::{
     Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, Timing, Tls,
+    VirtualFunctions,
 };
 
 /// Environment variable with the database's URL, for one with a password. It counts before the file's.

@@ -221,6 +221,36 @@ impl Default for Access {
 pub struct Instances {
     /// What others on the site read from an instance's config and fulfil. Requests for the rest are refused.
     pub fulfilled_by_others: BTreeSet<OthersFulfil>,
+    /// How many virtual functions HBN has ports for on each DPU. Requests for others are refused.
+    pub virtual_functions: VirtualFunctions,
+}
+
+/// How many virtual functions each DPU has, numbered from 0. The default is that of HBN.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "u32")]
+pub struct VirtualFunctions(u32);
+
+impl VirtualFunctions {
+    /// Their number.
+    #[must_use]
+    pub fn count(self) -> u32 {
+        self.0
+    }
+}
+
+impl Default for VirtualFunctions {
+    fn default() -> Self {
+        Self(traffic::limits::DEFAULT_VIRTUAL_FUNCTIONS)
+    }
+}
+
+impl TryFrom<u32> for VirtualFunctions {
+    type Error = String;
+
+    fn try_from(count: u32) -> Result<Self, Self::Error> {
+        let most = traffic::limits::MAX_VIRTUAL_FUNCTIONS;
+        if count <= most { Ok(Self(count)) } else { Err(format!("must be 0 to {most}, not {count}")) }
+    }
 }
 
 /// A field of an instance's config that the controller only keeps: a boot server, or an agent with a metadata service,

@@ -6,11 +6,12 @@ use ipnet::IpNet;
 use proto::forge::{
     InstanceInterfaceConfig, InstanceNetworkConfig, InterfaceFunctionType, instance_interface_config::NetworkDetails,
 };
+use traffic::limits::MAX_VIRTUAL_FUNCTIONS;
 
 use super::{link::Attachment, settings::SiteNetwork};
 use crate::{
     ids::VpcPrefixId,
-    records::{HostRecord, PortFunction, Vpc, VpcPrefix},
+    records::{HostRecord, InstanceInterface, PortFunction, Vpc, VpcPrefix},
 };
 
 /// A checked interface of a tenant's config.
@@ -49,9 +50,6 @@ pub struct InterfaceFault {
 }
 
 const PREFIX_FIELD: &str = "vpc_prefix_id";
-
-/// Virtual functions of a DPU, numbered from 0.
-const VIRTUAL_FUNCTIONS: u32 = 16;
 
 /// Reads the interfaces of a tenant's config for a host. A host without DPUs has no interfaces: it stays in
 /// the site's own network.
@@ -118,6 +116,29 @@ fn without_dpus(config: &InstanceNetworkConfig) -> Result<Vec<DesiredInterface>,
 #[must_use]
 pub fn requested_prefixes(config: &InstanceNetworkConfig) -> Vec<VpcPrefixId> {
     config.interfaces.iter().filter_map(|interface| named_network(interface)?.1.parse().ok()).collect()
+}
+
+/// Addresses that a tenant's config names, without those that cannot be read.
+#[must_use]
+pub fn requested_addresses(config: &InstanceNetworkConfig) -> Vec<IpAddr> {
+    let ipv6 = config.interfaces.iter().filter_map(|one| one.ipv6_interface_config.as_ref()?.ip_address.as_deref());
+    let texts = config.interfaces.iter().filter_map(|one| one.ip_address.as_deref()).chain(ipv6);
+    texts.filter_map(|text| text.parse().ok()).map(|types::Address(address)| address).collect()
+}
+
+/// Interfaces on virtual functions that DPUs with `count` of them lack. Ports that are `in_use` stay allowed.
+#[must_use]
+pub fn missing_functions(wanted: &[DesiredInterface], in_use: &[InstanceInterface], count: u32) -> Vec<InterfaceFault> {
+    let fault = |(place, want): (usize, &DesiredInterface)| {
+        let is_used = in_use.iter().any(|has| (has.dpu_position, has.function) == (want.dpu_position, want.function));
+        let id = want.function.virtual_function().filter(|id| *id >= count && !is_used)?;
+        let have = count.checked_sub(1).map_or_else(|| "none".to_owned(), |last| format!("0 to {last}"));
+        Some(InterfaceFault {
+            field: format!("config.network.interfaces[{place}].virtual_function_id"),
+            fault: format!("is {id}, but the DPUs of this site have {have} (`instances.virtual_functions`)"),
+        })
+    };
+    wanted.iter().enumerate().filter_map(fault).collect()
 }
 
 /// The field in which an interface names its prefix or segment, and the id.
@@ -188,7 +209,7 @@ impl<'a> InterfaceCheck<'a> {
         let id = self.interface.virtual_function_id;
         match (InterfaceFunctionType::try_from(self.interface.function_type), id) {
             (Ok(InterfaceFunctionType::Physical), None) => return Some(PortFunction::Physical),
-            (Ok(InterfaceFunctionType::Virtual), Some(id)) if id < VIRTUAL_FUNCTIONS => {
+            (Ok(InterfaceFunctionType::Virtual), Some(id)) if id < MAX_VIRTUAL_FUNCTIONS => {
                 return Some(PortFunction::Virtual(id));
             }
             (Ok(InterfaceFunctionType::Physical), Some(_)) => {
@@ -196,7 +217,7 @@ impl<'a> InterfaceCheck<'a> {
             }
             (Ok(InterfaceFunctionType::Virtual), id) => {
                 let given = id.map_or("nothing".into(), |id| id.to_string());
-                let last = VIRTUAL_FUNCTIONS - 1;
+                let last = MAX_VIRTUAL_FUNCTIONS - 1;
                 self.fault("virtual_function_id", format!("must be 0 to {last}, not {given}"));
             }
             (Err(_), _) => {

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use proto::{common, forge};
-use traffic::Addresses;
+use traffic::{Addresses, limits::MAX_LABEL};
 
 use super::{
     extension_services::{DesiredService, desired_services},
@@ -259,8 +259,10 @@ fn tenant_fqdn(site: &SiteNetwork, instance: &Instance, interface: &InstanceInte
     }
 }
 
+/// A name that is too long for the DPU's position to follow it is cut.
 fn host_label(name: &str, dpu_position: u32) -> String {
-    if dpu_position == 0 { name.to_owned() } else { format!("{name}-{dpu_position}") }
+    let suffix = if dpu_position == 0 { String::new() } else { format!("-{dpu_position}") };
+    name.chars().take(MAX_LABEL - suffix.len()).chain(suffix.chars()).collect()
 }
 
 fn wire_virtualization(virtualization: Virtualization) -> i32 {

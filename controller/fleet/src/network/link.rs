@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::prefixes::{Usable, after, gateway_of};
-use crate::records::{Host, Instance, InstanceInterface, Virtualization, Vpc, VpcPrefix};
+use crate::records::{Host, Instance, InstanceInterface, UpdateStage, Virtualization, Vpc, VpcPrefix};
 
 /// How hosts are attached to a prefix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,18 +49,25 @@ fn link_of(address: IpAddr) -> IpNet {
     IpNet::new_assert(address, length).trunc()
 }
 
+/// The links that are generated for interfaces on prefixes of routed VPCs.
+pub fn generated_links(interfaces: &[InstanceInterface]) -> impl Iterator<Item = IpNet> {
+    let routed = interfaces.iter().filter(|one| one.vrf_loopback.is_some() && !one.in_added_segment);
+    routed.flat_map(InstanceInterface::addresses).map(link_of)
+}
+
 /// Links of an instance that are about to come or go: all while its host is on the admin network, otherwise those that
 /// a network update adds, and once that is promoted those that it removes.
 pub fn changing_links(host: &Host, instance: &Instance) -> Vec<IpNet> {
-    fn links(interfaces: &[InstanceInterface]) -> impl Iterator<Item = IpNet> {
-        let routed = interfaces.iter().filter(|one| one.vrf_loopback.is_some() && !one.in_added_segment);
-        routed.flat_map(InstanceInterface::addresses).map(link_of)
+    let current: Vec<IpNet> = generated_links(&instance.interfaces).collect();
+    let update = instance.network_update.as_ref();
+    let update = update.filter(|update| !host.use_admin_network || update.stage == UpdateStage::Promoted);
+    let mut changing = if host.use_admin_network { current.clone() } else { Vec::new() };
+    for link in update.iter().flat_map(|update| generated_links(&update.interfaces)) {
+        if !current.contains(&link) && !changing.contains(&link) {
+            changing.push(link);
+        }
     }
-    if host.use_admin_network {
-        return links(&instance.interfaces).collect();
-    }
-    let of_update = instance.network_update.iter().flat_map(|update| links(&update.interfaces));
-    of_update.filter(|link| links(&instance.interfaces).all(|stays| stays != *link)).collect()
+    changing
 }
 
 /// The network around a host's address, as the host sees it.

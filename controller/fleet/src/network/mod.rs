@@ -14,19 +14,25 @@ mod prefixes;
 mod reach;
 mod security_rules;
 mod settings;
+mod size;
+mod unworkable;
 mod walls;
 
-pub use admission::{DesiredInterface, InterfaceFault, desired_interfaces, requested_prefixes};
+pub use admission::{
+    DesiredInterface, InterfaceFault, desired_interfaces, missing_functions, requested_addresses, requested_prefixes,
+};
 pub use convergence::{
     NetworkVersions, Unconfirmed, runs_instance, runs_instance_network, runs_its_part, unconfirmed_network, unconverged,
 };
 pub use desired::{DesiredInput, desired_config};
 pub use extension_services::{DesiredService, desired_services};
 pub use intercept::TrafficIntercept;
-pub use link::{Attachment, changing_links, host_sides};
+pub use link::{Attachment, changing_links, generated_links, host_sides};
 pub use older_agents::close_walls_by_overrides;
 pub use pool_use::{PoolUse, capacities, pool_uses};
 pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
 pub use reach::{BGP, Destination, HostPort, Layer, Verdict, reach, reach_back};
 pub use security_rules::{parse_rule, parse_rules};
 pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};
+pub use size::{Excess, NetworkSizes};
+pub use walls::address_in;

@@ -6,13 +6,12 @@ use ipnet::IpNet;
 use proto::site;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use traffic::Ports;
+use traffic::{Ports, limits::MAX_EXPANDED};
 
 use crate::records::{SecurityRule, TrafficProtocol};
 
-/// Limits for the rules of a list, the ACL rules that they become on a DPU, and an id in bytes.
+/// Limits for the rules of a list, and for an id in bytes.
 const MAX_RULES: usize = 1_000;
-const MAX_EXPANDED: u64 = 10_000;
 const MAX_ID_LENGTH: usize = 63;
 
 /// What is wrong with a list of rules.

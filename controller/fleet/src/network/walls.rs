@@ -119,6 +119,7 @@ fn opens(rule: &SecurityRule) -> bool {
 }
 
 /// The host of a URL, if it is an address.
-fn address_in(url: &str) -> Option<IpAddr> {
+#[must_use]
+pub fn address_in(url: &str) -> Option<IpAddr> {
     url::Url::parse(url).ok()?.host_str()?.trim_matches(['[', ']']).parse().ok()
 }

@@ -118,7 +118,7 @@ impl PortFunction {
 pub struct NetworkUpdate {
     /// Whether DPUs are told the new interfaces yet.
     pub stage: UpdateStage,
-    /// While requested, the new interfaces; once promoted, the former ones.
+    /// While requested, the new interfaces; once promoted, the former ones, and then those of updates that it replaced.
     pub interfaces: Vec<InstanceInterface>,
     /// When it was requested.
     pub requested_at: Timestamp,
@@ -157,6 +157,38 @@ impl Instance {
     /// Its interfaces, and the former or new ones of a network update.
     pub fn all_interfaces(&self) -> impl Iterator<Item = &InstanceInterface> {
         self.interfaces.iter().chain(self.network_update.iter().flat_map(|update| &update.interfaces))
+    }
+
+    /// All interfaces that it has addresses for, the oldest first.
+    #[must_use]
+    pub fn interfaces_by_age(&self) -> Vec<InstanceInterface> {
+        match &self.network_update {
+            Some(update) if update.stage == UpdateStage::Promoted => {
+                [update.interfaces.as_slice(), &self.interfaces].concat()
+            }
+            _ => self.all_interfaces().cloned().collect(),
+        }
+    }
+
+    /// The interfaces that it has once its network update is done.
+    #[must_use]
+    pub fn target_interfaces(&self) -> &[InstanceInterface] {
+        let update = self.network_update.as_ref().filter(|update| update.stage == UpdateStage::Requested);
+        update.map_or(&self.interfaces, |update| &update.interfaces)
+    }
+
+    /// Abandons its network update: `interfaces` become the desired ones at once. A DPU may run any of the others, so
+    /// all of them keep their addresses until every DPU has acknowledged. The caller assigns the new versions.
+    pub fn replace_update(&mut self, interfaces: Vec<InstanceInterface>, now: Timestamp) {
+        let mut former: Vec<InstanceInterface> = Vec::new();
+        for interface in self.interfaces_by_age() {
+            if !former.contains(&interface) {
+                former.push(interface);
+            }
+        }
+        self.interfaces = interfaces;
+        self.network_update =
+            Some(NetworkUpdate { stage: UpdateStage::Promoted, interfaces: former, requested_at: now });
     }
 
     /// Positions without a DPU, among those that a current, former or new interface needs and that of the primary DPU,

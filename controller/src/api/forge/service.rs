@@ -52,4 +52,10 @@ impl ForgeService {
     pub fn with_others(self, fulfil: BTreeSet<OthersFulfil>) -> Self {
         Self { ops: self.ops.delegating(fulfil), ..self }
     }
+
+    /// Accepts interfaces on so many virtual functions of each DPU.
+    #[must_use]
+    pub fn with_virtual_functions(self, count: fleet::VirtualFunctions) -> Self {
+        Self { ops: self.ops.with_virtual_functions(count), ..self }
+    }
 }

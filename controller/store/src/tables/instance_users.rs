@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fleet::{Instance, InstanceId, Used, used_by};
+use fleet::{Instance, InstanceId, SecurityGroup, Used, Vpc, VpcId, used_by};
 use proto::MachineId;
 use sqlx::AssertSqlSafe;
 
@@ -42,6 +42,39 @@ impl Tx {
             Some(record) => Ok(record.instance.clone()),
             None => self.instance(id).await,
         }
+    }
+
+    /// What the configurations of instances are made of: their VPCs with their peers, and their security groups. From
+    /// memory where that is up to date.
+    pub async fn networks_of(&mut self, instances: &[Instance]) -> Result<(Vec<Vpc>, Vec<SecurityGroup>)> {
+        let own = instances.iter().flat_map(Instance::all_interfaces).map(|interface| interface.vpc);
+        let own: BTreeSet<VpcId> = own.collect();
+        let mut vpcs = self.cached_vpcs(own.iter().copied().collect()).await?;
+        let of_vpcs = vpcs.iter().filter_map(|vpc| vpc.security_group.as_deref());
+        let names: BTreeSet<&str> = of_vpcs.chain(instances.iter().filter_map(Instance::own_group)).collect();
+        let mut groups = Vec::new();
+        for name in names {
+            match self.unchanged_group(name) {
+                Some(group) => groups.push(group),
+                None => groups.extend(self.security_group(name).await?),
+            }
+        }
+        let peers: BTreeSet<VpcId> = vpcs.iter().flat_map(|vpc| &vpc.peers).copied().collect();
+        let peers: Vec<VpcId> = peers.difference(&own).copied().collect();
+        vpcs.extend(self.cached_vpcs(peers).await?);
+        Ok((vpcs, groups))
+    }
+
+    async fn cached_vpcs(&mut self, ids: Vec<VpcId>) -> Result<Vec<Vpc>> {
+        let (mut vpcs, mut changed) = (Vec::new(), Vec::new());
+        for id in ids {
+            match self.unchanged_vpc(id) {
+                Some(vpc) => vpcs.push(vpc),
+                None => changed.push(id),
+            }
+        }
+        vpcs.extend(self.vpcs_by_id(&changed).await?);
+        Ok(vpcs)
     }
 
     async fn instances_on(&mut self, hosts: &[MachineId]) -> Result<Vec<Instance>> {

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use fleet::{HostRecord, Vpc, VpcId, VpcPrefixId};
+use fleet::{HostRecord, SecurityGroup, Vpc, VpcId, VpcPrefixId};
 use proto::{MachineId, MachineKind};
 
 use super::{
@@ -44,6 +44,22 @@ impl Tx {
         let vpcs = prefixes.iter().map(|id| networks.vpc_of_prefix(*id).filter(|vpc| !is_changed(vpc)));
         let by_name: BTreeMap<_, _> = vpcs.map(|vpc| vpc.map(|vpc| (&vpc.name, vpc))).collect::<Option<_>>()?;
         Some(by_name.into_values().cloned().collect())
+    }
+
+    /// A VPC, if it is in memory and up to date.
+    pub(crate) fn unchanged_vpc(&self, id: VpcId) -> Option<Vpc> {
+        let TxConnection::Shared(guard) = &self.inner else { return None };
+        [&self.touched, guard.touched_before()].iter().all(|all| !all.vpcs.contains(&id)).then_some(())?;
+        let networks = guard.cache().networks();
+        networks.vpc(id).cloned()
+    }
+
+    /// A security group, if it is in memory and up to date.
+    pub(crate) fn unchanged_group(&self, name: &str) -> Option<SecurityGroup> {
+        let TxConnection::Shared(guard) = &self.inner else { return None };
+        [&self.touched, guard.touched_before()].iter().all(|all| !all.groups.contains(name)).then_some(())?;
+        let networks = guard.cache().networks();
+        networks.group(name).cloned()
     }
 
     /// The VPCs that have a security group by name, if all in memory are up to date.

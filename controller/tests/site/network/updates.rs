@@ -54,9 +54,6 @@ async fn a_live_update_holds_old_and_new_addresses_until_released(database: &Dat
     let refusal =
         site.forge.update_instance_config(Request::new(update(&instance.config_version, 0))).await.unwrap_err();
     assert_eq!(refusal.code(), Code::FailedPrecondition, "stale version: {refusal}");
-    let refusal =
-        site.forge.update_instance_config(Request::new(update(&changed.config_version, 0))).await.unwrap_err();
-    assert!(refusal.message().contains("is under way"), "{refusal}");
 
     let mut tx = site.store.write().await.unwrap();
     assert!(matches!(tx.release_after_network_update(key).await, Err(StoreError::Missing { .. })), "not promoted");

@@ -1,0 +1,72 @@
+//! Replaces or takes back a network update that is under way, so that a DPU that refuses it holds nobody up for good.
+//!
+//! The replacement becomes the desired network at once, with new versions. The rules go on waiting for every DPU, now
+//! for these versions, and only then release the addresses that it does not use.
+
+use fleet::{
+    HostRecord, Instance, InstanceInterface, PortFunction, UpdateStage,
+    network::{generated_links, unconfirmed_network},
+};
+use proto::MachineId;
+use store::{StoreError, Tx};
+use types::Timestamp;
+
+use super::error::OpError;
+
+/// Most interfaces that an instance may keep addresses for, before a replacement can only reuse them.
+const MAX_KEPT: usize = 256;
+
+/// Refuses to replace the update of an instance by these interfaces.
+pub(super) fn check_replacement(
+    record: &HostRecord,
+    instance: &Instance,
+    interfaces: &[InstanceInterface],
+    has_segment_service: bool,
+) -> Result<(), OpError> {
+    let refuse = |why: &str| {
+        Err(OpError::FailedPrecondition(format!("a network update of instance {} is under way, {why}", instance.id)))
+    };
+    let kept = instance.interfaces_by_age();
+    if kept.len() > MAX_KEPT && !interfaces.iter().all(|one| kept.contains(one)) {
+        return refuse("and was replaced too often: ask for interfaces that it had before");
+    }
+    if !has_segment_service {
+        return Ok(());
+    }
+    // The service prepares segments before an update is promoted, and removes the former ones once it is confirmed.
+    let is_promoted = instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Promoted);
+    let is_ending = is_promoted && unconfirmed_network(record).is_none();
+    let prepared = if is_promoted && !is_ending { &kept } else { &instance.interfaces };
+    if generated_links(interfaces).any(|link| generated_links(prepared).all(|known| known != link)) {
+        return refuse("and these interfaces need new segments: take it back, or wait for its end");
+    }
+    Ok(())
+}
+
+/// Gives a host's network its next version. A DPU that loses its last interface has no other version to acknowledge.
+pub(super) async fn renew_host_network(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Result<(), StoreError> {
+    let host = tx.host_record(host).await?.host;
+    let (version, quarantine) = (host.desired_network_version, host.quarantine.as_ref());
+    tx.set_host_network(&host.id, version, host.use_admin_network, quarantine, now).await.map(drop)
+}
+
+/// Takes back the update of a released instance, unless all DPUs run it. An update that they were told of leaves the
+/// interface over which the host booted before, which is all that a release needs.
+pub(super) async fn take_back_update(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Result<(), StoreError> {
+    let record = tx.host_record(host).await?;
+    let Some(mut instance) = record.instance.clone() else { return Ok(()) };
+    let interfaces = match &instance.network_update {
+        Some(update) if update.stage == UpdateStage::Requested => instance.interfaces.clone(),
+        Some(update) if unconfirmed_network(&record).is_some() => {
+            let boots = |one: &&InstanceInterface| (one.dpu_position, one.function) == (0, PortFunction::Physical);
+            update.interfaces.iter().find(boots).or(update.interfaces.first()).into_iter().cloned().collect()
+        }
+        _ => return Ok(()),
+    };
+    let read = instance.desired_instance_version;
+    instance.replace_update(interfaces, now);
+    instance.desired_instance_version = read.next(now.micros());
+    tx.store_instance(&instance, instance.config_version, read).await?;
+    tx.note_instance(&instance, "its network update is taken back", "its release", now).await?;
+    renew_host_network(tx, host, now).await
+}
