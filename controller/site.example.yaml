@@ -70,7 +70,8 @@ hosts:
     machine_id: fm100hs98bpdb296kivuhe4st7eu6enkc6invvnsq9uupv2kvkevphaj3ng
     mac: "02:00:5e:00:00:01"
     oob_macs: []                  # its own out-of-band ports, without BMCs; required for leaving management
-    bmc: {url: "https://10.180.61.101", username: root, password: change-me}
+    # The controller calls a BMC, and may restart its machine, as soon as it has the address.
+    # bmc: {url: "https://BMC-ADDRESS", username: root, password: change-me}
     # bmc.vendor, if it is not detected: dell, hpe, lenovo, lenovo-ami, ami, supermicro, viking, grace, bluefield; or
     # generic, if you manage BIOS settings, boot order and lockdown yourself
     # bmc.never_lock: true, if the host must never be locked down
@@ -81,5 +82,5 @@ hosts:
     dpus:                         # the primary DPU first
       - name: host-1-dpu-1
         machine_id: fm100dsgfbmm39f46lqbhd84kpoq8d0ktnoa25qdl4s9894j69b96vamf70
-        bmc: {url: "https://10.180.61.111", username: root, password: change-me}
+        # bmc: {url: "https://DPU-BMC-ADDRESS", username: root, password: change-me}
         oob_mac: "02:00:5e:00:01:01"

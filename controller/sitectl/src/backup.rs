@@ -8,16 +8,40 @@ use proto::site::{ResumeSiteRequest, ResumeSiteResponse, UnconfirmedDpu};
 use store::{BackupError, Copied, back_up, back_up_logins, restore, restore_external, restore_logins};
 
 use crate::{
-    connect::{Controller, myself},
+    connect::{Controller, ControllerArgs, myself},
     failure::Failure,
     output::{Format, clock, table},
 };
 
+/// The configuration of the Debian package.
+const INSTALLED_CONFIG: &str = "/etc/site-controller/site-controller.toml";
+
 #[derive(clap::Args)]
 struct ConfigFile {
-    /// Configuration file of the controller
-    #[arg(long, value_name = "FILE", default_value = "/etc/site-controller/site-controller.toml")]
-    config: PathBuf,
+    /// The controller's configuration, which names its database [default: /etc/site-controller/site-controller.toml, or
+    /// that of a running development site]
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+impl ConfigFile {
+    /// Reads it. With both a development site and an installed one, the operator has to choose.
+    async fn read(&self, controller: &ControllerArgs) -> Result<Config, Failure> {
+        if let Some(path) = &self.config {
+            return read_config(path);
+        }
+        let installed = Path::new(INSTALLED_CONFIG);
+        let Some(directory) = controller.development_directory().await else { return read_config(installed) };
+        let path = directory.join("site-controller.toml");
+        if installed.exists() {
+            let path = path.display();
+            return Err(Failure::Usage(format!(
+                "give --config {path} for the development site, or --config {INSTALLED_CONFIG} for the real one"
+            )));
+        }
+        // Not `read_config`: a development site ignores the database of the environment.
+        Config::read(&path).map_err(|error| Failure::Usage(format!("the development site: {error}")))
+    }
 }
 
 #[derive(clap::Args)]
@@ -74,8 +98,8 @@ fn refused(error: BackupError) -> Failure {
     Failure::Refused(error.to_string())
 }
 
-pub(crate) async fn run_backup(args: BackupArgs, format: Format) -> Result<String, Failure> {
-    let config = read_config(&args.site.config)?;
+pub(crate) async fn run_backup(args: BackupArgs, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+    let config = args.site.read(controller).await?;
     if args.external {
         let copied = back_up_logins(&config, &args.directory).await.map_err(refused)?;
         return format.answer(&copied, |copied| {
@@ -91,9 +115,9 @@ pub(crate) async fn run_backup(args: BackupArgs, format: Format) -> Result<Strin
     })
 }
 
-pub(crate) async fn run_restore(args: RestoreArgs, reason: Option<&str>, format: Format) -> Result<String, Failure> {
-    let config = Config { accept_lost_logins: args.accept_lost_logins, ..read_config(&args.site.config)? };
-    let (who, reason) = (myself(), reason.unwrap_or_default());
+pub(crate) async fn run_restore(args: RestoreArgs, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+    let config = Config { accept_lost_logins: args.accept_lost_logins, ..args.site.read(controller).await? };
+    let (who, reason) = (myself(), controller.why.as_deref().unwrap_or_default());
     if config.require_reason {
         crate::events::check_reason(Some(reason))?;
     }

@@ -82,6 +82,11 @@ pub(super) enum Command {
     Resume(backup::ResumeArgs),
     /// Creates CAs, and issues certificates for the controller, operators, services and DPUs
     Pki(pki::PkiArgs),
+    /// Writes the files of a new site to edit: configuration, site file and rules; overwrites nothing
+    Init {
+        /// The directory, which is created if it is missing
+        dir: std::path::PathBuf,
+    },
     /// Writes the manual pages into a directory
     Man {
         /// The directory, e.g. /usr/local/share/man/man1

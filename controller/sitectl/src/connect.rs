@@ -1,6 +1,11 @@
 //! Connection to the controller.
 
-use std::{path::PathBuf, time::Duration};
+use std::{
+    io::{self, IsTerminal as _, Write as _},
+    net::SocketAddr,
+    path::PathBuf,
+    time::Duration,
+};
 
 use proto::{
     MachineId,
@@ -20,6 +25,11 @@ use x509_cert::der::Decode as _;
 
 use crate::{failure::Failure, transport::reason};
 
+/// Where a controller on this machine listens unless it is told otherwise, a development site too.
+const DEFAULT_CONTROLLER: &str = "http://127.0.0.1:1079";
+/// How long a command waits to hear whether a controller is a development site.
+const DEVELOPMENT_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Address and certificates for the connection to the controller.
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "Options of all commands")]
@@ -30,7 +40,7 @@ pub(crate) struct ControllerArgs {
         env = "SITECTL_CONTROLLER",
         global = true,
         value_delimiter = ',',
-        default_value = "http://127.0.0.1:1079"
+        default_value = DEFAULT_CONTROLLER
     )]
     pub(crate) controller: Vec<String>,
     /// CA certificate (PEM) that signed the controller's certificate; needed for https
@@ -83,8 +93,30 @@ const MESSAGE_LIMIT: usize = 256 << 20;
 const PAGE_SIZE: u32 = 1_000;
 
 impl ControllerArgs {
-    /// Connects to the controller: with several addresses, to the first that is not a standby.
+    /// Connects to the controller. A person at a terminal is told if the default address leads to a development site.
     pub(crate) async fn connect(&self) -> Result<Controller, Failure> {
+        let mut controller = self.connect_quietly().await?;
+        if controller.url == DEFAULT_CONTROLLER
+            && io::stderr().is_terminal()
+            && controller.development_directory().await.is_some()
+        {
+            let _ = writeln!(io::stderr(), "(development site: its machines are simulated)");
+        }
+        Ok(controller)
+    }
+
+    /// The directory of the development site that these arguments lead to; `None` for a real site, or for none.
+    pub(crate) async fn development_directory(&self) -> Option<PathBuf> {
+        let [url] = self.controller.as_slice() else { return None };
+        let address = url.trim().strip_prefix("http://")?.trim_end_matches('/');
+        if !address.starts_with("localhost:") && !address.parse::<SocketAddr>().ok()?.ip().is_loopback() {
+            return None;
+        }
+        self.connect_to(url).await.ok()?.development_directory().await
+    }
+
+    /// Connects to the controller: with several addresses, to the first that is not a standby.
+    pub(crate) async fn connect_quietly(&self) -> Result<Controller, Failure> {
         let mut silent = Vec::new();
         for url in &self.controller {
             let connected = match self.connect_to(url).await {
@@ -165,6 +197,11 @@ impl Controller {
     /// What the site says about the operator's changes. Nothing, if it does not answer: the next call says why.
     pub(crate) async fn terms(&mut self) -> CallerTerms {
         self.site.get_caller(()).await.map(tonic::Response::into_inner).unwrap_or_default()
+    }
+
+    async fn development_directory(&mut self) -> Option<PathBuf> {
+        let terms = tokio::time::timeout(DEVELOPMENT_TIMEOUT, self.terms()).await.ok()?;
+        Some(terms.development_directory).filter(|directory| !directory.is_empty()).map(PathBuf::from)
     }
 
     /// All hosts whose state path starts with this.

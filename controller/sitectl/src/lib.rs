@@ -16,6 +16,7 @@ mod extension_service;
 mod failure;
 mod health;
 mod host;
+mod init;
 mod instance;
 mod manual;
 mod output;
@@ -86,9 +87,10 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Ui(command) => ui::run(command, connect().await?, format).await,
         Command::Pool(command) => pool::run(command, connect().await?, format).await,
         Command::Rules(command) => rules::run(command, &cli.controller, format).await,
-        Command::Backup(args) => backup::run_backup(args, format).await,
-        Command::Restore(args) => backup::run_restore(args, cli.controller.why.as_deref(), format).await,
+        Command::Backup(args) => backup::run_backup(args, &cli.controller, format).await,
+        Command::Restore(args) => backup::run_restore(args, &cli.controller, format).await,
         Command::Resume(args) => backup::run_resume(args, connect().await?, format).await,
+        Command::Init { dir } => init::run(&dir, format),
         Command::Pki(args) => pki::run(args, format),
         Command::Man { dir } => manual::write_pages(&dir),
         Command::Completions { shell } => manual::completions(shell),

@@ -95,7 +95,11 @@ impl RulePacks {
                 let read = offload("reading the rules", move || read_pack_dir(&dir).map_err(|error| error.to_string()));
                 read.await.and_then(|read| read)
             }
-            None => Err("no directory of rules is configured".to_owned()),
+            // The active rules are not stale then: there are no newer ones.
+            None => {
+                let refusal = Some("no directory of rules is configured".to_owned());
+                return Ok(Verdict { refusal, ..Verdict::default() });
+            }
         };
         let choice = self.rules.choice();
         match files {

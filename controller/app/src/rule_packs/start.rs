@@ -15,13 +15,13 @@ use super::{
     keep,
     proposal::{Proposal, lacking, stranded_by},
     running_canary::Canary,
-    shipped::missing_corrections,
+    shipped::{ShippedPack, missing_corrections},
 };
 
 /// Why a controller cannot start with rules.
 #[derive(Debug, thiserror::Error)]
 pub enum RulePackError {
-    /// There is no pack.
+    /// There is no pack. Not returned, because the built-in one is the default.
     #[error("there are no rules: give `rules = \"DIRECTORY\"` in the config, or --rules")]
     None,
     /// The directory cannot be read.
@@ -64,7 +64,8 @@ pub enum RulePackError {
 
 impl RulePacks {
     /// Starts with the last active pack, because an operator may have activated it. If the directory's pack was never
-    /// active or tried, it is submitted next, as on a reload. A new site uses the directory's pack.
+    /// active or tried, it is submitted next, as on a reload. A new site uses the directory's pack, or without a
+    /// directory the built-in one.
     ///
     /// # Errors
     /// If there is no usable pack, or the last active one cannot be used and should not be replaced.
@@ -116,13 +117,13 @@ impl RulePacks {
             }
             (Some(last), Ok(_)) => (last, None),
             (Some(last), Err(error)) => (last, Some(Err(error))),
-            (None, Ok(Some((rules, files)))) => {
+            (None, Ok(fresh)) => {
+                let (rules, files) = fresh.map_or_else(|| built_in(&settings.options), Ok)?;
                 let mut tx = store.write().await?;
                 keep(&mut tx, &rules, files).await?;
                 tx.commit().await?;
                 (rules, None)
             }
-            (None, Ok(None)) => return Err(RulePackError::None),
             (None, Err(error)) => return Err(error),
         };
         let rules = Arc::new(ActiveRules::new(rules));
@@ -148,14 +149,14 @@ impl RulePacks {
     /// warnings about it.
     ///
     /// # Errors
-    /// If there is none, or one of them cannot be used.
+    /// If one of them cannot be used.
     pub fn check(active: Option<StoredPack>, settings: &RuleSettings) -> Result<(RuleSet, Vec<String>), RulePackError> {
         let options = with_actions(settings.options.clone());
         let is_replaced = active.as_ref().is_some_and(|pack| pack.hash == first_release::HASH);
         let last = active.map(|pack| last_active(&pack.hash.clone(), Some(pack), &options)).transpose();
         let last = if settings.replace { last.unwrap_or_default() } else { last? };
         let fresh = settings.dir.as_ref().map(|dir| compiled_dir(dir, &options)).transpose()?;
-        let (rules, files) = last.or(fresh).ok_or(RulePackError::None)?;
+        let (rules, files) = last.or(fresh).map_or_else(|| built_in(&options), Ok)?;
         let replaced = is_replaced.then(|| first_release::REPLACED.to_owned());
         Ok((rules, replaced.into_iter().chain(missing_corrections(&files)).collect()))
     }
@@ -215,11 +216,13 @@ fn last_active(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> R
     load(kept.files, options).map_err(refused)
 }
 
-/// Makes the directory's pack the active one, if its own tests pass and no host is in a state that it lacks. Its
+/// Makes the directory's or the built-in pack the active one, if its own tests pass and no host is in a state that it lacks. Its
 /// decisions cannot be compared, because the last active pack cannot be loaded.
 async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<RuleSet, RulePackError> {
-    let dir = settings.dir.as_ref().ok_or(RulePackError::None)?;
-    let (rules, files) = compiled_dir(dir, &settings.options)?;
+    let (dir, (rules, files)) = match &settings.dir {
+        Some(dir) => (dir.as_path(), compiled_dir(dir, &settings.options)?),
+        None => (Path::new(BUILT_IN), built_in(&settings.options)?),
+    };
     let refuse = |why| RulePackError::Replacement { dir: dir.display().to_string(), why };
     let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
     if !failing.is_empty() {
@@ -235,6 +238,15 @@ async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<Rule
     keep(&mut tx, &rules, files).await?;
     tx.commit().await?;
     Ok(rules)
+}
+
+/// What errors call the built-in pack, in place of a directory.
+const BUILT_IN: &str = "the built-in pack";
+
+/// Loads the built-in pack, which fails only because of the site's timeouts or limits.
+fn built_in(options: &LoadOptions) -> Result<Loaded, RulePackError> {
+    load(ShippedPack::current().files(), options)
+        .map_err(|faults| RulePackError::Faults { dir: BUILT_IN.to_owned(), faults })
 }
 
 /// Loads the pack in a directory.

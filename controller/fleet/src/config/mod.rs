@@ -62,7 +62,7 @@ pub struct Config {
     /// Wait as a standby while another controller works on the database, which has to be PostgreSQL.
     #[serde(default)]
     pub standby: bool,
-    /// Directory of the rule pack.
+    /// Directory of the rule pack. If absent, a new site starts with the built-in rules, and keeps its active ones.
     pub rules: Option<PathBuf>,
     /// Share of hosts, from 0 to 1, whose decision new rules may change without `--force`.
     #[serde(default = "default_rules_changed_share")]

@@ -50,7 +50,8 @@ struct How {
 
 impl Apply {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
-        let files = app::read_pack_dir(&self.pack.dir).map_err(|error| Failure::Usage(error.to_string()))?;
+        let dir = self.pack.own_dir()?;
+        let files = app::read_pack_dir(dir).map_err(|error| Failure::Usage(error.to_string()))?;
         let tests = app::tests_digest(&files);
         let files: Vec<RuleFile> =
             files.into_iter().map(|file| RuleFile { path: file.path, text: file.text }).collect();
@@ -66,7 +67,7 @@ impl Apply {
                 return Err(faults);
             }
         };
-        let onto = stored::base(&mut controller, &self.pack.dir, rules.hash(), &files, self.onto).await?;
+        let onto = stored::base(&mut controller, dir, rules.hash(), &files, self.onto).await?;
         self.how
             .run(format, async |dry_run| {
                 let failure = controller.failure();
@@ -78,7 +79,7 @@ impl Apply {
                 let answer = answer.map_err(failure)?.into_inner();
                 if answer.applied {
                     let revision = format!("{}+{tests}", answer.hash);
-                    stored::note_accepted(&self.pack.dir, &onto, &revision, !answer.canary_hosts.is_empty())?;
+                    stored::note_accepted(dir, &onto, &revision, !answer.canary_hosts.is_empty())?;
                 }
                 Ok(answer)
             })

@@ -25,7 +25,7 @@ pub(super) fn check(pack: &Pack, format: Format) -> Result<String, Failure> {
     let value = json!({
         "hash": rules.hash(), "states": states, "arms": arms, "gates": gates, "faults": [], "interpreted": []
     });
-    let dir = pack.dir.display();
+    let dir = pack.name().display();
     format.answer(&value, |_| {
         format!("{dir}: {states} states, {arms} arms, {gates} gates, no fault\nhash {}", rules.hash())
     })
@@ -64,7 +64,7 @@ fn sarif(pack: &Pack, faults: &[Diagnostic]) -> Value {
 
 /// A file of the pack, relative to the working directory: services match that with the files of a repository.
 fn uri(pack: &Pack, file: &str) -> String {
-    let path = pack.dir.join(file);
+    let path = pack.name().join(file);
     let here = std::env::current_dir().ok().and_then(|here| Url::from_directory_path(here).ok());
     let there = std::path::absolute(&path).ok().and_then(|path| Url::from_file_path(path).ok());
     match (here, there) {

@@ -22,9 +22,9 @@ pub(crate) struct Diff {
 
 impl Diff {
     pub(super) async fn run(mut self, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
-        let new = Pack { dir: self.dirs.pop().unwrap_or_default() }.load()?;
+        let new = Pack::at(self.dirs.pop().unwrap_or_default()).load()?;
         let old = match self.dirs.pop() {
-            Some(dir) => Pack { dir }.load()?,
+            Some(dir) => Pack::at(dir).load()?,
             None => stored::load(&stored::fetch(&mut controller.connect().await?, "").await?)
                 .map_err(|faults| Failure::Refused(format!("this sitectl cannot load the active pack\n\n{faults}")))?,
         };

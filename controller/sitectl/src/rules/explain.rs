@@ -44,7 +44,7 @@ impl Explain {
         let snapshot: Snapshot = serde_yaml::from_str(&text)
             .map_err(|error| Failure::Refused(format!("{path} is not a snapshot: {error}")))?;
         if !rules.has_state(&snapshot.state.path) {
-            return Err(no_state(&rules, &self.pack.dir, snapshot.state.path.as_str()));
+            return Err(no_state(&rules, self.pack.name(), snapshot.state.path.as_str()));
         }
         let told = app::explanation(rules.explain(&snapshot), &snapshot, rules.hash());
         let now = SystemTime::UNIX_EPOCH + Duration::from_micros(snapshot.now);
@@ -56,10 +56,10 @@ impl Example {
     pub(super) fn run(&self, format: Format) -> Result<String, Failure> {
         let path = StatePath::from(self.state.as_str());
         // Without the rules, any name is accepted.
-        if self.pack.dir.is_dir() {
+        if self.pack.dir().is_some_and(Path::is_dir) {
             let rules = self.pack.load()?;
             if !rules.has_state(&path) {
-                return Err(no_state(&rules, &self.pack.dir, &self.state));
+                return Err(no_state(&rules, self.pack.name(), &self.state));
             }
         }
         let value = |text: &str| serde_yaml::from_str(text).unwrap_or_else(|_| serde_yaml::Value::from(text));

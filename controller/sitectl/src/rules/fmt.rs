@@ -16,7 +16,7 @@ pub(crate) struct Fmt {
 
 impl Fmt {
     pub(super) fn run(&self, format: Format) -> Result<String, Failure> {
-        let dir = &self.pack.dir;
+        let dir = self.pack.own_dir()?;
         let files = app::read_pack_dir(dir).map_err(|error| Failure::Usage(error.to_string()))?;
         let mut changed = Vec::new();
         for file in files.iter().filter(|file| file.path.ends_with(".rhai")) {
@@ -53,7 +53,7 @@ mod tests {
         let rough = "initial(\"A\");\nstate(\"A\").no_sla()\n.wait(\"x\")\n";
         fs::write(&file, rough).unwrap();
         let run = |check| {
-            let fmt = Fmt { pack: Pack { dir: dir.path().to_owned() }, check };
+            let fmt = Fmt { pack: Pack::at(dir.path().to_owned()), check };
             fmt.run(Format::Table).map_err(|failure| failure.to_string())
         };
         assert!(run(true).is_err_and(|text| text.contains("a.rhai")));

@@ -58,7 +58,7 @@ impl Graph {
         let whole = rules.graph();
         let map = StateMap::new(&whole, scope);
         if map.is_empty() {
-            let place = if self.site { "the controller".as_ref() } else { self.pack.dir.as_path() };
+            let place = if self.site { "the controller".as_ref() } else { self.pack.name() };
             return Err(no_state(&rules, place, self.top.as_deref().unwrap_or_default()));
         }
         let counts = match &mut controller {

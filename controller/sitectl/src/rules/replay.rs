@@ -32,7 +32,7 @@ pub(crate) struct Replay {
 
 impl Replay {
     pub(super) async fn run(self, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
-        let pack = self.against.map_or(self.pack, |dir| Pack { dir });
+        let pack = self.against.map_or(self.pack, Pack::at);
         let rules = pack.load()?;
         if let Some(file) = &self.from {
             return compare::replay_file(&rules, file, format);

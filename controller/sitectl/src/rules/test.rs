@@ -3,6 +3,7 @@
 use std::{
     fs,
     io::{self, Write as _},
+    path::Path,
     time::Duration,
 };
 
@@ -42,7 +43,7 @@ impl Test {
         match &self.record {
             Some(_) if format == Format::Junit => Err(Failure::Usage("--record runs no tests to report".to_owned())),
             Some(host) => self.record(host, controller.connect().await?, format).await,
-            None if self.watch => Ok(self.watch(format).await),
+            None if self.watch => Ok(self.watch(self.pack.own_dir()?, format).await),
             None => self.once(format),
         }
     }
@@ -61,9 +62,10 @@ impl Test {
             })?,
             _ => self.pack.load()?,
         };
-        let files = rules::read_tests(&self.pack.dir).map_err(|error| {
-            Failure::Refused(format!("cannot read the tests of {}: {error}", self.pack.dir.display()))
-        })?;
+        let files = self.pack.tests()?;
+        if self.pack.dir().is_none() {
+            let _ = writeln!(io::stderr(), "there are no rules here, so the built-in pack is tested");
+        }
         let mut result = rules.run_tests(files.iter().map(|(name, text)| (name.as_str(), text.as_str())));
         if let Some(filter) = &self.filter {
             let part = filter.to_lowercase();
@@ -96,8 +98,8 @@ impl Test {
     }
 
     /// Ends when nobody reads the output any more.
-    async fn watch(&self, format: Format) -> String {
-        let read = || app::read_pack_dir(&self.pack.dir).map_err(|error| error.to_string());
+    async fn watch(&self, dir: &Path, format: Format) -> String {
+        let read = || app::read_pack_dir(dir).map_err(|error| error.to_string());
         loop {
             let tested = read();
             let text = self.once(format).unwrap_or_else(|failure| failure.to_string());
@@ -106,7 +108,7 @@ impl Test {
             if writeln!(io::stdout(), "{text}").is_err() {
                 return String::new();
             }
-            let _ = writeln!(io::stderr(), "watching {}; Ctrl-C ends it\n", self.pack.dir.display());
+            let _ = writeln!(io::stderr(), "watching {}; Ctrl-C ends it\n", dir.display());
             // Until two looks agree: an editor can be halfway through a file, or through several.
             let mut last = tested.clone();
             loop {
@@ -130,7 +132,7 @@ impl Test {
         let case = rules.record_case(&name, &snapshot).map_err(|why| Failure::Refused(format!("{name}: {why}")))?;
         // Whoever added the host has chosen its name.
         let stem = live.host.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-        let dir = self.pack.dir.join("tests");
+        let dir = self.pack.own_dir()?.join("tests");
         let mut paths = (1..).map(|number| dir.join(format!("recorded-{stem}-{number}.yaml")));
         let path = paths.find(|path| fs::symlink_metadata(path).is_err()).unwrap_or_default();
         fs::create_dir_all(&dir)
