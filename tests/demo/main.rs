@@ -22,6 +22,9 @@ struct Args {
     /// Leaves the site running for `sitectl`, until Ctrl-C
     #[arg(long)]
     keep: bool,
+    /// Shows every transition and the output of every command
+    #[arg(long, short)]
+    verbose: bool,
     /// Rules for the site, instead of those of this checkout
     #[arg(long, value_name = "DIR")]
     rules: Option<PathBuf>,
@@ -58,7 +61,7 @@ async fn run(args: &Args) -> anyhow::Result<()> {
         plan.loop_secs, plan.post_config_check_secs, plan.sweep_secs, plan.boot_secs
     );
     let mut site = Site::prepare(plan, binaries)?;
-    let mut timeline = Timeline::new(&site);
+    let mut timeline = Timeline::new(&site, args.verbose);
     let told = tokio::select! {
         told = story::tell(&mut site, &mut timeline) => told,
         () = interrupted() => anyhow::bail!("interrupted"),

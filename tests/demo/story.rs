@@ -31,7 +31,7 @@ async fn site_comes_up(site: &mut Site, timeline: &mut Timeline) -> Result<()> {
     timeline.begin("A site comes up");
     site.start_hosts().await?;
     site.start_controller().await?;
-    timeline.say(format_args!("site-controller serves {}, its database is a file", site.url()));
+    timeline.detail(format_args!("site-controller serves {}, its database is a file", site.url()));
     site.start_agents()?;
     let all = site.plan.dpus().count();
     timeline.say(format_args!("{all} dpu-agents start, each on its own simulated DPU"));
@@ -45,10 +45,13 @@ async fn site_comes_up(site: &mut Site, timeline: &mut Timeline) -> Result<()> {
             Ok((Some(ready) > most).then_some(ready))
         });
         let ready = more.await?;
-        timeline.say(format_args!("{ready} of {all} DPUs report the configuration they should run, and are healthy"));
+        if ready == all || timeline.is_verbose() {
+            timeline
+                .say(format_args!("{ready} of {all} DPUs report the configuration they should run, and are healthy"));
+        }
         most = Some(ready);
     }
-    timeline.sitectl(site, &["host", "list"]).await?;
+    timeline.look(site, &["host", "list"]).await?;
     timeline.proves("a site from nothing", format!("{all} DPUs run the admin network and say so"));
     Ok(())
 }
@@ -59,7 +62,7 @@ async fn hosts_are_set_up(site: &Site, timeline: &mut Timeline, new: [&HostPlan;
     for host in new {
         timeline.follow(site, host, TIMEOUT, async |seen| Ok(seen.state == "Ready")).await?;
     }
-    timeline.sitectl(site, &["host", "list"]).await?;
+    timeline.show(site, &["host", "list"], |_| true).await?;
     timeline.proves("new hosts are set up", "BIOS, boot order, UEFI password and lockdown, as their BMCs confirm");
     Ok(())
 }
@@ -80,7 +83,7 @@ async fn instance_becomes_ready(site: &Site, timeline: &mut Timeline, host: &Hos
             Ok(seen.outcome == "wait" && only_waits_for_p0(seen))
         })
         .await?;
-    timeline.sitectl(site, &["host", "explain", &host.name]).await?;
+    timeline.show(site, &["host", "explain", &host.name], is_cause).await?;
     timeline.proves("why a host waits", format!("explain names BgpPeeringTor p0_if on {}", primary.name));
 
     uplink(site, primary, None)?;
@@ -93,7 +96,7 @@ async fn instance_becomes_ready(site: &Site, timeline: &mut Timeline, host: &Hos
     })
     .await?;
     timeline.say("the tenant sees the instance as ready");
-    timeline.sitectl(site, &["dpu", "status", &host.name]).await?;
+    timeline.look(site, &["dpu", "status", &host.name]).await?;
     timeline
         .proves("Ready only after the DPUs confirm", "both DPUs reported the desired versions and good health first");
     Ok(instance)
@@ -146,7 +149,7 @@ async fn instance_is_deleted(site: &Site, timeline: &mut Timeline, host: &HostPl
         })
         .await?;
     ensure!(site.instance(instance).await?.is_none(), "the instance is still there");
-    timeline.sitectl(site, &["address", "list"]).await?;
+    timeline.look(site, &["address", "list"]).await?;
     timeline.proves("an address is free only after the DPUs confirm", held.join(" "));
     Ok(())
 }
@@ -175,6 +178,13 @@ async fn dpu_is_forgotten(site: &Site, timeline: &mut Timeline, host: &HostPlan)
 
 fn tell_side(timeline: &Timeline, dpu: &DpuPlan, side: &HostSide, dhcp: &str) {
     let list = |items: &[String]| if items.is_empty() { "none".to_owned() } else { items.join(" ") };
+    if !timeline.is_verbose() {
+        return timeline.say(format_args!(
+            "{}: open host ports {}, DHCP server {dhcp}",
+            dpu.name,
+            list(&side.open_ports)
+        ));
+    }
     timeline.say(format_args!("{} runs (nv config show --applied):", dpu.name));
     println!("            open host ports  {}", list(&side.open_ports));
     println!("            gateways         {}", list(&side.gateways));
@@ -187,6 +197,12 @@ fn uplink(site: &Site, dpu: &DpuPlan, state: Option<&str>) -> Result<()> {
     let mut scenario = Scenario::default();
     scenario.bgp.peers.extend(state.map(|state| ("p0_if".to_owned(), state.to_owned())));
     site.dpu(dpu)?.set_scenario(&scenario)
+}
+
+/// Whether a line of `host explain` has the state, the verdict or the alert.
+fn is_cause(line: &str) -> bool {
+    ["state ", "verdict ", "gate "].iter().any(|label| line.starts_with(label))
+        || line.contains("BgpPeeringTor") && line.contains("p0_if")
 }
 
 fn only_waits_for_p0(seen: &Explanation) -> bool {

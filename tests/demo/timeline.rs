@@ -21,12 +21,13 @@ pub(crate) struct Timeline {
     began: Instant,
     act: String,
     programs: PathBuf,
+    is_verbose: bool,
     shown: Vec<(String, String)>,
 }
 
 impl Timeline {
-    pub(crate) fn new(site: &Site) -> Self {
-        Self { began: Instant::now(), act: String::new(), programs: site.programs(), shown: Vec::new() }
+    pub(crate) fn new(site: &Site, is_verbose: bool) -> Self {
+        Self { began: Instant::now(), act: String::new(), programs: site.programs(), is_verbose, shown: Vec::new() }
     }
 
     /// The current act.
@@ -50,6 +51,18 @@ impl Timeline {
         println!("{:6.1} s  {text}", self.began.elapsed().as_secs_f64());
     }
 
+    /// Prints an event with `--verbose`.
+    pub(crate) fn detail(&self, text: impl std::fmt::Display) {
+        if self.is_verbose {
+            self.say(text);
+        }
+    }
+
+    /// Whether every step is shown.
+    pub(crate) fn is_verbose(&self) -> bool {
+        self.is_verbose
+    }
+
     /// Records a result for the summary.
     pub(crate) fn proves(&mut self, what: &str, how: impl Into<String>) {
         self.shown.push((what.into(), how.into()));
@@ -65,8 +78,18 @@ impl Timeline {
         format!("{table}\nAll of it took {:.0} s.", self.began.elapsed().as_secs_f64())
     }
 
-    /// Runs `sitectl` as an operator would, and prints its output.
+    /// Runs `sitectl` as an operator would, and prints its output with `--verbose`.
     pub(crate) async fn sitectl(&self, site: &Site, arguments: &[&str]) -> Result<()> {
+        self.show(site, arguments, |_| false).await
+    }
+
+    /// Runs a command that only looks at the site, with `--verbose`.
+    pub(crate) async fn look(&self, site: &Site, arguments: &[&str]) -> Result<()> {
+        if self.is_verbose { self.sitectl(site, arguments).await } else { Ok(()) }
+    }
+
+    /// Runs `sitectl`, and prints the lines that matter, or with `--verbose` all.
+    pub(crate) async fn show(&self, site: &Site, arguments: &[&str], matters: fn(&str) -> bool) -> Result<()> {
         self.say(format_args!("$ sitectl {}", arguments.join(" ")));
         let output = Command::new(self.programs.join("sitectl"))
             .args(arguments)
@@ -75,7 +98,7 @@ impl Timeline {
             .output()
             .await
             .context("run sitectl")?;
-        for line in String::from_utf8_lossy(&output.stdout).lines() {
+        for line in String::from_utf8_lossy(&output.stdout).lines().filter(|line| self.is_verbose || matters(line)) {
             println!("{}", fitting(&format!("          {line}")).trim_end());
         }
         if !output.status.success() {
@@ -84,8 +107,8 @@ impl Timeline {
         Ok(())
     }
 
-    /// Prints a host's state and what it waits for whenever they change, until `done` returns true. Fails after
-    /// `secs` in which the host has not moved.
+    /// Follows a host until `done` returns true; with `--verbose`, prints its state and what it waits for whenever they
+    /// change. Fails after `secs` in which the host has not moved.
     pub(crate) async fn follow(
         &self,
         site: &Site,
@@ -111,7 +134,7 @@ impl Timeline {
             };
             // Ignores a response about a state that the host has left in the meantime.
             if !why.is_empty() && told != why && state.is_none_or(|state| state == seen.state) {
-                self.say(&why);
+                self.detail(&why);
                 told = why;
             }
             if done(&seen).await? {
@@ -130,7 +153,7 @@ impl Timeline {
         let newest_first = site.operator()?.get_host_history(request).await?.into_inner().transitions;
         let fresh: Vec<_> = newest_first.iter().take_while(|step| step.state_version != version).collect();
         for step in fresh.iter().rev() {
-            self.say(format_args!("{} goes to {}", host.name, step.to));
+            self.detail(format_args!("{} goes to {}", host.name, step.to));
         }
         let newest = fresh.first().map_or_else(|| version.to_owned(), |step| step.state_version.clone());
         Ok((newest, newest_first.first().map(|step| step.to.clone())))

@@ -1,5 +1,7 @@
 //! What an installer and those who keep a site see of the real programs: enrolment, logs and traces.
 
+mod first_minute;
+
 use std::fs;
 
 use anyhow::{Context as _, Result, ensure};

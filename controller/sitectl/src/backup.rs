@@ -98,7 +98,11 @@ fn refused(error: BackupError) -> Failure {
     Failure::Refused(error.to_string())
 }
 
-pub(crate) async fn run_backup(args: BackupArgs, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+pub(crate) async fn run_backup(
+    args: BackupArgs,
+    controller: &ControllerArgs,
+    format: Format,
+) -> Result<String, Failure> {
     let config = args.site.read(controller).await?;
     if args.external {
         let copied = back_up_logins(&config, &args.directory).await.map_err(refused)?;
@@ -115,7 +119,11 @@ pub(crate) async fn run_backup(args: BackupArgs, controller: &ControllerArgs, fo
     })
 }
 
-pub(crate) async fn run_restore(args: RestoreArgs, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+pub(crate) async fn run_restore(
+    args: RestoreArgs,
+    controller: &ControllerArgs,
+    format: Format,
+) -> Result<String, Failure> {
     let config = Config { accept_lost_logins: args.accept_lost_logins, ..args.site.read(controller).await? };
     let (who, reason) = (myself(), controller.why.as_deref().unwrap_or_default());
     if config.require_reason {

@@ -63,7 +63,8 @@ fn host_names(typed: &OsStr) -> Vec<CompletionCandidate> {
     let name_prefix = typed.to_string_lossy().into_owned();
     let mut request = ListHostsRequest { name_prefix, page_size: ENOUGH_NAMES, ..Default::default() };
     let ask = async {
-        let mut controller = FromEnvironment::try_parse_from(["sitectl"]).ok()?.controller.connect_quietly().await.ok()?;
+        let mut controller =
+            FromEnvironment::try_parse_from(["sitectl"]).ok()?.controller.connect_quietly().await.ok()?;
         while names.len() < ENOUGH_NAMES as usize {
             let page = controller.site.list_hosts(request.clone()).await.ok()?.into_inner();
             names.extend(page.hosts.iter().map(|host| CompletionCandidate::new(types::one_line(&host.name))));

@@ -39,7 +39,7 @@ pub(super) fn write_site(directory: &Path, machines: &Machines) -> Result<Config
     for (name, text) in [
         ("README.txt", include_str!("files/README.txt")),
         ("site-controller.toml", include_str!("files/site-controller.toml")),
-        ("site.yaml", (network + &hosts(&machines.hosts)).as_str()),
+        ("site.yaml", (network + hosts(&machines.hosts).as_str()).as_str()),
         ("spare-host.yaml", hosts(std::slice::from_ref(&machines.spare_host)).as_str()),
         ("spare-dpu.yaml", hosts(std::slice::from_ref(&machines.with_spare_dpu)).as_str()),
         ("firmware.yaml", include_str!("files/firmware.yaml").replace("SHA256", &checksum).as_str()),

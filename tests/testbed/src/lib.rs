@@ -45,7 +45,8 @@ pub use simulator::{
     serve_bmcs,
 };
 pub use site::{
-    Binaries, DpuPlan, HostPlan, SECS, Site, SitePlan, is_acknowledged, is_current, on_prepared, on_site, workspace,
+    Binaries, DevSite, DpuPlan, HostPlan, SECS, Site, SitePlan, is_acknowledged, is_current, on_prepared, on_site,
+    workspace,
 };
 pub use traces::{TestDir, record_log, recorded_log, test_dir};
 pub use wait::{block_until, until};

@@ -71,9 +71,10 @@ impl Pack {
 
     /// Loads the pack, or fails with all its errors.
     pub(super) fn load(&self) -> Result<RuleSet, Failure> {
-        let loaded = self.files().map_err(|error| vec![error.to_string()]).and_then(|files| {
-            app::load_pack_files(files).map_err(|faults| app::draw_faults(&faults, colours()))
-        });
+        let loaded = self
+            .files()
+            .map_err(|error| vec![error.to_string()])
+            .and_then(|files| app::load_pack_files(files).map_err(|faults| app::draw_faults(&faults, colours())));
         loaded.map_err(|faults| {
             let count = faults.len();
             let outdated = self.files().ok().and_then(|files| app::missing_corrections(&files));

@@ -2,6 +2,7 @@
 
 mod binaries;
 mod certificates;
+mod dev;
 mod expect;
 mod layout;
 mod operate;
@@ -9,6 +10,7 @@ mod running;
 mod tools;
 
 pub use binaries::{Binaries, workspace};
+pub use dev::DevSite;
 pub use expect::{SECS, is_acknowledged, is_current};
 pub use layout::{DpuPlan, HostPlan, SitePlan};
 pub use running::{Site, on_prepared, on_site};

@@ -1,0 +1,119 @@
+//! The built-in rules, and `sitectl init`.
+
+use std::{fs, path::Path, process::Command};
+
+use anyhow::{Result, ensure};
+use controller::SiteFile;
+use testbed::{Binaries, Process, SECS, until, workspace};
+
+use super::programs::run;
+
+/// The output of a command that has to succeed.
+fn must(folder: &Path, line: &str) -> Result<String> {
+    let (code, output) = run(folder, line)?;
+    ensure!(code == Some(0), "{line}: {output}");
+    Ok(output)
+}
+
+/// The hash of the pack that `sitectl rules check` finds in a folder.
+fn hash(folder: &Path) -> Result<String> {
+    let checked: serde_json::Value = serde_json::from_str(&must(folder, "sitectl rules check -o json")?)?;
+    Ok(checked["hash"].as_str().unwrap_or_default().to_owned())
+}
+
+/// Runs a controller in a folder, and returns the history of its rules.
+async fn rules_of_controller(folder: &Path, config: &str) -> Result<String> {
+    let mut command = Command::new(Binaries::ready(false)?.path("site-controller"));
+    command.args(["--config", config, "--listen", "127.0.0.1:0"]).current_dir(folder);
+    let mut controller = Process::new("controller", command, folder.join("log"));
+    let file = folder.join(config).with_file_name("controller.address");
+    let _ = fs::remove_file(&file);
+    controller.start()?;
+    let address = until("the address", SECS, async || Ok(Some(fs::read_to_string(&file)?))).await;
+    let address = address.map_err(|error| error.context(controller.log()))?;
+    let history = must(folder, &format!("sitectl rules history -o json --controller http://{}", address.trim()))?;
+    ensure!(controller.stop().await, "{}", controller.log());
+    Ok(history)
+}
+
+#[test]
+fn rule_tools_use_the_built_in_pack_only_where_there_is_no_other() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+    assert_eq!(hash(folder)?, hash(workspace())?);
+    assert!(must(folder, "sitectl rules check")?.starts_with("the built-in pack: "));
+    assert!(must(folder, "sitectl rules test")?.contains("the built-in pack is tested"));
+    assert!(must(folder, "sitectl rules graph --top Assigned")?.contains("WaitingForNetworkConfig"));
+    for line in ["sitectl rules fmt", "sitectl rules test --watch"] {
+        let (code, output) = run(folder, line)?;
+        assert!(code == Some(2) && output.contains("sitectl init DIR"), "{line}: {output}");
+    }
+    assert_eq!(run(folder, "sitectl rules check misspelt")?.0, Some(1));
+    assert_eq!(fs::read_dir(folder)?.count(), 0);
+
+    must(folder, "sitectl init .")?;
+    fs::write(folder.join("rules/ready.rhai"), "state(")?;
+    for place in [folder, &folder.join("rules")] {
+        let (code, output) = run(place, "sitectl rules check")?;
+        assert!(code == Some(1) && output.contains("ready.rhai"), "{output}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_site_starts_with_the_built_in_rules_and_keeps_its_own() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+    for site in ["plain", "own"] {
+        fs::create_dir(folder.join(site))?;
+        fs::write(folder.join(site).join("c.toml"), "address_file = 'controller.address'")?;
+    }
+    let built_in = hash(folder)?;
+    must(folder, "site-controller --config plain/c.toml --listen 127.0.0.1:0 check-config")?;
+    assert!(rules_of_controller(folder, "plain/c.toml").await?.contains(&built_in));
+
+    must(folder, "sitectl init edited")?;
+    let ready = folder.join("edited/rules/ready.rhai");
+    fs::write(&ready, fs::read_to_string(&ready)?.replace("Nothing is requested", "Idle"))?;
+    must(folder, "site-controller --config own/c.toml --listen 127.0.0.1:0 --rules edited/rules init")?;
+    let history = rules_of_controller(folder, "own/c.toml").await?;
+    assert!(history.contains(&hash(&folder.join("edited"))?) && !history.contains(&built_in), "{history}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn init_writes_a_site_that_starts() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+    must(folder, "sitectl init new/site")?;
+    let config = folder.join("new/site/site-controller.toml");
+    assert_eq!(controller::Config::read(&config)?.rules, Some(folder.join("new/site/rules")));
+    assert!(SiteFile::read(folder.join("new/site/site.yaml"))?.hosts.is_empty());
+    must(folder, "sitectl rules test new/site/rules")?;
+    let text = fs::read_to_string(&config)?;
+    fs::write(&config, [":1079", ":1080", ":1081"].iter().fold(text, |text, port| text.replace(port, ":0")))?;
+    must(folder, "site-controller --config new/site/site-controller.toml check-config")?;
+    assert!(rules_of_controller(folder, "new/site/site-controller.toml").await?.contains(&hash(folder)?));
+    Ok(())
+}
+
+#[test]
+fn init_overwrites_nothing() -> Result<()> {
+    for name in ["site-controller.toml", "site.yaml", "rules"] {
+        let folder = tempfile::tempdir()?;
+        fs::write(folder.path().join(name), "mine")?;
+        let (code, output) = run(folder.path(), "sitectl init .")?;
+        assert!(code == Some(1) && output.contains(&format!("already has {name}:")), "{output}");
+        assert_eq!(fs::read_to_string(folder.path().join(name))?, "mine");
+        assert_eq!(fs::read_dir(folder.path())?.count(), 1);
+    }
+    Ok(())
+}
+
+#[test]
+fn the_example_site_names_no_bmc() -> Result<()> {
+    for host in SiteFile::read(workspace().join("controller/site.example.yaml"))?.hosts {
+        assert!(host.bmc.is_none() && host.dpus.iter().all(|dpu| dpu.bmc.is_none()), "{}", host.name);
+    }
+    Ok(())
+}
