@@ -22,6 +22,19 @@ tests:
   - {series: site_controller_rules_stale, values: 0x90}
   promql_expr_test:
   - {expr: 'max_over_time(ALERTS{alertstate="firing"}[90m])', eval_time: 90m, exp_samples: []}
+- name: hosts with SuppressExternalAlerting page nobody
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_active{job="site-controller",instance="a"}', values: 1x90}
+  - {series: site_controller_dpus, values: 8x90}
+  - {series: site_controller_dpus_up, values: 6x90}
+  - {series: site_controller_dpus_down_suppressed, values: 2x90}
+  - {series: 'site_controller_hosts_above_sla{state="HostInit"}', values: 2x90}
+  - {series: 'site_controller_hosts_above_sla_suppressed{state="HostInit"}', values: 2x90}
+  - {series: site_controller_hosts_withheld, values: 1x90}
+  - {series: site_controller_hosts_withheld_suppressed, values: 1x90}
+  promql_expr_test:
+  - {expr: 'max_over_time(ALERTS{alertstate="firing"}[90m])', eval_time: 90m, exp_samples: []}
 - name: each trouble raises its alert
   interval: 1m
   input_series:

@@ -40,7 +40,10 @@ groups:
       summary: Hosts in the controller's memory differed from its database
       description: The log names them. Others can still differ, so find out who else writes the database, and restart.
   - alert: DpusSilent
-    expr: site_controller_dpus - site_controller_dpus_up > 0
+    # Here and below, hosts that have an alert with SuppressExternalAlerting do not count.
+    expr: >-
+      (site_controller_dpus - site_controller_dpus_up - site_controller_dpus_down_suppressed
+      or site_controller_dpus - site_controller_dpus_up) > 0
     for: 15m
     labels: {severity: warning}
     annotations:
@@ -72,21 +75,23 @@ groups:
       summary: The certificate of a DPU expires soon, or has expired
       description: Agents renew their certificates every few days. Look at the agent's log, and at `[issuer]`.
   - alert: HostsAboveTimeLimit
-    expr: sum by (state) (site_controller_hosts_above_sla) > 0
+    expr: >-
+      sum by (state) (site_controller_hosts_above_sla - site_controller_hosts_above_sla_suppressed
+      or site_controller_hosts_above_sla) > 0
     for: 5m
     labels: {severity: warning}
     annotations:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsabovetimelimit
-      summary: "{{ $value }} hosts are in {{ $labels.state }} for too long"
+      summary: "{{ $value }} hosts are over the time limit of {{ $labels.state }}"
       description: "`sitectl host list --above-limit` lists them, and `sitectl host explain HOST` says why."
   - alert: HostsWithheld
-    expr: site_controller_hosts_withheld > 0
+    expr: (site_controller_hosts_withheld - site_controller_hosts_withheld_suppressed or site_controller_hosts_withheld) > 0
     for: 1h
     labels: {severity: warning}
     annotations:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostswithheld
       summary: "{{ $value }} free hosts cannot be allocated"
-      description: "`sitectl host list --not-allocatable --group-by reason` shows the reasons."
+      description: "`sitectl host list --trouble unallocatable --group-by reason` shows the reasons."
   - alert: WorkNotDone
     # In a large site some host is always being cleaned; the time limits of states watch over that.
     expr: site_controller_work_orders_open{action!~"scout.(discover|clean|validate|measure|retry)"} > 0

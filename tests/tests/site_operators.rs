@@ -74,13 +74,12 @@ async fn a_host_that_is_too_long_in_its_state_shows_everywhere() -> Result<()> {
         until("the host to count as late", SECS, async || Ok((site.metric(late)? == Some(1.0)).then_some(()))).await?;
         let list = site.must("host list")?;
         let line = list.lines().find(|line| line.starts_with("host-1")).context("no line")?;
-        ensure!(line.contains("Assigned/WaitingForNetworkConfig !"), "{list}");
-        ensure!(list.contains("! longer than the state's time limit"), "{list}");
+        ensure!(line.contains("Assigned/WaitingForNetworkConfig (over time limit)"), "{list}");
         for shown in ["host show host-1", "host explain host-1"] {
             let said = site.must(shown)?;
-            ensure!(said.contains("limit 2 s EXCEEDED"), "{shown}: {said}");
+            ensure!(said.contains("limit 2 s, over time limit"), "{shown}: {said}");
         }
-        ensure!(!site.must("host show host-2")?.contains("EXCEEDED"), "another host counts as late");
+        ensure!(!site.must("host show host-2")?.contains("over time limit"), "another host counts as late");
 
         site.start_agents()?;
         site.reaches(&host, "Assigned/Ready", SECS).await?;

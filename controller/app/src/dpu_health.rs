@@ -1,8 +1,29 @@
 //! Whether a DPU is healthy, for lists and the page. Pure.
 
+use std::time::Duration;
+
 use fleet::{ApplyMode, Dpu, HostRecord};
+use rules::RuleSet;
+use types::Timestamp;
 
 use crate::facts::AGENT_SOURCE;
+
+/// For rules that have no timeout `dpu_up_threshold`.
+const DEFAULT_SILENCE_LIMIT: Duration = Duration::from_secs(300);
+
+/// A DPU counts as reporting if it has reported within this time: for the rules, the page and the metrics alike.
+#[must_use]
+pub fn silence_limit(rules: &RuleSet) -> Duration {
+    let seconds = rules.timeout("dpu_up_threshold").and_then(|seconds| u64::try_from(seconds).ok());
+    seconds.map_or(DEFAULT_SILENCE_LIMIT, Duration::from_secs)
+}
+
+/// How many of a host's DPUs do not count as reporting.
+pub(crate) fn silent_dpus(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> u64 {
+    let since = now.before(silence_limit(rules));
+    let is_silent = |dpu: &&Dpu| record.observations.get(&dpu.id).is_none_or(|seen| seen.observed_at < since);
+    record.dpus.iter().filter(is_silent).count() as u64
+}
 
 /// A DPU is healthy if its agent has reported and no report on it has an alert. As for the rules, a report with mode
 /// Replace counts instead of all others. A DPU that could not apply its configuration is not healthy in any case.

@@ -26,6 +26,7 @@ pub mod inventory;
 pub mod leaf_certificate;
 pub mod network;
 pub mod ops;
+pub mod pending;
 pub mod reconcile;
 pub mod rule_packs;
 pub mod site;

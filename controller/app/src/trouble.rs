@@ -1,12 +1,15 @@
-//! Which hosts need a person, and the gist of why. Lists, `sitectl top` and the page all group by these. Pure.
+//! Which hosts need a person, and the gist of why. Lists, `sitectl top`, the page and the metrics all count
+//! by these. Pure.
 
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
-use fleet::HostRecord;
+use fleet::{HostRecord, OutcomeKind};
 use proto::site::HostSummary;
-use rules::{RuleSet, StateKind};
+use rules::{RuleSet, Snapshot, StateKind};
 use serde::Serialize;
-use types::Timestamp;
+use types::{HealthAlert, Timestamp};
+
+use crate::facts;
 
 /// Age from which an alert counts. Each change of a DPU's configuration brings one for half a minute.
 const LASTING: Duration = Duration::from_secs(60);
@@ -14,7 +17,7 @@ const LASTING: Duration = Duration::from_secs(60);
 /// Limit for a gist, in words.
 const MAX_WORDS: usize = 24;
 
-/// Why a host needs attention, the worst first. A host counts only for the first that applies.
+/// Why a host needs attention, the worst first. A host counts under each that applies, and is listed under the first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Trouble {
@@ -28,7 +31,7 @@ pub enum Trouble {
     Withheld,
     /// Its traffic is blocked.
     Quarantined,
-    /// It has an alert that lasts, but does not hold it up.
+    /// It has an alert that lasts.
     Alerting,
 }
 
@@ -49,10 +52,73 @@ impl Trouble {
         }
     }
 
-    /// The one that a host's summary names.
+    /// The one with this name.
+    ///
+    /// # Errors
+    /// A message with the nearest or all names.
+    pub fn named(name: &str) -> Result<Self, String> {
+        Self::ALL.into_iter().find(|trouble| trouble.name() == name).ok_or_else(|| {
+            let name: String = name.chars().take(80).collect();
+            format!("no trouble `{}`{}", name.escape_default(), types::did_you_mean(&name, &Self::ALL.map(Self::name)))
+        })
+    }
+
+    /// Whether a host has it. Summaries of an older controller name only the worst.
+    #[must_use]
+    pub fn applies_to(self, host: &HostSummary) -> bool {
+        host.trouble == self.name() || host.troubles.iter().any(|name| name == self.name())
+    }
+
+    /// All that a host has, the worst first.
+    pub fn all_of(host: &HostSummary) -> impl Iterator<Item = Self> {
+        Self::ALL.into_iter().filter(move |trouble| trouble.applies_to(host))
+    }
+
+    /// The worst that a host has.
     #[must_use]
     pub fn of(host: &HostSummary) -> Option<Self> {
         Self::ALL.into_iter().find(|trouble| trouble.name() == host.trouble)
+    }
+}
+
+/// What is known of a host that can make it need attention: the one definition of each [`Trouble`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Conditions {
+    needs_operator: bool,
+    has_error: bool,
+    is_over_limit: bool,
+    is_unallocatable: bool,
+    is_quarantined: bool,
+    /// When its oldest alert began.
+    alerting_since: Option<Timestamp>,
+}
+
+impl Conditions {
+    pub(crate) fn of(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot, is_unallocatable: bool) -> Self {
+        Self::with(record, rules, facts::is_overdue(snapshot, rules), is_unallocatable)
+    }
+
+    fn with(record: &HostRecord, rules: &RuleSet, is_over_limit: bool, is_unallocatable: bool) -> Self {
+        Self {
+            needs_operator: rules.state_kind(&record.life.state) == Some(StateKind::WaitsForOperator),
+            has_error: record.life.outcome.kind == OutcomeKind::Error,
+            is_over_limit,
+            is_unallocatable,
+            is_quarantined: record.host.quarantine.is_some(),
+            alerting_since: stored_alerts(record).map(|alert| alert.in_alert_since.unwrap_or_default()).min(),
+        }
+    }
+
+    /// The worst first.
+    pub(crate) fn troubles(self, now: Timestamp) -> impl Iterator<Item = Trouble> {
+        Trouble::ALL.into_iter().filter(move |trouble| match trouble {
+            Trouble::NeedsOperator => self.needs_operator,
+            Trouble::Error => self.has_error,
+            Trouble::AboveLimit => self.is_over_limit,
+            Trouble::Withheld => self.is_unallocatable,
+            Trouble::Quarantined => self.is_quarantined,
+            Trouble::Alerting => self.alerting_since.is_some_and(|since| now.since(since) >= LASTING),
+        })
     }
 }
 
@@ -80,7 +146,7 @@ impl AttentionGroup {
     }
 }
 
-/// Adds `trouble` and `gist` to a summary. `withheld_by` is the cause of `withheld` that hosts can have in common.
+/// Adds `trouble`, `troubles` and `gist` to a summary. `withheld_by` is the cause of `withheld` that hosts can have in common.
 pub fn with_trouble(
     host: HostSummary,
     record: &HostRecord,
@@ -89,14 +155,8 @@ pub fn with_trouble(
     now: Timestamp,
 ) -> HostSummary {
     let probes = lasting_alerts(record, now);
-    let trouble = Trouble::ALL.into_iter().find(|trouble| match trouble {
-        Trouble::NeedsOperator => rules.state_kind(&record.life.state) == Some(StateKind::WaitsForOperator),
-        Trouble::Error => host.outcome == "error",
-        Trouble::AboveLimit => host.above_sla,
-        Trouble::Withheld => !host.withheld.is_empty(),
-        Trouble::Quarantined => host.quarantined,
-        Trouble::Alerting => !probes.is_empty(),
-    });
+    let conditions = Conditions::with(record, rules, host.above_sla, !host.withheld.is_empty());
+    let trouble = conditions.troubles(now).next();
     let gist_of = |reason: &str| gist(reason, |word| record.names().any(|name| name == word));
     // What tells groups apart comes first, as narrow tables cut the rest.
     let gist = match (trouble, &record.life.failure) {
@@ -106,13 +166,18 @@ pub fn with_trouble(
         (Some(Trouble::Alerting), _) => format!("alert {}", Vec::from_iter(probes).join(", ")),
         _ => gist_of(&host.reason),
     };
-    HostSummary { trouble: trouble.map(Trouble::name).unwrap_or_default().to_owned(), gist, ..host }
+    let troubles = conditions.troubles(now).map(|trouble| trouble.name().to_owned()).collect();
+    HostSummary { trouble: trouble.map(Trouble::name).unwrap_or_default().to_owned(), troubles, gist, ..host }
+}
+
+/// The alerts on a host, its DPUs and its rack.
+fn stored_alerts(record: &HostRecord) -> impl Iterator<Item = &HealthAlert> {
+    record.health.values().flatten().chain(&record.rack_health).flat_map(|applied| &applied.report.alerts)
 }
 
 /// The probes of the alerts on a host, its DPUs and its rack that have lasted.
 fn lasting_alerts(record: &HostRecord, now: Timestamp) -> BTreeSet<&str> {
-    let alerts = record.health.values().flatten().chain(&record.rack_health).flat_map(|applied| &applied.report.alerts);
-    let lasting = alerts.filter(|alert| alert.in_alert_since.is_none_or(|since| now.since(since) >= LASTING));
+    let lasting = stored_alerts(record).filter(|alert| alert.in_alert_since.is_none_or(|since| now.since(since) >= LASTING));
     lasting.map(|alert| alert.id.as_str()).collect()
 }
 

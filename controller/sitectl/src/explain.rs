@@ -20,7 +20,7 @@ pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
         ("since", since),
         ("verdict", verdict(answer)),
         ("gate", answer.gate.clone()),
-        ("withheld", answer.withheld.clone()),
+        ("unallocatable", answer.withheld.clone()),
         ("action", answer.action_error.clone()),
         ("rules", format!("{:.12}{canary}", answer.pack_hash)),
     ])];
@@ -55,7 +55,7 @@ pub(crate) fn since(at: &str, limit_seconds: u64, exceeded: bool, now: SystemTim
         0 => String::new(),
         seconds => format!(", limit {}", span(Duration::from_secs(seconds))),
     };
-    let late = if exceeded { " EXCEEDED" } else { "" };
+    let late = if exceeded { ", over time limit" } else { "" };
     format!("{}  ({}{limit}{late})", clock(at), ago(at, now))
 }
 

@@ -29,6 +29,9 @@ pub(crate) enum HealthCommand {
         /// Source of the report [default: your name, or `operator` if only that has one]
         #[arg(long)]
         source: Option<String>,
+        /// Removes only the alerts of this probe
+        #[arg(long)]
+        probe: Option<String>,
     },
     /// The stored reports of a host or DPU
     List {
@@ -57,7 +60,8 @@ pub(crate) struct Insert {
     /// Removes the report after this time, e.g. `4h`
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     time: Option<Duration>,
-    /// Replaces somebody else's report: one of the same source, or with --mode replace the one of that mode
+    /// Drops the source's other alerts, and replaces another person's report: one of the same source, or with --mode
+    /// replace the one of that mode
     #[arg(long)]
     replace: bool,
     /// Probe id, e.g. BgpPeeringTor; without it, the report has no alert
@@ -124,11 +128,23 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
                 format!("report of {source} is on {subject}{until}{replaced}")
             })
         }
-        HealthCommand::Remove { machine, source } => {
+        HealthCommand::Remove { machine, source, probe } => {
+            let (stored, is_named) = (stored_reports(&mut controller, &machine).await?, source.is_some());
             let source = match source {
                 Some(source) => source,
-                None => default_source(&mut controller, &machine).await?,
+                None => default_source(&mut controller, &machine, &stored).await?,
             };
+            let entry = stored.into_iter().find(|entry| entry.report.as_ref().is_some_and(|it| it.source == source));
+            if let Some(rest) = remainder(entry, probe.as_deref(), is_named)? {
+                let ends = controller.site.list_report_expiries(ReportSubject { subject: machine.clone() }).await;
+                if ends.map_err(&failure)?.into_inner().expires_at.contains_key(&source) {
+                    return Err(Failure::Refused(format!("the report of {source} expires as a whole: leave out --probe")));
+                }
+                let text = format!("alert {} of {source} is off {machine}", probe.unwrap_or_default());
+                let request = PutReportRequest { subject: machine, replace: true, seconds: 0, health_report_entry: Some(rest) };
+                controller.site.put_report(request).await.map_err(failure)?;
+                return format.answer(&serde_json::json!({}), |_| text);
+            }
             let text = format!("report of {source} is off {machine}");
             if let Some(rack) = rack(&machine) {
                 controller.site.remove_rack_report(RemoveRackReportRequest { rack, source }).await.map_err(failure)?;
@@ -169,16 +185,48 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
     }
 }
 
-/// The source of the report that `remove` means if it names none.
-async fn default_source(controller: &mut Controller, machine: &str) -> Result<String, Failure> {
+async fn stored_reports(controller: &mut Controller, machine: &str) -> Result<Vec<forge::HealthReportEntry>, Failure> {
     let failure = controller.failure();
-    let name = controller.site.get_caller(()).await.map_err(&failure)?.into_inner().name;
+    if let Some(rack) = rack(machine) {
+        let answer = controller.site.list_rack_reports(ListRackReportsRequest { rack }).await.map_err(failure)?;
+        return Ok(answer.into_inner().health_report_entries);
+    }
+    let id: common::MachineId = (&controller.machine(machine).await?).into();
+    Ok(controller.forge.list_machine_health_reports(id).await.map_err(failure)?.into_inner().health_report_entries)
+}
+
+/// What `remove` leaves of a report; `None` for nothing. Several alerts go together only if their source is named.
+fn remainder(
+    entry: Option<forge::HealthReportEntry>,
+    probe: Option<&str>,
+    is_source_named: bool,
+) -> Result<Option<forge::HealthReportEntry>, Failure> {
+    let Some(forge::HealthReportEntry { report: Some(mut report), mode }) = entry else { return Ok(None) };
+    let probes = report.alerts.iter().map(|alert| alert.id.as_str()).collect::<Vec<_>>().join(", ");
+    let source = &report.source;
+    let Some(probe) = probe else {
+        return match report.alerts.len() > 1 && !is_source_named {
+            true => Err(Failure::Refused(format!(
+                "the report of {source} has the alerts {probes}: name one with --probe, or all with --source"
+            ))),
+            false => Ok(None),
+        };
+    };
+    if !report.alerts.iter().any(|alert| alert.id == probe) {
+        return Err(Failure::NotFound(format!("the report of {source} has no alert `{probe}`; it has: {probes}")));
+    }
+    report.alerts.retain(|alert| alert.id != probe);
+    Ok((!report.alerts.is_empty()).then_some(forge::HealthReportEntry { report: Some(report), mode }))
+}
+
+/// The source of the report that `remove` means if it names none.
+async fn default_source(controller: &mut Controller, machine: &str, stored: &[forge::HealthReportEntry]) -> Result<String, Failure> {
+    let failure = controller.failure();
+    let name = controller.site.get_caller(()).await.map_err(failure)?.into_inner().name;
     if rack(machine).is_some() {
         return Ok(name);
     }
-    let id: common::MachineId = (&controller.machine(machine).await?).into();
-    let stored = controller.forge.list_machine_health_reports(id).await.map_err(failure)?.into_inner();
-    let reports = || stored.health_report_entries.iter().filter_map(|entry| entry.report.as_ref());
+    let reports = || stored.iter().filter_map(|entry| entry.report.as_ref());
     let has = |source: &str| reports().any(|report| report.source == source);
     Ok(if !has(&name) && has(SHARED_SOURCE) { SHARED_SOURCE.to_owned() } else { name })
 }

@@ -5,6 +5,7 @@ mod columns;
 mod csv_rows;
 mod groups;
 mod list;
+mod power;
 mod request;
 mod watch;
 
@@ -80,6 +81,8 @@ pub(crate) enum HostCommand {
     },
     /// Requests a change in the host's lifecycle, e.g. `decommission`; the rules decide if and when
     Request(request::RequestArgs),
+    /// Turns a host on or off, power-cycles it, or restarts its BMC
+    Power(power::PowerArgs),
     /// Allows a deleted host to be added again: by `host add`, or from the site file at the controller's next start
     Restore {
         /// Machine id or former name
@@ -147,10 +150,10 @@ pub(crate) struct Add {
 }
 
 pub(crate) async fn run(command: HostCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
-    use HostCommand::{Explain, List, Request, Show};
+    use HostCommand::{Explain, List, Power, Request, Show};
     let failure = controller.failure();
     let terms = match command {
-        List(_) | Show { .. } | Explain { .. } | Request(_) => controller.terms().await,
+        List(_) | Show { .. } | Explain { .. } | Request(_) | Power(_) => controller.terms().await,
         _ => Default::default(),
     };
     if !terms.pause.is_empty() {
@@ -190,6 +193,7 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             format.answer(&site.get_host_history(request).await.map_err(failure)?.into_inner(), history)
         }
         HostCommand::Request(request) => request.run(controller, terms.needs_reason, format).await,
+        HostCommand::Power(power) => power.run(controller, format).await,
         HostCommand::Restore { host } => {
             let text = format!("{host} can be added again, or returns at the next start if the site file has it");
             site.restore_host(HostRef { host }).await.map_err(failure)?;
@@ -248,6 +252,8 @@ fn show(host: &HostDetail) -> String {
     let now = SystemTime::now();
     let summary = host.summary.clone().unwrap_or_default();
     let requests = Column::Requests.cell(&summary, now);
+    let waits = summary.requests.iter().filter(|request| !request.waits_for.is_empty());
+    let waits: Vec<_> = waits.map(|request| format!("{} waits for {}", request.kind, request.waits_for)).collect();
     let network = if host.use_admin_network { "admin" } else { "tenant" };
     let quarantine = match host.quarantine_reason.as_str() {
         _ if !summary.quarantined => String::new(),
@@ -260,7 +266,7 @@ fn show(host: &HostDetail) -> String {
         ("since", explain::since(&summary.state_since, summary.sla_seconds, summary.above_sla, now)),
         ("outcome", summary.outcome),
         ("reason", summary.reason),
-        ("withheld", summary.withheld),
+        ("unallocatable", summary.withheld),
         ("requests", requests),
         ("type", summary.instance_type),
         ("rack", summary.rack),
@@ -272,6 +278,7 @@ fn show(host: &HostDetail) -> String {
         ("bmc", host.bmc_url.clone()),
         ("mac", host.mac.clone()),
     ])];
+    parts.extend((!waits.is_empty()).then(|| waits.join("\n")));
     parts.push(dpu::status(&host.dpus, now));
     if !host.alerts.is_empty() {
         parts.push(explain::alerts(&host.alerts, now));

@@ -80,8 +80,8 @@ fn screen(hosts: &[HostSummary], pause: &str, width: Option<u16>, height: u16, n
     };
     let mut totals =
         format!("{} hosts{}", hosts.len(), count(&|host| !host.instance_id.is_empty(), "with an instance"));
-    totals.extend(Trouble::ALL.map(|trouble| count(&|host| Trouble::of(host) == Some(trouble), trouble.words())));
-    totals += &count(&|host| !host.requests.is_empty(), "with requests");
+    totals.extend(Trouble::ALL.map(|trouble| count(&|host| trouble.applies_to(host), trouble.words())));
+    totals += &count(&|host| !host.requests.is_empty(), "with pending requests");
     let mut lines = vec![(Tone::Heading, totals)];
     lines.extend((!pause.is_empty()).then(|| (Tone::Trouble, pause.to_owned())));
     let mut room = usize::from(height).saturating_sub(FRAME_LINES + lines.len() - 1);
@@ -106,7 +106,7 @@ fn screen(hosts: &[HostSummary], pause: &str, width: Option<u16>, height: u16, n
     moved.sort_by_cached_key(|host| Reverse(instant(&host.state_since)));
     moved.truncate(room);
     if !moved.is_empty() {
-        lines.extend([(Tone::Plain, String::new()), (Tone::Plain, "Moved last".to_owned())]);
+        lines.extend([(Tone::Plain, String::new()), (Tone::Plain, "Latest state changes".to_owned())]);
         lines.extend(host_lines(&moved, &[Column::Name, Column::State, Column::Since, Column::Reason], width, now));
     }
     lines.truncate(height.into());

@@ -4,9 +4,9 @@ mod calls;
 mod first_release;
 mod task_runs;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc};
 
-use app::{ActiveRules, ReconcileCounters};
+use app::{ActiveRules, ReconcileCounters, Trouble, dpu_health::silence_limit};
 use axum::{
     http::{HeaderValue, header::CONTENT_TYPE},
     response::Response,
@@ -29,6 +29,11 @@ pub(crate) use task_runs::{Heartbeat, TaskRuns};
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct InState {
     state: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct OfTrouble {
+    trouble: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -61,8 +66,6 @@ pub(crate) struct Sources {
 
 /// All names begin with this and an underscore.
 const PREFIX: &str = "site_controller";
-/// A DPU counts as up if it reported within this time.
-const UP: Duration = Duration::from_secs(300);
 
 /// Names the format of a page of metrics. Prometheus would take plain text for its older one, and refuse all of it.
 pub(crate) async fn as_open_metrics(mut response: Response) -> Response {
@@ -98,7 +101,7 @@ pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Ti
 async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     let Sources { store, network, rules, counters, calls, runs, .. } = sources;
     let now = Timestamp::now();
-    let stats = store.stats(now.before(UP)).await?;
+    let stats = store.stats(now.before(silence_limit(&rules.current()))).await?;
     certificates(registry, &stats, now);
     if let Some(network) = network {
         let capacities = capacities(network, &store.cached().await?.networks());
@@ -106,6 +109,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     }
     let due = store.cached().await?.networks().due_renewals();
     registry.register("instance_renewals_due", "New versions that instances have yet to get", gauge(due as u64));
+    attention(registry, counters, &stats);
     site(registry, stats);
     active_rules(registry, rules);
     reconciler(registry, counters);
@@ -132,8 +136,10 @@ fn site(registry: &mut Registry, stats: SiteStats) {
     for (name, help, value) in [
         ("hosts_waiting", "Hosts whose last decision was to wait", stats.waiting),
         ("hosts_failing", "Hosts whose last decision was an error", stats.failing),
+        ("hosts_updating", "Hosts that count against the limit `max_concurrent_updates`", stats.updating),
+        ("hosts_update_queued", "Hosts whose update waits because of that limit", stats.updates_queued),
         ("dpus", "DPUs that the site knows", stats.dpus),
-        ("dpus_up", "DPUs that reported within five minutes", stats.dpus_heard),
+        ("dpus_up", "DPUs that reported within the rules' timeout `dpu_up_threshold`", stats.dpus_heard),
         ("dpus_alerting", "DPUs with at least one alert", stats.dpus_alerting),
         ("dpus_held", "DPUs held at a version that the site never assigned", stats.dpus_held),
         ("instances", "Instances", stats.instances),
@@ -150,6 +156,25 @@ fn site(registry: &mut Registry, stats: SiteStats) {
     registry.register("addresses_held", "Allocated addresses by pool", held);
     let work = family(stats.work_by_action, |action| OfAction { action });
     registry.register("work_orders_open", "Work that hosts wait for and no service has reported yet, by action", work);
+}
+
+/// The hosts that need attention, as the page and `sitectl top` count them.
+fn attention(registry: &mut Registry, counters: &ReconcileCounters, stats: &SiteStats) {
+    let mut hosts = counters.host_gauges();
+    hosts.troubles.insert(Trouble::Error, stats.failing);
+    let count = |trouble: Trouble| hosts.troubles.get(&trouble).copied().unwrap_or_default();
+    let troubles = Trouble::ALL.map(|trouble| (trouble.name().to_owned(), count(trouble)));
+    let help = "Hosts that need attention, by trouble; a host counts under each that it has";
+    registry.register("hosts_in_trouble", help, family(troubles.into(), |trouble| OfTrouble { trouble }));
+    registry.register("hosts_withheld", "Hosts that are free but cannot be allocated", gauge(count(Trouble::Withheld)));
+    let help = "Unallocatable hosts that have an alert with SuppressExternalAlerting";
+    registry.register("hosts_withheld_suppressed", help, gauge(hosts.unallocatable_suppressed));
+    let help = "DPUs that do not report, on hosts that have an alert with SuppressExternalAlerting";
+    registry.register("dpus_down_suppressed", help, gauge(hosts.silent_dpus_suppressed));
+    let help = "Hosts that are over their state's time limit, by state";
+    registry.register("hosts_above_sla", help, family(hosts.over_limit, |state| InState { state }));
+    let help = "Hosts over their time limit that have an alert with SuppressExternalAlerting, by state";
+    registry.register("hosts_above_sla_suppressed", help, family(hosts.over_limit_suppressed, |state| InState { state }));
 }
 
 /// Pools by family. Those of VPCs are counted together.
@@ -216,10 +241,6 @@ fn reconciler(registry: &mut Registry, counters: &ReconcileCounters) {
     ] {
         registry.register(name, help, ConstCounter::new(value));
     }
-    let overdue = family(counters.overdue_by_state(), |state| InState { state });
-    registry.register("hosts_above_sla", "Hosts that have exceeded their state's time limit, by state", overdue);
-    let help = "Hosts that are free but cannot be allocated";
-    registry.register("hosts_withheld", help, gauge(counters.hosts_withheld()));
     let help = "Probes and classifications in health reports that the rules do not declare";
     registry.register("health_names_undeclared", help, gauge(counters.names_undeclared()));
     registry.register("reconcile_queued", "Hosts that wait to be evaluated", gauge(figures.queued));

@@ -47,6 +47,7 @@ pub(super) async fn check_with(
         (None, Ok(_)) => ("firmware", Checked::Skipped("there is no catalogue")),
         (path, read) => ("firmware", read.map(|_| shown(path.as_deref())).into()),
     });
+    found.extend(missing_for_new_hosts(config));
     let file = keep(&mut found, "site_file", file, |file| match file {
         Some(file) => format!("{} describes {} hosts", shown(config.site_file.as_deref()), file.hosts.len()),
         None => "there is none".to_owned(),
@@ -90,6 +91,17 @@ pub(super) async fn check_with(
     let warnings = keep(&mut found, "hosts", rehearsed, |_| "they fit the rules and each other".to_owned());
     found.extend(warnings.into_iter().flatten().map(|warning| ("hosts", Checked::Warning(warning))));
     found
+}
+
+/// Warnings about settings without which a new host does not become ready.
+fn missing_for_new_hosts(config: &Config) -> impl Iterator<Item = (&'static str, Checked)> {
+    const FIRMWARE: &str = "new DPUs wait until `firmware.dpu_bmc` is set, or `dpus` in `firmware.catalogue`";
+    const PASSWORD: &str =
+        "new Dell, Lenovo and NVIDIA hosts wait until `bmc.uefi_password_file` or `bmc.uefi_password_command` is set";
+    let lacks_firmware = inputs::read_firmware(config).is_ok_and(|catalogue| catalogue.dpus.is_empty());
+    let lacks_password = config.bmc.uefi_password_file.is_none() && config.bmc.uefi_password_command.is_empty();
+    let missing = [("firmware", lacks_firmware, FIRMWARE), ("bmc", lacks_password, PASSWORD)].into_iter();
+    missing.filter(|(_, lacks, _)| *lacks).map(|(part, _, warning)| (part, Checked::Warning(warning.to_owned())))
 }
 
 const NO_REHEARSAL: &str = "needs the site file and the rules";

@@ -261,7 +261,7 @@ async fn every_change_has_an_author_and_a_reason() {
             &format!("health: put {report} (BgpStats: x)"),
         ),
         (
-            "health insert host-1 --source ada --probe Maintenance --classification PreventAllocations",
+            "health insert host-1 --source ada --probe Maintenance --classification PreventAllocations --replace",
             "host-1",
             &format!("health: put {report} (Maintenance), PreventAllocations; was {report} (BgpStats: x)"),
         ),

@@ -47,6 +47,12 @@ impl RuleSet {
         names
     }
 
+    /// Whether the rules of a state can read a fact whose name starts with `prefix`, such as `requests.maintenance`.
+    #[must_use]
+    pub fn state_reads(&self, state: &crate::ir::state_path::StatePath, prefix: &str) -> bool {
+        self.state(state).is_some_and(|state| state.reads.facts.iter().any(|fact| fact.id.name().starts_with(prefix)))
+    }
+
     /// What the rules of the host's state can read of it; `None` if they lack the state.
     #[must_use]
     pub fn seen(&self, host: &Snapshot) -> Option<Seen> {

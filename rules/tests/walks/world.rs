@@ -362,7 +362,10 @@ impl<'r> World<'r> {
         let report = HealthReport { source: source.to_string(), ..HealthReport::default() };
         if let [dpu] = action.dpus.as_slice() {
             // A silent agent's report is replaced by one that has an alert.
-            let silent = HealthReport { alerts: vec![HealthAlert::default()], ..report };
+            let silent = HealthReport {
+                alerts: vec![HealthAlert { id: "HeartbeatTimeout".into(), ..HealthAlert::default() }],
+                ..report
+            };
             let dpu = self.host.dpus.iter_mut().find(|known| known.id == *dpu);
             dpu.into_iter().for_each(|dpu| dpu.health.agent = Some(silent.clone()));
             return;

@@ -336,6 +336,7 @@ const ACTIONS: &[ActionSpec] = &[
     rows("health.write_heartbeat_timeout", Rows::PutReport).takes(ALERT),
     rows("health.host_update_in_progress", Rows::PutReport).takes(ALERT),
     rows("health.sku_report", Rows::PutReport).takes(ALERT),
+    rows("health.remove_report", Rows::RemoveReport).takes(SOURCE),
     rows("health.clear_sku_report", Rows::RemoveReport).takes(SOURCE),
     rows("secrets.delete_device_credentials", Rows::ForgetCredentials),
     rows("db.assign_sku", Rows::Note(Validation::sku_assigned)),

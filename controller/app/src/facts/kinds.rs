@@ -113,7 +113,8 @@ const fn event(kind: EventKind, parameters: &'static [Parameter]) -> Signature<E
 }
 
 /// Requests for a host, with their arguments: `approved=true` means that the tenant agrees, `dpus=NAME,NAME` restricts
-/// a request to these DPUs, `rack=true` means that a whole rack is updated.
+/// a request to these DPUs, `rack=true` means that a whole rack is updated, `immediate=true` has a request refused
+/// rather than kept for a later state.
 pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
     request(RequestKind::ForceDelete, &[]),
     request(RequestKind::Decommission, &[]),
@@ -122,7 +123,7 @@ pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
     request(RequestKind::DpuReprovisionRestart, &[]),
     request(RequestKind::MachineValidation, &[]),
     request(RequestKind::BomValidation, &[]),
-    request(RequestKind::Maintenance, &[Parameter::needed("operation", &OPERATIONS)]),
+    request(RequestKind::Maintenance, &[Parameter::needed("operation", &OPERATIONS), APPROVED, Parameter::optional("immediate", &BOOL)]),
     request(RequestKind::Reset, &[]),
     request(RequestKind::Retry, &[]),
     request(RequestKind::BootConfiguration, &[]),

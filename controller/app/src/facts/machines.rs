@@ -100,7 +100,6 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         Some(named) => named.split(',').any(|name| name == dpu.name || name == dpu.id.as_str()),
         None => true,
     });
-    let approved = |request: &Request| request.argument("approved") == Some("true");
     let restart = record.request(RequestKind::DpuReprovisionRestart);
     let actions = journal::of_dpu(record, dpu, since);
     let restart_failed = actions.get(act::RESTART_DPU).is_some_and(|last| last.status == rules::ActionStatus::Failed);
@@ -118,9 +117,9 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         observed_instance_version: seen.and_then(|seen| seen.observed_instance_version),
         config_error: seen.and_then(|seen| seen.network_error.clone()).unwrap_or_default(),
         agent_version: seen.and_then(|seen| seen.agent_version.clone()),
-        agent_superseded_at: seen.and_then(|seen| site.superseded_agents.get(seen.agent_version.as_ref()?)).copied(),
+        agent_superseded_at: seen.and_then(|seen| superseded_at(site, seen.agent_version.as_ref()?)),
         reprovision_requested: asked,
-        reprovision_approved: asked && (record.instance.is_none() || request.is_some_and(approved)),
+        reprovision_approved: asked && (record.instance.is_none() || request.is_some_and(Request::is_approved)),
         restart_retry_pending: asked && restart_failed,
         state: own.map(|own| own.state.clone()),
         state_since: since.micros(),
@@ -136,6 +135,15 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         reprovision_restart_requested_at: micros(restart.map(|request| request.at)),
         ..found.area()
     }
+}
+
+/// When a version of the agent was superseded. The site can name it as it is reported, or by its number alone.
+fn superseded_at(site: &rules::Site, reported: &str) -> Option<u64> {
+    fn number(version: &str) -> &str {
+        version.trim().trim_start_matches(proto::AGENT).trim_start_matches('v')
+    }
+    let by_number = || site.superseded_agents.iter().find(|(named, _)| named.trim().trim_start_matches('v') == number(reported));
+    site.superseded_agents.get(reported).or_else(|| by_number().map(|(_, since)| since)).copied()
 }
 
 /// Stored health reports of a host and its rack.
@@ -168,3 +176,26 @@ fn dpu_health(stored: Option<&Vec<AppliedReport>>) -> rules::DpuHealth {
 
 /// Source under which the report of a DPU's agent is stored.
 pub const AGENT_SOURCE: &str = "forge-dpu-agent";
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeMap, sync::Arc};
+
+    use super::superseded_at;
+
+    #[test]
+    fn a_superseded_agent_is_named_as_it_reports_itself_or_by_its_number() {
+        let named = [("0.1.0", 1), ("dpu-agent/0.2.0", 2), ("v2026.1", 3)];
+        let named = BTreeMap::from(named.map(|(version, since)| (version.to_owned(), since)));
+        let site = rules::Site { superseded_agents: Arc::new(named), ..Default::default() };
+        for (reported, since) in [
+            ("dpu-agent/0.1.0", Some(1)),
+            ("dpu-agent/0.2.0", Some(2)),
+            ("2026.1", Some(3)),
+            ("dpu-agent/0.1.01", None),
+            ("0.2.0", None),
+        ] {
+            assert_eq!(superseded_at(&site, reported), since, "{reported}");
+        }
+    }
+}

@@ -1,7 +1,7 @@
 //! Facts about a host's requests, its instance and its validation. For [`super::snapshot`] alone.
 
 use fleet::{
-    Event, EventKind, HostRecord, RequestKind,
+    Event, EventKind, HostRecord, RequestKind, UpdateSlot,
     network::{changing_links, desired_services},
 };
 use types::Timestamp;
@@ -22,9 +22,14 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
         host_reprovision: stands(RequestKind::HostReprovision),
         host_reprovision_approved: says(RequestKind::HostReprovision, "approved"),
         host_reprovision_by_rack: says(RequestKind::HostReprovision, "rack"),
+        update_queued: record.update_slot() == Some(UpdateSlot::Queued),
         machine_validation: stands(RequestKind::MachineValidation),
         bom_validation: stands(RequestKind::BomValidation),
         maintenance: stands(RequestKind::Maintenance),
+        // An approval from before the instance was not its tenant's.
+        maintenance_approved: record.request(RequestKind::Maintenance).is_some_and(|request| {
+            request.is_approved() && record.instance.as_ref().is_none_or(|instance| request.at >= instance.created_at)
+        }),
         maintenance_operation: serde_json::from_value(operation.into()).unwrap_or_default(),
         reset: stands(RequestKind::Reset),
         // A request to retry is for the failure that it was made after, not for a later one.

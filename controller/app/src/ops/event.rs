@@ -122,6 +122,10 @@ async fn record_event(
         let error = if *machine == record.host.id { "needs the argument `dpu`" } else { "is not an event of a DPU" };
         return Err(OpError::InvalidArgument(format!("event `{}` {error}", event.kind)));
     }
+    if event.kind == EventKind::UpgradeFailed && !reads_failed_update(&queries.rules().of(&record), &record) {
+        let (name, state) = (&record.host.name, &record.life.state);
+        return Err(OpError::FailedPrecondition(format!("{name} waits for no firmware update in state {state}")));
+    }
     let is_result = matches!(event.kind, EventKind::Cleaned | EventKind::Validated);
     // An operator need not wait until the order is offered.
     let is_wanted = || {
@@ -140,6 +144,12 @@ async fn record_event(
         None => tx.put_event(machine, event).await,
     }
     .map_err(OpError::Store)
+}
+
+/// Whether the rules read the report of a failed update: in the host's state, or by its age in any state.
+fn reads_failed_update(rules: &rules::RuleSet, record: &HostRecord) -> bool {
+    rules.state_reads(&record.life.state, "firmware.failed_since_state_change")
+        || rules.states().any(|state| rules.state_reads(state, "firmware.failure_age"))
 }
 
 /// A fact that an observer reports by its name, with the argument `value`, for a machine that can have it.

@@ -1,5 +1,5 @@
-//! Health reports on machines and racks. Those of observers displace any other of their source. Those of operators
-//! carry their author's name, can expire, and displace nobody else's by accident.
+//! Health reports on machines and racks. Those of observers displace an older one of their source. Those of operators
+//! carry their author's name, can expire, and displace no other alert by accident.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use types::Timestamp;
 
 use super::{
     caller::{Caller, Permission},
-    context::Operations,
+    context::{Change, Operations},
     error::{OpError, invalid},
     fields::{check_name, required_text},
-    health_report::{describe_insertion, describe_report, displaces, parse_entry, report_owner},
+    health_report::{describe_insertion, describe_report, displaces, is_outdated, keep_other_alerts, parse_entry, report_owner},
 };
 use crate::facts::AGENT_SOURCE;
 
@@ -54,7 +54,7 @@ impl Operations {
         Ok(record.health.remove(machine).unwrap_or_default())
     }
 
-    /// Stores a report on a host or a DPU.
+    /// Stores a report on a host or a DPU. One that arrives after a newer one of its source is acknowledged and dropped.
     pub async fn insert_machine_report(
         &self,
         caller: &Caller,
@@ -72,6 +72,9 @@ impl Operations {
             return Err(invalid("health_report_entry.report.source", error));
         }
         check_machine_exists(&mut tx, machine).await?;
+        if is_outdated(&applied, &stored) {
+            return drop_outdated(tx, machine.as_str(), &applied).await;
+        }
         put_on_machine(&mut tx, machine, &applied, &stored).await?;
         tx.commit().await
     }
@@ -114,6 +117,9 @@ impl Operations {
         let mut tx = self.begin_even_if_paused(caller).await?;
         let stored = tx.rack_reports(rack).await?;
         let new = parse_entry(entry, rack, &stored, None, &self.queries)?;
+        if is_outdated(&new, &stored) {
+            return drop_outdated(tx, rack, &new).await;
+        }
         put_on_rack(&mut tx, rack, &new, &stored).await?;
         tx.commit().await
     }
@@ -168,7 +174,14 @@ impl Operations {
                 describe_report(foreign)
             )));
         }
-        let replaced = displaced.into_iter().map(describe_report).collect();
+        if !replace && is_outdated(&new, &stored) {
+            return Err(OpError::FailedPrecondition(format!("`{source}` has a newer report; agree with --replace")));
+        }
+        let mut replaced = Vec::new();
+        for former in displaced {
+            let is_kept = !replace && former.report.source == source && keep_other_alerts(&mut new, former)?;
+            replaced.extend((!is_kept).then(|| describe_report(former)));
+        }
         match &subject {
             Subject::Machine { id, .. } => put_on_machine(&mut tx, id, &new, &stored).await?,
             Subject::Rack(rack) => put_on_rack(&mut tx, rack, &new, &stored).await?,
@@ -196,6 +209,11 @@ impl Operations {
         let dpu = host.dpus.iter().find(|dpu| dpu.name == name || dpu.id.as_str() == name);
         Ok(Subject::Machine { id: dpu.map_or(&host.host.id, |dpu| &dpu.id).clone(), host: Box::new(host) })
     }
+}
+
+async fn drop_outdated(tx: Change<'_>, subject: &str, outdated: &AppliedReport) -> Result<(), OpError> {
+    tracing::info!(subject, source = outdated.report.source, "health report dropped: a newer one of its source is stored");
+    tx.confirm().await
 }
 
 async fn put_on_machine(

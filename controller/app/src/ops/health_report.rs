@@ -170,6 +170,35 @@ pub(super) fn displaces(new: &AppliedReport, former: &AppliedReport) -> bool {
     new.report.source == former.report.source || [new.mode, former.mode] == [ApplyMode::Replace; 2]
 }
 
+/// Whether a report was observed before the stored one of its source. A stored time in the future is from a clock that
+/// was ahead, and says nothing.
+pub(super) fn is_outdated(new: &AppliedReport, stored: &[AppliedReport]) -> bool {
+    let former = stored.iter().find(|former| former.report.source == new.report.source);
+    let observed_at = former.and_then(|former| former.report.observed_at);
+    observed_at.is_some_and(|last| last <= Timestamp::now() && new.report.observed_at < Some(last))
+}
+
+/// Adds to an operator's report those alerts of the source's former one that it does not name. Returns whether there
+/// were any.
+pub(super) fn keep_other_alerts(new: &mut AppliedReport, former: &AppliedReport) -> Result<bool, OpError> {
+    let is_named = |old: &HealthAlert| new.report.alerts.iter().any(|one| (&one.id, &one.target) == (&old.id, &old.target));
+    let others: Vec<_> = former.report.alerts.iter().filter(|old| !is_named(old)).cloned().collect();
+    let Some(first) = others.first() else { return Ok(false) };
+    // The alerts of a report share its mode and its expiry.
+    let fit = !new.report.alerts.is_empty()
+        && new.mode == former.mode
+        && new.report.expires_at.or(former.report.expires_at).is_none()
+        && new.report.alerts.len() + others.len() <= MAX_PROBES;
+    if !fit {
+        return Err(OpError::FailedPrecondition(format!(
+            "this would remove the alert {} of `{}`: keep both with another --source, or agree with --replace",
+            first.id, former.report.source
+        )));
+    }
+    new.report.alerts.extend(others);
+    Ok(true)
+}
+
 /// The operator who made a report, or else its source.
 pub(super) fn report_owner(applied: &AppliedReport) -> &str {
     applied.report.triggered_by.as_deref().unwrap_or(&applied.report.source)

@@ -44,6 +44,7 @@ mod quarantine;
 mod reach;
 mod release;
 mod request;
+mod request_refusal;
 mod results;
 mod resume;
 mod security_group;

@@ -1,11 +1,9 @@
 //! Requests the deletion of an instance, which the rules carry out.
 
-use std::collections::BTreeMap;
-
-use fleet::{Event, EventKind, Host};
+use fleet::{AppliedReport, ApplyMode, Host};
 use proto::forge;
 use rules::Prevented;
-use types::Timestamp;
+use types::{HealthAlert, HealthReport, Timestamp};
 
 use super::{
     caller::{Caller, Permission},
@@ -15,9 +13,13 @@ use super::{
     instances::known_instance,
 };
 
+/// Source and probe of the alert about an issue that a tenant reports with a release.
+const ISSUE_SOURCE: &str = "tenant-reported-issue";
+const ISSUE_PROBE: &str = "TenantReportedIssue";
+
 impl Operations {
     /// Records that the tenant releases the instance. It keeps its addresses until every DPU of the host has confirmed
-    /// the admin network.
+    /// the admin network. An issue that comes with it keeps the host from tenants until an operator removes its report.
     pub async fn release_instance(
         &self,
         caller: &Caller,
@@ -56,17 +58,22 @@ impl Operations {
                 super::pending_update::take_back_update(&mut tx, &instance.host, now).await?;
             }
         }
-        if let Some(issue) = request.issue {
-            let category = forge::IssueCategory::try_from(issue.category).unwrap_or_default();
-            let arguments = BTreeMap::from([
-                ("category".to_owned(), category.as_str_name().to_lowercase()),
-                ("summary".to_owned(), issue.summary),
-                ("details".to_owned(), issue.details),
-            ]);
-            let event = Event { kind: EventKind::TenantIssue, at: now, arguments };
-            tx.put_event(&instance.host, &event).await?;
+        if let Some(issue) = request.issue.filter(|issue| *issue != Default::default()) {
+            let rules = self.queries.rules().of(&record);
+            let classes = rules.classifications_preventing(Prevented::Allocation).take(1).map(str::to_owned).collect();
+            let category = forge::IssueCategory::try_from(issue.category).unwrap_or_default().as_str_name().to_lowercase();
+            let heading = format!("{} reported an issue ({category}) with instance {id}", instance.tenant);
+            let parts = [heading, issue.summary, issue.details].into_iter().filter(|part| !part.is_empty());
+            let report = issue_report(parts.collect::<Vec<_>>().join(": "), classes, now);
+            tx.put_health_report(&instance.host, &report).await?;
         }
         tx.describe(format!("released instance {id}"));
         tx.commit().await
     }
+}
+
+fn issue_report(message: String, classifications: Vec<String>, now: Timestamp) -> AppliedReport {
+    let alert = HealthAlert { id: ISSUE_PROBE.to_owned(), in_alert_since: Some(now), message, classifications, ..HealthAlert::default() };
+    let report = HealthReport { source: ISSUE_SOURCE.to_owned(), observed_at: Some(now), alerts: vec![alert], ..HealthReport::default() };
+    AppliedReport { mode: ApplyMode::Merge, report }
 }

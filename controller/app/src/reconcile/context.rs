@@ -8,7 +8,7 @@ use rules::Snapshot;
 use store::{DirtyHosts, Store};
 use types::Timestamp;
 
-use super::{counters::ReconcileCounters, permits::Permits, settings::ReconcileSettings};
+use super::{counters::ReconcileCounters, permits::Permits, settings::ReconcileSettings, update_slots::lacks_slot};
 use crate::{act::NewPasswords, facts, firmware::FirmwareUpdates, rule_packs::ActiveRules};
 
 pub(super) struct Context {
@@ -25,7 +25,10 @@ pub(super) struct Context {
 impl Context {
     /// What the rules see of a host now.
     pub(super) fn snapshot(&self, record: &HostRecord) -> Snapshot {
-        facts::snapshot(record, &self.settings.site, Timestamp::now())
+        let mut snapshot = facts::snapshot(record, &self.settings.site, Timestamp::now());
+        // A request that arrives during an evaluation has not been admitted yet.
+        snapshot.requests.update_queued |= lacks_slot(record);
+        snapshot
     }
 
     pub(super) fn passwords(&self) -> NewPasswords<'_> {

@@ -1,7 +1,7 @@
 //! Counters of the reconciler, for metrics.
 
 use std::{
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{BTreeMap, HashMap},
     sync::{
         Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
@@ -9,7 +9,10 @@ use std::{
 };
 
 use proto::MachineId;
-use rules::StatePath;
+use types::Timestamp;
+
+use super::gauges::{HostGauges, Observed};
+use crate::trouble::Trouble;
 
 /// What the reconciler has done since it started, for metrics.
 #[derive(Debug, Default)]
@@ -25,10 +28,8 @@ pub struct ReconcileCounters {
     late: AtomicU64,
     queued: AtomicU64,
     running: AtomicU64,
-    /// Hosts that had exceeded their state's time limit when last evaluated, with the state.
-    overdue: Mutex<HashMap<MachineId, StatePath>>,
-    /// Hosts that were free but could not be allocated when last evaluated.
-    withheld: Mutex<HashSet<MachineId>>,
+    /// Hosts that needed attention when last evaluated.
+    observed: Mutex<HashMap<MachineId, Observed>>,
     /// Number of names in each host's health reports that the rules do not declare, if there are any.
     undeclared: Mutex<HashMap<MachineId, u64>>,
 }
@@ -95,29 +96,25 @@ impl ReconcileCounters {
         self.running.store(running as u64, Ordering::Relaxed);
     }
 
-    /// Notes the state of a host that has exceeded its time limit, or that the host has not.
-    pub(super) fn overdue(&self, host: &MachineId, state: Option<&StatePath>) {
-        let mut overdue = self.overdue.lock().unwrap_or_else(PoisonError::into_inner);
-        match state {
-            Some(state) => drop(overdue.insert(host.clone(), state.clone())),
-            None => drop(overdue.remove(host)),
+    /// Notes what an evaluation has found of a host; `None` if nothing needs attention.
+    pub(super) fn observe(&self, host: &MachineId, found: Option<Observed>) {
+        let mut hosts = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
+        match found {
+            Some(found) => drop(hosts.insert(host.clone(), found)),
+            None => drop(hosts.remove(host)),
         }
     }
 
-    /// Notes whether a free host cannot be allocated.
-    pub(super) fn withheld(&self, host: &MachineId, withheld: bool) {
-        let mut hosts = self.withheld.lock().unwrap_or_else(PoisonError::into_inner);
-        if withheld {
-            hosts.insert(host.clone());
-        } else {
-            hosts.remove(host);
-        }
+    /// The hosts that need attention now, counted.
+    #[must_use]
+    pub fn host_gauges(&self) -> HostGauges {
+        HostGauges::of(self.observed.lock().unwrap_or_else(PoisonError::into_inner).values(), Timestamp::now())
     }
 
     /// How many hosts are free but cannot be allocated.
     #[must_use]
     pub fn hosts_withheld(&self) -> u64 {
-        self.withheld.lock().unwrap_or_else(PoisonError::into_inner).len() as u64
+        self.host_gauges().troubles.get(&Trouble::Withheld).copied().unwrap_or_default()
     }
 
     /// Notes how many names in a host's health reports the rules do not declare.
@@ -138,11 +135,7 @@ impl ReconcileCounters {
     /// How many hosts have exceeded their state's time limit, by state.
     #[must_use]
     pub fn overdue_by_state(&self) -> BTreeMap<String, u64> {
-        let mut by_state = BTreeMap::new();
-        for state in self.overdue.lock().unwrap_or_else(PoisonError::into_inner).values() {
-            *by_state.entry(state.to_string()).or_default() += 1;
-        }
-        by_state
+        self.host_gauges().over_limit
     }
 
     /// All counters now.

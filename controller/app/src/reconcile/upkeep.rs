@@ -10,7 +10,7 @@ use tracing::warn;
 use types::Timestamp;
 
 use super::{commit, context::Context, counters::ReconcileEvent, observe::Questions, schedule::Evaluated};
-use crate::{act, facts};
+use crate::{act, facts, pending::obsolete_requests};
 
 /// A host's record, without timestamps in the future or anything that has expired; `None` if the host is gone.
 pub(super) async fn current_record(context: &Context, host: &MachineId) -> Result<Option<HostRecord>, StoreError> {
@@ -28,7 +28,25 @@ pub(super) async fn current_record(context: &Context, host: &MachineId) -> Resul
         expire_reports(context, host).await?;
         record = read().await?;
     }
+    if record.as_ref().is_some_and(|record| obsolete_requests(record).next().is_some()) {
+        drop_obsolete_requests(context, host).await?;
+        record = read().await?;
+    }
     Ok(record)
+}
+
+/// Removes requests that no rule can read any more, with an audit event.
+async fn drop_obsolete_requests(context: &Context, host: &MachineId) -> Result<(), StoreError> {
+    let mut tx = context.store.write().await?;
+    let obsolete: Vec<_> = obsolete_requests(&tx.host_record(host).await?).collect();
+    let Some((_, cause)) = obsolete.first() else { return Ok(()) };
+    for (kind, _) in &obsolete {
+        tx.remove_request(host, *kind).await?;
+    }
+    let kinds: Vec<_> = obsolete.iter().map(|(kind, _)| kind.to_string()).collect();
+    tx.describe(format!("ended the request {}", kinds.join(", ")));
+    tx.set_author(Some(&Author::controller(*cause)));
+    tx.commit().await
 }
 
 /// Time until just after a work order or a health report of a host expires, of which there is no event.

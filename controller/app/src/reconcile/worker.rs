@@ -13,11 +13,14 @@ use super::{
     context::Context,
     counters::ReconcileEvent,
     evaluation::Evaluation,
+    gauges::Observed,
     last_decisions::LastDecisions,
     observe::Questions,
     permits::Permit,
     schedule::{Evaluated, Outcome},
-    settled, upkeep,
+    settled,
+    update_slots::UpdateSlots,
+    upkeep,
 };
 use crate::{facts, rule_packs};
 
@@ -28,6 +31,7 @@ const MAX_ROUNDS: usize = 6;
 pub(super) struct Worker {
     pub(super) context: Context,
     last_decisions: LastDecisions,
+    update_slots: UpdateSlots,
 }
 
 /// A decision that was carried out, and what else its host waits for.
@@ -43,15 +47,27 @@ struct Decided {
 
 impl Worker {
     pub(super) fn new(context: Context) -> Self {
-        Self { context, last_decisions: LastDecisions::default() }
+        Self { context, last_decisions: LastDecisions::default(), update_slots: UpdateSlots::default() }
     }
 
     /// Evaluates a host once. An error is from the database: nothing was decided.
     pub(super) async fn evaluate(&self, host: &MachineId, permit: &Permit) -> Result<Outcome, StoreError> {
+        let outcome = self.evaluate_host(host, permit).await?;
+        let Context { store, dirty, rules, .. } = &self.context;
+        self.update_slots.wake(store, dirty, &rules.current()).await?;
+        Ok(outcome)
+    }
+
+    async fn evaluate_host(&self, host: &MachineId, permit: &Permit) -> Result<Outcome, StoreError> {
         let Some(mut record) = upkeep::current_record(&self.context, host).await? else { return Ok(self.forget(host)) };
         let rules = self.context.rules.of(&record);
         if record.life.state.as_str().is_empty() {
             return Ok(upkeep::enter_initial_state(&self.context, &record, &rules).await?.into());
+        }
+        let store = &self.context.store;
+        if self.update_slots.admit(store, &record, &rules, &self.context.rules.current()).await? {
+            let Some(admitted) = store.cached().await?.current(host) else { return Ok(self.forget(host)) };
+            record = admitted;
         }
         let decided = self.decide(&mut record, &rules, permit).await?;
         self.schedule(&record, &rules, decided).await
@@ -65,7 +81,7 @@ impl Worker {
         let mut snapshot = context.snapshot(record);
         let image_retry = upkeep::order_image_work(context, record, rules, &snapshot).await?;
         let until_overdue = facts::until_overdue(&snapshot, rules);
-        self.update_gauges(record, rules, &snapshot, until_overdue);
+        self.update_gauges(record, rules, &snapshot);
 
         if !bmc_errors_changed && let Some(outcome) = self.last_decisions.if_unchanged(host, &snapshot, rules) {
             context.counters.count(ReconcileEvent::Unchanged);
@@ -148,24 +164,17 @@ impl Worker {
         evaluation.carry_out(decision).instrument(span).await
     }
 
-    fn update_gauges(
-        &self,
-        record: &HostRecord,
-        rules: &RuleSet,
-        snapshot: &Snapshot,
-        until_overdue: Option<Duration>,
-    ) {
+    fn update_gauges(&self, record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) {
         let (counters, host) = (&self.context.counters, &record.host.id);
-        counters.overdue(host, (until_overdue == Some(Duration::ZERO)).then_some(&record.life.state));
-        counters.withheld(host, rule_packs::unallocatable(rules, record, snapshot).is_some());
+        counters.observe(host, Observed::of(record, rules, snapshot));
         counters.undeclared(host, rule_packs::undeclared(rules, record).len());
     }
 
     /// Drops all that is kept about a host that no longer exists.
     fn forget(&self, host: &MachineId) -> Outcome {
         self.last_decisions.remove(host);
-        self.context.counters.overdue(host, None);
-        self.context.counters.withheld(host, false);
+        self.update_slots.forget(host);
+        self.context.counters.observe(host, None);
         self.context.counters.undeclared(host, 0);
         Evaluated::Gone.into()
     }

@@ -7,6 +7,9 @@ use types::HealthAlert;
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
 
+/// The state in which hosts wait for tenants.
+const FREE_STATE: &str = "Ready";
+
 /// Whether a tenant can get a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Availability {
@@ -27,6 +30,8 @@ pub enum Blocker {
     Alert(Box<HealthAlert>, String),
     /// The site does not know the DPU that it boots over.
     NoPrimaryDpu,
+    /// The rules keep it in the state of free hosts, and would not start an instance; with the reason.
+    Rules(String),
 }
 
 impl Blocker {
@@ -37,6 +42,7 @@ impl Blocker {
             Self::Uncleaned => "not cleaned".to_owned(),
             Self::Alert(alert, _) => alert.id,
             Self::NoPrimaryDpu => "no primary DPU".to_owned(),
+            Self::Rules(_) => "blocked by the rules".to_owned(),
         }
     }
 
@@ -47,6 +53,7 @@ impl Blocker {
             Self::Uncleaned => UNCLEANED.to_owned(),
             Self::Alert(alert, classification) => describe_alert(host, alert, classification),
             Self::NoPrimaryDpu => "the site knows no primary DPU of it".to_owned(),
+            Self::Rules(reason) => reason.clone(),
         }
     }
 }
@@ -60,22 +67,28 @@ pub(super) fn availability(
     allow_unhealthy: bool,
 ) -> Availability {
     let blocker = blocker(rules, host, &snapshot, allow_unhealthy);
-    match (occupied(rules, snapshot), blocker) {
-        (Some(_), Some(Blocker::Uncleaned)) => Availability::Busy(UNCLEANED.to_owned()),
-        (Some(reason), _) => Availability::Busy(reason),
-        (None, Some(blocker)) => Availability::Unallocatable(blocker),
-        (None, None) => Availability::Free,
+    match (by_decisions(rules, snapshot), blocker) {
+        (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
+        (_, Some(Blocker::Uncleaned)) => Availability::Busy(UNCLEANED.to_owned()),
+        (by_rules, _) => by_rules,
     }
 }
 
 /// Why a host that is free cannot be allocated. This runs with each decision, so it asks the rules for their decisions
-/// only if there is a blocker.
+/// only if the host is in the state of free hosts or has a blocker.
 #[must_use]
 pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) -> Option<Blocker> {
-    if snapshot.instance.present {
+    if snapshot.instance.present || (!is_in_free_state(snapshot) && blocker(rules, host, snapshot, false).is_none()) {
         return None;
     }
-    blocker(rules, host, snapshot, false).filter(|_| occupied(rules, snapshot.clone()).is_none())
+    match availability(rules, host, snapshot.clone(), false) {
+        Availability::Unallocatable(blocker) => Some(blocker),
+        Availability::Free | Availability::Busy(_) => None,
+    }
+}
+
+fn is_in_free_state(snapshot: &Snapshot) -> bool {
+    snapshot.state.path.as_str() == FREE_STATE
 }
 
 fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unhealthy: bool) -> Option<Blocker> {
@@ -87,24 +100,32 @@ fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unheal
     alert.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
 }
 
-/// Why the rules would not accept an instance on the host now, regardless of its health.
-fn occupied(rules: &RuleSet, mut snapshot: Snapshot) -> Option<String> {
+/// Whether the rules would accept an instance on the host now, regardless of its health.
+fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot) -> Availability {
     if snapshot.instance.present {
-        return Some("it has an instance".to_owned());
+        return Availability::Busy("it has an instance".to_owned());
     }
-    let state = snapshot.state.path.clone();
-    let idle = match rules.decision(&snapshot) {
-        Decision::Wait(wait) => wait.reason,
-        Decision::Go(go) => return Some(format!("it is leaving {state} for {}", go.to)),
-        Decision::Error(fault) => return Some(format!("it is in state {state}: {}", fault.reason)),
-        Decision::Delete(_) => return Some("it is being deleted".to_owned()),
+    let (state, is_free) = (snapshot.state.path.clone(), is_in_free_state(&snapshot));
+    let refused = |is_idle: bool, reason: String| match is_free && is_idle {
+        true => Availability::Unallocatable(Blocker::Rules(reason)),
+        false => Availability::Busy(reason),
     };
+    let idle = match rules.decision(&snapshot) {
+        Decision::Wait(wait) => wait,
+        Decision::Go(go) => return Availability::Busy(format!("it is leaving {state} for {}", go.to)),
+        Decision::Error(fault) => return refused(true, format!("it is in state {state}: {}", fault.reason)),
+        Decision::Delete(_) => return Availability::Busy("it is being deleted".to_owned()),
+    };
+    // A host on which the rules act is decided again in a moment.
+    let is_idle = idle.actions.is_empty() && idle.dpus.iter().all(|step| step.actions.is_empty());
     snapshot.instance.present = true;
-    match rules.decision(&snapshot) {
-        Decision::Go(_) => None,
-        Decision::Wait(wait) if wait.reason != idle => Some(format!("an instance would not start: {}", wait.reason)),
-        _ => Some(format!("it is in state {state}, in which the rules take no instance")),
-    }
+    let reason = match rules.decision(&snapshot) {
+        Decision::Go(_) => return Availability::Free,
+        Decision::Wait(wait) if is_free || wait.reason != idle.reason => format!("an instance would not start: {}", wait.reason),
+        Decision::Error(fault) if is_free => format!("an instance would not start: {}", fault.reason),
+        _ => format!("it is in state {state}, in which the rules take no instance"),
+    };
+    refused(is_idle, reason)
 }
 
 /// An alert that prevents something, with the DPUs that report it.

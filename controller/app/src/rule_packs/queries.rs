@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use fleet::{HELD_SOURCE, HostRecord, Request};
+use fleet::{HELD_SOURCE, HostRecord, Request, RequestKind};
 use proto::site;
 use rules::{Decision, Prevented, RuleSet, Snapshot, TenantState};
 use types::{HealthReport, Timestamp};
@@ -90,6 +90,24 @@ impl RuleQueries {
         }
         let instance = if host.instance.is_some() { " with an instance" } else { "" };
         Some(format!("the rules do not do that in state {}{instance}", snapshot.state.path))
+    }
+
+    /// What the rules would decide for the host if it had this request, instead of any other of its kind.
+    pub(crate) fn decision_with(&self, host: &HostRecord, request: &Request) -> Decision {
+        let others = host.requests.iter().filter(|other| other.kind != request.kind);
+        let requests = others.chain([request]).cloned().collect();
+        without_timer(self.rules.of(host).decision(&self.snapshot_now(&HostRecord { requests, ..host.clone() }))).0
+    }
+
+    /// What they decide without any request of this kind.
+    pub(crate) fn decision_without(&self, host: &HostRecord, kind: RequestKind) -> Decision {
+        let requests = host.requests.iter().filter(|other| other.kind != kind).cloned().collect();
+        without_timer(self.rules.of(host).decision(&self.snapshot_now(&HostRecord { requests, ..host.clone() }))).0
+    }
+
+    /// The switches of the site.
+    pub(crate) fn switches(&self) -> &rules::Site {
+        &self.switches
     }
 
     /// Whether the host's lifecycle is ending, and neither its state nor a later one serves this request.

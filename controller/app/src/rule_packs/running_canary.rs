@@ -12,6 +12,7 @@ use rules::{Decision, RuleSet, Snapshot, Wait};
 use store::{CanaryOutcome, StoredCanary};
 use types::Timestamp;
 
+use super::availability::{Availability, availability, unallocatable};
 use crate::facts;
 
 /// A canary whose pack decides hosts.
@@ -111,7 +112,8 @@ impl Canary {
             return Some(format!("has failed: {cause}"));
         }
         let is_excused = self.stored.excused.contains(&record.host.id) && !self.has_moved(record);
-        own_trouble(record, snapshot, &self.rules).filter(|_| !is_excused).or_else(|| {
+        let own = own_trouble(record, snapshot, &self.rules).filter(|_| !is_excused);
+        let held_up = || {
             let Decision::Wait(wait) = self.rules.decision(snapshot) else { return None };
             let instead = match active.decision(snapshot) {
                 Decision::Go(go) => format!("go to {}", go.to),
@@ -121,7 +123,20 @@ impl Canary {
                 Decision::Wait(_) | Decision::Error(_) => return None,
             };
             Some(format!("waits where the active rules {instead}: {}", wait.reason))
-        })
+        };
+        own.or_else(held_up).or_else(|| self.kept_from_tenants(record, snapshot, active))
+    }
+
+    /// Why the pack keeps a host from tenants, if the active rules would not.
+    fn kept_from_tenants(&self, record: &HostRecord, snapshot: &Snapshot, active: &RuleSet) -> Option<String> {
+        let state = &record.life.state;
+        if record.instance.is_none() && !active.has_state(state) && self.rules.sla(snapshot).is_none() {
+            let is_free = availability(&self.rules, record, snapshot.clone(), false) == Availability::Free;
+            return (!is_free).then(|| format!("cannot be allocated in the new state {state}, which has no time limit"));
+        }
+        let blocker = unallocatable(&self.rules, record, snapshot)?;
+        let was_free = availability(active, record, snapshot.clone(), false) == Availability::Free;
+        was_free.then(|| format!("cannot be allocated, unlike with the active rules: {}", blocker.describe(record)))
     }
 
     /// Notes which hosts are in trouble. Returns how the canary has to end now, and why.

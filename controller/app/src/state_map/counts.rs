@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use proto::site::HostSummary;
 use rules::StatePath;
 use serde::Serialize;
 
@@ -12,12 +13,12 @@ impl Trouble {
     #[must_use]
     pub fn words(self) -> &'static str {
         match self {
-            Self::NeedsOperator => "for an operator",
+            Self::NeedsOperator => "needing an operator",
             Self::Error => "with errors",
-            Self::AboveLimit => "over limit",
-            Self::Withheld => "withheld",
+            Self::AboveLimit => "over time limit",
+            Self::Withheld => "unallocatable",
             Self::Quarantined => "quarantined",
-            Self::Alerting => "with alerts",
+            Self::Alerting => "with lasting alerts",
         }
     }
 
@@ -36,7 +37,7 @@ impl Trouble {
 pub struct StateCount {
     /// All of them.
     pub hosts: u64,
-    /// Those in trouble.
+    /// Those in trouble. A host counts under each trouble that it has.
     pub troubles: BTreeMap<Trouble, u64>,
 }
 
@@ -46,7 +47,7 @@ impl StateCount {
         self.troubles.keys().next().map_or(if self.hosts == 0 { "empty" } else { "used" }, |worst| worst.tone())
     }
 
-    /// Each trouble with its number, e.g. `2 over limit`.
+    /// Each trouble with its number, e.g. `2 over time limit`.
     pub(super) fn trouble_words(&self) -> impl Iterator<Item = String> {
         self.troubles.iter().map(|(trouble, hosts)| format!("{hosts} {}", trouble.words()))
     }
@@ -59,9 +60,18 @@ pub struct StateCounts(BTreeMap<String, StateCount>);
 impl StateCounts {
     /// Counts a host.
     pub fn add(&mut self, state: &str, trouble: Option<Trouble>) {
+        self.count(state, trouble.into_iter());
+    }
+
+    /// Counts a host with all its troubles.
+    pub fn add_host(&mut self, host: &HostSummary) {
+        self.count(&host.state, Trouble::all_of(host));
+    }
+
+    fn count(&mut self, state: &str, troubles: impl Iterator<Item = Trouble>) {
         let count = self.0.entry(state.to_owned()).or_default();
         count.hosts += 1;
-        if let Some(trouble) = trouble {
+        for trouble in troubles {
             *count.troubles.entry(trouble).or_default() += 1;
         }
     }

@@ -229,7 +229,7 @@ mod tests {
             map(MapScope::All).mermaid(Some(&counts())),
             r##"flowchart TD
     start((" ")) --> s0
-    s0["Top/A (2, 1 over limit)"]
+    s0["Top/A (2, 1 over time limit)"]
     style s0 fill:#fff1c2,color:#000
     s1["Top/B (1)"]
     style s1 fill:#dcebff,color:#000
@@ -266,7 +266,7 @@ mod tests {
     #[test]
     fn svg_sums_the_states_of_a_top_state_and_escapes_conditions() {
         let svg = MapLayout::new(map(MapScope::Tops), true).file(Some(&counts()));
-        for part in ["<title>Top (3, 1 over limit)</title>", ">restart fails</text>", "&quot;&lt;b&gt;&quot;"] {
+        for part in ["<title>Top (3, 1 over time limit)</title>", ">restart fails</text>", "&quot;&lt;b&gt;&quot;"] {
             assert!(svg.contains(part), "no {part} in {svg}");
         }
         assert!(!svg.contains("Top/A") && !svg.contains("<b>"), "{svg}");

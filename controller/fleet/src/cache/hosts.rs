@@ -133,6 +133,10 @@ impl CachedHosts {
         seconds.exchange(Some(second(former)), Some(second(former.max(at))));
     }
 
+    pub(super) fn updating(&self) -> u64 {
+        self.stats.updating
+    }
+
     /// The counts of the site, with the DPUs that have reported in that second or later.
     pub(super) fn stats(&self, since: Timestamp) -> SiteStats {
         SiteStats {

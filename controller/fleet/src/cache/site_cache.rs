@@ -178,6 +178,11 @@ impl SiteCache {
         SiteStats { pools: self.pool_usage(), ..self.read().stats(since) }
     }
 
+    /// How many hosts count against the limit for concurrent updates.
+    pub fn hosts_updating(&self) -> u64 {
+        self.read().updating()
+    }
+
     fn pools(&self) -> RwLockReadGuard<'_, CachedPools> {
         self.pools.read().unwrap_or_else(PoisonError::into_inner)
     }

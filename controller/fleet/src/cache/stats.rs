@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::records::{HostRecord, OutcomeKind, PoolId, PoolUsage};
+use crate::records::{HostRecord, OutcomeKind, PoolId, PoolUsage, UpdateSlot};
 
 /// Counts of a site.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -13,6 +13,10 @@ pub struct SiteStats {
     pub waiting: u64,
     /// Hosts whose last decision was an error.
     pub failing: u64,
+    /// Hosts that count against the limit for concurrent updates.
+    pub updating: u64,
+    /// Hosts whose update waits because of that limit.
+    pub updates_queued: u64,
     /// DPUs.
     pub dpus: u64,
     /// DPUs that have reported since the given time.
@@ -45,6 +49,8 @@ impl SiteStats {
         add_named(&mut self.hosts_by_state, record.life.state.as_str());
         add(&mut self.waiting, record.life.outcome.kind == OutcomeKind::Wait);
         add(&mut self.failing, record.life.outcome.kind == OutcomeKind::Error);
+        add(&mut self.updating, record.holds_update_slot());
+        add(&mut self.updates_queued, record.update_slot() == Some(UpdateSlot::Queued));
         add(&mut self.instances, record.instance.is_some());
         for order in &record.work {
             add_named(&mut self.work_by_action, &order.line.name);

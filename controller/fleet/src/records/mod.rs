@@ -20,6 +20,7 @@ mod request;
 mod result;
 mod security_group;
 mod shared;
+mod update_slot;
 mod vpc;
 mod work_order;
 
@@ -45,5 +46,6 @@ pub use request::{Request, RequestKind};
 pub use result::{ActionResult, NamedOrigin, Origin, Origins};
 pub use security_group::{SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, TrafficProtocol};
 pub use shared::Shared;
+pub use update_slot::UpdateSlot;
 pub use vpc::{Virtualization, Vpc, VpcPrefix};
 pub use work_order::{StateVisit, WorkEnd, WorkLease, WorkOrder, WorkResult};

@@ -71,4 +71,10 @@ impl Request {
     pub fn argument(&self, name: &str) -> Option<&str> {
         self.arguments.get(name).map(String::as_str)
     }
+
+    /// Whether it may interrupt the host's instance.
+    #[must_use]
+    pub fn is_approved(&self) -> bool {
+        self.argument("approved") == Some("true")
+    }
 }

@@ -56,7 +56,7 @@ impl Column {
     /// For people.
     pub(super) fn cell(self, host: &HostSummary, now: SystemTime) -> String {
         match self {
-            Self::State if host.above_sla => format!("{} !", host.state),
+            Self::State if host.above_sla => format!("{} (over time limit)", host.state),
             Self::Since => ago(&host.state_since, now),
             Self::Entered => clock(&host.state_since),
             Self::Requests => requests(host, |request| ago(&request.since, now)),
@@ -81,8 +81,12 @@ impl Column {
             Self::Id => host.machine_id.clone(),
             Self::Reason => {
                 let quarantine = if host.quarantined { "in quarantine; " } else { "" };
+                // The rules' reason says nothing of requests that they do not read in this state.
+                let pending = host.requests.first().filter(|request| !request.waits_for.is_empty());
+                let pending = pending.filter(|request| !request.waits_for.contains(&host.reason));
+                let waits = pending.map(|request| format!("; {} waits for {}", request.kind, request.waits_for));
                 match host.withheld.as_str() {
-                    "" => format!("{quarantine}{}", host.reason),
+                    "" => format!("{quarantine}{}{}", host.reason, waits.unwrap_or_default()),
                     why => format!("{quarantine}cannot be allocated: {why}"),
                 }
             }

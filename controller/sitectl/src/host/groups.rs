@@ -111,7 +111,7 @@ pub(crate) fn group_lines(groups: &[Group], by: GroupBy, width: Option<u16>, now
             if group.key.is_empty() { "(none)".to_owned() } else { group.key.clone() },
         ]
     };
-    let headers = ["HOSTS", "LATE", "WITHHELD", "LONGEST", "NAMES", by.header()];
+    let headers = ["HOSTS", "OVER TIME LIMIT", "UNALLOCATABLE", "LONGEST", "NAMES", by.header()];
     let tones = std::iter::once(Tone::Heading).chain(groups.iter().map(|group| group.tone));
     tones.zip(grid(&headers, groups.iter().map(row).collect(), width, Overflow::Cut)).collect()
 }

@@ -2,6 +2,7 @@
 
 use std::time::SystemTime;
 
+use app::Trouble;
 use clap::ValueEnum as _;
 use proto::site::{DeletedHost, ListHostsRequest, ListHostsResponse};
 
@@ -15,7 +16,7 @@ use crate::{
     connect::Controller,
     failure::Failure,
     output::{self, Format, clock, table},
-    terminal::{self, Tone},
+    terminal,
 };
 
 const EXAMPLES: &str = "\
@@ -42,14 +43,44 @@ pub(crate) struct FilterArgs {
     #[arg(long, value_name = "NAME")]
     alert: Option<String>,
     /// Only hosts that are over the time limit of their state
-    #[arg(long)]
+    #[arg(long, visible_alias = "over-time-limit")]
     above_limit: bool,
+    /// Only hosts that `top` and the web page count under this
+    #[arg(long, value_enum)]
+    trouble: Option<TroubleArg>,
     /// Only unassigned hosts that cannot be allocated
     #[arg(long)]
     not_allocatable: bool,
     /// Only hosts of this organization
     #[arg(long)]
     tenant: Option<String>,
+}
+
+/// A [`Trouble`] in the words of `top`; its name in JSON is accepted, too.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum TroubleArg {
+    #[value(alias = "needs_operator")]
+    NeedsOperator,
+    Error,
+    #[value(alias = "above_limit")]
+    OverTimeLimit,
+    #[value(alias = "withheld")]
+    Unallocatable,
+    Quarantined,
+    Alerting,
+}
+
+impl From<TroubleArg> for Trouble {
+    fn from(arg: TroubleArg) -> Self {
+        match arg {
+            TroubleArg::NeedsOperator => Self::NeedsOperator,
+            TroubleArg::Error => Self::Error,
+            TroubleArg::OverTimeLimit => Self::AboveLimit,
+            TroubleArg::Unallocatable => Self::Withheld,
+            TroubleArg::Quarantined => Self::Quarantined,
+            TroubleArg::Alerting => Self::Alerting,
+        }
+    }
 }
 
 impl From<FilterArgs> for ListHostsRequest {
@@ -60,6 +91,7 @@ impl From<FilterArgs> for ListHostsRequest {
             reason: args.reason.unwrap_or_default(),
             alert: args.alert.unwrap_or_default(),
             above_limit: args.above_limit,
+            trouble: args.trouble.map(|arg| Trouble::from(arg).name().to_owned()).unwrap_or_default(),
             not_allocatable: args.not_allocatable,
             tenant: args.tenant.unwrap_or_default(),
             ..Self::default()
@@ -86,7 +118,8 @@ pub(crate) struct List {
     watch: bool,
     /// Lists deleted hosts instead, with who deleted them and why
     #[arg(long, conflicts_with_all = [
-        "state", "label", "why", "alert", "above_limit", "not_allocatable", "tenant", "sort", "columns", "group_by", "watch"
+        "state", "label", "why", "alert", "above_limit", "trouble", "not_allocatable", "tenant", "sort", "columns",
+        "group_by", "watch"
     ])]
     deleted: bool,
 }
@@ -120,10 +153,7 @@ impl List {
             }
             Format::Table | Format::Wide if !hosts.is_empty() => {
                 let columns = if columns.is_empty() { usual(&hosts, output::width(), now) } else { columns };
-                let mut lines = host_lines(&Vec::from_iter(&hosts), &columns, output::width(), now);
-                if columns.contains(&Column::State) && hosts.iter().any(|host| host.above_sla) {
-                    lines.push((Tone::Plain, "! longer than the state's time limit".to_owned()));
-                }
+                let lines = host_lines(&Vec::from_iter(&hosts), &columns, output::width(), now);
                 terminal::show(&lines).map(|_| String::new())
             }
             _ => format.answer(&ListHostsResponse { hosts, ..Default::default() }, |_| "no hosts".to_owned()),

@@ -100,14 +100,20 @@ async fn one(
     let said = if request.withdraw { "withdrawn" } else { "requested" };
     let would = if dry_run { "would be " } else { "" };
     let text = format!("{} {would}{said} for {}", request.kind, request.host);
+    let (name, kind, withdraw) = (request.host.clone(), request.kind.clone(), request.withdraw);
     let harm = harm(&request.kind, request.withdraw).filter(|_| !yes && !dry_run && terminal::is_interactive());
     if !dry_run && harm.is_none() {
         site.request_host(request).await.map_err(failure)?;
-        return format.answer(&serde_json::json!({}), |_| text);
+        // The host may be gone already, and the request is made in any case.
+        let host = site.get_host(HostRef { host: name }).await.ok().and_then(|host| host.into_inner().summary);
+        let delayed = host.filter(|host| !withdraw && (!host.instance_id.is_empty() || host.state != "Ready"));
+        let pending = delayed.and_then(|host| host.requests.into_iter().find(|request| request.kind == kind));
+        let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
+        let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
+        return format.answer(&serde_json::json!({}), |_| text + &waits);
     }
     let host = site.get_host(HostRef { host: request.host.clone() }).await.map_err(&failure)?;
     let host = host.into_inner().summary.unwrap_or_default();
-    let kind = request.kind.clone();
     let request = Some(HostRequest { host: host.machine_id, ..request });
     let planned = PlannedRequest { request, state: host.state, instance_id: host.instance_id, dry_run: true };
     // Nobody is asked about a request that would be refused.

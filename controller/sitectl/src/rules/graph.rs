@@ -1,6 +1,6 @@
 //! `sitectl rules graph`.
 
-use app::{MapLayout, MapScope, StateCounts, StateMap, Trouble};
+use app::{MapLayout, MapScope, StateCounts, StateMap};
 use proto::site::GetRulePackRequest;
 use rules::{LoadOptions, RuleSet};
 
@@ -88,7 +88,7 @@ async fn active(controller: &mut Controller) -> Result<RuleSet, Failure> {
 async fn count(controller: &mut Controller) -> Result<StateCounts, Failure> {
     let mut counts = StateCounts::default();
     for host in controller.hosts("").await? {
-        counts.add(&host.state, Trouble::of(&host));
+        counts.add_host(&host);
     }
     Ok(counts)
 }

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use app::{
+    Trouble,
     explanation::seen_alert,
     facts,
     inventory::Selector,
@@ -28,6 +29,7 @@ pub(super) struct HostFilter {
     alert: String,
     above_limit: bool,
     not_allocatable: bool,
+    trouble: Option<Trouble>,
 }
 
 impl HostFilter {
@@ -63,6 +65,10 @@ impl SiteService {
             alert: request.alert.to_lowercase(),
             above_limit: request.above_limit,
             not_allocatable: request.not_allocatable,
+            trouble: match request.trouble.as_str() {
+                "" => None,
+                name => Some(Trouble::named(name).map_err(|error| invalid("trouble", error))?),
+            },
         })
     }
 
@@ -78,6 +84,7 @@ impl SiteService {
         let names = alerts.iter().flat_map(|alert| std::iter::once(&alert.probe).chain(&alert.classifications));
         let has_reason = |text: &String| text.to_lowercase().contains(&filter.reason);
         let matches = (host.above_sla || !filter.above_limit)
+            && filter.trouble.is_none_or(|trouble| trouble.applies_to(&host))
             && (filter.reason.is_empty() || has_reason(&host.reason) || has_reason(&host.withheld))
             && (filter.alert.is_empty() || names.into_iter().any(|name| name.eq_ignore_ascii_case(&filter.alert)))
             && !(filter.not_allocatable && self.ops.queries().availability(&record, false) == Availability::Free);

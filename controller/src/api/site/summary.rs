@@ -1,8 +1,8 @@
 //! Hosts and DPUs as operators see them, from rows. Pure.
 
-use app::{dpu_health::is_dpu_healthy, explanation::alert, ops::host_labels};
+use app::{dpu_health::is_dpu_healthy, explanation::alert, ops::host_labels, pending::pending_requests};
 use fleet::{
-    AppliedReport, Dpu, HostRecord, OutcomeKind, Request,
+    AppliedReport, Dpu, HostRecord, OutcomeKind,
     network::{NetworkVersions, unconverged},
 };
 use proto::site;
@@ -39,16 +39,8 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         rack: record.host.rack.clone().unwrap_or_default(),
         labels: host_labels(&record.host),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
-        requests: record.requests.iter().map(request).collect(),
+        requests: pending_requests(record),
         ..site::HostSummary::default()
-    }
-}
-
-fn request(request: &Request) -> site::PendingRequest {
-    site::PendingRequest {
-        kind: request.kind.to_string(),
-        author: request.author.clone(),
-        since: request.at.to_string(),
     }
 }
 

@@ -184,6 +184,18 @@ async fn a_step_that_is_held_up_is_trouble() {
 }
 
 #[tokio::test]
+async fn rules_that_keep_free_hosts_from_tenants_are_reverted() {
+    let wait = r#"any_state("more").within(["Ready"]).wait("Held").when(|h| h.host.name == "host-1");"#;
+    for (more, why) in [(wait, "an instance would not start: Held"), (DETOUR, "in the new state Detour")] {
+        let site = two_hosts().await;
+        start(&site, plan(more, 1)).await.unwrap();
+        site.evaluate(settings()).await;
+        let ended = watch(&site).await;
+        assert!(ended.status == "reverted" && ended.end_reason.contains(why), "{ended:?}");
+    }
+}
+
+#[tokio::test]
 async fn trouble_from_before_or_within_the_share_does_not() {
     let broken = r#"any_state("more").within(["Ready"]).fail("Broken").when(|h| h.host.name == "host-1");"#;
     let site = two_hosts().await;

@@ -76,7 +76,7 @@ async fn hosts_are_filtered_sorted_and_grouped() {
         ),
         ("host list --group-by rack", 0, "host-1,host-2,…  (none)"),
         ("host list --alert Maintenence", 1, "did you mean `Maintenance`?"),
-        ("top", 0, "4 hosts, 1 with an instance, 2 withheld\n"),
+        ("top", 0, "4 hosts, 1 with an instance, 2 unallocatable\n"),
         ("host label host-1 a=b -o csv", 2, "are for `host list`"),
         ("instance wait web --timeout 2", 1, "provisioning; host-2 is in Assigned/WaitingForNetworkConfig"),
     ])

@@ -185,3 +185,18 @@ async fn scripts_for_the_first_release_work() {
     ])
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_of_an_operators_alerts_is_removed_alone() {
+    let site = Desk::start().await;
+    site.expect(&[
+        ("health insert host-1 --probe Maintenance --classification PreventAllocations", 0, "is on host-1"),
+        ("health insert host-1 --probe FanSpeed", 0, "is on host-1"),
+        ("health remove host-1", 1, "name one with --probe"),
+        ("health remove host-1 --probe Thermal", 3, "has no alert `Thermal`"),
+        ("health remove host-1 --probe FanSpeed", 0, "alert FanSpeed of"),
+        ("health list host-1", 0, "PreventAllocations"),
+        ("health remove host-1", 0, "is off host-1"),
+    ])
+    .await;
+}

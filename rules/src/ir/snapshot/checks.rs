@@ -143,6 +143,8 @@ area! {
             /// The BMC was explored after the current state was entered.
             explored_since_state_change: Bool = after(s.firmware.explored_at, s.state.since) => AfterState of explored_at,
         [Service("firmware")]
+            /// A failed update was reported after the current state was entered.
+            failed_since_state_change: Bool = after(s.firmware.failed_at, s.state.since) => AfterState of failed_at,
             /// Time since the last failed update.
             failure_age: Age(optional) = age(s.now, s.firmware.failed_at) => Age of failed_at,
     }

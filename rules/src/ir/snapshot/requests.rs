@@ -22,12 +22,16 @@ area! {
             host_reprovision_approved: bool,
             /// The firmware request comes from a rack.
             host_reprovision_by_rack: bool,
+            /// A requested update of the host or its DPUs waits, as the site's limit `max_concurrent_updates` is reached.
+            update_queued: bool,
             /// Run machine validation.
             machine_validation: bool,
             /// Verify the bill of materials, or the stored SKU state demands it.
             bom_validation: bool,
             /// Carry out a maintenance operation.
             maintenance: bool,
+            /// That operation may interrupt the instance that the host has now.
+            maintenance_approved: bool,
             /// The requested maintenance operation.
             maintenance_operation: MaintenanceOperation,
             /// Start the host's lifecycle again.

@@ -9,6 +9,9 @@ use types::Timestamp;
 use super::answers::{Answers, BmcReader};
 use crate::firmware::{DpuUpdate, Upload};
 
+const NO_TARGET: &str =
+    "the configuration names no firmware for DPUs: set `firmware.dpu_bmc`, or `dpus` in `firmware.catalogue`";
+
 /// A DPU's firmware compared with the catalogue.
 struct Comparison {
     matches: bool,
@@ -90,9 +93,10 @@ impl BmcReader<'_> {
         };
         let Some(entry) = catalogue.dpu(&model) else {
             self.add(catalogue.refused_change.clone());
-            if !entries.is_empty() {
-                self.add([format!("the catalogue of firmware has no entry for DPUs `{model}`")]);
-            }
+            self.add([match entries.is_empty() {
+                true => NO_TARGET.to_owned(),
+                false => format!("the catalogue of firmware has no entry for DPUs `{model}`"),
+            }]);
             return None;
         };
         let mut compared = Comparison { matches: true, update: None };

@@ -1,0 +1,75 @@
+//! What a host's pending requests wait for, and which of them no rule can read any more. Pure.
+
+use fleet::{HostRecord, Request, RequestKind, UpdateSlot};
+use proto::site::PendingRequest;
+
+/// How the facts begin by which a rotation of credentials is requested.
+const CREDENTIALS: &str = "credentials.";
+
+/// A host's requests, and the rotations of credentials that are due, each with what it waits for.
+#[must_use]
+pub fn pending_requests(record: &HostRecord) -> Vec<PendingRequest> {
+    let requests = record.requests.iter().map(|request| PendingRequest {
+        kind: request.kind.to_string(),
+        author: request.author.clone(),
+        since: request.at.to_string(),
+        waits_for: waits_for(record, request),
+    });
+    let findings = record.findings.get(&record.host.id).into_iter().flatten();
+    let due = findings.filter(|found| found.name.starts_with(CREDENTIALS) && found.value == "due");
+    let rotations = due.map(|found| PendingRequest {
+        kind: found.name.clone(),
+        author: String::new(),
+        since: found.at.to_string(),
+        waits_for: if record.instance.is_some() { RELEASE.to_owned() } else { the_host(record) },
+    });
+    requests.chain(rotations).collect()
+}
+
+const RELEASE: &str = "the release of the host's instance";
+
+fn waits_for(record: &HostRecord, request: &Request) -> String {
+    use RequestKind::{BomValidation, BootConfiguration, Decommission, DpuReprovision, HostReprovision, MachineValidation, Maintenance};
+    let life = &record.life;
+    match (request.kind, &record.instance) {
+        (HostReprovision | DpuReprovision | Maintenance, Some(_)) if !request.is_approved() => {
+            format!("{RELEASE}, or the same request with the argument `approved=true`")
+        }
+        (Decommission | MachineValidation | BomValidation | BootConfiguration, Some(_)) => RELEASE.to_owned(),
+        (HostReprovision | DpuReprovision, _) if record.update_slot() == Some(UpdateSlot::Queued) => {
+            "an update slot (the limit `max_concurrent_updates`)".to_owned()
+        }
+        (Maintenance, None) if life.state.is_within("Failed") && request.at.micros() <= life.version.micros() => {
+            "an operator: the host has failed since, so request it again or withdraw it".to_owned()
+        }
+        _ => the_host(record),
+    }
+}
+
+fn the_host(record: &HostRecord) -> String {
+    match record.life.outcome.kind {
+        fleet::OutcomeKind::Wait | fleet::OutcomeKind::Error => {
+            format!("the host, which is in {}: {}", record.life.state, record.life.outcome.reason)
+        }
+        fleet::OutcomeKind::None | fleet::OutcomeKind::Go => format!("the host, which is in {}", record.life.state),
+    }
+}
+
+/// The requests that were for a failure, an instance or a state that has ended, each with that cause.
+pub(crate) fn obsolete_requests(record: &HostRecord) -> impl Iterator<Item = (RequestKind, &'static str)> {
+    record.requests.iter().filter_map(|request| {
+        let cause = match request.kind {
+            RequestKind::Retry if record.life.failure.as_ref().is_none_or(|failure| request.at <= failure.at) => {
+                "its failure has ended"
+            }
+            RequestKind::CustomIpxe if record.instance.as_ref().is_none_or(|instance| request.at < instance.created_at) => {
+                "its instance has ended"
+            }
+            RequestKind::DpuReprovisionRestart if request.at.micros() <= record.life.version.micros() => {
+                "the host has moved on"
+            }
+            _ => return None,
+        };
+        Some((request.kind, cause))
+    })
+}

@@ -1,0 +1,91 @@
+//! Reports that must keep a host from tenants: whatever arrives later, and also if nothing does.
+
+use std::time::Duration;
+
+use controller::Timestamp;
+use proto::{
+    forge::{self, forge_server::Forge as _},
+    health,
+    site::{self, site_server::Site as _},
+};
+use tonic::{Code, Request, Status};
+
+use crate::support::{Database, ManagedSite, alert, allocation, dpu, healthy, host, interface, settings};
+
+fn entry(source: &str, alerts: Vec<health::HealthProbeAlert>, age: u64) -> Option<forge::HealthReportEntry> {
+    let observed_at = Some(Timestamp::now().before(Duration::from_secs(age)).into());
+    let report = Some(health::HealthReport { source: source.into(), alerts, observed_at, ..Default::default() });
+    Some(forge::HealthReportEntry { report, ..Default::default() })
+}
+
+async fn alerts(site: &ManagedSite) -> Vec<String> {
+    site.list_hosts().await.remove(0).alerts
+}
+
+async fn put(site: &ManagedSite, probe: Option<&str>, replace: bool, seconds: u64) -> Result<(), Status> {
+    let alerts = probe.into_iter().map(|probe| alert(probe, "", &["PreventAllocations"])).collect();
+    let request = site::PutReportRequest { subject: "host-1".into(), health_report_entry: entry("", alerts, 0), replace, seconds };
+    site.operators.put_report(Request::new(request)).await.map(drop)
+}
+
+#[tokio::test]
+async fn a_report_that_arrives_late_does_not_displace_a_newer_one() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let fault = vec![alert("BmcSensor", "fan1", &["Hardware", "SensorCritical"])];
+    for (sent, age, expected) in [(fault, 600, "BmcSensor"), (Vec::new(), 1_200, "BmcSensor"), (Vec::new(), 0, "")] {
+        let health_report_entry = entry("sensors", sent, age);
+        let request = forge::InsertMachineHealthReportRequest { machine_id: Some((&host(1)).into()), health_report_entry };
+        site.forge.insert_machine_health_report(Request::new(request)).await.unwrap();
+        assert_eq!(alerts(&site).await.concat(), expected, "{age} s old");
+    }
+}
+
+#[tokio::test]
+async fn an_operators_second_alert_ends_the_first_only_with_replace() {
+    let site = ManagedSite::start(1, "Ready").await;
+    put(&site, Some("Maintenance"), false, 0).await.unwrap();
+    for (probe, seconds) in [(Some("FanSpeed"), 3_600), (None, 0)] {
+        let refused = put(&site, probe, false, seconds).await.unwrap_err();
+        assert_eq!(refused.code(), Code::FailedPrecondition);
+        assert!(refused.message().contains("would remove the alert Maintenance"), "{refused}");
+    }
+    put(&site, Some("FanSpeed"), false, 0).await.unwrap();
+    assert_eq!(alerts(&site).await, ["FanSpeed", "Maintenance"]);
+    put(&site, Some("FanSpeed"), true, 0).await.unwrap();
+    assert_eq!(alerts(&site).await, ["FanSpeed"]);
+}
+
+#[tokio::test]
+async fn an_issue_that_comes_with_a_release_keeps_the_next_tenant_off() {
+    let site = ManagedSite::ready(&Database::sqlite()).await;
+    let vpc = site.create_vpc().await;
+    let id = site.create_instance(1, &vpc).await;
+    let issue = forge::Issue { category: 1, summary: "GPU 3 drops off the bus".into(), details: "Under load".into() };
+    let request = forge::InstanceReleaseRequest { id: Some(id.clone()), issue: Some(issue), is_repair_tenant: None };
+    site.forge.release_instance(Request::new(request)).await.unwrap();
+    site.drop_instance(&id).await;
+    site.clean(1).await;
+    let why = site.list_hosts().await.remove(0).withheld;
+    assert!(why.starts_with("alert TenantReportedIssue") && why.contains("(hardware)"), "{why}");
+    assert!(why.ends_with("GPU 3 drops off the bus: Under load"), "{why}");
+    let refused = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
+    assert!(refused.message().contains("TenantReportedIssue"), "{refused}");
+}
+
+#[tokio::test]
+async fn an_agent_that_stops_after_a_harmless_alert_makes_its_host_unallocatable() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let mut status = healthy(&dpu(1, 0));
+    status.dpu_health.as_mut().unwrap().alerts.push(alert("BgpPeeringTor", "p1_if", &[]));
+    site.report(status).await.unwrap();
+    site.evaluate(settings()).await;
+    assert_eq!(site.list_hosts().await[0].withheld, "");
+
+    let mut seen = *site.record(1).await.observations.remove(&dpu(1, 0)).unwrap();
+    seen.observed_at = Timestamp::now().before(Duration::from_secs(600));
+    site.write(async |tx| tx.put_observation(&seen).await.unwrap()).await;
+    let site = site.reopen().await;
+    site.evaluate(settings()).await;
+    let why = site.list_hosts().await.remove(0).withheld;
+    assert!(why.starts_with("alert HeartbeatTimeout"), "{why}");
+}
