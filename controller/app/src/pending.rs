@@ -29,7 +29,9 @@ pub fn pending_requests(record: &HostRecord) -> Vec<PendingRequest> {
 const RELEASE: &str = "the release of the host's instance";
 
 fn waits_for(record: &HostRecord, request: &Request) -> String {
-    use RequestKind::{BomValidation, BootConfiguration, Decommission, DpuReprovision, HostReprovision, MachineValidation, Maintenance};
+    use RequestKind::{
+        BomValidation, BootConfiguration, Decommission, DpuReprovision, HostReprovision, MachineValidation, Maintenance,
+    };
     let life = &record.life;
     match (request.kind, &record.instance) {
         (HostReprovision | DpuReprovision | Maintenance, Some(_)) if !request.is_approved() => {
@@ -62,7 +64,9 @@ pub(crate) fn obsolete_requests(record: &HostRecord) -> impl Iterator<Item = (Re
             RequestKind::Retry if record.life.failure.as_ref().is_none_or(|failure| request.at <= failure.at) => {
                 "its failure has ended"
             }
-            RequestKind::CustomIpxe if record.instance.as_ref().is_none_or(|instance| request.at < instance.created_at) => {
+            RequestKind::CustomIpxe
+                if record.instance.as_ref().is_none_or(|instance| request.at < instance.created_at) =>
+            {
                 "its instance has ended"
             }
             RequestKind::DpuReprovisionRestart if request.at.micros() <= record.life.version.micros() => {

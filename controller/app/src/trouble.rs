@@ -177,7 +177,8 @@ fn stored_alerts(record: &HostRecord) -> impl Iterator<Item = &HealthAlert> {
 
 /// The probes of the alerts on a host, its DPUs and its rack that have lasted.
 fn lasting_alerts(record: &HostRecord, now: Timestamp) -> BTreeSet<&str> {
-    let lasting = stored_alerts(record).filter(|alert| alert.in_alert_since.is_none_or(|since| now.since(since) >= LASTING));
+    let lasting =
+        stored_alerts(record).filter(|alert| alert.in_alert_since.is_none_or(|since| now.since(since) >= LASTING));
     lasting.map(|alert| alert.id.as_str()).collect()
 }
 

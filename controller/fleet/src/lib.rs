@@ -32,6 +32,6 @@ pub use records::{
     LifecycleState, MachineAddress, NamedOrigin, NetworkUpdate, NewDpu, NewHost, NumberPool, OOB_MACS, Observation,
     ObservationDetails, Origin, Origins, Outcome, OutcomeKind, PoolId, PoolUsage, PortFunction, Quarantine, Request,
     RequestKind, SecurityGroup, SecurityRule, Shared, StateVisit, TrafficAction, TrafficDirection, TrafficProtocol,
-    Transition, TransitionRecord, UpdateSlot, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease, WorkOrder,
-    WorkResult, addresses_of, addresses_of_host,
+    Transition, TransitionRecord, UpdateSlot, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease,
+    WorkOrder, WorkResult, addresses_of, addresses_of_host,
 };

@@ -138,10 +138,13 @@ pub(crate) async fn run(command: HealthCommand, mut controller: Controller, form
             if let Some(rest) = remainder(entry, probe.as_deref(), is_named)? {
                 let ends = controller.site.list_report_expiries(ReportSubject { subject: machine.clone() }).await;
                 if ends.map_err(&failure)?.into_inner().expires_at.contains_key(&source) {
-                    return Err(Failure::Refused(format!("the report of {source} expires as a whole: leave out --probe")));
+                    return Err(Failure::Refused(format!(
+                        "the report of {source} expires as a whole: leave out --probe"
+                    )));
                 }
                 let text = format!("alert {} of {source} is off {machine}", probe.unwrap_or_default());
-                let request = PutReportRequest { subject: machine, replace: true, seconds: 0, health_report_entry: Some(rest) };
+                let request =
+                    PutReportRequest { subject: machine, replace: true, seconds: 0, health_report_entry: Some(rest) };
                 controller.site.put_report(request).await.map_err(failure)?;
                 return format.answer(&serde_json::json!({}), |_| text);
             }
@@ -220,7 +223,11 @@ fn remainder(
 }
 
 /// The source of the report that `remove` means if it names none.
-async fn default_source(controller: &mut Controller, machine: &str, stored: &[forge::HealthReportEntry]) -> Result<String, Failure> {
+async fn default_source(
+    controller: &mut Controller,
+    machine: &str,
+    stored: &[forge::HealthReportEntry],
+) -> Result<String, Failure> {
     let failure = controller.failure();
     let name = controller.site.get_caller(()).await.map_err(failure)?.into_inner().name;
     if rack(machine).is_some() {

@@ -174,7 +174,11 @@ fn attention(registry: &mut Registry, counters: &ReconcileCounters, stats: &Site
     let help = "Hosts that are over their state's time limit, by state";
     registry.register("hosts_above_sla", help, family(hosts.over_limit, |state| InState { state }));
     let help = "Hosts over their time limit that have an alert with SuppressExternalAlerting, by state";
-    registry.register("hosts_above_sla_suppressed", help, family(hosts.over_limit_suppressed, |state| InState { state }));
+    registry.register(
+        "hosts_above_sla_suppressed",
+        help,
+        family(hosts.over_limit_suppressed, |state| InState { state }),
+    );
 }
 
 /// Pools by family. Those of VPCs are counted together.

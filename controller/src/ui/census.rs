@@ -21,6 +21,9 @@ use crate::api::site::SiteService;
 /// Hosts that are listed with one call.
 const PAGE_SIZE: u32 = 1_000;
 
+/// Probes that are kept of each host.
+const MAX_PROBES: usize = 4;
+
 /// The hosts of the site at one time.
 #[derive(Debug, Default)]
 pub(super) struct Census {
@@ -39,6 +42,10 @@ pub(super) struct TroubledHost {
     pub(super) rack: String,
     pub(super) tenant: String,
     pub(super) reason: String,
+    /// All that it has; its group is that of the first.
+    pub(super) troubles: Vec<Trouble>,
+    /// The probes of its first alerts.
+    pub(super) alerts: Vec<String>,
 }
 
 /// The last census, and until when it is used.
@@ -82,7 +89,8 @@ impl Census {
 
     fn add(&mut self, host: HostSummary, record: &HostRecord) {
         let group = AttentionGroup::of(&host);
-        self.states.add(&host.state, group.as_ref().map(|group| group.trouble));
+        self.states.add_host(&host);
+        let troubles = Trouble::all_of(&host).collect();
         let Some(AttentionGroup { trouble, reason: gist }) = group else { return };
         let reason = match (trouble, &record.life.failure) {
             (Trouble::NeedsOperator, Some(failure)) => format!("{}; {}", failure.cause, host.reason),
@@ -98,6 +106,8 @@ impl Census {
             rack: host.rack,
             tenant: host.tenant,
             reason: clipped(&reason, 240),
+            troubles,
+            alerts: host.alerts.iter().take(MAX_PROBES).map(|probe| clipped(probe, 64)).collect(),
         });
     }
 }

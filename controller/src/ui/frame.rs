@@ -1,11 +1,13 @@
 //! What all pages have around their content, and the page of an error.
 
 use axum::http::StatusCode;
-use maud::{DOCTYPE, PreEscaped, html};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 use tonic::{Code, Status};
 use types::{Timestamp, printable};
 
 use super::{command::Command, parts::clock, route::Route, view::View};
+
+const PRODUCT: &str = "Rackgate";
 
 const SECTIONS: [&str; 8] = ["Fleet", "Attention", "Hosts", "Rules", "Instances", "Pools", "Events", "Certificates"];
 
@@ -47,22 +49,44 @@ pub(super) fn content(view: Loaded<'_>) -> String {
     printable(&content.into_string())
 }
 
-pub(super) fn document(route: &Route, view: Loaded<'_>) -> String {
+/// A page of the manual, which has nothing of the site.
+pub(super) fn manual_page(title: &str, content: &str) -> String {
+    let document = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head { (head(title, None)) }
+            body {
+                header { a.brand href="/" { strong { (PRODUCT) } } }
+                main.manual { (PreEscaped(content)) }
+            }
+        }
+    };
+    document.into_string()
+}
+
+fn head(title: &str, site_name: Option<&str>) -> Markup {
+    html! {
+        meta charset="utf-8";
+        meta name="viewport" content="width=device-width, initial-scale=1";
+        title { (printable(title)) @if let Some(name) = site_name { " · " (name) } " · " (PRODUCT) }
+        link rel="stylesheet" href="/style.css";
+        link rel="icon" href="/icon.svg";
+    }
+}
+
+pub(super) fn document(site_name: Option<&str>, route: &Route, view: Loaded<'_>) -> String {
     // A wrong address stays wrong, but a controller that is in trouble can recover.
     let is_live = view.map_or_else(|error| http_status(error).is_server_error(), |_| true);
     let document = html! {
         (DOCTYPE)
         html lang="en" {
             head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (printable(&title(view))) " · site controller" }
-                link rel="stylesheet" href="/style.css";
-                link rel="icon" href="/icon.svg";
+                (head(&title(view), site_name))
                 @if is_live { script src="/live.js" defer {} }
             }
             body {
                 header {
+                    a.brand href="/" { strong { (PRODUCT) } @if let Some(name) = site_name { " " (name) } }
                     nav aria-label="Sections" {
                         @for section in SECTIONS {
                             @let path = section.to_lowercase();

@@ -14,6 +14,7 @@ mod pacing;
 mod pages;
 mod parts;
 mod route;
+mod runbooks;
 mod sources;
 mod view;
 mod viewer;
@@ -63,6 +64,7 @@ pub(crate) fn router(sources: PageSources, admission: Admission) -> Router {
         .route("/style.css", file("text/css; charset=utf-8", [MAP_STYLE, include_str!("style.css")].concat()))
         .route("/live.js", file("text/javascript; charset=utf-8", include_str!("live.js").to_owned()))
         .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg").to_owned()))
+        .route(runbooks::PATH, file("text/html; charset=utf-8", frame::manual_page("Alerts", runbooks::html())))
         .route("/login", get(login))
         .fallback(get(page))
         .layer(map_response(|mut response: Response| async move {
@@ -79,7 +81,7 @@ async fn login(State(ui): State<Arc<Ui>>, uri: Uri) -> Response {
         Ok(cookie) => {
             (StatusCode::SEE_OTHER, [(header::LOCATION, "/"), (header::SET_COOKIE, cookie.as_str())]).into_response()
         }
-        Err(refusal) => respond(&Route::of(&uri), Err(refusal)),
+        Err(refusal) => respond(None, &Route::of(&uri), Err(refusal)),
     }
 }
 
@@ -94,13 +96,15 @@ async fn page(
     if wants_stream && ui.admission.admit(&visitor).is_ok() {
         return live::stream(ui, visitor, route);
     }
-    respond(&route, ui.view(&visitor, &route).await)
+    // The site's name is for those who may see the site.
+    let site_name = ui.sources.site_name.as_deref().filter(|_| ui.admission.admit(&visitor).is_ok());
+    respond(site_name, &route, ui.view(&visitor, &route).await)
 }
 
-fn respond(route: &Route, view: Result<Box<dyn View>, Status>) -> Response {
+fn respond(site_name: Option<&str>, route: &Route, view: Result<Box<dyn View>, Status>) -> Response {
     let status = view.as_ref().map_or_else(frame::http_status, |_| StatusCode::OK);
     if !route.is_json {
-        return (status, Html(frame::document(route, view.as_deref()))).into_response();
+        return (status, Html(frame::document(site_name, route, view.as_deref()))).into_response();
     }
     let json = view.and_then(|view| view.json().map_err(|error| Status::internal(error.to_string())));
     let json = json.unwrap_or_else(|error| serde_json::json!({ "error": error.message() }).to_string());

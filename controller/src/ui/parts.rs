@@ -74,7 +74,7 @@ pub(super) fn trouble_title(trouble: Trouble) -> &'static str {
         Trouble::NeedsOperator => "Needs an operator",
         Trouble::Error => "Error",
         Trouble::AboveLimit => "Over time limit",
-        Trouble::Withheld => "Free, but withheld",
+        Trouble::Withheld => "Unallocatable",
         Trouble::Quarantined => "Quarantined",
         Trouble::Alerting => "Lasting alerts",
     }

@@ -15,6 +15,7 @@ use crate::api::{forge::ForgeService, site::SiteService};
 
 /// What the pages are read from.
 pub(crate) struct PageSources {
+    pub(super) site_name: Option<String>,
     pub(super) site: SiteService,
     pub(super) forge: ForgeService,
     pub(super) store: Store,
@@ -39,7 +40,18 @@ impl PageSources {
             ("issuer.cert", config.issuer.as_ref().map(|issuer| &issuer.cert)),
         ];
         let certificates = files.into_iter().filter_map(|(key, file)| Some((key, file?.clone()))).collect();
-        Self { site, forge, store, packs, certificates, census: CensusCache::default(), maps: MapCache::default() }
+        let site_name = config.site_name.as_ref().or(config.nico_agent.site_name.as_ref());
+        let site_name = site_name.map(|name| types::printable(name.trim())).filter(|name| !name.is_empty());
+        Self {
+            site_name,
+            site,
+            forge,
+            store,
+            packs,
+            certificates,
+            census: CensusCache::default(),
+            maps: MapCache::default(),
+        }
     }
 
     pub(super) async fn census(&self) -> Result<Arc<Census>, Status> {

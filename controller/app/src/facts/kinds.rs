@@ -123,7 +123,10 @@ pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
     request(RequestKind::DpuReprovisionRestart, &[]),
     request(RequestKind::MachineValidation, &[]),
     request(RequestKind::BomValidation, &[]),
-    request(RequestKind::Maintenance, &[Parameter::needed("operation", &OPERATIONS), APPROVED, Parameter::optional("immediate", &BOOL)]),
+    request(
+        RequestKind::Maintenance,
+        &[Parameter::needed("operation", &OPERATIONS), APPROVED, Parameter::optional("immediate", &BOOL)],
+    ),
     request(RequestKind::Reset, &[]),
     request(RequestKind::Retry, &[]),
     request(RequestKind::BootConfiguration, &[]),

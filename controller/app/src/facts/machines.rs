@@ -142,7 +142,8 @@ fn superseded_at(site: &rules::Site, reported: &str) -> Option<u64> {
     fn number(version: &str) -> &str {
         version.trim().trim_start_matches(proto::AGENT).trim_start_matches('v')
     }
-    let by_number = || site.superseded_agents.iter().find(|(named, _)| named.trim().trim_start_matches('v') == number(reported));
+    let by_number =
+        || site.superseded_agents.iter().find(|(named, _)| named.trim().trim_start_matches('v') == number(reported));
     site.superseded_agents.get(reported).or_else(|| by_number().map(|(_, since)| since)).copied()
 }
 

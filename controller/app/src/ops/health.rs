@@ -13,7 +13,9 @@ use super::{
     context::{Change, Operations},
     error::{OpError, invalid},
     fields::{check_name, required_text},
-    health_report::{describe_insertion, describe_report, displaces, is_outdated, keep_other_alerts, parse_entry, report_owner},
+    health_report::{
+        describe_insertion, describe_report, displaces, is_outdated, keep_other_alerts, parse_entry, report_owner,
+    },
 };
 use crate::facts::AGENT_SOURCE;
 
@@ -212,7 +214,11 @@ impl Operations {
 }
 
 async fn drop_outdated(tx: Change<'_>, subject: &str, outdated: &AppliedReport) -> Result<(), OpError> {
-    tracing::info!(subject, source = outdated.report.source, "health report dropped: a newer one of its source is stored");
+    tracing::info!(
+        subject,
+        source = outdated.report.source,
+        "health report dropped: a newer one of its source is stored"
+    );
     tx.confirm().await
 }
 

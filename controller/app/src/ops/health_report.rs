@@ -181,7 +181,8 @@ pub(super) fn is_outdated(new: &AppliedReport, stored: &[AppliedReport]) -> bool
 /// Adds to an operator's report those alerts of the source's former one that it does not name. Returns whether there
 /// were any.
 pub(super) fn keep_other_alerts(new: &mut AppliedReport, former: &AppliedReport) -> Result<bool, OpError> {
-    let is_named = |old: &HealthAlert| new.report.alerts.iter().any(|one| (&one.id, &one.target) == (&old.id, &old.target));
+    let is_named =
+        |old: &HealthAlert| new.report.alerts.iter().any(|one| (&one.id, &one.target) == (&old.id, &old.target));
     let others: Vec<_> = former.report.alerts.iter().filter(|old| !is_named(old)).cloned().collect();
     let Some(first) = others.first() else { return Ok(false) };
     // The alerts of a report share its mode and its expiry.

@@ -61,7 +61,8 @@ impl Operations {
         if let Some(issue) = request.issue.filter(|issue| *issue != Default::default()) {
             let rules = self.queries.rules().of(&record);
             let classes = rules.classifications_preventing(Prevented::Allocation).take(1).map(str::to_owned).collect();
-            let category = forge::IssueCategory::try_from(issue.category).unwrap_or_default().as_str_name().to_lowercase();
+            let category =
+                forge::IssueCategory::try_from(issue.category).unwrap_or_default().as_str_name().to_lowercase();
             let heading = format!("{} reported an issue ({category}) with instance {id}", instance.tenant);
             let parts = [heading, issue.summary, issue.details].into_iter().filter(|part| !part.is_empty());
             let report = issue_report(parts.collect::<Vec<_>>().join(": "), classes, now);
@@ -73,7 +74,18 @@ impl Operations {
 }
 
 fn issue_report(message: String, classifications: Vec<String>, now: Timestamp) -> AppliedReport {
-    let alert = HealthAlert { id: ISSUE_PROBE.to_owned(), in_alert_since: Some(now), message, classifications, ..HealthAlert::default() };
-    let report = HealthReport { source: ISSUE_SOURCE.to_owned(), observed_at: Some(now), alerts: vec![alert], ..HealthReport::default() };
+    let alert = HealthAlert {
+        id: ISSUE_PROBE.to_owned(),
+        in_alert_since: Some(now),
+        message,
+        classifications,
+        ..HealthAlert::default()
+    };
+    let report = HealthReport {
+        source: ISSUE_SOURCE.to_owned(),
+        observed_at: Some(now),
+        alerts: vec![alert],
+        ..HealthReport::default()
+    };
     AppliedReport { mode: ApplyMode::Merge, report }
 }

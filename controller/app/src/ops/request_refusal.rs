@@ -25,7 +25,9 @@ fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Optio
         RequestKind::Retry => retry(queries, record, asked),
         RequestKind::CustomIpxe => match &record.instance {
             None => Some("has no instance that could boot into an iPXE script".to_owned()),
-            Some(instance) => instance.deletion_requested_at.map(|_| "has an instance that is being released".to_owned()),
+            Some(instance) => {
+                instance.deletion_requested_at.map(|_| "has an instance that is being released".to_owned())
+            }
         },
         RequestKind::DpuReprovision => dpu_reprovision(record, asked),
         RequestKind::DpuReprovisionRestart => {
@@ -50,8 +52,9 @@ fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Optio
             (!switches.machine_validation && !has_failed && is_read("site.machine_validation"))
                 .then(|| turned_off("machine_validation"))
         }
-        RequestKind::BomValidation => (switches.bom_validation.known() != Some(&true) && is_read("site.bom_validation"))
-            .then(|| turned_off("bom_validation")),
+        RequestKind::BomValidation => (switches.bom_validation.known() != Some(&true)
+            && is_read("site.bom_validation"))
+        .then(|| turned_off("bom_validation")),
         RequestKind::Maintenance => maintenance(&rules, record, asked),
         RequestKind::ForceDelete | RequestKind::HostReprovision | RequestKind::BootConfiguration => None,
     }
@@ -118,13 +121,18 @@ fn maintenance(rules: &RuleSet, record: &HostRecord, asked: &Request) -> Option<
         None => return None,
     };
     if !rules.state_reads(state, fact) {
-        let states: Vec<_> = rules.states().filter(|state| rules.state_reads(state, fact)).map(ToString::to_string).collect();
+        let states: Vec<_> =
+            rules.states().filter(|state| rules.state_reads(state, fact)).map(ToString::to_string).collect();
         let instead = match states.as_slice() {
             [] => "Update the rules with `sitectl rules upgrade`".to_owned(),
             states => format!("Wait until it is in {}", states.join(" or ")),
         };
-        let bmc = Some(&record.host.bmc.url).filter(|url| !url.is_empty()).map(|url| format!(", or use its BMC at {url}"));
-        return Some(format!("is in {state}, where the rules take no power request. {instead}{}", bmc.unwrap_or_default()));
+        let bmc =
+            Some(&record.host.bmc.url).filter(|url| !url.is_empty()).map(|url| format!(", or use its BMC at {url}"));
+        return Some(format!(
+            "is in {state}, where the rules take no power request. {instead}{}",
+            bmc.unwrap_or_default()
+        ));
     }
     // One from before the host's state has failed, or was kept for later.
     let running = record.request(asked.kind).filter(|_| state.is_within("Maintenance") || record.instance.is_some());

@@ -24,7 +24,13 @@ pub(super) struct UpdateSlots {
 
 impl UpdateSlots {
     /// Grants a slot to a host whose state waits for one, or queues it. Returns whether its record has changed.
-    pub(super) async fn admit(&self, store: &Store, record: &HostRecord, rules: &RuleSet, active: &RuleSet) -> Result<bool, StoreError> {
+    pub(super) async fn admit(
+        &self,
+        store: &Store,
+        record: &HostRecord,
+        rules: &RuleSet,
+        active: &RuleSet,
+    ) -> Result<bool, StoreError> {
         let host = &record.host.id;
         if !lacks_slot(record) || !rules.state_reads(&record.life.state, FACT) {
             self.forget(host);

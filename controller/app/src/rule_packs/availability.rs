@@ -121,7 +121,9 @@ fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot) -> Availability {
     snapshot.instance.present = true;
     let reason = match rules.decision(&snapshot) {
         Decision::Go(_) => return Availability::Free,
-        Decision::Wait(wait) if is_free || wait.reason != idle.reason => format!("an instance would not start: {}", wait.reason),
+        Decision::Wait(wait) if is_free || wait.reason != idle.reason => {
+            format!("an instance would not start: {}", wait.reason)
+        }
         Decision::Error(fault) if is_free => format!("an instance would not start: {}", fault.reason),
         _ => format!("it is in state {state}, in which the rules take no instance"),
     };

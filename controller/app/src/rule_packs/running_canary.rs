@@ -132,7 +132,8 @@ impl Canary {
         let state = &record.life.state;
         if record.instance.is_none() && !active.has_state(state) && self.rules.sla(snapshot).is_none() {
             let is_free = availability(&self.rules, record, snapshot.clone(), false) == Availability::Free;
-            return (!is_free).then(|| format!("cannot be allocated in the new state {state}, which has no time limit"));
+            return (!is_free)
+                .then(|| format!("cannot be allocated in the new state {state}, which has no time limit"));
         }
         let blocker = unallocatable(&self.rules, record, snapshot)?;
         let was_free = availability(active, record, snapshot.clone(), false) == Availability::Free;

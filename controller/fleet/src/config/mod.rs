@@ -34,6 +34,8 @@ pub const DATABASE_VARIABLE: &str = "SITE_CONTROLLER_DATABASE";
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
+    /// Name of the site, which the web page shows; `nico_agent.site_name` if absent.
+    pub site_name: Option<String>,
     /// Address of the gRPC server; port 0 chooses a free one.
     #[serde(default = "default_listen")]
     pub listen: SocketAddr,
@@ -131,6 +133,7 @@ pub struct Config {
 impl Default for Config {
     fn default() -> Self {
         Self {
+            site_name: None,
             listen: default_listen(),
             open: false,
             metrics_listen: None,

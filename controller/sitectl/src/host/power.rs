@@ -59,7 +59,8 @@ impl Operation {
 impl PowerArgs {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
         let (failure, operation) = (controller.failure(), self.operation.name());
-        let arguments = [("operation", operation), ("immediate", "true"), ("approved", if self.force { "true" } else { "false" })];
+        let arguments =
+            [("operation", operation), ("immediate", "true"), ("approved", if self.force { "true" } else { "false" })];
         let arguments = arguments.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let request = HostRequest { host: self.host.clone(), kind: KIND.to_owned(), withdraw: false, arguments };
         controller.site.request_host(request).await.map_err(failure)?;

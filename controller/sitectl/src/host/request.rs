@@ -110,7 +110,7 @@ async fn one(
         let pending = delayed.and_then(|host| host.requests.into_iter().find(|request| request.kind == kind));
         let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
         let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
-        return format.answer(&serde_json::json!({}), |_| text + &waits);
+        return format.answer(&serde_json::json!({}), |_| format!("{text}{waits}"));
     }
     let host = site.get_host(HostRef { host: request.host.clone() }).await.map_err(&failure)?;
     let host = host.into_inner().summary.unwrap_or_default();

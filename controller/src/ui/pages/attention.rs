@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use app::Trouble;
 use maud::{Markup, html};
+use rules::StatePath;
 use serde::Serialize;
 use tonic::Status;
 use types::Timestamp;
@@ -12,6 +13,7 @@ use crate::ui::{
     census::TroubledHost,
     parts::{ROWS, ago, clipped, filter_form, host_link, hosts, next_page, next_row, state_link, table, trouble_badge},
     route::Filters,
+    runbooks::runbook_link,
     sources::PageSources,
     view::View,
 };
@@ -54,11 +56,21 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Atte
         )));
     }
     let is = |name: &str, value: &str| ["", value].contains(&filters.get(name));
+    // A state's whole name does not select those that only start with it, so the counts are those of the Fleet page.
+    let state = filters.get("state");
+    let is_whole = !state.is_empty() && census.states.within(state).hosts > 0;
+    let is_in_state = |own: &str| if is_whole { StatePath::from(own).is_within(state) } else { own.starts_with(state) };
     let is_wanted = |host: &&TroubledHost| {
-        host.state.starts_with(filters.get("state")) && is("rack", &host.rack) && is("tenant", &host.tenant)
+        (wanted.is_empty() || host.troubles.iter().any(|trouble| trouble.name() == wanted))
+            && is_in_state(&host.state)
+            && is("rack", &host.rack)
+            && is("tenant", &host.tenant)
     };
     let mut found: Vec<_> = (census.groups.iter())
-        .filter(|(group, _)| is("trouble", group.trouble.name()) && is("reason", &group.reason))
+        // With a reason, the trouble names one group. Alone, it selects every host that has it.
+        .filter(|(group, _)| {
+            filters.get("reason").is_empty() || (is("trouble", group.trouble.name()) && is("reason", &group.reason))
+        })
         .map(|(key, hosts)| (key, hosts.iter().filter(is_wanted).collect::<Vec<_>>()))
         .filter(|(_, hosts)| !hosts.is_empty())
         .collect();
@@ -115,7 +127,11 @@ impl Attention {
                 td { (ago(&host.state_since, now)) }
                 td { (host.rack) }
                 td { (clipped(&host.tenant, 64)) }
-                td.text { @if host.reason != group.reason { (host.reason) } }
+                td.text {
+                    @for trouble in host.troubles.iter().skip(1) { (trouble_badge(*trouble)) " " }
+                    @if host.reason != group.reason { (host.reason) " " }
+                    @for probe in &host.alerts { (runbook_link(probe)) " " }
+                }
             }
         };
         let only = [("trouble", group.trouble.name()), ("reason", &group.reason), ("from", "")];

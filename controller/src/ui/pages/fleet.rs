@@ -1,8 +1,8 @@
 //! The whole site at a glance: what is wrong, and the map of the active rules with the hosts in each state.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
-use app::{MapLayout, StateCount, StateCounts, Trouble};
+use app::{MapLayout, StateCount, StateCounts, Trouble, dpu_health::silence_limit};
 use maud::{Markup, html};
 use rules::StatePath;
 use serde::Serialize;
@@ -12,12 +12,10 @@ use types::Timestamp;
 use crate::ui::{
     parts::{EXPIRES_SOON, badge, bar, clipped, expiry, hosts, pack_link, state_link, table, trouble_title},
     route::{Filters, link},
+    runbooks::{runbook, runbook_url},
     sources::PageSources,
     view::{View, unavailable},
 };
-
-/// A DPU counts as reporting if it has within this time, as in the metric `dpus_up`.
-const HEARD_WITHIN: Duration = Duration::from_secs(300);
 
 #[derive(Serialize)]
 pub(super) struct Fleet {
@@ -42,7 +40,7 @@ pub(super) struct Fleet {
 pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Fleet, Status> {
     let (top, rules) = (filters.get("top"), sources.packs.rules());
     let (active, census) = (rules.current(), sources.census().await?);
-    let stats = sources.store.stats(Timestamp::now().before(HEARD_WITHIN)).await.map_err(unavailable)?;
+    let stats = sources.store.stats(Timestamp::now().before(silence_limit(&active))).await.map_err(unavailable)?;
     Ok(Fleet {
         top: top.to_owned(),
         total: census.states.within(top),
@@ -90,7 +88,7 @@ impl View for Fleet {
                     None => { p { "These rules cannot be drawn." } }
                 }
                 p.muted {
-                    "Point at a state to see where it leads, or at an arrow for its conditions. "
+                    "Hover over a state to see its transitions, or at an arrow for its conditions. "
                     "Dashed arrows follow failures. "
                     @if !self.top.is_empty() { a href="/fleet" { "All states" } }
                 }
@@ -105,16 +103,16 @@ impl Fleet {
         let soon = now.after(EXPIRES_SOON).since_epoch().as_secs().cast_signed();
         html! {
             @if !self.database_writable {
-                p.notice.bad { "The database cannot be written: nothing changes until it can." }
+                p.notice.bad { "The database cannot be written: nothing changes until it can. " (runbook("SiteControllerDatabaseNotWritable")) }
             }
             @if let Some(refusal) = &self.rules_refusal {
-                p.notice.late { a href="/rules" { "The last rules were refused" } ": " (clipped(refusal, 300)) }
+                p.notice.late { a href="/rules" { "The last rules were refused" } ": " (clipped(refusal, 300)) " " (runbook("RulesStale")) }
             }
             @if let Some(end) = self.first_dpu_certificate_end.filter(|end| *end < soon) {
-                p.notice.late { a href="/certificates" { "The certificate of a DPU" } " " (expiry(end, now)) }
+                p.notice.late { a href="/certificates" { "The certificate of a DPU" } " " (expiry(end, now)) " " (runbook("DpuCertificateExpires")) }
             }
             @if self.canary_hosts > 0 {
-                p.notice.used { a href="/rules" { "A canary" } " tries other rules on " (hosts(self.canary_hosts)) "." }
+                p.notice.used { a href="/rules" { "A canary" } " is testing new rules on " (hosts(self.canary_hosts)) "." }
             }
         }
     }
@@ -134,8 +132,9 @@ impl Fleet {
                 }
                 @if self.top.is_empty() {
                     a.tile.uncounted href="/instances" { strong { (self.instances) } "Instances" }
-                    div class={ "tile " (if self.dpus_reporting < self.dpus { "late" } else { "empty" }) } {
-                        strong { (self.dpus.saturating_sub(self.dpus_reporting)) } "of " (self.dpus) " DPUs silent"
+                    a class={ "tile " (if self.dpus_reporting < self.dpus { "late" } else { "empty" }) }
+                        href=(runbook_url("DpusSilent")) {
+                        strong { (self.dpus.saturating_sub(self.dpus_reporting)) } "of " (self.dpus) " DPUs not reporting"
                     }
                 }
             }

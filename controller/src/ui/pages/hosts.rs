@@ -55,7 +55,7 @@ impl View for Hosts {
                 td.name { (host.rack) }
                 td.number { (host.dpus_ready) "/" (host.dpus) }
                 td.text {
-                    @if let Some(trouble) = Trouble::of(host) { (trouble_badge(trouble)) " " }
+                    @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
                     (clipped(if host.withheld.is_empty() { &host.reason } else { &host.withheld }, 240))
                 }
             }

@@ -63,13 +63,13 @@ impl View for Pools {
                 td.number { (pool.forgotten) }
             }
         };
-        let heads = ["Pool", "VPC", "Range", "Full", "Held", "Capacity", "Forgotten"];
+        let heads = ["Pool", "VPC", "Range", "Usage", "Allocated", "Capacity", "Orphaned"];
         html! {
             (filter_form("/pools", &self.filters, &[("pool", "Pool", "instance"), ("vpc", "VPC", "blue")]))
             section {
                 (table(&heads, self.pools.iter().map(row), "There is no such pool."))
                 @if self.pools.iter().any(|pool| pool.forgotten > 0) {
-                    (Command::new("address list").html("Find forgotten addresses, which `sitectl address release` frees"))
+                    (Command::new("address list").html("Find orphaned addresses (`forgotten`), which `sitectl address release` frees"))
                 }
             }
             (next_page("/pools", &self.filters, &self.next))

@@ -115,7 +115,10 @@ impl View for Rules {
 
     fn html(&self, now: Timestamp) -> Markup {
         let active = self.packs.iter().find(|pack| pack.in_force);
-        let earlier = self.packs.iter().find(|pack| active.is_some_and(|active| active.hash != pack.hash));
+        // A rollback is refused while a canary is running.
+        let has_canary = self.canary.as_ref().is_some_and(|canary| canary.status == "running");
+        let earlier =
+            self.packs.iter().find(|pack| !has_canary && active.is_some_and(|active| active.hash != pack.hash));
         let row = |pack: &RulePack| {
             html! {
                 td { (clock(&pack.loaded_at)) }
@@ -132,10 +135,11 @@ impl View for Rules {
                     h2 { "Active: " (pack_link(&pack.hash)) }
                     p { "Activated " (ago(&pack.loaded_at, now)) " " (by(&pack.author, &pack.message)) }
                     p.muted { (pack.states) " states, " (pack.arms) " arms, " (pack.gates) " gates" }
-                    (Command::new("rules pull my-rules").html("Get them to make a change"))
+                    (Command::new("rules pull my-rules").html("Download them for editing"))
                     @if let Some(earlier) = earlier {
-                        (Command::new("rules rollback").argument(&earlier.hash).html("Go back to the rules before"))
+                        (Command::new("rules rollback").argument(&earlier.hash).html("Roll back to the previous rules"))
                     }
+                    @if has_canary { p.muted { "To apply or roll back rules, first abort or promote the canary." } }
                 }
             }
             @if let Some(canary) = &self.canary { (self.canary(canary, now)) }
@@ -187,8 +191,8 @@ impl Rules {
                         "It is reverted if more than "
                         (canary.tolerated_percent) " % are in trouble for " (seconds(canary.patience_seconds)) "."
                     }
-                    (Command::new("rules canary abort").html("Give its hosts back to the active rules"))
-                    (Command::new("rules canary promote").html("Give it to all hosts now"))
+                    (Command::new("rules canary abort").html("Return its hosts to the active rules"))
+                    (Command::new("rules canary promote").html("Activate it for all hosts now"))
                 } @else {
                     p { "Ended " (ago(&canary.ended_at, now)) " " (by(&canary.ended_by, &canary.end_reason)) }
                 }
@@ -216,7 +220,7 @@ impl Offer {
         };
         html! {
             section {
-                h2 { "Submitted last: " code { (format!("{:.12}", self.hash)) } " " (badge(tone, status)) }
+                h2 { "Last submitted: " code { (format!("{:.12}", self.hash)) } " " (badge(tone, status)) }
                 p { "Submitted " (ago(&self.at, now)) " " (by(&self.author, &self.reason)) }
                 @if let Some(why) = self.refusal.as_ref().or(self.objection.as_ref().filter(|_| in_use.is_none())) {
                     p.notice.late { (why) }
@@ -228,10 +232,10 @@ impl Offer {
                     @for change in &self.diff { (difference(change)) }
                     @if self.differences > self.diff.len() { p.muted { "`sitectl rules diff` shows all." } }
                     h3 {
-                        "Hosts that it decided otherwise at that time: "
+                        "Hosts whose decision it would have changed: "
                         (self.hosts_changed) " of " (self.hosts_evaluated)
                     }
-                    (table(&["Host", "State", "Before", "With this pack", "By the arm"],
+                    (table(&["Host", "State", "Before", "With this pack", "Rule"],
                         self.changes.iter().map(row), ""))
                 }
             }
@@ -241,8 +245,8 @@ impl Offer {
 
 fn difference(change: &Change) -> Markup {
     let (tone, word) = match change.kind {
-        ChangeKind::Added => ("good", "new"),
-        ChangeKind::Removed => ("bad", "gone"),
+        ChangeKind::Added => ("good", "added"),
+        ChangeKind::Removed => ("bad", "removed"),
         ChangeKind::Changed => ("used", "changed"),
     };
     html! {

@@ -24,7 +24,12 @@ async fn alerts(site: &ManagedSite) -> Vec<String> {
 
 async fn put(site: &ManagedSite, probe: Option<&str>, replace: bool, seconds: u64) -> Result<(), Status> {
     let alerts = probe.into_iter().map(|probe| alert(probe, "", &["PreventAllocations"])).collect();
-    let request = site::PutReportRequest { subject: "host-1".into(), health_report_entry: entry("", alerts, 0), replace, seconds };
+    let request = site::PutReportRequest {
+        subject: "host-1".into(),
+        health_report_entry: entry("", alerts, 0),
+        replace,
+        seconds,
+    };
     site.operators.put_report(Request::new(request)).await.map(drop)
 }
 
@@ -34,7 +39,8 @@ async fn a_report_that_arrives_late_does_not_displace_a_newer_one() {
     let fault = vec![alert("BmcSensor", "fan1", &["Hardware", "SensorCritical"])];
     for (sent, age, expected) in [(fault, 600, "BmcSensor"), (Vec::new(), 1_200, "BmcSensor"), (Vec::new(), 0, "")] {
         let health_report_entry = entry("sensors", sent, age);
-        let request = forge::InsertMachineHealthReportRequest { machine_id: Some((&host(1)).into()), health_report_entry };
+        let request =
+            forge::InsertMachineHealthReportRequest { machine_id: Some((&host(1)).into()), health_report_entry };
         site.forge.insert_machine_health_report(Request::new(request)).await.unwrap();
         assert_eq!(alerts(&site).await.concat(), expected, "{age} s old");
     }

@@ -36,7 +36,8 @@ async fn refusal(site: &ManagedSite, kind: &str, arguments: &[(&str, &str)]) -> 
 }
 
 async fn withdraw(site: &ManagedSite, n: usize, kind: &str) {
-    let request = site::HostRequest { host: format!("host-{n}"), kind: kind.into(), withdraw: true, ..Default::default() };
+    let request =
+        site::HostRequest { host: format!("host-{n}"), kind: kind.into(), withdraw: true, ..Default::default() };
     site.operators.request_host(tonic::Request::new(request)).await.unwrap();
 }
 
@@ -104,8 +105,11 @@ async fn in_every_state_a_request_is_refused_or_has_a_state_that_reads_it_and_sa
 #[tokio::test]
 async fn requests_that_no_rule_can_read_any_more_end() {
     let site = ManagedSite::start(1, "Ready").await;
-    for kind in [RequestKind::Retry, RequestKind::CustomIpxe, RequestKind::DpuReprovisionRestart, RequestKind::BomValidation] {
-        let request = Request { kind, at: Timestamp::from_micros(1), author: String::new(), arguments: BTreeMap::new() };
+    for kind in
+        [RequestKind::Retry, RequestKind::CustomIpxe, RequestKind::DpuReprovisionRestart, RequestKind::BomValidation]
+    {
+        let request =
+            Request { kind, at: Timestamp::from_micros(1), author: String::new(), arguments: BTreeMap::new() };
         site.write(async |tx| tx.put_request(&host(1), &request).await.unwrap()).await;
     }
     site.evaluate(settings()).await;
@@ -117,7 +121,8 @@ async fn no_more_hosts_are_updated_at_once_than_the_limit_allows() {
     const HOSTS: usize = 13;
     let site = ManagedSite::start(HOSTS, "Ready").await;
     // Only a free slot has a queued host evaluated again.
-    let running = site.reconcile(controller::ReconcileSettings { sweep: std::time::Duration::from_secs(3_600), ..settings() });
+    let running =
+        site.reconcile(controller::ReconcileSettings { sweep: std::time::Duration::from_secs(3_600), ..settings() });
     for n in 1..=HOSTS {
         site.request_of(n, "host_reprovision", &[("rack", "true")]).await.unwrap();
     }

@@ -48,11 +48,11 @@ async fn needs_chromium_small_sites_are_shown_and_stay_live() {
     assert_eq!(browser.run("return navigator.clipboard.readText()").await, json!("sitectl host explain host-2"));
 
     browser.open(&desk.page).await;
-    browser.shows(".state.held", "Ready (2, 1 withheld)").await;
+    browser.shows(".state.held", "Ready (2, 1 unallocatable)").await;
     desk.sitectl("health remove host-3 --source it's").await;
     desk.report(3, 0, false).await;
     desk.report(2, 0, false).await;
-    browser.shows(".state.held", "Ready (2, 2 withheld)").await;
+    browser.shows(".state.held", "Ready (2, 2 unallocatable)").await;
     assert_eq!(browser.complaints().await, json!([]));
 
     // Without the script, links and filters work.

@@ -2,6 +2,7 @@
 
 mod admission;
 mod browser;
+mod counts;
 mod in_browser;
 mod pages;
 
@@ -52,7 +53,10 @@ impl Desk {
     async fn start(hosts: usize) -> Self {
         let dir = testbed::test_dir();
         let metrics = testbed::reserved_address().unwrap();
-        let config = Config { metrics_listen: Some(metrics), ..config(dir.path(), "ui_listen = '127.0.0.1:0'") };
+        let config = Config {
+            metrics_listen: Some(metrics),
+            ..config(dir.path(), "ui_listen = '127.0.0.1:0'\nsite_name = 'oslo<1>'")
+        };
         let (mut text, mut n) = (String::new(), 0_usize);
         for line in large_site(hosts).lines().filter(|line| !line.starts_with("  bmc:")) {
             if line == "  initial_state: Ready" {

@@ -8,8 +8,11 @@ use super::{Desk, PAGES};
 async fn pages_tell_what_is_wrong_and_what_to_do() {
     let desk = Desk::eventful().await;
     for (page, pointer, expected) in [
-        ("fleet", "/total", json!({"hosts": 4, "troubles": {"needs_operator": 1, "withheld": 2}})),
-        ("fleet", "/states/Ready", json!({"hosts": 2, "troubles": {"withheld": 2}})),
+        ("fleet", "/total/hosts", json!(4)),
+        ("fleet", "/total/troubles/needs_operator", json!(1)),
+        ("fleet", "/total/troubles/withheld", json!(2)),
+        ("fleet", "/states/Ready/hosts", json!(2)),
+        ("fleet", "/states/Ready/troubles/withheld", json!(2)),
         ("fleet?top=Assigned", "/total/hosts", json!(1)),
         ("fleet", "/canary_hosts", json!(2)),
         ("attention", "/hosts", json!(3)),
@@ -40,16 +43,20 @@ async fn pages_tell_what_is_wrong_and_what_to_do() {
         assert_eq!(whole.pointer(pointer).unwrap_or(&Value::Null), &expected, "{page} {pointer}: {whole}");
     }
     for (page, status, words) in [
-        ("", 200, "<title>Ready (2, 2 withheld)</title>"),
+        ("", 200, "<title>Ready (2, 2 unallocatable)</title>"),
         ("attention", 200, "1 × BgpPeeringTor: cannot be allocated"),
         ("hosts/host-1", 200, "gate(&quot;managed_host_config_synced&quot;"),
-        ("hosts/host-2", 200, "host-2 is Ready, but no tenant can get it: alert BgpPeeringTor (p0_if)"),
+        ("hosts/host-2", 200, "host-2 is Ready, but cannot be allocated: alert BgpPeeringTor (p0_if)"),
         ("hosts/host-3", 200, "<code>sitectl health remove host-3 --source=&quot;it's&quot;</code>"),
         ("hosts/host-3", 200, "&lt;img/src=x/onerror=alert(1)&gt;&quot;'\\u202e$(reboot)"),
         ("hosts?from=zz&selector=%3D", 400, "selector: "),
         ("hosts?state=%22%3E%3Cb%3E", 400, "no state starts with `\\&quot;&gt;&lt;b&gt;`"),
         ("events?who=%22%3E%3Cb%3E", 200, "value=\"&quot;&gt;&lt;b&gt;\""),
         ("hosts/host-4", 200, "<code>sitectl host request host-4 reset</code>"),
+        ("hosts/host-2", 200, "<a href=\"/docs/alerts.md#bgppeeringtor\" title=\"Runbook\">BgpPeeringTor</a>"),
+        ("attention", 200, "href=\"/docs/alerts.md#bgppeeringtor\""),
+        ("docs/alerts.md", 200, " id=\"bgppeeringtor\">"),
+        ("pools", 200, " · oslo&lt;1&gt; · Rackgate</title>"),
         ("hosts/host-9", 404, "There is no host `host-9`."),
         ("hosts/host-9.json", 404, r#"{"error":"There is no host `host-9`."}"#),
         ("fleet?top=Nowhere", 404, "no top state `Nowhere`"),
@@ -68,9 +75,9 @@ async fn pages_tell_what_is_wrong_and_what_to_do() {
     }
     assert_eq!(desk.sitectl("ui login").await, format!("{}/\n", desk.page));
     for (format, words) in [
-        ("mermaid", "[\"Ready (2, 2 withheld)\"]"),
+        ("mermaid", "[\"Ready (2, 2 unallocatable)\"]"),
         ("dot", "\"Ready\" -> \"Maintenance\" [label=\"h.requests.maintenance\""),
-        ("svg", "<title>Failed (1, 1 for an operator)</title>"),
+        ("svg", "<title>Failed (1, 1 needing an operator"),
     ] {
         let drawing = desk.sitectl(&format!("rules graph --site -o {format}")).await;
         assert!(drawing.contains(words), "{format}: {drawing}");

@@ -25,10 +25,10 @@ pub(super) fn suggestions(record: &HostRecord, detail: &HostDetail, trouble: Opt
         all.push((Command::new("dpu quarantine").argument(name).words("--clear"), "End the quarantine"));
     }
     for order in &detail.work {
-        all.push((Command::new("work show").argument(&order.id), "See the work that it waits for"));
+        all.push((Command::new("work show").argument(&order.id), "Show the work order that it waits for"));
     }
     for dpu in record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some()) {
-        let purpose = "Make a held DPU run this site's configuration, which disconnects its tenant";
+        let purpose = "Make a fenced DPU run this site's configuration, which disconnects its tenant";
         all.push((Command::new("dpu accept").argument(&dpu.name), purpose));
     }
     let mut removals = |machine: &str, reports: &[AppliedReport]| {
@@ -57,9 +57,10 @@ pub(super) fn html(host: &str, suggestions: &[Suggestion]) -> Markup {
         details {
             summary { "More commands" }
             (of_host("host show").words("--bmc --ask").html("Read its BMCs now"))
+            (of_host("host power").words("cycle").html("Power-cycle it; a tenant's host needs --force"))
             (of_host("dpu quarantine").html("Block all its traffic"))
             (of_host("host request").words("host_reprovision").html("Update its firmware"))
-            (of_host("host request").words("decommission").html("Take it out of management"))
+            (of_host("host request").words("decommission").html("Decommission it"))
         }
         p.muted { "Add " code { "--reason" } " to a change, to say why." }
     }

@@ -17,6 +17,7 @@ use crate::{
     ui::{
         parts::{ago, badge, clipped, pack_link, seconds, state_link, table, trouble_badge},
         route::link,
+        runbooks::runbook_link,
         sources::PageSources,
         view::{View, unavailable},
     },
@@ -87,7 +88,7 @@ fn verdict(seen: &Explanation) -> String {
         "go" if !seen.work.is_empty() => format!("{host} goes to {next_state} once services have done their work"),
         "go" => format!("{host} is going from {state} to {next_state}"),
         "error" => format!("{host} stays in {state} with an error: {reason}"),
-        _ if !seen.withheld.is_empty() => format!("{host} is {state}, but no tenant can get it: {}", seen.withheld),
+        _ if !seen.withheld.is_empty() => format!("{host} is {state}, but cannot be allocated: {}", seen.withheld),
         _ => format!("{host} is in {state}: {reason}"),
     };
     clipped(&sentence, 1_000)
@@ -101,7 +102,7 @@ impl View for HostPage {
     fn html(&self, now: Timestamp) -> Markup {
         html! {
             p class={ "notice verdict " (self.trouble.map_or("used", Trouble::tone)) } {
-                @if let Some(trouble) = self.trouble { (trouble_badge(trouble)) " " }
+                @for trouble in Trouble::all_of(&self.summary) { (trouble_badge(trouble)) " " }
                 (self.verdict)
             }
             div.columns {
@@ -112,12 +113,12 @@ impl View for HostPage {
                 @if !self.detail.alerts.is_empty() {
                     section {
                         h2 { "Alerts" }
-                        (table(&["Probe", "On", "Began", "Message", "Effect", "Source"],
+                        (table(&["Probe", "On", "Since", "Message", "Classifications", "Source"],
                             self.detail.alerts.iter().map(|it| alert(it, now)), ""))
                     }
                 }
             }
-            section { h2 { "Why the rules decide so" } (why::html(&self.explanation, &self.rule_texts)) }
+            section { h2 { "Rule evaluation" } (why::html(&self.explanation, &self.rule_texts)) }
             div.columns { @for dpu in &self.dpus { (dpu.html(now)) } }
             section { h2 { "Timeline" } (timeline::html(&self.timeline)) }
         }
@@ -138,7 +139,7 @@ impl HostPage {
                 dd {
                     (ago(&host.state_since, now))
                     @if host.sla_seconds > 0 { ", limit " (seconds(host.sla_seconds)) }
-                    @if host.above_sla { " " (badge("late", "exceeded")) }
+                    @if host.above_sla { " " (badge("late", "over time limit")) }
                 }
                 @if let Some(cause) = &self.failure { dt { "Failure" } dd { (badge("bad", cause)) } }
                 @if host.quarantined {
@@ -146,7 +147,9 @@ impl HostPage {
                 }
                 @for request in &host.requests {
                     dt { "Requested" }
-                    dd { code { (request.kind) } " " (ago(&request.since, now)) " " (clipped(&request.author, 64)) }
+                    dd { code { (request.kind) } " " (ago(&request.since, now)) " " (clipped(&request.author, 64))
+                        "; waits for " (clipped(&request.waits_for, 400))
+                    }
                 }
                 @for order in &detail.work {
                     dt { "Waits for work" }
@@ -183,13 +186,13 @@ impl HostPage {
 
 fn alert(alert: &Alert, now: Timestamp) -> Markup {
     html! {
-        td { strong { (clipped(&alert.probe, 64)) } " " (clipped(&alert.target, 64)) }
+        td { strong { (runbook_link(&alert.probe)) } " " (clipped(&alert.target, 64)) }
         td.name { @if alert.dpu.is_empty() { "the host" } @else { (alert.dpu) } }
         td { @if !alert.since.is_empty() { (ago(&alert.since, now)) } }
         td.text { (clipped(&alert.message, 400)) }
         td {
             (clipped(&alert.classifications.join(", "), 160))
-            @if !alert.undeclared.is_empty() { " " (badge("late", "has names that the rules ignore")) }
+            @if !alert.undeclared.is_empty() { " " (badge("late", "undeclared probe or classification")) }
         }
         td { (clipped(&alert.source, 80)) }
     }

@@ -43,7 +43,7 @@ pub(super) fn html(seen: &Explanation, texts: &[String]) -> Markup {
     html! {
         (list(&deciding))
         @if !before.is_empty() {
-            details { summary { "Arms before that, which did not decide: " (before.len()) } (list(&before)) }
+            details { summary { "Earlier rules that did not apply: " (before.len()) } (list(&before)) }
         }
     }
 }

@@ -1,0 +1,96 @@
+//! The manual's page of alerts, served by the controller so that links to runbooks need no other server.
+
+use std::{collections::BTreeSet, sync::LazyLock};
+
+use maud::{Markup, html};
+use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html::push_html};
+
+use super::parts::clipped;
+
+/// Where the page is served: as in the manual, so that the `runbook_url` of a Prometheus alert works here, too.
+pub(super) const PATH: &str = "/docs/alerts.md";
+
+/// The section for probes that have none of their own.
+const OTHER_ALERTS: &str = "other-alerts";
+
+static RUNBOOKS: LazyLock<Runbooks> = LazyLock::new(|| Runbooks::of(include_str!("../../../docs/alerts.md")));
+
+struct Runbooks {
+    html: String,
+    anchors: BTreeSet<String>,
+}
+
+impl Runbooks {
+    /// Headings get the anchors that GitHub gives them. Links to pages that are not served become text.
+    fn of(markdown: &str) -> Self {
+        let events: Vec<_> = Parser::new_ext(markdown, Options::ENABLE_TABLES).collect();
+        let (mut kept, mut anchors, mut is_link_dropped) = (Vec::new(), BTreeSet::new(), false);
+        for (place, event) in events.iter().enumerate() {
+            match event {
+                Event::Start(Tag::Heading { level, .. }) => {
+                    let anchor = anchor(&heading_text(&events[place..]));
+                    let id = Some(anchor.clone().into());
+                    kept.push(Event::Start(Tag::Heading { level: *level, id, classes: Vec::new(), attrs: Vec::new() }));
+                    anchors.insert(anchor);
+                }
+                Event::Start(Tag::Link { dest_url, .. }) if !dest_url.starts_with('#') => is_link_dropped = true,
+                Event::End(TagEnd::Link) if is_link_dropped => is_link_dropped = false,
+                other => kept.push(other.clone()),
+            }
+        }
+        let mut html = String::new();
+        push_html(&mut html, kept.into_iter());
+        Self { html, anchors }
+    }
+}
+
+/// The text of the heading that these events begin with.
+fn heading_text(events: &[Event<'_>]) -> String {
+    let own = events.iter().take_while(|event| !matches!(event, Event::End(TagEnd::Heading(_))));
+    own.filter_map(|event| if let Event::Text(text) | Event::Code(text) = event { Some(&**text) } else { None })
+        .collect()
+}
+
+fn anchor(heading: &str) -> String {
+    let kept = heading.chars().filter(|letter| letter.is_alphanumeric() || [' ', '-', '_'].contains(letter));
+    kept.collect::<String>().to_lowercase().replace(' ', "-")
+}
+
+/// The content of the page.
+pub(super) fn html() -> &'static str {
+    &RUNBOOKS.html
+}
+
+/// The address of the runbook of a probe or a Prometheus alert.
+pub(super) fn runbook_url(alert: &str) -> String {
+    format!("{PATH}#{}", RUNBOOKS.anchors.get(&anchor(alert)).map_or(OTHER_ALERTS, String::as_str))
+}
+
+/// An alert's name, linked to its runbook.
+pub(super) fn runbook_link(alert: &str) -> Markup {
+    html! { a href=(runbook_url(alert)) title="Runbook" { (clipped(alert, 64)) } }
+}
+
+/// The same link without the name.
+pub(super) fn runbook(alert: &str) -> Markup {
+    html! { a href=(runbook_url(alert)) { "Runbook" } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn headings_get_anchors_and_only_links_within_the_page_stay() {
+        let page = Runbooks::of("## Other `alerts`\n\n[here](#other-alerts), [there](install.md)");
+        let expected = "<h2 id=\"other-alerts\">Other <code>alerts</code></h2>\n<p><a href=\"#other-alerts\">here</a>, there</p>\n";
+        assert_eq!(page.html, expected);
+    }
+
+    #[test]
+    fn a_probe_without_a_runbook_leads_to_the_general_one() {
+        assert_eq!(runbook_url("BgpPeeringTor"), "/docs/alerts.md#bgppeeringtor");
+        assert_eq!(runbook_url("\"><Mine>"), "/docs/alerts.md#other-alerts");
+        assert!(RUNBOOKS.anchors.contains(OTHER_ALERTS));
+    }
+}
