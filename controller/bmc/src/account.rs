@@ -3,7 +3,7 @@
 
 use serde_json::json;
 
-use crate::{Access, BmcError, Class, Redfish, machine::Machine, password, vendors};
+use crate::{Access, BmcError, Class, Redfish, lockdown, machine::Machine, password, vendors};
 
 /// Makes sure that a user with a default password gets the site's. A login that the BMC accepted is not checked again,
 /// and a default password that it refused is not tried again.
@@ -25,14 +25,22 @@ pub(crate) async fn secure(redfish: &Redfish, machine: &Machine<'_>, access: &Ac
     if call.was_accepted() == Some(false) {
         return Err(refused);
     }
-    match change(&Machine { call, class: machine.class }, access).await {
+    let factory = Machine { call, class: machine.class, models: machine.models.clone() };
+    let work = || forgetting_logins(machine, change(&factory, access));
+    match lockdown::unlocked_for_new_login(&factory, Some(machine), work).await {
         Err(BmcError::Unauthorized { .. }) => Err(refused),
-        Err(error) => Err(password::without(error, &[&access.password])),
-        Ok(()) => {
-            machine.call.forget_logins();
-            Ok(())
-        }
+        changed => changed.map_err(|error| password::without(error, &[&access.password])),
     }
+}
+
+/// Once a password has changed, it no longer counts which logins the BMC accepted or refused.
+pub(crate) async fn forgetting_logins(
+    machine: &Machine<'_>,
+    change: impl Future<Output = Result<(), BmcError>>,
+) -> Result<(), BmcError> {
+    change.await?;
+    machine.call.forget_logins();
+    Ok(())
 }
 
 /// Nothing but the account may be open yet, so it is tried at the vendor's usual path before any link is followed.

@@ -4,13 +4,15 @@ use serde_json::{Map, Value, json};
 
 use crate::{
     BmcError, Class,
+    bios_registry,
     bios_resource::{attributes, filled},
     bluefield,
     boot::{self, job_id},
     firmware, idrac,
-    lockdown::{self, Lockdown},
+    lockdown,
     machine::Machine,
-    setup::{self, Difference},
+    setup::{self, Bios, Difference},
+    tables,
     transport::Resource,
     vendors::{self, dell},
 };
@@ -22,49 +24,41 @@ async fn boot_nic(machine: &Machine<'_>, bios: &Resource, mac: Option<&str>) -> 
     idrac::nic(machine, mac, present).await.map(Some)
 }
 
-/// Writes the settings that the class needs, for the next boot. Returns the job that applies them, if there is one.
+/// Writes the settings that the machine needs and lacks, for the next boot. Returns the job that applies them, if there
+/// is one.
 pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<Option<String>, BmcError> {
-    if vendors::bios(machine.known_class("what its BIOS needs")?).is_empty() {
+    machine.known_class("what its BIOS needs")?;
+    let table = tables::of(machine).await?.bios;
+    if table.is_empty() {
         return Ok(None);
     }
-    if lockdown::refuses_while_locked(machine.class) && lockdown::read(machine).await? == Lockdown::Enabled {
+    if lockdown::blocks_changes(machine).await? {
         return Err(machine.call.unexpected("it is locked, and accepts no settings until it is unlocked".into()));
     }
     let bios = filled(machine).await?;
     let nic = boot_nic(machine, &bios, mac).await?;
-    let desired = setup::desired(machine.class, attributes(machine, &bios)?, nic.as_deref());
+    let registry = bios_registry::read(machine, &bios).await;
+    let pending = pending(machine, &bios).await;
+    let state = Bios { class: machine.class, active: attributes(machine, &bios)?, pending: &pending, registry: &registry };
+    let desired = setup::desired(&state, &table, nic.as_deref());
     if machine.class == Class::Dell {
         // A pending job blocks all further ones.
         idrac::clear_jobs(machine).await?;
     } else if machine.class != Class::BlueField {
         boot::end_override(machine).await?;
     }
-    let path = match machine.class {
-        Class::Supermicro => bios.path.clone(),
-        _ => Machine::settings_path(&bios),
-    };
-    let mut body = json!({ "Attributes": desired });
+    let job = write(machine, &bios, desired).await?;
     if machine.class == Class::Dell {
-        body["@Redfish.SettingsApplyTime"] = json!({ "ApplyTime": "OnReset" });
-    }
-    let answer = machine.patch(&path, &body).await?;
-    let job = answer.task(&machine.call).map(|path| job_id(&path));
-    if machine.class == Class::Dell {
-        let own = idrac::attributes(machine).await?;
-        // One attribute that this release lacks would have all of them refused.
-        let known = dell::MANAGER.iter().filter(|(name, _)| own.body["Attributes"].get(name).is_some());
-        let attributes: Map<String, Value> = known.map(|(name, value)| ((*name).to_owned(), (*value).into())).collect();
-        machine.patch(&own.path, &json!({ "Attributes": attributes })).await?;
-        if job.is_none() {
-            return Err(machine.call.unexpected("the iDRAC accepted the BIOS settings but returned no job".into()));
-        }
+        set_up_idrac(machine).await?;
     }
     if machine.class == Class::Hpe {
         boot::hpe_network_first(machine, &bios).await?;
     }
     if machine.class == Class::Grace {
-        let system = machine.system().await?;
-        machine.patch(&system.below("SecureBoot"), &json!({ "SecureBootEnable": false })).await?;
+        let secure_boot = machine.call.get(&machine.part_of_system("SecureBoot").await?).await?;
+        if secure_boot.body["SecureBootEnable"] == true {
+            machine.patch(&secure_boot.path, &json!({ "SecureBootEnable": false })).await?;
+        }
     }
     if machine.class == Class::BlueField {
         bluefield::close(machine).await?;
@@ -72,15 +66,66 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     Ok(job)
 }
 
+/// The attributes of a BIOS's settings object. Not every BMC lets that be read.
+async fn pending(machine: &Machine<'_>, bios: &Resource) -> Map<String, Value> {
+    let settings = machine.call.get(&Machine::settings_path(bios)).await;
+    settings.ok().and_then(|settings| settings.body["Attributes"].as_object().cloned()).unwrap_or_default()
+}
+
+/// Writes attributes, without those that the BMC calls read-only, for which it would refuse all. Returns the job, if
+/// there is one.
+async fn write(
+    machine: &Machine<'_>,
+    bios: &Resource,
+    mut desired: Map<String, Value>,
+) -> Result<Option<String>, BmcError> {
+    let path = match machine.class {
+        Class::Supermicro => bios.path.clone(),
+        _ => Machine::settings_path(bios),
+    };
+    while !desired.is_empty() {
+        let mut body = json!({ "Attributes": desired });
+        if machine.class == Class::Dell {
+            body["@Redfish.SettingsApplyTime"] = json!({ "ApplyTime": "OnReset" });
+        }
+        let answer = machine.patch(&path, &body).await;
+        if let Err(BmcError::Refused { status: 400, message, .. }) = &answer
+            && setup::drop_read_only(&mut desired, message)
+        {
+            continue;
+        }
+        let job = answer?.task(&machine.call).map(|path| job_id(&path));
+        if job.is_none() && machine.class == Class::Dell {
+            return Err(machine.call.unexpected("the iDRAC accepted the BIOS settings but returned no job".into()));
+        }
+        return Ok(job);
+    }
+    Ok(None)
+}
+
+/// Writes the attributes that an iDRAC has and that are wrong: one that it lacks would have all of them refused.
+async fn set_up_idrac(machine: &Machine<'_>) -> Result<(), BmcError> {
+    let own = idrac::attributes(machine).await?;
+    let is_wrong = |name: &str, value: &str| own.body["Attributes"].get(name).is_some_and(|is| setup::text(is) != value);
+    let wrong = dell::MANAGER.iter().filter(|(name, value)| is_wrong(name, value));
+    let wrong: Map<String, Value> = wrong.map(|(name, value)| ((*name).to_owned(), (*value).into())).collect();
+    if wrong.is_empty() {
+        return Ok(());
+    }
+    machine.patch(&own.path, &json!({ "Attributes": wrong })).await.map(drop)
+}
+
 /// Active settings that differ from what the class needs; an error if the BMC shows none of them.
 pub(crate) async fn differences(machine: &Machine<'_>, mac: Option<&str>) -> Result<Vec<Difference>, BmcError> {
-    if vendors::bios(machine.known_class("what its BIOS needs")?).is_empty() {
+    machine.known_class("what its BIOS needs")?;
+    let table = tables::of(machine).await?.bios;
+    if table.is_empty() {
         return Ok(Vec::new());
     }
     let bios = filled(machine).await?;
     let known = attributes(machine, &bios)?;
     let nic = boot_nic(machine, &bios, mac).await?;
-    let mut found = setup::differences(machine.class, known, nic.as_deref());
+    let mut found = setup::differences(machine.class, &table, known, nic.as_deref());
     if machine.class == Class::Dell {
         let resource = idrac::attributes(machine).await?;
         found.extend(setup::manager_differences(attributes(machine, &resource)?));

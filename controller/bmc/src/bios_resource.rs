@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::{error::BmcError, machine::Machine, setup, transport::Resource};
+use crate::{error::BmcError, machine::Machine, setup, tables, transport::Resource};
 
 /// The attributes of a resource. The list may be empty, but not missing.
 pub(super) fn attributes<'r>(
@@ -16,7 +16,8 @@ pub(super) fn attributes<'r>(
 /// The BIOS with its attributes. While a machine boots they can be missing, which must not look as if it had none.
 pub(crate) async fn filled(machine: &Machine<'_>) -> Result<Resource, BmcError> {
     let bios = machine.bios().await?.ok_or_else(|| machine.call.unsupported("BIOS settings"))?;
-    if !setup::sees_any(machine.class, attributes(machine, &bios)?) {
+    let table = tables::of(machine).await?.bios;
+    if !setup::sees_any(&table, attributes(machine, &bios)?) {
         let none = format!("{} has none of the attributes that show whether it is set up", bios.path);
         return Err(machine.call.not_ready(none));
     }

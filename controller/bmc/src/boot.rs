@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::{
     BmcError, Class, idrac,
+    lenovo_nics::NicOrder,
     machine::Machine,
     transport::{Answer, Resource, id_of},
 };
@@ -16,6 +17,8 @@ struct BootOption {
     reference: String,
     display: String,
     path: String,
+    /// Where to enable it, if it is disabled: the machine skips it then.
+    disabled_at: Option<String>,
 }
 
 /// Maximum number of boot options to read. Real machines have fewer.
@@ -34,6 +37,7 @@ async fn option(machine: &Machine<'_>, path: &str) -> Result<Option<BootOption>,
             reference: text("BootOptionReference"),
             display: format!("{} {}", text("DisplayName"), text("Alias")),
             path: text("UefiDevicePath"),
+            disabled_at: (option.body["BootOptionEnabled"] == false).then(|| Machine::settings_path(&option)),
         }
     }))
 }
@@ -74,14 +78,13 @@ pub(crate) async fn macs(machine: &Machine<'_>, system: &Resource) -> Result<Vec
 /// Whether the option boots over HTTP and IPv4 from the NIC with this MAC.
 fn boots_over(class: Class, option: &BootOption, mac: &str) -> bool {
     let (display, path) = (option.display.to_uppercase(), option.path.to_uppercase());
-    let colons = mac.to_uppercase();
-    let plain = colons.replace(':', "");
+    let spellings = [":", "", "_", "-"].map(|separator| mac.to_uppercase().replace(':', separator));
     match class {
         // An iDRAC only names the device; a BIOS setting says which NIC that is.
         Class::Dell => display.starts_with("HTTP DEVICE 1"),
         Class::BlueField => display.starts_with("UEFI HTTPV4") || display.contains("NET-OOB-IPV4-HTTP"),
         _ => {
-            let of_nic = [&display, &path].into_iter().any(|text| text.contains(&colons) || text.contains(&plain));
+            let of_nic = spellings.iter().any(|mac| display.contains(mac) || path.contains(mac));
             let http = display.contains("HTTP") || path.contains("URI(");
             let ipv4 = display.contains("IPV4") || display.contains("HTTPV4") || path.contains("IPV4(");
             of_nic && http && ipv4
@@ -110,7 +113,9 @@ pub(crate) async fn is_first(machine: &Machine<'_>, mac: Option<&str>) -> Result
     }
     let first = &first.ok_or_else(unread)?;
     match machine.class {
-        Class::LenovoXcc => Ok(first.display.contains("Network") && lenovo_is_first(machine, &system, mac).await?),
+        _ if first.disabled_at.is_some() => Ok(false),
+        Class::LenovoXcc if !first.display.contains("Network") => Ok(false),
+        Class::LenovoXcc => Ok(NicOrder::read(machine, &system).await?.first().is_some_and(|nic| is_of_nic(nic, mac))),
         class => Ok(boots_over(class, first, mac)),
     }
 }
@@ -119,30 +124,48 @@ fn no_mac(machine: &Machine<'_>) -> BmcError {
     machine.call.unexpected("the boot NIC is unknown: the host has no `mac` in the site file".into())
 }
 
-/// The first option in the boot order. Some BMCs list the options in that order, others have `BootOrder`.
+/// The first option in the boot order. Some BMCs have no usable `BootOrder`, but list the options in that order.
 async fn first_of(
     machine: &Machine<'_>,
     system: &Resource,
     mut paths: Vec<String>,
 ) -> Result<Option<BootOption>, BmcError> {
-    if matches!(machine.class, Class::Dell | Class::LenovoXcc | Class::Supermicro) {
-        paths.truncate(1);
-        return find(machine, &paths, |_| true).await;
+    let first_listed: Vec<String> = paths.iter().take(1).cloned().collect();
+    if let Some(first) = order_of(system).first().copied() {
+        // Most BMCs give `Boot001A` that id, or `001A`.
+        paths.sort_by_key(|path| !first.ends_with(id_of(path)));
+        let found = find(machine, &paths, |option| option.reference == first).await?;
+        if found.is_some() || machine.class == Class::LenovoXcc {
+            return Ok(found);
+        }
     }
-    let Some(first) = system.body["Boot"]["BootOrder"][0].as_str() else { return Ok(None) };
-    // Most BMCs give `Boot001A` that id, or `001A`.
-    paths.sort_by_key(|path| !first.ends_with(id_of(path)));
-    find(machine, &paths, |option| option.reference == first).await
+    match machine.class {
+        Class::Dell | Class::LenovoXcc | Class::Supermicro => find(machine, &first_listed, |_| true).await,
+        _ => Ok(None),
+    }
 }
 
-/// Path of the order of a Lenovo's NICs.
-async fn lenovo_network(machine: &Machine<'_>, system: &Resource) -> Result<String, BmcError> {
-    machine.call.member(&system.below("Oem/Lenovo/BootSettings"), "BootOrder.NetworkBootOrder").await
+/// The references in a system's `BootOrder`.
+fn order_of(system: &Resource) -> Vec<&str> {
+    system.body["Boot"]["BootOrder"].as_array().into_iter().flatten().filter_map(Value::as_str).collect()
+}
+
+/// The boot order with this option first.
+fn with_first<'a>(order: Vec<&'a str>, option: &'a BootOption) -> Vec<&'a str> {
+    let others = order.into_iter().filter(|reference| **reference != option.reference);
+    std::iter::once(&*option.reference).chain(others).collect()
+}
+
+/// Enables an option that is disabled. Returns the job, if there is one.
+async fn enable(machine: &Machine<'_>, option: &BootOption) -> Result<Option<String>, BmcError> {
+    let Some(path) = &option.disabled_at else { return Ok(None) };
+    let answer = machine.patch(path, &json!({ "BootOptionEnabled": true })).await?;
+    Ok(answer.task(&machine.call).map(|task| job_id(&task)))
 }
 
 /// [`boots_over`] for an entry of a vendor's own list of NICs.
 fn is_of_nic(entry: &str, mac: &str) -> bool {
-    let option = BootOption { reference: String::new(), display: entry.to_owned(), path: String::new() };
+    let option = BootOption { reference: String::new(), display: entry.to_owned(), path: String::new(), disabled_at: None };
     boots_over(Class::Generic, &option, mac)
 }
 
@@ -153,11 +176,6 @@ fn is_network(kind: &str) -> bool {
 
 fn no_option(machine: &Machine<'_>, mac: &str) -> BmcError {
     machine.call.unexpected(format!("no boot option over HTTP and IPv4 from the NIC {mac} yet"))
-}
-
-async fn lenovo_is_first(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<bool, BmcError> {
-    let order = machine.call.get(&lenovo_network(machine, system).await?).await?.body;
-    Ok(order["BootOrderNext"].get(0).and_then(Value::as_str).is_some_and(|first| is_of_nic(first, mac)))
 }
 
 /// Makes the machine boot from the NIC with this MAC first, unless it already does. Returns the job, if there is one.
@@ -177,12 +195,11 @@ pub(crate) async fn put_first(machine: &Machine<'_>, mac: Option<&str>) -> Resul
     let Some(wanted) = find(machine, &paths, |option| boots_over(machine.class, option, mac)).await? else {
         return fixed_first(machine, &system, mac, no_option(machine, mac)).await;
     };
-    let present = system.body["Boot"]["BootOrder"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    let others = present.filter(|reference| **reference != wanted.reference);
-    let order: Vec<&str> = match machine.class {
-        Class::Dell => vec![&*wanted.reference],
-        _ => std::iter::once(&*wanted.reference).chain(others).collect(),
-    };
+    let job = enable(machine, &wanted).await?;
+    if wanted.disabled_at.is_some() && order_of(&system).first() == Some(&wanted.reference.as_str()) {
+        return Ok(job);
+    }
+    let order = with_first(if machine.class == Class::Dell { Vec::new() } else { order_of(&system) }, &wanted);
     let at_settings = !matches!(machine.class, Class::Dell | Class::Hpe | Class::Supermicro);
     match patch(machine, &system, at_settings, &json!({ "BootOrder": order })).await {
         Ok(answer) => Ok(answer.task(&machine.call).map(|task| job_id(&task))),
@@ -221,24 +238,26 @@ async fn fixed_first(
     machine.patch(&path, &body).await.map(|_| None)
 }
 
+/// A Lenovo orders kinds of devices, and then the NICs. Each order is written only if it is wrong.
 async fn lenovo_first(machine: &Machine<'_>, system: &Resource, mac: &str) -> Result<(), BmcError> {
-    let path = lenovo_network(machine, system).await?;
-    let order = machine.call.get(&path).await?.body;
-    let all = |name: &str| -> Vec<String> {
-        order[name].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
-    };
-    let (front, back): (Vec<_>, Vec<_>) =
-        all("BootOrderSupported").into_iter().partition(|option| is_of_nic(option, mac));
-    if front.is_empty() {
-        return Err(no_option(machine, mac));
-    }
-    let next: Vec<String> = front.into_iter().chain(back).collect();
-    machine.patch(&path, &json!({ "BootOrderNext": next })).await?;
+    let nics = NicOrder::read(machine, system).await?;
     let options = options(machine, system).await?;
-    let (network, rest): (Vec<_>, Vec<_>) = options.iter().partition(|option| option.display.contains("Network"));
-    let order: Vec<&str> = network.into_iter().chain(rest).map(|option| &*option.reference).collect();
-    let pending = Machine::settings_path(system);
-    machine.patch(&pending, &json!({ "Boot": { "BootOrder": order } })).await.map(drop)
+    let network = options.iter().find(|option| option.display.contains("Network"));
+    let network = network.ok_or_else(|| no_option(machine, mac))?;
+    if !nics.first().is_some_and(|nic| is_of_nic(nic, mac)) {
+        let (path, body) = nics.with_first(|nic| is_of_nic(nic, mac)).ok_or_else(|| no_option(machine, mac))?;
+        machine.patch(&path, &body).await?;
+    }
+    enable(machine, network).await?;
+    let mut order = order_of(system);
+    if order.first() == Some(&network.reference.as_str()) {
+        return Ok(());
+    }
+    if order.is_empty() {
+        order = options.iter().map(|option| &*option.reference).collect();
+    }
+    let body = json!({ "Boot": { "BootOrder": with_first(order, network) } });
+    machine.patch(&Machine::settings_path(system), &body).await.map(drop)
 }
 
 /// Changes boot settings at the system or at its settings object: some BMCs accept that at only one of them.
@@ -340,7 +359,7 @@ mod tests {
             (Class::Dell, "HTTP Device 1: NVIDIA Network Adapter", "", true),
             (Class::BlueField, "UEFI HTTPv4 (MAC:AABB)", "", true),
         ] {
-            let option = BootOption { reference: "Boot0001".into(), display: display.into(), path: path.into() };
+            let option = BootOption { reference: "Boot0001".into(), display: display.into(), path: path.into(), disabled_at: None };
             assert_eq!(boots_over(class, &option, mac), found, "{class:?} {display} {path}");
         }
     }

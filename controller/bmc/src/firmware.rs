@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::{
     BmcError, Class,
-    machine::Machine,
+    machine::Machine, pattern::fits,
     transport::{Resource, id_of},
 };
 
@@ -24,14 +24,6 @@ pub struct InstalledFirmware {
     pub id: String,
     /// Its version, without the vendor's prefix; empty if the BMC does not report it.
     pub version: String,
-}
-
-/// Whether an id matches a pattern, in which each `*` stands for any text.
-#[must_use]
-pub fn fits(pattern: &str, id: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else { return pattern == id };
-    let Some(id) = id.strip_prefix(start) else { return false };
-    (0..=id.len()).filter(|place| id.is_char_boundary(*place)).any(|place| fits(rest, &id[place..]))
 }
 
 /// The inventory id of a component's firmware on BMCs of a class, as a pattern; none if it is not known.

@@ -9,27 +9,33 @@ mod ac_power;
 mod access;
 mod account;
 mod bios;
+mod bios_registry;
 mod bios_resource;
 mod bluefield;
 mod boot;
 mod class;
 mod error;
 mod event_log;
+mod factory_reset;
 mod firmware;
 mod firmware_update;
 mod gate;
 mod idrac;
 mod keys;
+mod lenovo_nics;
 mod lockdown;
 mod login;
 mod machine;
 mod manager;
 mod password;
+mod pattern;
 mod power;
+mod reset_type;
 mod secret;
 mod service;
 mod setup;
 mod storage;
+mod tables;
 mod task;
 mod tls;
 mod transport;
@@ -44,17 +50,19 @@ use types::Timestamp;
 pub use access::{Access, UefiPasswords};
 pub use class::{Class, UnknownClass};
 pub use error::BmcError;
-pub use firmware::{InstalledFirmware, Model, fits, inventory_of, plain_version};
+pub use firmware::{InstalledFirmware, Model, inventory_of, plain_version};
 pub use firmware_update::{FirmwareImage, ImageSource};
 pub use gate::Gate;
 pub use keys::KeyStore;
 pub use lockdown::Lockdown;
+pub use pattern::fits;
 pub use power::{PowerState, ResetType};
 pub use reqwest::Url;
 pub use secret::Secret;
 pub use setup::Difference;
 pub use task::{Task, TaskState};
 pub use transport::{Redfish, RedfishSettings, RedfishSetupError};
+pub use vendors::{VendorTables, VendorTablesError};
 
 /// Operations on a BMC. `boot_mac` is the MAC address of the NIC that the machine has to boot from.
 #[async_trait]
@@ -136,6 +144,11 @@ pub trait BmcClient: Send + Sync {
     /// Resets the BMC to factory defaults, including its users.
     async fn factory_reset_bmc(&self, access: &Access) -> Result<(), BmcError>;
 
+    /// The same, so that the BMC has its vendor's default login afterwards, where that needs another kind of reset.
+    async fn factory_reset_bmc_to_default_login(&self, access: &Access) -> Result<(), BmcError> {
+        self.factory_reset_bmc(access).await
+    }
+
     /// Makes only the next boot a UEFI HTTP boot.
     async fn boot_once_uefi_http(&self, access: &Access) -> Result<(), BmcError>;
 
@@ -157,6 +170,23 @@ pub trait BmcClient: Send + Sync {
 
     /// Locks BMC and BIOS, or unlocks them.
     async fn set_lockdown(&self, access: &Access, on: bool) -> Result<(), BmcError>;
+
+    /// The parts of the lockdown that are not locked.
+    async fn open_lockdown_parts(&self, _access: &Access) -> Result<Vec<Difference>, BmcError> {
+        Ok(Vec::new())
+    }
+
+    /// Whether the lockdown makes the BMC refuse changes now. Operations that end with their request then unlock it, and
+    /// lock it again; their callers finish that with [`Self::block_changes`], because an operation can be interrupted,
+    /// and a BMC can restart. For jobs, callers unlock the machine themselves.
+    async fn blocks_changes(&self, _access: &Access) -> Result<bool, BmcError> {
+        Ok(false)
+    }
+
+    /// Locks that part of the lockdown unless it is locked, and checks the result.
+    async fn block_changes(&self, _access: &Access) -> Result<(), BmcError> {
+        Ok(())
+    }
 
     /// Sets the machine's UEFI password, or the site's if it has no own one, for the next boot. Returns the job, if there
     /// is one.

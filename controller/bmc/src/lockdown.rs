@@ -1,10 +1,13 @@
-//! Lockdown: read and set part by part. It is on if all parts are, off if none is, and partly on otherwise.
+//! Lockdown: read and set part by part. It is on if all parts are, off if none is, and partly on otherwise. It is
+//! also opened here for a request that it refuses, and closed again.
 
 use serde_json::{Map, Value, json};
 
 use crate::{
     BmcError, Class, bios_resource, idrac,
     machine::Machine,
+    setup::{self, Difference},
+    tables,
     transport::Resource,
     vendors::{self, Part, Place},
 };
@@ -23,15 +26,15 @@ pub enum Lockdown {
 }
 
 /// A part that a machine has.
-struct Found {
-    part: &'static Part,
+struct Found<'a> {
+    part: Part<'a>,
     /// Where it is changed.
     path: String,
     value: Value,
 }
 
 /// The resources at a place; none if the machine lacks it.
-async fn resources(machine: &Machine<'_>, place: Place) -> Result<Vec<Resource>, BmcError> {
+async fn resources(machine: &Machine<'_>, place: Place<'_>) -> Result<Vec<Resource>, BmcError> {
     let call = &machine.call;
     let paths = match place {
         Place::Bios => return Ok(vec![bios_resource::filled(machine).await?]),
@@ -58,8 +61,8 @@ async fn keeps_host_interface(machine: &Machine<'_>) -> Result<bool, BmcError> {
 }
 
 /// Fails if the machine does not show a part without which it is not locked.
-async fn check_complete(machine: &Machine<'_>, found: &[Found]) -> Result<(), BmcError> {
-    for part in vendors::lockdown(machine.class).iter().filter(|part| part.is_needed) {
+async fn check_complete(machine: &Machine<'_>, parts: &[Part<'_>], found: &[Found<'_>]) -> Result<(), BmcError> {
+    for part in parts.iter().filter(|part| part.is_needed) {
         let is_there = found.iter().any(|found| found.part.is_like(part));
         if !(is_there || part.place == Place::HostInterfaces && keeps_host_interface(machine).await?) {
             return Err(machine.call.unexpected(format!(
@@ -81,19 +84,19 @@ fn is_old_ilo(manager: &Resource) -> bool {
 }
 
 /// Those of these parts that the machine has, in the same order.
-async fn find(machine: &Machine<'_>, parts: Vec<&'static Part>) -> Result<Vec<Found>, BmcError> {
+async fn find<'a>(machine: &Machine<'_>, parts: &[Part<'a>]) -> Result<Vec<Found<'a>>, BmcError> {
     let mut found = Vec::new();
     for part in parts {
         for resource in resources(machine, part.place).await? {
             let Some(value) = value(part, &resource).cloned() else { continue };
             let path = if part.place == Place::Bios { Machine::settings_path(&resource) } else { resource.path };
-            found.push(Found { part, path, value });
+            found.push(Found { part: *part, path, value });
         }
     }
     Ok(found)
 }
 
-fn value<'r>(part: &Part, resource: &'r Resource) -> Option<&'r Value> {
+fn value<'r>(part: &Part<'_>, resource: &'r Resource) -> Option<&'r Value> {
     match part.place {
         Place::Bios | Place::DellAttributes => resource.body["Attributes"].get(part.name),
         _ => resource.body.pointer(part.name),
@@ -103,7 +106,7 @@ fn value<'r>(part: &Part, resource: &'r Resource) -> Option<&'r Value> {
 /// Whether a value equals the table's word. BMCs write booleans in several ways.
 fn is(value: &Value, word: &str) -> bool {
     match value {
-        Value::Bool(on) => on.to_string() == word,
+        Value::Bool(_) | Value::Number(_) => setup::spelled(word, value) == *value,
         Value::String(text) if matches!(word, "true" | "false") => {
             let on = matches!(text.as_str(), "Enabled" | "true");
             on.to_string() == word
@@ -118,85 +121,180 @@ fn spelled(value: Option<&Value>, word: &str) -> Value {
     match (value, word) {
         (Some(Value::String(_)), "true") => "Enabled".into(),
         (Some(Value::String(_)), "false") => "Disabled".into(),
+        (Some(present @ (Value::Bool(_) | Value::Number(_))), word) => setup::spelled(word, present),
         (_, "true") => true.into(),
         (_, "false") => false.into(),
         (_, word) => word.into(),
     }
 }
 
+/// The parts that count when the lockdown is read.
+async fn parts_to_read<'a>(machine: &Machine<'a>) -> Result<Vec<Part<'a>>, BmcError> {
+    machine.known_class("whether it is locked")?;
+    let mut parts = tables::of(machine).await?.lockdown;
+    parts.retain(|part| part.is_read);
+    Ok(parts)
+}
+
 /// Reads the lockdown. A part that cannot be read is an error, and so is a missing one if all others are locked.
 pub(crate) async fn read(machine: &Machine<'_>) -> Result<Lockdown, BmcError> {
-    let parts: Vec<&Part> =
-        vendors::lockdown(machine.known_class("whether it is locked")?).iter().filter(|part| part.is_read).collect();
+    let parts = parts_to_read(machine).await?;
     if parts.is_empty() {
         return Ok(Lockdown::Unsupported);
     }
-    let found = find(machine, parts).await?;
-    if !found.is_empty() && found.iter().all(|found| found.is(true)) {
-        check_complete(machine, &found).await?;
+    let found = find(machine, &parts).await?;
+    // A DGX is locked once KCS is, whatever its BIOS shows of Redfish.
+    let is_kcs_locked = found.iter().any(|found| found.part.name == "KcsInterfaceDisable" && found.is(true));
+    let is_locked = |found: &Found<'_>| found.is(true) || is_kcs_locked && found.part.name == "RedfishEnable";
+    let is_enabled = !found.is_empty() && found.iter().all(is_locked);
+    if is_enabled {
+        check_complete(machine, &parts, &found).await?;
     }
     Ok(match found.as_slice() {
+        _ if is_enabled => Lockdown::Enabled,
         // Older ones have none of the parts, and cannot be locked.
         [] if machine.class == Class::Viking => Lockdown::Disabled,
         [] => return Err(machine.call.unexpected("none of the lockdown's settings is there".into())),
-        // A DGX is locked once KCS is, whatever its BIOS shows of Redfish.
-        [kcs, ..] if machine.class == Class::Viking && kcs.value == "Deny All" => Lockdown::Enabled,
-        all if all.iter().all(|found| found.is(true)) => Lockdown::Enabled,
         all if all.iter().all(|found| found.is(false)) => Lockdown::Disabled,
         _ => Lockdown::Partial,
     })
 }
 
+/// The parts that are not locked.
+pub(crate) async fn open_parts(machine: &Machine<'_>) -> Result<Vec<Difference>, BmcError> {
+    let parts = parts_to_read(machine).await?;
+    let found = find(machine, &parts).await?;
+    Ok(found.iter().filter(|found| !found.is(true)).map(Found::difference).collect())
+}
+
 /// Locks or unlocks, part by part. The part that blocks the others is locked last and unlocked first.
 pub(crate) async fn set(machine: &Machine<'_>, on: bool) -> Result<(), BmcError> {
-    let mut found = find(machine, vendors::lockdown(machine.known_class("what locks it")?).iter().collect()).await?;
+    machine.known_class("what locks it")?;
+    let parts = tables::of(machine).await?.lockdown;
+    let mut found = find(machine, &parts).await?;
     if on {
-        check_complete(machine, &found).await?;
+        check_complete(machine, &parts, &found).await?;
+    }
+    let blocker = found.pop_if(|found| found.part.blocks_changes);
+    let was_blocked = blocker.as_ref().is_some_and(|blocker| blocker.is(true));
+    if on && was_blocked && found.iter().all(|found| found.is(true)) {
+        return Ok(());
+    }
+    if let Some(blocker) = blocker.as_ref().filter(|blocker| was_blocked || !on && !blocker.is(false)) {
+        blocker.write(machine, false).await?;
     }
     if !on {
         found.reverse();
-    } else if refuses_while_locked(machine.class)
-        && let [others @ .., last] = found.as_mut_slice()
-        && last.is(true)
-        && !others.iter().all(|found| found.is(true))
-    {
-        // It is in the way of those that are still open.
-        last.write(machine, false).await?;
-        last.value = last.wanted(false);
     }
-    // These are written together, and even if they are so already: in a BIOS, the opposite may be pending.
-    let (together, single): (Vec<_>, Vec<_>) =
-        found.into_iter().partition(|found| matches!(found.part.place, Place::Bios | Place::ConfigBmc));
-    for found in single {
-        if !found.is(on) {
-            found.write(machine, on).await?;
+    let written = write_all(machine, &found, on).await;
+    // A failure must not leave open what was locked.
+    if let Some(blocker) = blocker.filter(|_| on && (was_blocked || written.is_ok())) {
+        blocker.write(machine, true).await?;
+    }
+    written
+}
+
+async fn write_all(machine: &Machine<'_>, found: &[Found<'_>], on: bool) -> Result<(), BmcError> {
+    for single in found {
+        if !matches!(single.part.place, Place::Bios | Place::ConfigBmc) && !single.is(on) {
+            single.write(machine, on).await?;
         }
     }
-    let Some(first) = together.first() else { return Ok(()) };
-    let values: Map<String, Value> =
-        together.iter().map(|found| (found.part.name.trim_start_matches('/').to_owned(), found.wanted(on))).collect();
-    match first.part.place {
-        Place::Bios => machine.patch(&first.path, &json!({ "Attributes": values })).await.map(drop),
-        _ => machine.post(&first.path, &Value::Object(values)).await.map(drop),
+    let is_config_right = found.iter().all(|found| found.part.place != Place::ConfigBmc || found.is(on));
+    if let Some((path, values)) = together(found, Place::ConfigBmc, on).filter(|_| !is_config_right) {
+        machine.post(path, &values).await?;
+    }
+    // These are written even if they are so already: the opposite may be pending.
+    if let Some((path, values)) = together(found, Place::Bios, on) {
+        machine.patch(path, &json!({ "Attributes": values })).await?;
+    }
+    Ok(())
+}
+
+/// Path and values of the parts at a place that takes them in one request; `None` if it has none.
+fn together<'f>(found: &'f [Found<'_>], place: Place<'_>, on: bool) -> Option<(&'f str, Value)> {
+    let own: Vec<_> = found.iter().filter(|found| found.part.place == place).collect();
+    let values: Map<String, Value> = own.iter().map(|found| (found.name().to_owned(), found.wanted(on))).collect();
+    own.first().copied().map(|first| (first.path.as_str(), Value::Object(values)))
+}
+
+/// The part that blocks other changes, if the machine has one.
+async fn blocker<'a>(machine: &Machine<'a>) -> Result<Option<Found<'a>>, BmcError> {
+    // Models cannot add one.
+    if !vendors::lockdown(machine.class).iter().any(|part| part.blocks_changes) {
+        return Ok(None);
+    }
+    let mut parts = tables::of(machine).await?.lockdown;
+    parts.retain(|part| part.blocks_changes);
+    Ok(find(machine, &parts).await?.pop())
+}
+
+/// Whether the BMC refuses changes because of its lockdown.
+pub(crate) async fn blocks_changes(machine: &Machine<'_>) -> Result<bool, BmcError> {
+    Ok(blocker(machine).await?.is_some_and(|blocker| blocker.is(true)))
+}
+
+/// Locks the part that blocks changes, unless it is locked, and reads it again to check.
+pub(crate) async fn block_changes(machine: &Machine<'_>) -> Result<(), BmcError> {
+    let Some(open) = blocker(machine).await?.filter(|blocker| !blocker.is(true)) else { return Ok(()) };
+    open.write(machine, true).await?;
+    match blocks_changes(machine).await? {
+        true => Ok(()),
+        false => Err(machine.call.unexpected(format!("the lockdown does not hold: {}", open.difference()))),
     }
 }
 
-/// Changes a setting of the BMC. If the lockdown refuses that, the part that does so is unlocked for this one request.
-pub(crate) async fn patch_despite(machine: &Machine<'_>, path: &str, body: &Value) -> Result<(), BmcError> {
-    let refused = match machine.patch(path, body).await {
-        Err(refused @ BmcError::Refused { status: 400..=428, .. }) if refuses_while_locked(machine.class) => refused,
-        done => return done.map(drop),
-    };
-    let last = find(machine, vendors::lockdown(machine.class).last().into_iter().collect()).await?.pop();
-    let last = last.filter(|last| last.is(true)).ok_or(refused)?;
-    last.write(machine, false).await?;
-    let done = machine.patch(path, body).await;
-    last.write(machine, true).await?;
-    done.map(drop)
+/// Does work that ends with its request. If the lockdown refuses it, that is opened for a second try and closed again.
+pub(crate) async fn unlocked_for<F>(machine: &Machine<'_>, work: impl Fn() -> F) -> Result<(), BmcError>
+where
+    F: Future<Output = Result<(), BmcError>>,
+{
+    unlocked_for_new_login(machine, Some(machine), work).await
 }
 
-impl Found {
-    fn word(&self, locked: bool) -> &'static str {
+/// The same for work that changes the login. `after` is the machine with the new one; `None` if that is not known, and
+/// the lockdown has gone with it.
+pub(crate) async fn unlocked_for_new_login<F>(
+    machine: &Machine<'_>,
+    after: Option<&Machine<'_>>,
+    work: impl Fn() -> F,
+) -> Result<(), BmcError>
+where
+    F: Future<Output = Result<(), BmcError>>,
+{
+    let refused = match work().await {
+        Err(refused @ BmcError::Refused { status: 400..=428, .. }) => refused,
+        done => return done,
+    };
+    let blocker = blocker(machine).await.ok().flatten().filter(|blocker| blocker.is(true)).ok_or(refused)?;
+    let done = match blocker.write(machine, false).await {
+        Ok(()) => work().await,
+        failed => failed,
+    };
+    let closer = if done.is_ok() { after } else { Some(machine) };
+    if let Some(closer) = closer {
+        // The result has to be that of the work, or callers would drop a password that is in effect. A BMC that restarts
+        // cannot be locked now: see `BmcClient::blocks_changes`.
+        let _ = blocker.write(closer, true).await;
+    }
+    done
+}
+
+impl Found<'_> {
+    fn name(&self) -> &str {
+        self.part.name.trim_start_matches('/')
+    }
+
+    /// How it differs from its locked value.
+    fn difference(&self) -> Difference {
+        let attribute = match self.part.place {
+            Place::HostInterfaces | Place::Ethernet(_) => format!("{} of {}", self.name(), self.path),
+            _ => self.name().to_owned(),
+        };
+        Difference { attribute, is: setup::text(&self.value), should_be: setup::text(&self.wanted(true)) }
+    }
+
+    fn word(&self, locked: bool) -> &str {
         if locked { self.part.locked } else { self.part.unlocked }
     }
 
@@ -223,11 +321,6 @@ impl Found {
 /// An object with one value at a JSON pointer.
 fn nested(pointer: &str, value: Value) -> Value {
     pointer.split('/').skip(1).collect::<Vec<_>>().into_iter().rev().fold(value, |inner, name| json!({ name: inner }))
-}
-
-/// Whether a class refuses other settings while it is locked.
-pub(crate) fn refuses_while_locked(class: Class) -> bool {
-    matches!(class, Class::Dell | Class::Supermicro)
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::{
     BmcError, Class,
     transport::{Call, Resource, id_of},
+    vendors::{self, ModelEntry},
     words::link,
 };
 
@@ -12,13 +13,26 @@ use crate::{
 pub(crate) struct Machine<'a> {
     pub(crate) call: Call<'a>,
     pub(crate) class: Class,
+    /// The models that it can be, as far as the service root shows. Later ones override earlier ones.
+    pub(crate) models: Vec<&'a ModelEntry>,
 }
 
 impl<'a> Machine<'a> {
+    /// A machine of no particular model.
+    pub(crate) fn new(call: Call<'a>, class: Class) -> Self {
+        Self { call, class, models: Vec::new() }
+    }
+
+    /// Whether a factory reset gives the user of this call a password that is known.
+    pub(crate) fn has_default_login(&self) -> bool {
+        let is_on_label = self.models.iter().rev().find_map(|model| model.password_on_label).unwrap_or_default();
+        !is_on_label && vendors::login(self.class).is_some_and(|(user, _)| user == self.call.user_name())
+    }
+
     /// The class; an error if it is neither configured nor detected.
     pub(crate) fn known_class(&self, what: &'static str) -> Result<Class, BmcError> {
         match self.class {
-            Class::Generic if !self.call.says_vendor() => {
+            Class::Generic if !self.call.says_vendor() && self.models.iter().all(|model| model.detect.is_empty()) => {
                 Err(BmcError::UnknownVendor { bmc: self.call.name.clone(), what })
             }
             class => Ok(class),
@@ -42,6 +56,7 @@ impl<'a> Machine<'a> {
     /// The host's system: the one in the site file, or the usual one of this class; never just the first.
     pub(crate) async fn system_path(&self) -> Result<String, BmcError> {
         let named = Some(self.call.system_id()).filter(|id| !id.is_empty());
+        let named = named.or_else(|| self.models.iter().rev().find_map(|model| model.system_id.as_deref()));
         match self.member("Systems", named.or(self.class.members().0)).await {
             // AMI's firmware runs on machines of many makers, who choose the names.
             Err(unclear @ BmcError::Unexpected { .. })
@@ -71,7 +86,8 @@ impl<'a> Machine<'a> {
 
     /// The usual manager of this class, or the only one; else the one that the system names as its own.
     pub(crate) async fn manager(&self) -> Result<Resource, BmcError> {
-        let path = match self.member("Managers", self.class.members().1).await {
+        let named = self.models.iter().rev().find_map(|model| model.manager_id.as_deref());
+        let path = match self.member("Managers", named.or(self.class.members().1)).await {
             Err(unclear @ BmcError::Unexpected { .. }) => {
                 link(&self.system().await?.body["Links"]["ManagedBy"][0]).ok_or(unclear)?
             }

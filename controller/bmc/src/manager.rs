@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::{
-    BmcError, Class, PowerState, ResetType, System, boot, firmware, firmware_update, lockdown, machine::Machine,
-    transport::Resource, vendors, words::link,
+    BmcError, Class, PowerState, ResetType, System, boot, factory_reset, firmware, firmware_update, machine::Machine,
+    reset_type, transport::Resource, words::link,
 };
 
 /// Reads a system's properties independently of each other. Also returns those that could not be read.
@@ -59,7 +59,7 @@ pub(crate) async fn read_system(machine: &Machine<'_>) -> Result<System, BmcErro
     let resource = machine.system().await?;
     let (system, unread) = system(machine.class, &resource.body);
     let named = |what: String| machine.call.unexpected(format!("of {}, {what}", resource.path));
-    let default_login = vendors::login(machine.class).is_some_and(|(user, _)| user == machine.call.user_name());
+    let default_login = machine.has_default_login() && !factory_reset::cannot_restore_default_login(machine).await;
     Ok(System { default_login, faults: unread.into_iter().map(named).collect(), ..system })
 }
 
@@ -74,29 +74,33 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
         Err(BmcError::Unsupported { .. }) if resource.body["Actions"].is_null() => None,
         action => Some(action?),
     };
-    let mut words: Vec<&str> = match (machine.class, wanted) {
-        // This is an iLO's warm reset.
-        (Class::Hpe, ResetType::ForceRestart) => vec!["GracefulRestart", "ForceRestart"],
-        _ => vec![wanted.as_str()],
-    };
-    words.extend(wanted.fallback().map(ResetType::as_str));
-    let (target, body) = match &action {
-        Some(action) => {
-            let lacks = || machine.call.unsupported(format!("reset type {}", wanted.as_str()));
-            (action.target.clone(), action.with("ResetType", &words).ok_or_else(lacks)?)
-        }
-        None => (format!("{}/Actions/ComputerSystem.Reset", resource.path), json!({ "ResetType": wanted.as_str() })),
-    };
+    let allowed = action.as_ref().and_then(|action| action.values("ResetType"));
+    let mut steps = reset_type::choose(machine.class, wanted, allowed.as_deref()).unwrap_or_default();
     if wanted == ResetType::ForceRestart && hangs_on_restart(machine, &resource).await? {
-        machine.post(&target, &json!({ "ResetType": ResetType::ForceOff })).await?;
-        tokio::time::sleep(OFF_FOR_RESTART).await;
-        return machine.post(&target, &json!({ "ResetType": ResetType::On })).await.map(drop);
+        steps = &["ForceOff", "On"];
     }
-    machine.post_power(&target, &body, wanted).await
+    let lacks = || machine.call.unsupported(format!("reset type {}", wanted.as_str()));
+    let (last, before) = steps.split_last().ok_or_else(lacks)?;
+    let target = action.map_or_else(|| format!("{}/Actions/ComputerSystem.Reset", resource.path), |action| action.target);
+    for step in before {
+        machine.post_power(&target, &json!({ "ResetType": step }), ResetType::ForceOff).await?;
+        wait_until_off(machine).await?;
+    }
+    machine.post_power(&target, &json!({ "ResetType": last }), wanted).await
 }
 
 /// How long a machine stays off instead of a restart.
 const OFF_FOR_RESTART: Duration = Duration::from_secs(10);
+
+/// A machine that is still on would ignore `On`, and turn off afterwards.
+async fn wait_until_off(machine: &Machine<'_>) -> Result<(), BmcError> {
+    tokio::time::sleep(OFF_FOR_RESTART).await;
+    machine.call.forget_resources();
+    match system(machine.class, &machine.system().await?.body).0.power {
+        Some(PowerState::Off) | None => Ok(()),
+        Some(power) => Err(machine.call.not_ready(format!("its power is {} after ForceOff", power.as_str()))),
+    }
+}
 
 /// A Lenovo SR675 V3 does, with one release of its firmware.
 async fn hangs_on_restart(machine: &Machine<'_>, system: &Resource) -> Result<bool, BmcError> {
@@ -118,40 +122,6 @@ pub(crate) async fn restart(machine: &Machine<'_>) -> Result<(), BmcError> {
     };
     let body = action.with("ResetType", &words).ok_or_else(|| machine.call.unsupported("a restart of the BMC"))?;
     machine.post_bmc_reset(&action.target, &body).await.map(drop)
-}
-
-/// Resets the BMC to factory defaults, by the vendor's action or the standard one.
-pub(crate) async fn factory_reset(machine: &Machine<'_>) -> Result<(), BmcError> {
-    let manager = machine.manager().await?;
-    let own = async |name: &str, option: &str, kinds: &[&str]| {
-        let action = machine.action(&manager, name).await?;
-        let body = action.with(option, kinds).ok_or_else(|| machine.call.unsupported("a reset of its users"))?;
-        machine.post_bmc_reset(&action.target, &body).await.map(drop)
-    };
-    if machine.class == Class::Hpe {
-        return own("HpeiLO.ResetToFactoryDefaults", "ResetType", &["Default"]).await;
-    }
-    let action = match machine.action(&manager, "Manager.ResetToDefaults").await {
-        // Older iDRACs lack the standard one.
-        Err(BmcError::Unsupported { .. }) if machine.class == Class::Dell => {
-            return own("DellManager.ResetToDefaults", "ResetType", &["All"]).await;
-        }
-        // The first restores the password on the chassis label. Some releases have only the second.
-        Err(BmcError::Unsupported { .. }) if machine.class == Class::Supermicro => {
-            return own("SmcManagerConfig.Reset", "Option", &["ClearConfig", "ResetToADMIN"]).await;
-        }
-        action => action?,
-    };
-    let by_type = machine.class == Class::BlueField || action.declares("ResetToDefaultsType");
-    let names = if by_type { ["ResetToDefaultsType", "ResetType"] } else { ["ResetType", "ResetToDefaultsType"] };
-    match machine.post_bmc_reset(&action.target, &json!({ names[0]: "ResetAll" })).await {
-        Err(BmcError::Refused { status: 400, message, .. })
-            if message.contains("ActionParameter") || message.contains(names[1]) =>
-        {
-            machine.post_bmc_reset(&action.target, &json!({ names[1]: "ResetAll" })).await.map(drop)
-        }
-        done => done.map(drop),
-    }
 }
 
 /// Maximum number of NICs to read.
@@ -182,8 +152,7 @@ pub(crate) async fn enable_ipmi(machine: &Machine<'_>) -> Result<(), BmcError> {
         Some(false) => {}
         None => return Err(machine.call.unsupported("IPMI over LAN")),
     }
-    // A host can come locked.
-    lockdown::patch_despite(machine, &path, &json!({ "IPMI": { "ProtocolEnabled": true } })).await?;
+    machine.patch(&path, &json!({ "IPMI": { "ProtocolEnabled": true } })).await?;
     match open(&machine.call.get(&path).await?) {
         Some(true) => Ok(()),
         _ => Err(machine.call.unexpected("IPMI over LAN stays disabled".into())),
@@ -197,6 +166,9 @@ pub(crate) async fn enable_rshim(machine: &Machine<'_>) -> Result<(), BmcError> 
     }
     let manager = machine.manager().await?;
     let path = manager.below("Oem/Nvidia");
+    if machine.call.find(&path).await?.is_some_and(|own| own.body["BmcRShim"]["BmcRShimEnabled"] == true) {
+        return Ok(());
+    }
     machine.patch(&path, &json!({ "BmcRShim": { "BmcRShimEnabled": true } })).await?;
     match machine.call.get(&path).await?.body["BmcRShim"]["BmcRShimEnabled"].as_bool() {
         Some(true) => Ok(()),

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use types::Timestamp;
 
 use crate::{
-    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, InstalledFirmware, Model, Redfish, ResetType,
-    SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, firmware, firmware_update, idrac,
+    Access, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model, Redfish, ResetType,
+    SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, factory_reset, firmware, firmware_update, idrac,
     lockdown, machine::Machine, manager, password, storage, task,
 };
 
@@ -14,15 +14,18 @@ impl Redfish {
     /// Detects the class, unless it is configured, and replaces a default password.
     async fn open<'a>(&'a self, access: &'a Access, doing: &'static str) -> Result<Machine<'a>, BmcError> {
         let call = self.call(access, doing)?;
-        let root = if access.vendor.is_none() { call.root().await? } else { Value::Null };
-        let class = access.vendor.unwrap_or_else(|| Class::of(&root, false));
-        let needs_systems = access.vendor.is_none() && class.needs_systems();
+        let root = call.root().await?;
+        let given = access.vendor.or_else(|| self.vendor_tables.class_of(&root));
+        let class = given.unwrap_or_else(|| Class::of(&root, false));
+        let needs_systems = given.is_none() && class.needs_systems();
         // `Systems` needs a login, and a Viking's default password has to be changed first.
-        let mut machine = Machine { call, class: if needs_systems { Class::Viking } else { class } };
+        let mut machine = Machine::new(call, if needs_systems { Class::Viking } else { class });
+        machine.models = self.vendor_tables.candidates(machine.class, &root);
         account::secure(self, &machine, access).await?;
         if needs_systems {
             let systems = machine.call.members(&machine.call.service("Systems").await?).await?;
             machine.class = Class::of(&root, systems.iter().any(|path| path.ends_with("/DGX")));
+            machine.models = self.vendor_tables.candidates(machine.class, &root);
         }
         Ok(machine)
     }
@@ -141,7 +144,8 @@ impl BmcClient for Redfish {
     }
 
     async fn cycle_ac_power(&self, access: &Access) -> Result<(), BmcError> {
-        ac_power::cycle(&self.open(access, "cycling AC power").await?).await
+        let machine = self.open(access, "cycling AC power").await?;
+        lockdown::unlocked_for(&machine, || ac_power::cycle(&machine)).await
     }
 
     async fn change_password(&self, access: &Access, new: &str) -> Result<(), BmcError> {
@@ -149,18 +153,20 @@ impl BmcClient for Redfish {
         let mut machine = match self.open(access, doing).await {
             // Only AMI's classes need a login to be told apart, and their accounts are alike.
             Err(BmcError::PasswordChangeRequired { .. }) => {
-                Machine { call: self.call(access, doing)?, class: Class::Viking }
+                Machine::new(self.call(access, doing)?, Class::Viking)
             }
             machine => machine?,
         };
         machine.call.new_password = new;
-        account::change_own(&machine, access, new).await?;
-        machine.call.forget_logins();
-        Ok(())
+        let with_new = Access { password: new.to_owned(), ..access.clone() };
+        let after = Machine::new(self.call(&with_new, doing)?, machine.class);
+        let work = || account::forgetting_logins(&machine, account::change_own(&machine, access, new));
+        lockdown::unlocked_for_new_login(&machine, Some(&after), work).await
     }
 
     async fn reset_bmc(&self, access: &Access) -> Result<(), BmcError> {
-        manager::restart(&self.open(access, "restarting the BMC").await?).await
+        let machine = self.open(access, "restarting the BMC").await?;
+        lockdown::unlocked_for(&machine, || manager::restart(&machine)).await
     }
 
     async fn last_bmc_reset(&self, access: &Access) -> Result<Option<Timestamp>, BmcError> {
@@ -186,24 +192,31 @@ impl BmcClient for Redfish {
 
     async fn factory_reset_bmc(&self, access: &Access) -> Result<(), BmcError> {
         let machine = self.open(access, "resetting the BMC to defaults").await?;
-        manager::factory_reset(&machine).await?;
-        // Its users have their first passwords again.
-        machine.call.forget_logins();
-        Ok(())
+        let work = || account::forgetting_logins(&machine, factory_reset::all(&machine));
+        lockdown::unlocked_for_new_login(&machine, None, work).await
+    }
+
+    async fn factory_reset_bmc_to_default_login(&self, access: &Access) -> Result<(), BmcError> {
+        let machine = self.open(access, "resetting the BMC to defaults").await?;
+        let work = || account::forgetting_logins(&machine, factory_reset::to_default_login(&machine));
+        lockdown::unlocked_for_new_login(&machine, None, work).await
     }
 
     async fn boot_once_uefi_http(&self, access: &Access) -> Result<(), BmcError> {
-        boot::once_over_http(&self.open(access, "setting the next boot").await?).await
+        let machine = self.open(access, "setting the next boot").await?;
+        lockdown::unlocked_for(&machine, || boot::once_over_http(&machine)).await
     }
 
     async fn set_secure_boot(&self, access: &Access, enabled: bool) -> Result<(), BmcError> {
         let machine = self.open(access, "setting secure boot").await?;
         let path = machine.part_of_system("SecureBoot").await?;
-        machine.patch(&path, &json!({ "SecureBootEnable": enabled })).await.map(drop)
+        let body = json!({ "SecureBootEnable": enabled });
+        lockdown::unlocked_for(&machine, || async { machine.patch(&path, &body).await.map(drop) }).await
     }
 
     async fn reset_bios(&self, access: &Access) -> Result<(), BmcError> {
-        bios::reset(&self.open(access, "resetting BIOS settings").await?).await
+        let machine = self.open(access, "resetting BIOS settings").await?;
+        lockdown::unlocked_for(&machine, || bios::reset(&machine)).await
     }
 
     async fn set_up(&self, access: &Access, boot_mac: Option<&str>) -> Result<Option<String>, BmcError> {
@@ -230,6 +243,18 @@ impl BmcClient for Redfish {
     async fn set_lockdown(&self, access: &Access, on: bool) -> Result<(), BmcError> {
         let doing = if on { "locking the machine" } else { "unlocking the machine" };
         lockdown::set(&self.open(access, doing).await?, on).await
+    }
+
+    async fn open_lockdown_parts(&self, access: &Access) -> Result<Vec<Difference>, BmcError> {
+        lockdown::open_parts(&self.open(access, "reading the lockdown").await?).await
+    }
+
+    async fn blocks_changes(&self, access: &Access) -> Result<bool, BmcError> {
+        lockdown::blocks_changes(&self.open(access, "reading the lockdown").await?).await
+    }
+
+    async fn block_changes(&self, access: &Access) -> Result<(), BmcError> {
+        lockdown::block_changes(&self.open(access, "locking the machine again").await?).await
     }
 
     async fn set_uefi_password(&self, access: &Access) -> Result<Option<String>, BmcError> {
@@ -278,7 +303,8 @@ impl BmcClient for Redfish {
     }
 
     async fn enable_ipmi(&self, access: &Access) -> Result<(), BmcError> {
-        manager::enable_ipmi(&self.open(access, "enabling IPMI over LAN").await?).await
+        let machine = self.open(access, "enabling IPMI over LAN").await?;
+        lockdown::unlocked_for(&machine, || manager::enable_ipmi(&machine)).await
     }
 
     async fn enable_rshim(&self, access: &Access) -> Result<(), BmcError> {

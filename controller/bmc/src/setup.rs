@@ -5,7 +5,8 @@ use serde_json::{Map, Value};
 
 use crate::{
     Class,
-    vendors::{self, Attribute, ami, dell},
+    bios_registry::Registry,
+    vendors::{Attribute, dell},
 };
 
 /// An attribute with a wrong value.
@@ -25,17 +26,9 @@ impl std::fmt::Display for Difference {
     }
 }
 
-fn known<'a>(
-    attributes: &'a Map<String, Value>,
-    attribute: &'a Attribute,
-) -> impl Iterator<Item = (&'a String, &'a Value)> {
-    attributes.iter().filter(|(name, _)| attribute.fits(name))
-}
-
-/// The attributes that matter in this BIOS.
-fn table(class: Class, attributes: &Map<String, Value>) -> impl Iterator<Item = &'static Attribute> {
-    let is_gb300 = attributes.get("NWSK000").is_some_and(|value| bare(class, "NWSK000", value).is_some());
-    vendors::bios(class).iter().chain(if is_gb300 { ami::GB300 } else { &[] })
+/// The entry of a table that counts for an attribute.
+fn entry<'t>(table: &[Attribute<'t>], name: &str) -> Option<Attribute<'t>> {
+    table.iter().rev().find(|attribute| attribute.fits(name)).copied()
 }
 
 /// A value without the attribute's name, if it begins with that: a Lenovo GB300 writes `NWSK000Enabled`.
@@ -44,54 +37,98 @@ fn bare<'v>(class: Class, name: &str, value: &'v Value) -> Option<&'v str> {
 }
 
 /// The text of a value, as tables write it.
-fn text(value: &Value) -> String {
+pub(crate) fn text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// What to write to a BIOS with these attributes: those of the table that it has, in its own types. `boot_nic` is the
-/// id of the network function with the boot MAC, for BIOSes that need it.
-pub(crate) fn desired(class: Class, attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Map<String, Value> {
+/// A BIOS, as far as it decides what is written to it.
+pub(crate) struct Bios<'a> {
+    pub(crate) class: Class,
+    /// The values in effect.
+    pub(crate) active: &'a Map<String, Value>,
+    /// Values that wait for the next boot.
+    pub(crate) pending: &'a Map<String, Value>,
+    pub(crate) registry: &'a Registry,
+}
+
+/// What to write to a BIOS: the attributes of the table that it has, that are not right yet and that it allows to be
+/// changed, in its own types. `boot_nic` is the id of the network function with the boot MAC, for BIOSes that need it.
+pub(crate) fn desired(bios: &Bios<'_>, table: &[Attribute<'_>], boot_nic: Option<&str>) -> Map<String, Value> {
+    let of_nic = boot_nic.map(|nic| of_dell_nic(bios.active, nic)).unwrap_or_default();
     let mut desired = Map::new();
-    for attribute in table(class, attributes) {
-        let Some(value) = attribute.write else { continue };
-        for (name, present) in known(attributes, attribute) {
-            let value = match bare(class, name, present) {
-                // How it spells the values that are not checked is not known.
-                Some(_) if attribute.holds.is_empty() => continue,
-                Some(present) => format!("{name}{}", text(&spelled(value, &present.into()))).into(),
-                None => spelled(value, present),
-            };
-            desired.insert(name.clone(), value);
+    for (name, present) in bios.active {
+        let choices = match entry(table, name) {
+            Some(attribute) => choices(bios, &attribute, name, present),
+            None => of_nic.iter().filter(|(own, _)| *own == name.as_str()).map(|(_, it)| it.as_str().into()).collect(),
+        };
+        let pending = bios.pending.get(name).filter(|pending| !pending.is_null());
+        if choices.contains(present) && pending.is_none_or(|pending| choices.contains(pending)) {
+            continue;
         }
-    }
-    if class == Class::Dell {
-        let own = of_dell(attributes, boot_nic).into_iter().filter(|(name, _)| attributes.contains_key(*name));
-        desired.extend(own.map(|(name, value)| (name.to_owned(), value.into())));
+        let allowed = choices.into_iter().find(|value| bios.registry.allows(name, present, value));
+        desired.extend(allowed.map(|value| (name.clone(), value)));
     }
     desired
 }
 
-/// Attributes of a Dell whose values depend on the machine.
-fn of_dell(attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Vec<(&'static str, String)> {
-    let present = |name: &str| attributes.get(name).and_then(Value::as_str).unwrap_or_default();
-    let mut own = Vec::new();
-    // Machines with two serial ports have other values.
-    if present("SerialPortAddress").starts_with("Serial1") {
-        own.extend([("SerialPortAddress", "Serial1Com2Serial2Com1".into()), ("SerialComm", "OnConRedirAuto".into())]);
+/// The values of which one is to be written, the best one first, in the BIOS's spelling.
+fn choices(bios: &Bios<'_>, attribute: &Attribute<'_>, name: &str, present: &Value) -> Vec<Value> {
+    let Some(value) = attribute.write else { return Vec::new() };
+    let (accepted, prefixed) = (attribute.accepted(), bare(bios.class, name, present));
+    // How such a BIOS spells the values that are not checked is not known.
+    if prefixed.is_some() && accepted.is_empty() && !value.starts_with(name) {
+        return Vec::new();
     }
-    if let Some(nic) = boot_nic {
-        own.extend([("HttpDev1Interface", nic.into()), ("SetBootOrderEn", nic.into())]);
-        let is_other = |device: &&str| !["", nic, "NIC.HttpDevice.1-1"].contains(device);
-        let others: Vec<&str> = present("SetBootOrderEn").split(',').filter(is_other).collect();
-        own.extend((!others.is_empty()).then(|| ("SetBootOrderDis", others.join(","))));
+    let mut values = vec![value];
+    // Otherwise the value is a command, such as `Clear`, for which no other can stand in.
+    if accepted.contains(&value) {
+        values.extend(accepted);
     }
+    // Dells with two serial ports have other values.
+    if bios.active.get("SerialPortAddress").and_then(Value::as_str).is_some_and(|port| port.starts_with("Serial1")) {
+        values.sort_by_key(|value| !matches!(*value, "Serial1Com2Serial2Com1" | "OnConRedirAuto"));
+    }
+    let spell = |value: &str| match prefixed {
+        Some(present) => {
+            let value = spelled(value.strip_prefix(name).unwrap_or(value), &present.into());
+            Value::from(format!("{name}{}", text(&value)))
+        }
+        None => spelled(value, present),
+    };
+    values.into_iter().map(spell).collect()
+}
+
+/// Attributes of a Dell whose values depend on its boot NIC.
+fn of_dell_nic(attributes: &Map<String, Value>, nic: &str) -> Vec<(&'static str, String)> {
+    let enabled = attributes.get("SetBootOrderEn").and_then(Value::as_str).unwrap_or_default();
+    let is_other = |device: &&str| !["", nic, "NIC.HttpDevice.1-1"].contains(device);
+    let others: Vec<&str> = enabled.split(',').filter(is_other).collect();
+    let mut own = vec![("HttpDev1Interface", nic.to_owned()), ("SetBootOrderEn", nic.to_owned())];
+    own.extend((!others.is_empty()).then(|| ("SetBootOrderDis", others.join(","))));
     own
+}
+
+/// Removes the attributes that a refusal names as read-only; false if there are none.
+pub(crate) fn drop_read_only(attributes: &mut Map<String, Value>, refusal: &str) -> bool {
+    let says_so = |message: &&str| {
+        let message = message.to_lowercase().replace(['-', ' '], "");
+        message.contains("readonly") || message.contains("notwritable")
+    };
+    let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
+    let words: Vec<&str> = refusal.split("; ").filter(says_so).flat_map(|it| it.split(is_separator)).collect();
+    let before = attributes.len();
+    attributes.retain(|name, _| !words.contains(&name.as_str()));
+    attributes.len() < before
 }
 
 /// A table's value in the attribute's current type and spelling: some BIOSes write `Enable`, some `Enabled`.
 pub(crate) fn spelled(value: &str, present: &Value) -> Value {
     match present {
-        Value::Bool(_) => Value::Bool(matches!(value, "true" | "Enabled" | "Enable")),
+        Value::Bool(_) => match value.to_ascii_lowercase().as_str() {
+            "true" | "enabled" | "enable" | "yes" | "on" => true.into(),
+            "false" | "disabled" | "disable" | "no" | "off" => false.into(),
+            _ => value.into(),
+        },
         Value::Number(_) => value.parse::<i64>().map_or_else(|_| value.into(), Value::from),
         Value::String(present) if is_switch(value) && is_switch(present) => {
             format!("{}{}", stem(value), if present.ends_with('d') { "d" } else { "" }).into()
@@ -110,31 +147,39 @@ fn is_switch(word: &str) -> bool {
 }
 
 /// Active attributes with a wrong value; those that the BIOS lacks are skipped.
-pub(crate) fn differences(class: Class, attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Vec<Difference> {
+pub(crate) fn differences(
+    class: Class,
+    table: &[Attribute<'_>],
+    attributes: &Map<String, Value>,
+    boot_nic: Option<&str>,
+) -> Vec<Difference> {
     let mut found = Vec::new();
-    for attribute in table(class, attributes).filter(|attribute| !attribute.holds.is_empty()) {
-        for (name, value) in known(attributes, attribute) {
-            let is = bare(class, name, value).map_or_else(|| text(value), str::to_owned);
-            if !attribute.holds.iter().any(|held| stem(held) == stem(&is)) {
-                found.push(Difference { attribute: name.clone(), is, should_be: attribute.holds.join(" or ") });
-            }
+    for (name, value) in attributes {
+        let accepted = entry(table, name).map(|attribute| attribute.accepted()).unwrap_or_default();
+        let is = bare(class, name, value).map_or_else(|| text(value), str::to_owned);
+        let is_right = |right: &&str| stem(right) == stem(&is) || spelled(right, value) == *value;
+        if !accepted.is_empty() && !accepted.iter().any(is_right) {
+            found.push(Difference { attribute: name.clone(), is, should_be: accepted.join(" or ") });
         }
     }
+    // The first ones are shown to operators.
+    found.sort_by_key(|difference| table.iter().position(|attribute| attribute.fits(&difference.attribute)));
     if let (Class::Dell, Some(nic), Some(is)) = (class, boot_nic, attributes.get("HttpDev1Interface").map(text))
         && is != nic
+        && entry(table, "HttpDev1Interface").is_none()
     {
         found.push(Difference { attribute: "HttpDev1Interface".into(), is, should_be: nic.to_owned() });
     }
     found
 }
 
-/// Whether any of these attributes shows that the BIOS is set up.
-pub(crate) fn sees_any(class: Class, attributes: &Map<String, Value>) -> bool {
-    let mut looked_at = vendors::bios(class).iter().filter(|attribute| !attribute.holds.is_empty());
-    looked_at.any(|attribute| known(attributes, attribute).next().is_some())
+/// Whether any of these attributes shows that the BIOS is set up. If the table checks none, any attribute does.
+pub(crate) fn sees_any(table: &[Attribute<'_>], attributes: &Map<String, Value>) -> bool {
+    let checked: Vec<_> = table.iter().filter(|attribute| !attribute.accepted().is_empty()).collect();
+    attributes.keys().any(|name| checked.is_empty() || checked.iter().any(|attribute| attribute.fits(name)))
 }
 
-/// The same for the attributes of an iDRAC itself.
+/// Attributes of an iDRAC itself with a wrong value.
 pub(crate) fn manager_differences(attributes: &Map<String, Value>) -> Vec<Difference> {
     let looked_at = dell::MANAGER.iter().filter(|(name, _)| dell::MANAGER_HOLDS.contains(name));
     let present = looked_at.filter_map(|(name, wanted)| Some((name, wanted, text(attributes.get(*name)?))));
@@ -144,8 +189,9 @@ pub(crate) fn manager_differences(attributes: &Map<String, Value>) -> Vec<Differ
         .collect()
 }
 
-/// Secure boot that is on, or was when the machine booted.
+/// Secure boot that is on, or was when the machine booted. A BMC without the switch leaves nothing to set.
 pub(crate) fn not_off(secure_boot: &Value) -> Option<Difference> {
+    secure_boot["SecureBootEnable"].as_bool()?;
     let off = [("SecureBootEnable", "false"), ("SecureBootCurrentBoot", "Disabled")];
     off.into_iter().find_map(|(name, should_be)| {
         let is = text(secure_boot.get(name)?);
@@ -159,6 +205,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::vendors;
+
+    fn desired(class: Class, active: &Map<String, Value>, boot_nic: Option<&str>) -> Map<String, Value> {
+        let bios = Bios { class, active, pending: &Map::new(), registry: &Registry::default() };
+        super::desired(&bios, vendors::bios(class), boot_nic.filter(|_| class == Class::Dell))
+    }
+
+    fn differences(class: Class, attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Vec<Difference> {
+        super::differences(class, vendors::bios(class), attributes, boot_nic)
+    }
 
     fn attributes(value: Value) -> Map<String, Value> {
         value.as_object().cloned().unwrap_or_default()
@@ -198,8 +254,8 @@ mod tests {
             ),
             (
                 Class::Ami,
-                json!({ "NWSK000": "NWSK000Disabled", "LEM0003": 3 }),
-                json!({ "NWSK000": "NWSK000Enabled", "LEM0003": 50 }),
+                json!({ "NWSK000": "NWSK000Disabled", "LEM0001": 1 }),
+                json!({ "NWSK000": "NWSK000Enabled", "LEM0001": 3 }),
             ),
             (Class::Ami, json!({ "NWSK000": "Disabled", "LEM0003": 3 }), json!({ "NWSK000": "Enabled" })),
             (

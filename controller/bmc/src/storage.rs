@@ -84,12 +84,25 @@ pub(crate) async fn erase(machine: &Machine<'_>) -> Result<String, BmcError> {
     job.ok_or_else(|| machine.call.unexpected("the iDRAC named no job for erasing the boot storage".into()))
 }
 
+/// A mirror, if the controller has the drives for one and supports it.
+fn raid_type(storage: &Value) -> Result<&'static str, &'static str> {
+    let possible: &[&'static str] = match storage["Drives"].as_array().map_or(0, Vec::len) {
+        0 => return Err("lists no drives"),
+        1 => &["RAID0"],
+        _ => &["RAID1", "RAID0"],
+    };
+    let declared = storage["StorageControllers"][0]["SupportedRAIDTypes"].as_array().filter(|types| !types.is_empty());
+    let is_supported = |raid: &&str| declared.is_none_or(|types| types.contains(&Value::from(*raid)));
+    possible.iter().copied().find(is_supported).ok_or("supports no RAID type that fits its drives")
+}
+
 /// Creates one volume of all drives. Returns the job.
 pub(crate) async fn create_volume(machine: &Machine<'_>) -> Result<String, BmcError> {
     let path = path(machine).await?;
     idrac::check_ready(machine).await?;
     let storage = machine.call.get(&path).await?;
-    let body = json!({ "Name": "VD_0", "RAIDType": "RAID1", "Drives": storage.body["Drives"] });
+    let raid = raid_type(&storage.body).map_err(|why| machine.call.unexpected(format!("{path} {why}")))?;
+    let body = json!({ "Name": "VD_0", "RAIDType": raid, "Drives": storage.body["Drives"] });
     let answer = machine.start(&storage.below("Volumes"), &body).await?;
     let job = answer.task(&machine.call).map(|path| job_id(&path));
     job.ok_or_else(|| machine.call.unexpected("the iDRAC named no job for the boot volume".into()))

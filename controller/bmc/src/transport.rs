@@ -26,6 +26,7 @@ use crate::{
     login::Logins,
     tls::{self, KeyVerifier},
     wire::{self, Connection, KeyCheck, Pauses, Sessions, Wire, WireError, path_and_query},
+    vendors::{VendorTables, VendorTablesError},
     words::{self, ROOT},
 };
 
@@ -75,6 +76,7 @@ pub struct Redfish {
     unknown_is_generic: bool,
     /// The only BMCs that are called, as `scheme://host:port`; `None` for all.
     simulated: Option<Arc<std::collections::HashSet<String>>>,
+    pub(crate) vendor_tables: VendorTables,
 }
 
 /// The client cannot be set up.
@@ -91,6 +93,9 @@ pub enum RedfishSetupError {
     /// TLS cannot be set up.
     #[error("cannot set up TLS for BMCs: {0}")]
     Tls(String),
+    /// A file of models cannot be used.
+    #[error("bmc.vendor_tables: {0}")]
+    VendorTables(#[from] VendorTablesError),
 }
 
 fn client_builder(timeout: Duration) -> ClientBuilder {
@@ -139,6 +144,7 @@ impl Redfish {
             gate: settings.gate.clone(),
             unknown_is_generic: false,
             simulated: None,
+            vendor_tables: VendorTables::built_in()?,
         })
     }
 
@@ -177,6 +183,13 @@ impl Redfish {
             client_builder(self.timeout).tls_backend_preconfigured(tls).build().map_err(|error| causes(&error))?;
         let key = KeyCheck { store, bmc: base.origin().ascii_serialization(), verifier, loaded: Default::default() };
         Ok(Connection { http, gate, pauses, key: Some(Arc::new(key)) })
+    }
+
+    /// Adds a site's models to those that are built in.
+    #[must_use]
+    pub fn with_vendor_tables(mut self, tables: VendorTables) -> Self {
+        self.vendor_tables.extend(tables);
+        self
     }
 
     /// UEFI passwords that a machine can have, the likeliest first: its own, the site's, the one it is being given.

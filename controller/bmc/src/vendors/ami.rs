@@ -2,7 +2,7 @@
 
 use super::tables::{Attribute, Part, Place, once, set};
 
-pub(super) const BIOS: &[Attribute] = &[
+pub(super) const BIOS: &[Attribute<'_>] = &[
     once("TER001", "Enabled"),
     once("TER010", "Enabled"),
     once("TER06B", "COM1"),
@@ -24,10 +24,7 @@ pub(super) const BIOS: &[Attribute] = &[
     set("LEM0001", "3", &["3"]),
 ];
 
-/// What a Lenovo GB300 needs besides: it has this instead of `EndlessBoot`.
-pub(crate) const GB300: &[Attribute] = &[set("LEM0003", "50", &["50"])];
-
-pub(super) const LOCKDOWN: &[Part] = &[
+pub(super) const LOCKDOWN: &[Part<'_>] = &[
     Part::new(Place::Bios, "KCSACP", "Deny All", "Allow All"),
     Part::new(Place::Bios, "USB000", "Disabled", "Enabled"),
     Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true"),

@@ -2,7 +2,7 @@
 
 use super::tables::{Attribute, Part, Place, once, set};
 
-pub(super) const BIOS: &[Attribute] = &[
+pub(super) const BIOS: &[Attribute<'_>] = &[
     set("InBandManageabilityInterface", "Disabled", &["Disabled"]),
     set("UefiVariableAccess", "Standard", &["Standard"]),
     set("SerialComm", "OnConRedir", &["OnConRedirAuto", "OnConRedir"]),
@@ -36,8 +36,7 @@ pub(crate) const MANAGER: &[(&str, &str)] = &[
 /// Those of them that are checked afterwards.
 pub(crate) const MANAGER_HOLDS: &[&str] = &["WebServer.1.HostHeaderCheck", "IPMILan.1.Enable", "OS-BMC.1.AdminState"];
 
-// The lockdown mode goes last, because it blocks all other changes at once.
-pub(super) const LOCKDOWN: &[Part] = &[
+pub(super) const LOCKDOWN: &[Part<'_>] = &[
     Part::new(Place::DellAttributes, "Racadm.1.Enable", "Disabled", "Enabled"),
-    Part::new(Place::DellAttributes, "Lockdown.1.SystemLockdown", "Enabled", "Disabled"),
+    Part::new(Place::DellAttributes, "Lockdown.1.SystemLockdown", "Enabled", "Disabled").blocking(),
 ];

@@ -2,7 +2,7 @@
 
 use super::tables::{Attribute, Part, Place, once, set};
 
-pub(super) const BIOS: &[Attribute] = &[
+pub(super) const BIOS: &[Attribute<'_>] = &[
     once("EmbeddedSerialPort", "Com2Irq3"),
     once("EmsConsole", "Virtual"),
     once("SerialConsoleBaudRate", "BaudRate115200"),
@@ -20,7 +20,7 @@ pub(super) const BIOS: &[Attribute] = &[
 ];
 
 // BIOS parts take effect at the next boot.
-pub(super) const LOCKDOWN: &[Part] = &[
+pub(super) const LOCKDOWN: &[Part<'_>] = &[
     // Host and iLO talk over it without a login. Older iLOs cannot switch it.
     Part::new(Place::OfManager("NetworkProtocol"), "/Oem/Hpe/KcsEnabled", "false", "true").only_set(),
     Part::new(Place::Bios, "UsbBoot", "Disabled", "Enabled"),

@@ -2,7 +2,7 @@
 
 use super::tables::{Attribute, Part, Place, once, set};
 
-pub(super) const BIOS: &[Attribute] = &[
+pub(super) const BIOS: &[Attribute<'_>] = &[
     set("DevicesandIOPorts_COMPort1", "Enabled", &["Enabled"]),
     set("DevicesandIOPorts_ConsoleRedirection", "Enabled", &["Enabled"]),
     set("DevicesandIOPorts_SPRedirection", "Enabled", &["Enabled"]),
@@ -22,7 +22,7 @@ pub(super) const BIOS: &[Attribute] = &[
     set("BootModes_PreventOSChangesToBootOrder", "Enabled", &["Enabled"]),
 ];
 
-pub(super) const LOCKDOWN: &[Part] = &[
+pub(super) const LOCKDOWN: &[Part<'_>] = &[
     Part::new(Place::Manager, "/Oem/Lenovo/KCSEnabled", "false", "true"),
     // Its name depends on the model.
     Part::new(Place::System, "/Oem/Lenovo/FrontPanelUSB/FPMode", "Server", "Shared"),
@@ -33,7 +33,7 @@ pub(super) const LOCKDOWN: &[Part] = &[
     Part::new(Place::OfManager("Oem/Lenovo/Security"), "/Configurator/FWRollback", "Disabled", "Enabled"),
 ];
 
-pub(super) const LOCKDOWN_AMI: &[Part] = &[
+pub(super) const LOCKDOWN_AMI: &[Part<'_>] = &[
     Part::new(Place::ConfigBmc, "/LockoutHostControl", "Enable", "Disable"),
     Part::new(Place::ConfigBmc, "/LockoutBiosVariableWriteMode", "Enable", "Disable"),
     Part::new(Place::ConfigBmc, "/LockdownBiosSettingsChange", "Enable", "Disable"),

@@ -2,7 +2,7 @@
 
 use super::tables::{Attribute, Part, Place, look, once, set};
 
-pub(super) const VIKING: &[Attribute] = &[
+pub(super) const VIKING: &[Attribute<'_>] = &[
     set("AcpiSpcrBaudRate", "115200", &["115200"]),
     set("BaudRate0", "115200", &["115200"]),
     set("AcpiSpcrConsoleRedirectionEnable", "true", &["true"]),
@@ -21,7 +21,7 @@ pub(super) const VIKING: &[Attribute] = &[
     set("NvidiaInfiniteboot", "Enable", &["Enable"]),
 ];
 
-pub(super) const GRACE: &[Attribute] = &[
+pub(super) const GRACE: &[Attribute<'_>] = &[
     set("TPM", "Enabled", &["Enabled"]),
     // Otherwise a machine that finds nothing to boot stays in the shell instead of trying again.
     set("EmbeddedUefiShell", "Disabled", &["Disabled"]),
@@ -33,7 +33,7 @@ pub(super) const GRACE: &[Attribute] = &[
 ];
 
 // BMCs before 24.10 spell them with spaces.
-pub(super) const BLUEFIELD: &[Attribute] = &[
+pub(super) const BLUEFIELD: &[Attribute<'_>] = &[
     set("HostPrivilegeLevel", "Restricted", &["Restricted"]),
     set("Host Privilege Level", "Restricted", &["Restricted"]),
     set("InternalCPUModel", "Embedded", &["Embedded"]),
@@ -41,7 +41,7 @@ pub(super) const BLUEFIELD: &[Attribute] = &[
     look("NicMode", &["DpuMode"]),
 ];
 
-pub(super) const LOCKDOWN_VIKING: &[Part] = &[
+pub(super) const LOCKDOWN_VIKING: &[Part<'_>] = &[
     Part::new(Place::Bios, "KcsInterfaceDisable", "Deny All", "Allow All"),
     Part::new(Place::Bios, "RedfishEnable", "Disabled", "Enabled").if_there(),
 ];

@@ -2,7 +2,7 @@
 
 use super::tables::{Attribute, Part, Place, once, set};
 
-pub(super) const BIOS: &[Attribute] = &[
+pub(super) const BIOS: &[Attribute<'_>] = &[
     set("QuietBoot*", "false", &["false"]),
     set("SecureBootEnable*", "false", &["false"]),
     set("Re_tryBoot*", "EFI Boot", &["EFI Boot"]),
@@ -23,9 +23,8 @@ pub(super) const BIOS: &[Attribute] = &[
     once("PendingOperation*", "TPM Clear"),
 ];
 
-// The lockdown mode goes last, because it blocks all other changes.
-pub(super) const LOCKDOWN: &[Part] = &[
+pub(super) const LOCKDOWN: &[Part<'_>] = &[
     Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true"),
     Part::new(Place::OfManager("Oem/Supermicro/KCSInterface"), "/Privilege", "Callback", "Administrator").if_there(),
-    Part::new(Place::OfManager("Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", "true", "false"),
+    Part::new(Place::OfManager("Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", "true", "false").blocking(),
 ];

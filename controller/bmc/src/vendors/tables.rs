@@ -1,31 +1,54 @@
-//! Types of the vendors' tables.
+//! Types of the vendors' tables. Their texts belong to the program, or to a file of models.
+
+/// What a machine needs: the tables of its vendor, with the changes of its models.
+pub(crate) struct Tables<'a> {
+    /// Of several entries for one attribute, the last one counts.
+    pub(crate) bios: Vec<Attribute<'a>>,
+    /// In the order in which they are locked; empty if there is no lockdown.
+    pub(crate) lockdown: Vec<Part<'a>>,
+}
 
 /// One attribute of a BIOS.
-pub(crate) struct Attribute {
+#[derive(Clone, Copy)]
+pub(crate) struct Attribute<'a> {
     /// Its name, or the beginning of its name and `*`: some BIOSes add a suffix.
-    pub(crate) name: &'static str,
+    pub(crate) name: &'a str,
     /// The value to write; `None` if it is only checked.
-    pub(crate) write: Option<&'static str>,
-    /// The accepted values after the next boot; empty if it is not checked.
-    pub(crate) holds: &'static [&'static str],
+    pub(crate) write: Option<&'a str>,
+    pub(super) accepted: Values<'a>,
+}
+
+/// A list of values.
+#[derive(Clone, Copy)]
+pub(super) enum Values<'a> {
+    BuiltIn(&'a [&'a str]),
+    FromFile(&'a [String]),
 }
 
 /// Written, and checked afterwards.
-pub(crate) const fn set(name: &'static str, value: &'static str, holds: &'static [&'static str]) -> Attribute {
-    Attribute { name, write: Some(value), holds }
+pub(crate) const fn set<'a>(name: &'a str, value: &'a str, accepted: &'a [&'a str]) -> Attribute<'a> {
+    Attribute { name, write: Some(value), accepted: Values::BuiltIn(accepted) }
 }
 
 /// Written, but not checked: its later value means nothing.
-pub(crate) const fn once(name: &'static str, value: &'static str) -> Attribute {
-    Attribute { name, write: Some(value), holds: &[] }
+pub(crate) const fn once<'a>(name: &'a str, value: &'a str) -> Attribute<'a> {
+    set(name, value, &[])
 }
 
 /// Only checked.
-pub(crate) const fn look(name: &'static str, holds: &'static [&'static str]) -> Attribute {
-    Attribute { name, write: None, holds }
+pub(crate) const fn look<'a>(name: &'a str, accepted: &'a [&'a str]) -> Attribute<'a> {
+    Attribute { name, write: None, accepted: Values::BuiltIn(accepted) }
 }
 
-impl Attribute {
+impl<'a> Attribute<'a> {
+    /// The accepted values after the next boot; empty if it is not checked.
+    pub(crate) fn accepted(&self) -> Vec<&'a str> {
+        match self.accepted {
+            Values::BuiltIn(values) => values.to_vec(),
+            Values::FromFile(values) => values.iter().map(String::as_str).collect(),
+        }
+    }
+
     pub(crate) fn fits(&self, name: &str) -> bool {
         match self.name.strip_suffix('*') {
             // What follows may only be the BIOS's own suffix.
@@ -39,7 +62,7 @@ impl Attribute {
 
 /// Where a part of a lockdown is set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum Place<'a> {
     /// A BIOS attribute, which takes effect at the next boot.
     Bios,
     /// An attribute of an iDRAC.
@@ -49,31 +72,33 @@ pub(crate) enum Place {
     /// A property of the system.
     System,
     /// A property of the resource that the manager links to under this name.
-    OfManager(&'static str),
+    OfManager(&'a str),
     /// A property of each of the manager's interfaces to the host.
     HostInterfaces,
     /// A property of the manager's Ethernet interface with this id.
-    Ethernet(&'static str),
+    Ethernet(&'a str),
     /// A property of AMI's `ConfigBMC`, which takes all of them together.
     ConfigBmc,
 }
 
 /// One part of a lockdown.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Part {
-    pub(crate) place: Place,
-    pub(crate) name: &'static str,
-    pub(crate) locked: &'static str,
-    pub(crate) unlocked: &'static str,
+pub(crate) struct Part<'a> {
+    pub(crate) place: Place<'a>,
+    pub(crate) name: &'a str,
+    pub(crate) locked: &'a str,
+    pub(crate) unlocked: &'a str,
     /// Whether it counts when the lockdown is read.
     pub(crate) is_read: bool,
     /// Whether a machine without it cannot be locked.
     pub(crate) is_needed: bool,
+    /// Whether the BMC refuses other changes while it is locked.
+    pub(crate) blocks_changes: bool,
 }
 
-impl Part {
-    pub(crate) const fn new(place: Place, name: &'static str, locked: &'static str, unlocked: &'static str) -> Self {
-        Self { place, name, locked, unlocked, is_read: true, is_needed: true }
+impl<'a> Part<'a> {
+    pub(crate) const fn new(place: Place<'a>, name: &'a str, locked: &'a str, unlocked: &'a str) -> Self {
+        Self { place, name, locked, unlocked, is_read: true, is_needed: true, blocks_changes: false }
     }
 
     /// Set with the others, but not read: the BMC may show its former value for a while.
@@ -86,8 +111,18 @@ impl Part {
         Self { is_needed: false, ..self }
     }
 
-    /// Whether both are the same setting, which models may keep under different objects.
+    /// It blocks all other changes at once, so it is locked last and unlocked first.
+    pub(crate) const fn blocking(self) -> Self {
+        Self { blocks_changes: true, ..self }
+    }
+
+    /// Whether both have the same place and name.
+    pub(crate) fn is(&self, other: &Self) -> bool {
+        self.place == other.place && self.name == other.name
+    }
+
+    /// The same, or both are the mode of Lenovo's front port, which models keep under different objects.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
-        self.place == other.place && self.name.rsplit('/').next() == other.name.rsplit('/').next()
+        self.is(other) || [self, other].iter().all(|part| part.name.ends_with("/FPMode"))
     }
 }

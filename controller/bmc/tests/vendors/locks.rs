@@ -1,6 +1,6 @@
 //! Lockdowns of machines that do not come fully unlocked, or have other parts than most.
 
-use bmc::{BmcClient, Lockdown};
+use bmc::{Access, BmcClient, Lockdown};
 use serde_json::json;
 
 use crate::{MAC, client, restart, vendor};
@@ -94,4 +94,45 @@ async fn a_machine_that_lacks_a_needed_part_is_not_locked() {
         assert!(missing.map_or(refusal.is_none(), names), "{name}: {refusal:?}");
         redfish.set_lockdown(&access, false).await.unwrap();
     }
+}
+
+#[tokio::test]
+async fn a_lockdown_is_opened_for_a_request_and_closed_again() {
+    let ((bmc, access), redfish) = (vendor("dell").await, client());
+    redfish.set_lockdown(&access, true).await.unwrap();
+    redfish.reset_bmc(&access).await.unwrap();
+    assert!(bmc.changes().iter().any(|change| change.ends_with("/Manager.Reset")));
+    assert_eq!(redfish.blocks_changes(&access).await, Ok(true));
+    redfish.change_password(&access, "another").await.unwrap();
+    let access = Access { password: "another".into(), ..access };
+    assert_eq!(redfish.settings(&access, MAC).await.unwrap().lockdown, Some(Lockdown::Enabled));
+    redfish.factory_reset_bmc(&access).await.unwrap();
+    assert_eq!(bmc.password(), "calvin");
+}
+
+#[tokio::test]
+async fn a_lockdown_is_closed_again_after_a_request_that_fails() {
+    let ((bmc, access), redfish) = (vendor("dell").await, client());
+    redfish.set_lockdown(&access, true).await.unwrap();
+    bmc.set_faults(|faults| faults.read_only = vec!["PowerCycleRequest".into()]);
+    let error = redfish.cycle_ac_power(&access).await.unwrap_err().to_string();
+    assert!(error.contains("read only"), "{error}");
+    assert_eq!(redfish.blocks_changes(&access).await, Ok(true));
+}
+
+#[tokio::test]
+async fn a_locked_host_with_the_default_password_gets_the_sites() {
+    let ((bmc, access), redfish) = (vendor("dell").await, client());
+    redfish.set_lockdown(&access, true).await.unwrap();
+    bmc.set_login("root", "calvin");
+    assert_eq!(client().blocks_changes(&access).await, Ok(true));
+    assert_eq!(bmc.password(), access.password);
+}
+
+#[tokio::test]
+async fn the_open_parts_of_a_lockdown_are_named() {
+    let ((_bmc, access), redfish) = (vendor("hpe").await, client());
+    redfish.set_lockdown(&access, true).await.unwrap();
+    let open = redfish.open_lockdown_parts(&access).await.unwrap();
+    assert_eq!(open.iter().map(ToString::to_string).collect::<Vec<_>>(), ["UsbBoot is Enabled, not Disabled"]);
 }

@@ -2,10 +2,12 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
 
 mod booting;
+mod declared;
 mod links;
 mod locks;
 mod models;
 mod monitors;
+mod site_tables;
 mod uefi_passwords;
 
 use std::{collections::BTreeMap, time::Duration};

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::vendor_log::EventLog;
 
 /// Profiles by vendor.
-const PROFILES: [(&str, &str); 10] = [
+const PROFILES: [(&str, &str); 12] = [
     ("dell", include_str!("vendors/dell.yaml")),
     ("hpe", include_str!("vendors/hpe.yaml")),
     ("lenovo", include_str!("vendors/lenovo.yaml")),
@@ -18,6 +18,8 @@ const PROFILES: [(&str, &str); 10] = [
     ("supermicro", include_str!("vendors/supermicro.yaml")),
     ("viking", include_str!("vendors/viking.yaml")),
     ("grace", include_str!("vendors/grace.yaml")),
+    ("lenovo-gb300", include_str!("vendors/lenovo-gb300.yaml")),
+    ("supermicro-gb300", include_str!("vendors/supermicro-gb300.yaml")),
     ("bluefield", include_str!("vendors/bluefield.yaml")),
     ("generic", include_str!("vendors/generic.yaml")),
 ];

@@ -39,6 +39,8 @@ pub(super) struct VendorState {
     pub(super) scheduled: BTreeSet<String>,
     pub(super) refused: Vec<String>,
     pub(super) changes: Vec<String>,
+    /// The body of the last change at each path.
+    pub(super) bodies: BTreeMap<String, Value>,
     pub(super) faults: VendorFaults,
     /// Running firmware updates, by the path of their task.
     pub(super) updates: BTreeMap<String, NewFirmware>,
@@ -81,6 +83,7 @@ impl Vendor {
             scheduled: BTreeSet::new(),
             refused: Vec::new(),
             changes: Vec::new(),
+            bodies: BTreeMap::new(),
             faults: VendorFaults::default(),
             updates: BTreeMap::new(),
             staged: Vec::new(),

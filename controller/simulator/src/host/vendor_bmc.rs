@@ -117,6 +117,12 @@ impl VendorBmc {
         self.vendor.with(|state| state.refused.clone())
     }
 
+    /// The body of the last change that was requested at a path.
+    #[must_use]
+    pub fn last_body(&self, path: &str) -> Option<Value> {
+        self.vendor.with(|state| state.bodies.get(path).cloned())
+    }
+
     /// Requests that changed something, in order.
     #[must_use]
     pub fn changes(&self) -> Vec<String> {

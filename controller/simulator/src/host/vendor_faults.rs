@@ -56,6 +56,11 @@ pub struct VendorFaults {
     pub wrong_status: Option<(String, u16)>,
     /// The next change at a path with this ending is executed, and the BMC becomes unreachable.
     pub goes_with: Option<String>,
+    /// Attributes whose change is refused, and with it the whole request.
+    pub read_only: Vec<String>,
+    /// The machine was shipped with a password on its label, which a factory reset restores unless it asks for the
+    /// vendor's default one.
+    pub password_on_label: bool,
     /// Every connection breaks during the response.
     pub gone: bool,
     /// Resources and actions are at other paths, which only their links show.

@@ -74,7 +74,7 @@ async fn serve(State(vendor): State<Arc<Vendor>>, request: Request) -> Response 
     drop(held);
     vendor.end_boot_if_due();
     let answer = answer(&vendor, &head.method, &path, &head.headers, &body);
-    if head.method != Method::GET && vendor.goes_with(&path) {
+    if head.method != Method::GET && answer.status().is_success() && vendor.goes_with(&path) {
         return broken_off();
     }
     if head.method != Method::GET && vendor.loses_answer(&path) {
@@ -159,6 +159,7 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
         return response;
     }
     vendor.with(|state| state.changes.push(format!("{method} {path}")));
+    vendor.with(|state| state.bodies.insert(path.to_owned(), body.clone()));
     if let Some(password) = body["Password"].as_str().filter(|_| account && method == Method::PATCH) {
         crate::passwords::note_password(password);
         vendor.with(|state| (state.password, state.faults.wants_password) = (password.to_owned(), false));
@@ -213,6 +214,12 @@ fn patch(vendor: &Vendor, path: &str, body: &Value) -> Response {
         let message = format!("The property {name} is not in the list of valid properties.");
         vendor.with(|state| state.refused.push(format!("PATCH {path}: {message}")));
         return refusal(StatusCode::BAD_REQUEST, "PropertyUnknown", &message);
+    }
+    let is_sent = |name: &&String| body["Attributes"].get(name.as_str()).is_some();
+    if let Some(name) = vendor.with(|state| state.faults.read_only.iter().find(is_sent).cloned()) {
+        let message = format!("The property {name} is a read only property and cannot be assigned a value.");
+        vendor.with(|state| state.refused.push(format!("PATCH {path}: {message}")));
+        return refusal(StatusCode::BAD_REQUEST, "PropertyNotWritable", &message);
     }
     let of_this = vendor.profile.settings.values().filter(|settings| settings.of == path);
     let boots_elsewhere =
@@ -304,13 +311,18 @@ fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> 
     if what.takes.as_ref().is_some_and(|takes| takes != body) {
         return Err((StatusCode::BAD_REQUEST, "ActionParameterValueNotInList", "That value is not allowed."));
     }
+    if body["RAIDType"] == "RAID1" && body["Drives"][1].is_null() {
+        return Err((StatusCode::BAD_REQUEST, "PropertyValueIncorrect", "RAID1 needs two drives."));
+    }
     vendor.with(|state| {
         if what.clears_jobs {
             state.scheduled.clear();
             state.pending.clear();
         }
         if what.factory {
-            state.password = vendor.profile.default_password.clone().unwrap_or_else(|| LABEL_PASSWORD.to_owned());
+            let is_default = !state.faults.password_on_label || body["ResetType"] == "ResetAllWithRootDefaults";
+            let default = vendor.profile.default_password.clone().filter(|_| is_default);
+            state.password = default.unwrap_or_else(|| LABEL_PASSWORD.to_owned());
         }
         if let Some(resource) = what.into.and_then(|path| state.resources.get_mut(&path)) {
             merge(resource, body);

@@ -1,4 +1,5 @@
-# Dell iDRAC 9: BIOS changes are jobs that run at a restart; the lockdown blocks the BIOS and the job queue.
+# Dell iDRAC 9: BIOS changes are jobs that run at a restart; the lockdown blocks the BIOS, the job queue, passwords
+# and resets of the iDRAC.
 system: /redfish/v1/Systems/System.Embedded.1
 reset: /redfish/v1/Systems/System.Embedded.1/Actions/ComputerSystem.Reset
 resets: ["On", ForceOff, ForceRestart, GracefulRestart, GracefulShutdown, PowerCycle]
@@ -22,6 +23,8 @@ lock:
     - /redfish/v1/Systems/System.Embedded.1/Storage
     - /redfish/v1/Managers/iDRAC.Embedded.1/NetworkProtocol
     - /redfish/v1/UpdateService
+    - /redfish/v1/AccountService
+    - /redfish/v1/Managers/iDRAC.Embedded.1/Actions
 posts:
   /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService/Actions/DellJobService.DeleteJobQueue: { clears_jobs: true }
   /redfish/v1/Systems/System.Embedded.1/Storage/BOSS.SL.14-1/Actions/Oem/DellStorage.ControllerDrivesDecommission: { job: true }
@@ -132,6 +135,7 @@ resources:
           target: /redfish/v1/Managers/iDRAC.Embedded.1/Actions/Oem/OemManager.ImportSystemConfiguration
         "#DellManager.ResetToDefaults":
           target: /redfish/v1/Managers/iDRAC.Embedded.1/Actions/Oem/DellManager.ResetToDefaults
+          ResetType@Redfish.AllowableValues: [All, ResetAllWithRootDefaults, Default]
   /redfish/v1/Managers/iDRAC.Embedded.1/NetworkProtocol: { IPMI: { ProtocolEnabled: false } }
   /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1:
     Attributes:
