@@ -135,6 +135,7 @@ state("Assigned/Failed")
         .clears_failure()
     .wait("What failed cannot be tried again alone").when(|h| h.requests.retry)
         .does("db.clear_request", #{ kind: "retry" })
+    .steps("lock_after_failure")
     .wait("An operator is needed: a retry lets the release go on").when(|h| h.instance.deletion_requested)
     .wait("An operator is needed: a restart of the DPU reprovisioning, or a release of the instance and a retry");
 

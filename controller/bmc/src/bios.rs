@@ -3,13 +3,11 @@
 use serde_json::{Map, Value, json};
 
 use crate::{
-    BmcError, Class,
-    bios_registry,
+    BmcError, Class, bios_registry,
     bios_resource::{attributes, filled},
     bluefield,
     boot::{self, job_id},
-    firmware, idrac,
-    lockdown,
+    firmware, idrac, lockdown,
     machine::Machine,
     setup::{self, Bios, Difference},
     tables,
@@ -39,7 +37,8 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     let nic = boot_nic(machine, &bios, mac).await?;
     let registry = bios_registry::read(machine, &bios).await;
     let pending = pending(machine, &bios).await;
-    let state = Bios { class: machine.class, active: attributes(machine, &bios)?, pending: &pending, registry: &registry };
+    let state =
+        Bios { class: machine.class, active: attributes(machine, &bios)?, pending: &pending, registry: &registry };
     let desired = setup::desired(&state, &table, nic.as_deref());
     if machine.class == Class::Dell {
         // A pending job blocks all further ones.
@@ -106,7 +105,8 @@ async fn write(
 /// Writes the attributes that an iDRAC has and that are wrong: one that it lacks would have all of them refused.
 async fn set_up_idrac(machine: &Machine<'_>) -> Result<(), BmcError> {
     let own = idrac::attributes(machine).await?;
-    let is_wrong = |name: &str, value: &str| own.body["Attributes"].get(name).is_some_and(|is| setup::text(is) != value);
+    let is_wrong =
+        |name: &str, value: &str| own.body["Attributes"].get(name).is_some_and(|is| setup::text(is) != value);
     let wrong = dell::MANAGER.iter().filter(|(name, value)| is_wrong(name, value));
     let wrong: Map<String, Value> = wrong.map(|(name, value)| ((*name).to_owned(), (*value).into())).collect();
     if wrong.is_empty() {

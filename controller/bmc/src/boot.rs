@@ -165,7 +165,8 @@ async fn enable(machine: &Machine<'_>, option: &BootOption) -> Result<Option<Str
 
 /// [`boots_over`] for an entry of a vendor's own list of NICs.
 fn is_of_nic(entry: &str, mac: &str) -> bool {
-    let option = BootOption { reference: String::new(), display: entry.to_owned(), path: String::new(), disabled_at: None };
+    let option =
+        BootOption { reference: String::new(), display: entry.to_owned(), path: String::new(), disabled_at: None };
     boots_over(Class::Generic, &option, mac)
 }
 
@@ -359,7 +360,12 @@ mod tests {
             (Class::Dell, "HTTP Device 1: NVIDIA Network Adapter", "", true),
             (Class::BlueField, "UEFI HTTPv4 (MAC:AABB)", "", true),
         ] {
-            let option = BootOption { reference: "Boot0001".into(), display: display.into(), path: path.into(), disabled_at: None };
+            let option = BootOption {
+                reference: "Boot0001".into(),
+                display: display.into(),
+                path: path.into(),
+                disabled_at: None,
+            };
             assert_eq!(boots_over(class, &option, mac), found, "{class:?} {display} {path}");
         }
     }

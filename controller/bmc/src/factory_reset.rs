@@ -11,7 +11,8 @@ struct OemReset {
     values: &'static [&'static str],
 }
 
-const HPE: OemReset = OemReset { action: "HpeiLO.ResetToFactoryDefaults", parameter: "ResetType", values: &["Default"] };
+const HPE: OemReset =
+    OemReset { action: "HpeiLO.ResetToFactoryDefaults", parameter: "ResetType", values: &["Default"] };
 const DELL: OemReset = OemReset {
     action: "DellManager.ResetToDefaults",
     parameter: "ResetType",

@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use crate::{
     BmcError, Class,
-    machine::Machine, pattern::fits,
+    machine::Machine,
+    pattern::fits,
     transport::{Resource, id_of},
 };
 

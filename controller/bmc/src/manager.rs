@@ -81,7 +81,8 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
     }
     let lacks = || machine.call.unsupported(format!("reset type {}", wanted.as_str()));
     let (last, before) = steps.split_last().ok_or_else(lacks)?;
-    let target = action.map_or_else(|| format!("{}/Actions/ComputerSystem.Reset", resource.path), |action| action.target);
+    let target =
+        action.map_or_else(|| format!("{}/Actions/ComputerSystem.Reset", resource.path), |action| action.target);
     for step in before {
         machine.post_power(&target, &json!({ "ResetType": step }), ResetType::ForceOff).await?;
         wait_until_off(machine).await?;

@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use types::Timestamp;
 
 use crate::{
-    Access, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model, Redfish, ResetType,
-    SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, factory_reset, firmware, firmware_update, idrac,
-    lockdown, machine::Machine, manager, password, storage, task,
+    Access, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model, Redfish,
+    ResetType, SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, factory_reset, firmware,
+    firmware_update, idrac, lockdown, machine::Machine, manager, password, storage, task,
 };
 
 impl Redfish {
@@ -152,9 +152,7 @@ impl BmcClient for Redfish {
         let doing = "changing its user's password";
         let mut machine = match self.open(access, doing).await {
             // Only AMI's classes need a login to be told apart, and their accounts are alike.
-            Err(BmcError::PasswordChangeRequired { .. }) => {
-                Machine::new(self.call(access, doing)?, Class::Viking)
-            }
+            Err(BmcError::PasswordChangeRequired { .. }) => Machine::new(self.call(access, doing)?, Class::Viking),
             machine => machine?,
         };
         machine.call.new_password = new;

@@ -25,8 +25,8 @@ use crate::{
     Access, BmcError, Gate, KeyStore, Secret,
     login::Logins,
     tls::{self, KeyVerifier},
-    wire::{self, Connection, KeyCheck, Pauses, Sessions, Wire, WireError, path_and_query},
     vendors::{VendorTables, VendorTablesError},
+    wire::{self, Connection, KeyCheck, Pauses, Sessions, Wire, WireError, path_and_query},
     words::{self, ROOT},
 };
 

@@ -43,6 +43,13 @@ pub(super) async fn check_with(
         None => "TLS keys of BMCs are remembered at first contact".to_owned(),
     });
     found.push(("bmc", bmc.into()));
+    // An invalid file is a fault of `bmc`.
+    if let Some(path) = config.bmc.vendor_tables.as_deref()
+        && let Ok(tables) = bmc::VendorTables::read(path)
+    {
+        let models = format!("{} describes {} models", shown(Some(path)), tables.names().count());
+        found.push(("bmc.vendor_tables", Ok::<_, ServeError>(models).into()));
+    }
     found.push(match (&config.firmware.catalogue, inputs::read_firmware(config)) {
         (None, Ok(_)) => ("firmware", Checked::Skipped("there is no catalogue")),
         (path, read) => ("firmware", read.map(|_| shown(path.as_deref())).into()),

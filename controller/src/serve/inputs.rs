@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use app::{BmcKeys, Catalogue, RuleSettings, SiteFile};
-use bmc::{Gate, Redfish, RedfishSettings};
+use bmc::{Gate, Redfish, RedfishSettings, RedfishSetupError, VendorTables};
 use fleet::Config;
 use store::{LeaderLease, Store};
 
@@ -36,14 +36,16 @@ pub(super) fn rule_settings(config: &Config) -> RuleSettings {
 
 /// The client of BMCs, which changes nothing unless this controller leads.
 pub(super) fn redfish(config: &Config, lead: LeaderLease) -> Result<Redfish, ServeError> {
-    Ok(Redfish::new(&RedfishSettings {
+    let redfish = Redfish::new(&RedfishSettings {
         ca: config.bmc.ca.clone(),
         timeout: config.bmc.timeout(),
         uefi_password: config.bmc.uefi_password()?,
         gate: Gate::new(move || lead.is_held()),
         ..RedfishSettings::default()
     })?
-    .with_unknown_as_generic(config.bmc.unknown_is_generic.unwrap_or_default()))
+    .with_unknown_as_generic(config.bmc.unknown_is_generic.unwrap_or_default());
+    let tables = config.bmc.vendor_tables.as_deref().map(VendorTables::read).transpose();
+    Ok(tables.map_err(RedfishSetupError::from)?.into_iter().fold(redfish, Redfish::with_vendor_tables))
 }
 
 /// The remembered TLS keys of BMCs. A site that ran without them only warns of a changed one, until it opts in.

@@ -152,8 +152,14 @@ const fn nothing(name: &'static str) -> ActionSpec {
 const HOUR: u64 = 3_600;
 
 /// Settings take effect with a boot, so values from before it are stale. So is what the event log showed of the last one.
-const BOOT: &[FactId] =
-    &[Bmc::bios_setup, Bmc::boot_order_set, Bmc::lockdown, Bmc::restart_unverified, Bmc::restart_verification_attempts];
+const BOOT: &[FactId] = &[
+    Bmc::bios_setup,
+    Bmc::boot_order_set,
+    Bmc::booting,
+    Bmc::lockdown,
+    Bmc::restart_unverified,
+    Bmc::restart_verification_attempts,
+];
 
 const UEFI_PASSWORD: &[FactId] = &[Bmc::uefi_password_job, Bmc::uefi_password_job_state];
 const BOSS: &[FactId] = &[Bmc::boss_job, Bmc::boss_job_state];

@@ -28,6 +28,7 @@ mod observe;
 mod permits;
 mod preconditions;
 mod reconciler;
+mod relock;
 mod schedule;
 mod settings;
 mod settled;

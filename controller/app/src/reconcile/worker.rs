@@ -17,6 +17,7 @@ use super::{
     last_decisions::LastDecisions,
     observe::Questions,
     permits::Permit,
+    relock,
     schedule::{Evaluated, Outcome},
     settled,
     update_slots::UpdateSlots,
@@ -70,7 +71,12 @@ impl Worker {
             record = admitted;
         }
         let decided = self.decide(&mut record, &rules, permit).await?;
-        self.schedule(&record, &rules, decided).await
+        let mut outcome = self.schedule(&record, &rules, decided).await?;
+        if let Some(retry) = Box::pin(relock::run(&self.context, host, permit)).await? {
+            outcome.evaluated = outcome.evaluated.or_after(Some(retry));
+            outcome.settled = outcome.settled.with_fixed_timer();
+        }
+        Ok(outcome)
     }
 
     /// Asks the rules and carries out their decision, unless they would see the same as last time.

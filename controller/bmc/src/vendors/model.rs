@@ -47,9 +47,11 @@ impl TryFrom<ModelEntry> for ModelTable {
     fn try_from(entry: ModelEntry) -> Result<Self, String> {
         let identifies = entry.system_id.is_some() || entry.manager_id.is_some() || entry.password_on_label.is_some();
         if identifies && entry.is_conditional() {
-            return Err("`system_id`, `manager_id` and `password_on_label` cannot depend on `if_system` or `if_bios`: \
+            return Err(
+                "`system_id`, `manager_id` and `password_on_label` cannot depend on `if_system` or `if_bios`: \
                         give them in an entry of their own"
-                .to_owned());
+                    .to_owned(),
+            );
         }
         let texts = [("name", Some(&entry.name)), ("system_id", entry.system_id.as_ref())];
         for (field, text) in texts.into_iter().chain([("manager_id", entry.manager_id.as_ref())]) {

@@ -72,7 +72,8 @@ async fn the_attribute_registry_decides_what_is_sent() {
     });
     bmc.add(&registry, &json!({ "RegistryEntries": entries }));
     let sent = sent_to_dell(&bmc, &access).await;
-    let values = ["HttpDev1TlsMode", "HttpDev1Interface", "SerialComm", "Tpm2Algorithm"].map(|name| sent[name].as_str());
+    let values =
+        ["HttpDev1TlsMode", "HttpDev1Interface", "SerialComm", "Tpm2Algorithm"].map(|name| sent[name].as_str());
     assert_eq!(values, [None, Some("NIC.Slot.5-1"), Some("OnConRedirAuto"), None]);
 }
 
@@ -108,7 +109,8 @@ async fn a_lenovo_without_a_resource_for_its_nics_orders_them_in_its_bios() {
     let (bmc, access) = vendor("lenovo").await;
     bmc.remove(&format!("{SYSTEM}/Oem/Lenovo/BootSettings/BootOrder.NetworkBootOrder"), "");
     let names = ["BootOrder_NetworkPriority_1", "BootOrder_NetworkPriority_12"];
-    let [pxe, http] = ["PXE", "HTTP"].map(|how| json!(format!("Slot5Port1{how}v4NvidiaNetworkAdapter_9C_63_C0_A1_B2_C3")));
+    let [pxe, http] =
+        ["PXE", "HTTP"].map(|how| json!(format!("Slot5Port1{how}v4NvidiaNetworkAdapter_9C_63_C0_A1_B2_C3")));
     bmc.add(&format!("{SYSTEM}/Bios"), &json!({ "Attributes": { names[0]: pxe, names[1]: http } }));
     bmc.set_property(SYSTEM, "/Boot/BootOrder", vec!["Boot0002", "Boot0001"]);
     assert!(!is_first(&access).await);

@@ -188,6 +188,7 @@ impl Config {
             &mut config.bmc.ca,
             &mut config.bmc.uefi_password_file,
             &mut config.bmc.login_file,
+            &mut config.bmc.vendor_tables,
             &mut config.firmware.catalogue,
         ];
         for file in files.into_iter().filter_map(Option::as_mut) {

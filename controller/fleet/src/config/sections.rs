@@ -55,6 +55,8 @@ pub struct BmcAccess {
     /// A BMC whose vendor is neither set nor recognised counts as `generic`, so its settings are not checked.
     /// If absent: only on a site that has run the first release.
     pub unknown_is_generic: Option<bool>,
+    /// YAML file with models of machines, which add to the vendors' tables or override them. It is read at the start.
+    pub vendor_tables: Option<PathBuf>,
 }
 
 impl Default for BmcAccess {
@@ -69,6 +71,7 @@ impl Default for BmcAccess {
             new_uefi_password_command: Vec::new(),
             login_file: None,
             unknown_is_generic: None,
+            vendor_tables: None,
         }
     }
 }

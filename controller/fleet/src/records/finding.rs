@@ -22,6 +22,8 @@ impl FindingId {
     pub const LOGGED_RESTART: Self = Self("observed.logged_restart");
     /// A BMC was told to restart.
     pub const BMC_RESET: Self = Self("requested.bmc_reset");
+    /// The host's lockdown may have been opened for an action, and has to be restored.
+    pub const RELOCK: Self = Self("requested.relock");
     /// A machine was reset for new firmware of a component.
     pub const COMPONENT_RESET: Self = Self("requested.component_reset");
     /// Path of the BMC's task that installs an image.

@@ -168,3 +168,16 @@ fn a_service_that_opens_more_than_it_seems_to_is_refused() {
         assert!(code != 0 && said.contains(fault), "{service}: {said}");
     }
 }
+
+#[test]
+fn a_file_of_models_is_checked() {
+    let dir = testbed::test_dir();
+    config(dir.path(), "[bmc]\nvendor_tables = 'models.yaml'");
+    let file = dir.path().join("models.yaml");
+    fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join("vendors.example.yaml"), &file).unwrap();
+    let (code, said) = controller(dir.path(), &["check-config", "--new-site"]);
+    assert!(code == 0 && said.contains("bmc.vendor_tables: models.yaml describes 2 models\n"), "{said}");
+    fs::write(&file, "models:\n  - name: tray\n    vendor: graze\n").unwrap();
+    let (code, said) = controller(dir.path(), &["check-config", "--new-site"]);
+    assert!(code == 1 && said.contains("models.yaml:3: ") && said.contains("did you mean `grace`"), "{said}");
+}

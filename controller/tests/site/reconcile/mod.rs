@@ -16,6 +16,7 @@ mod health_reports;
 mod late_dpus;
 mod leaving;
 mod life;
+mod lockdown;
 mod operators;
 mod passwords;
 mod power_cycle;

@@ -42,6 +42,10 @@ pub(super) fn locks(vendor: &str, bmc: &VendorBmc) -> bool {
         }
         "lenovo" => is("/redfish/v1/Managers/1", "/Oem/Lenovo/KCSEnabled", json!("Disabled")),
         "ami" => bios("KCSACP", "Deny All") && bios("USB000", "Disabled"),
+        "lenovo-gb300" => {
+            bios("USB000", "USB000Disabled")
+                && is("/redfish/v1/Managers/BMC_0/HostInterfaces/Self", "/InterfaceEnabled", json!(false))
+        }
         "lenovo-ami" => is("/redfish/v1/Managers/Self/Oem/ConfigBMC", "/LockoutHostControl", json!("Enable")),
         "viking" => bios("KcsInterfaceDisable", "Deny All") && bios("RedfishEnable", "Disabled"),
         "supermicro" => is("/redfish/v1/Managers/1/Oem/Supermicro/SysLockdown", "/SysLockdownEnabled", json!(true)),
@@ -61,6 +65,8 @@ async fn reaches_ready(vendor: &str) {
         "hpe" => ("HttpSupport", json!("Auto")),
         "lenovo" => ("NetworkStackSettings_IPv4HTTPSupport", json!("Enabled")),
         "ami" | "lenovo-ami" => ("NWSK006", json!("Enabled")),
+        "lenovo-gb300" => ("LEM0003", json!(50)),
+        "supermicro-gb300" => ("SecurityDeviceSupport", json!("Enabled")),
         "viking" => ("Ipv4Http", json!("Enabled")),
         "supermicro" => ("IPv4HTTPSupport_009F", json!("Enabled")),
         _ => ("Socket0Pcie6DisableOptionROM", json!(false)),
@@ -111,6 +117,11 @@ async fn a_dgx_host_reaches_ready() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_grace_host_reaches_ready() {
     reaches_ready("grace").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn both_gb300_hosts_reach_ready() {
+    tokio::join!(Box::pin(reaches_ready("lenovo-gb300")), Box::pin(reaches_ready("supermicro-gb300")));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -18,6 +18,8 @@ area! {
             reachable: Reported<bool>,
             /// Power of the host.
             power: Reported<PowerState>,
+            /// The host is in its power-on self-test, as far as its BMC shows that.
+            booting: Reported<bool>,
             /// State of BMC and BIOS lockdown.
             lockdown: Reported<Lockdown>,
             /// The desired BIOS settings are applied.

@@ -3,6 +3,7 @@
 
 mod context;
 mod firmware;
+mod lockdown;
 mod password;
 mod power;
 mod settings;
@@ -13,6 +14,7 @@ use fleet::{FindingId, HostRecord};
 use rules::Action;
 use types::Timestamp;
 
+use self::lockdown::LockdownEffect;
 use super::{
     ActionError,
     target::{NewFinding, Target, dpu_of},
@@ -20,6 +22,7 @@ use super::{
 
 pub(crate) use context::BmcContext;
 pub use context::Progress;
+pub(crate) use lockdown::relock_due_since;
 pub(crate) use password::NewPasswords;
 pub(super) use power::{PowerWork, factory_reset_of};
 pub(super) use settings::SettingsWork;
@@ -88,7 +91,8 @@ impl Remote {
         progress: &mut Progress,
     ) -> Result<(), ActionError> {
         for target in self.open_targets(record, action, progress)? {
-            let findings = match self {
+            let relock_ends = self.lockdown_effect().prepare(bmc, passwords.store, record, &target).await?;
+            let mut findings = match self {
                 Self::Power(work) => work.run(bmc, record, action, &target).await?,
                 Self::Settings(work) => work.run(bmc, record, action, &target).await?,
                 Self::Storage(work) => work.run(bmc, action, &target).await?,
@@ -98,6 +102,7 @@ impl Remote {
                 Self::NewPasswords => passwords.change(bmc, &target).await.map(|_| Vec::new())?,
                 Self::Uefi(work) => work.run(bmc, passwords, record, action, &target).await?,
             };
+            findings.extend(relock_ends);
             progress.add(target.id, findings);
         }
         let rotated = match self {
@@ -186,6 +191,25 @@ impl Remote {
             }
         }
         Ok(all)
+    }
+
+    /// Work with jobs is not among those that open it: the rules keep a host unlocked until its job has ended.
+    fn lockdown_effect(self) -> LockdownEffect {
+        match self {
+            Self::Power(
+                PowerWork::ResetBmc | PowerWork::CycleWithBmc | PowerWork::Drain | PowerWork::ResetForComponent,
+            )
+            | Self::Settings(
+                SettingsWork::ResetBios
+                | SettingsWork::SecureBoot(_)
+                | SettingsWork::BootOnceUefiHttp
+                | SettingsWork::EnableIpmi,
+            )
+            | Self::NewPasswords => LockdownEffect::Opens,
+            Self::Power(PowerWork::FactoryResetBmc) => LockdownEffect::Resets,
+            Self::Settings(SettingsWork::Lockdown(_)) => LockdownEffect::Sets,
+            _ => LockdownEffect::None,
+        }
     }
 
     fn open_targets<'a>(

@@ -40,7 +40,7 @@ pub enum PowerWork {
     Drain,
     /// Restarts the BMC.
     ResetBmc,
-    /// Sets the BMC to factory settings.
+    /// Sets the BMC to factory settings, with a login that the controller can take over again.
     FactoryResetBmc,
     /// Sets the next of all BMCs to factory settings: the host's first, then one DPU's after the other.
     FactoryResetNextBmc,
@@ -70,7 +70,7 @@ impl PowerWork {
                 vec![NewFinding::new(target.id, FindingId::BMC_RESET, true)]
             }
             Self::FactoryResetBmc => {
-                factory_reset(bmc, record, action, target).await?;
+                factory_reset(bmc, record, action, target, bmc.factory_reset_bmc_to_default_login(target.bmc)).await?;
                 vec![NewFinding::new(target.id, FindingId::BMC_RESET, true)]
             }
             Self::FactoryResetNextBmc => factory_reset_next(bmc, record, action).await?,
@@ -229,7 +229,7 @@ async fn factory_reset_next(
     action: &Action,
 ) -> Result<Vec<NewFinding>, ActionError> {
     let Some(next) = next_to_reset(record) else { return Ok(Vec::new()) };
-    factory_reset(bmc, record, action, &next).await?;
+    factory_reset(bmc, record, action, &next, bmc.factory_reset_bmc(next.bmc)).await?;
     Ok(one_more_reset(record, &next))
 }
 
@@ -248,6 +248,7 @@ async fn factory_reset(
     record: &HostRecord,
     action: &Action,
     target: &Target<'_>,
+    reset: impl Future<Output = Result<(), BmcError>>,
 ) -> Result<(), ActionError> {
     let failed = |cause| match cause {
         BmcError::Unsupported { .. } | BmcError::Unauthorized { .. } => {
@@ -260,7 +261,7 @@ async fn factory_reset(
     };
     // A refused login shows the reset only if it was accepted just before.
     match bmc.firmware_version(target.bmc).await {
-        Ok(_) => bmc.factory_reset_bmc(target.bmc).await.map_err(failed),
+        Ok(_) => reset.await.map_err(failed),
         Err(cause) if cause.retryable() => Err(ActionError::NotSent(cause)),
         Err(cause) => Err(failed(cause)),
     }

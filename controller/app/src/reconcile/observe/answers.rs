@@ -112,6 +112,7 @@ impl BmcReader<'_> {
         vec![
             (rules::Bmc::reachable.into(), true.into()),
             (rules::Bmc::power.into(), system.power.map(words::power).into()),
+            (rules::Bmc::booting.into(), system.booting.into()),
             (rules::Bmc::vendor.into(), words::vendor(system.class).into()),
             (rules::Host::factory_credentials_known.into(), system.default_login.into()),
             last_reset(&system),
@@ -143,6 +144,10 @@ impl BmcReader<'_> {
 
     async fn host_settings(&mut self) -> Answers {
         let settings = self.settings(self.machine.boot_mac).await;
+        if settings.lockdown == Some(bmc::Lockdown::Partial) {
+            let open = self.within(SETTINGS_LIMIT, self.bmc.open_lockdown_parts(self.access)).await.unwrap_or_default();
+            self.add(open.iter().map(|part| format!("the lockdown is partly open: {part}")));
+        }
         vec![
             (rules::Bmc::lockdown.into(), settings.lockdown.map(words::lockdown).into()),
             (rules::Bmc::bios_setup.into(), is_set_up(&settings).into()),

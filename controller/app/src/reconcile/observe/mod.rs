@@ -61,6 +61,7 @@ impl Questions {
             rules::Value::Unknown.to_string(),
             rules::Value::Bool(false).to_string(),
             text(rules::Answer::No.as_str()),
+            text(rules::Lockdown::Partial.as_str()),
             text(rules::JobState::QueryError.as_str()),
             text(rules::SecureBoot::Error.as_str()),
         ];

@@ -71,6 +71,7 @@ impl Question {
 const SUPPLIED: &[(FactId, Question)] = &[
     (rules::Bmc::power, Question::HostSystem),
     (rules::Bmc::power_is_fresh, Question::HostSystem),
+    (rules::Bmc::booting, Question::HostSystem),
     (rules::Bmc::reachable, Question::HostSystem),
     (rules::Bmc::vendor, Question::HostSystem),
     (rules::Host::factory_credentials_known, Question::HostSystem),
