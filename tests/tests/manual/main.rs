@@ -12,4 +12,6 @@ mod rule_pack;
 mod runbooks;
 mod settings;
 mod site_file;
+mod tasks;
 mod tokens;
+mod transcript;
