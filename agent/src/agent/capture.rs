@@ -75,7 +75,7 @@ fn secrets(settings: &Settings) -> Vec<String> {
     let intent = IntentFile::new(&settings.state_dir).read().ok().flatten();
     let bgp = intent.as_ref().and_then(|intent| intent.last()?.bgp_leaf_session_password.clone());
     let rest =
-        settings.hbn.rest.as_ref().and_then(|it| types::read_text(&it.password_file, crate::MAX_FILE_BYTES).ok());
+        settings.hbn.rest.as_ref().and_then(|it| types::read_secret(&it.password_file, crate::MAX_FILE_BYTES).ok());
     bgp.into_iter().chain(rest.map(|text| text.trim().to_owned())).filter(|secret| !secret.is_empty()).collect()
 }
 

@@ -187,10 +187,10 @@ fn named(files: &RenderedFiles, server: DhcpServer) -> Vec<(Only, &'static str, 
 fn read(path: &Path) -> anyhow::Result<NetworkConfig> {
     let text = match path.to_str() {
         Some("-") => {
-            let mut text = String::new();
-            io::stdin().read_to_string(&mut text).map(|_| text)
+            let mut bytes = Vec::new();
+            io::stdin().read_to_end(&mut bytes).and_then(|_| types::decode_text(&bytes).map_err(io::Error::from))
         }
-        _ => types::read_text(path, agent::MAX_FILE_BYTES),
+        _ => types::read_document(path, agent::MAX_FILE_BYTES),
     };
     let name = if path.as_os_str() == "-" { "standard input".into() } else { path.display().to_string() };
     let text = text.with_context(|| format!("cannot read {name}"))?;

@@ -1,6 +1,5 @@
 //! The configuration file: its sections, defaults and checks. Every module may read [`Settings`].
 
-mod mac;
 mod read;
 mod sections;
 
@@ -18,7 +17,6 @@ use self::{
 };
 use crate::render::{DhcpServer, DhcpSettings, Environment, MetadataInterface};
 
-pub(crate) use mac::MacAddress;
 pub use sections::LogFormat;
 pub(crate) use sections::{
     CommandPrefix, DhcpSection, HbnSection, NvueRest, ProbeFamily, RpcSection, TlsSection, under,
@@ -96,7 +94,7 @@ impl Settings {
     /// # Errors
     /// [`ConfigFault`] with the file and the place.
     pub fn load(path: &Path) -> Result<Self, ConfigFault> {
-        let text = types::read_text(path, crate::MAX_FILE_BYTES)
+        let text = types::read_document(path, crate::MAX_FILE_BYTES)
             .map_err(|source| ConfigFault::Read { path: path.into(), source })?;
         Self::parse(&text).map_err(|fault| ConfigFault::Content { path: path.into(), fault })
     }
@@ -106,7 +104,12 @@ impl Settings {
     /// # Errors
     /// The place and the reason, as text.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let settings: Self = toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
+        let settings: Self =
+            toml::from_str(text).or_else(|_| toml::from_str(&types::plain_spaces(text))).map_err(|error| {
+                let fault = error.to_string().trim_end().to_owned();
+                // The message quotes the line.
+                types::typographic_hint(&fault).map_or_else(|| fault.clone(), |hint| format!("{fault}\n{hint}"))
+            })?;
         settings.check()?;
         Ok(settings)
     }
@@ -299,6 +302,19 @@ mod tests {
             let fault = Settings::parse(text).unwrap_err();
             assert!(fault.contains(place), "{place}: {fault}");
         }
+    }
+
+    #[test]
+    fn a_file_as_editors_save_it_reads_as_a_clean_one() {
+        let clean = format!("{LEAST}[period]\nloop_secs = 90\n[hbn]\nhost_mac = \"02:00:5e:00:00:0a\"\n");
+        let typed = clean.replace("90", "\"1m30s\"").replace("02:00:5e:00:00:0a", "02005E00000A");
+        let saved = format!("\u{feff}{}", typed.replace('\n', "\r\n").replace(" = ", "\u{a0}=\u{a0}"));
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("agent.toml");
+        std::fs::write(&path, saved.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+        assert_eq!(format!("{:?}", Settings::load(&path).unwrap()), format!("{:?}", Settings::parse(&clean).unwrap()));
+        let curly = Settings::parse(&format!("{LEAST}state_dir = “/var”")).unwrap_err();
+        assert!(curly.contains("use straight quotes"), "{curly}");
     }
 
     #[test]

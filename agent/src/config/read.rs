@@ -24,7 +24,7 @@ pub(super) fn seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Dura
 
 pub(super) fn seconds_or_none<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
     const LONGEST: f64 = 86_400.0;
-    let seconds = f64::deserialize(deserializer)?;
+    let seconds = types::Seconds::number(deserializer)?;
     if !(0.0..=LONGEST).contains(&seconds) {
         return Err(D::Error::custom(format!("a time of 0 to {LONGEST} seconds is needed, not {seconds}")));
     }

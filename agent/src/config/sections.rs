@@ -8,11 +8,9 @@ use std::{
 };
 
 use serde::Deserialize;
+use types::MacAddress;
 
-use super::{
-    mac::MacAddress,
-    read::{parsed, parsed_some, seconds, seconds_or_none},
-};
+use super::read::{parsed, parsed_some, seconds, seconds_or_none};
 use crate::render::{DhcpServer, HbnVersion};
 
 /// Certificates, PEM files; read again whenever they change.
@@ -104,7 +102,6 @@ pub struct HbnSection {
     /// The directory of its policy files, by its path in HBN.
     pub policy_dir: PathBuf,
     /// MAC address of the host's physical function, as the factory gave it.
-    #[serde(deserialize_with = "parsed_some")]
     pub host_mac: Option<MacAddress>,
     /// Run after each change that NVUE applied; empty: nothing.
     pub after_apply: CommandPrefix,

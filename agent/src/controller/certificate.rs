@@ -89,7 +89,7 @@ impl OwnCertificate {
         let changed = modified(&self.cert);
         if changed.is_some() && changed != self.read {
             self.read = changed;
-            let read = types::read_file(&self.cert, crate::MAX_FILE_BYTES)
+            let read = types::read_pem(&self.cert, crate::MAX_FILE_BYTES)
                 .map_err(|error| error.to_string())
                 .and_then(|pem| Validity::read(&pem));
             match read {
@@ -121,14 +121,14 @@ impl OwnCertificate {
     /// # Errors
     /// Why it cannot be read.
     pub(crate) fn der(&self) -> Result<Vec<u8>, String> {
-        let pem = types::read_file(&self.cert, crate::MAX_FILE_BYTES).map_err(|error| error.to_string())?;
+        let pem = types::read_pem(&self.cert, crate::MAX_FILE_BYTES).map_err(|error| error.to_string())?;
         let chain = Certificate::load_pem_chain(&pem).map_err(|error| error.to_string())?;
         chain.first().ok_or("it holds no certificate")?.to_der().map_err(|error| error.to_string())
     }
 
     /// The key, as PEM.
     pub(crate) fn key(&self) -> io::Result<Vec<u8>> {
-        types::read_file(&self.key, crate::MAX_FILE_BYTES)
+        types::read_pem(&self.key, crate::MAX_FILE_BYTES)
     }
 
     /// Replaces the certificate, and the key if there is a new one.

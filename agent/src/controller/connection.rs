@@ -229,7 +229,7 @@ pub(super) async fn bounded<T>(
 }
 
 pub(super) fn read(path: &Path) -> Result<Vec<u8>, ConnectFault> {
-    types::read_file(path, crate::MAX_FILE_BYTES).map_err(|source| ConnectFault::Read { path: path.to_owned(), source })
+    types::read_pem(path, crate::MAX_FILE_BYTES).map_err(|source| ConnectFault::Read { path: path.to_owned(), source })
 }
 
 /// A status in one line: its code, its message and its causes.

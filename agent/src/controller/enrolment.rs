@@ -21,9 +21,11 @@ impl Controller {
             return Ok(());
         }
         let path = path.clone();
-        let token = types::read_file(&path, 1024).map_err(|error| format!("the token cannot be read: {error}"))?;
+        let token = types::read_secret(&path, 1024).map_err(|error| format!("the token cannot be read: {error}"))?;
         let mut request = Request::new(MachineCertificateRenewRequest::default());
-        for (key, bytes) in [(proto::ENROLMENT_TOKEN, &token[..]), (proto::ENROLLING_MACHINE, id.as_str().as_bytes())] {
+        for (key, bytes) in
+            [(proto::ENROLMENT_TOKEN, token.as_bytes()), (proto::ENROLLING_MACHINE, id.as_str().as_bytes())]
+        {
             let mut value = MetadataValue::from_bytes(bytes);
             value.set_sensitive(true);
             request.metadata_mut().insert_bin(key, value);

@@ -8,13 +8,13 @@ use proto::{
         InterfaceFunctionType, LastDhcpRequest, ManagedHostNetworkConfigResponse, NetworkSecurityGroupStatus,
     },
 };
-use types::HealthReport;
+use types::{HealthReport, MacAddress};
 
 use super::{
     connection::{Controller, bounded, describe},
     extension_services,
 };
-use crate::{config::MacAddress, hbn::HostPorts, state::Versions};
+use crate::{hbn::HostPorts, state::Versions};
 
 /// What one pass has to report.
 pub(crate) struct Report<'a> {

@@ -92,9 +92,9 @@ async fn connect_and_send(
     let host = uri.host().unwrap_or_default();
     let secure = uri.scheme_str() != Some("http");
     let port = uri.port_u16().unwrap_or(8765);
-    let secret = types::read_text(&rest.password_file, crate::MAX_FILE_BYTES)
+    let secret = types::read_secret(&rest.password_file, crate::MAX_FILE_BYTES)
         .map_err(|error| HttpFault::Settings { path: rest.password_file.clone(), reason: error.to_string() })?;
-    let login = BASE64.encode(format!("{}:{}", rest.user, secret.trim_end_matches(['\r', '\n'])).as_bytes());
+    let login = BASE64.encode(format!("{}:{secret}", rest.user).as_bytes());
     let request = Request::builder()
         .method(method)
         .uri(path)
@@ -144,7 +144,7 @@ async fn exchange(
 /// TLS settings that trust one certificate only: NVUE's own, which is self-signed.
 fn pinned(rest: &NvueRest) -> Result<ClientConfig, HttpFault> {
     let fault = |reason: String| HttpFault::Settings { path: rest.certificate.clone(), reason };
-    let pem = types::read_file(&rest.certificate, crate::MAX_FILE_BYTES).map_err(|error| fault(error.to_string()))?;
+    let pem = types::read_pem(&rest.certificate, crate::MAX_FILE_BYTES).map_err(|error| fault(error.to_string()))?;
     let certificate = CertificateDer::from_pem_slice(&pem).map_err(|error| fault(error.to_string()))?.into_owned();
     let provider = Arc::new(ring::default_provider());
     let verifier = Pin { certificate, provider: Arc::clone(&provider) };

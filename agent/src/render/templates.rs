@@ -316,7 +316,7 @@ fn collect(root: &Path, dir: &Path, found: &mut BTreeMap<String, String>, depth:
             if found.len() == MAX_FILES {
                 return Err(fault(&path, &io::Error::other(format!("there are more than {MAX_FILES} templates"))));
             }
-            let text = types::read_text(&path, MAX_TEMPLATE).map_err(|error| fault(&path, &error))?;
+            let text = types::read_document(&path, MAX_TEMPLATE).map_err(|error| fault(&path, &error))?;
             let name = path.strip_prefix(root).unwrap_or(&path).to_string_lossy().into_owned();
             found.insert(name, text);
         }

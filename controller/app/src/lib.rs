@@ -49,6 +49,6 @@ pub use rule_packs::{
 };
 pub use rule_packs::{FileMerge, MergeOutcome, ShippedPack, missing_corrections};
 pub use site::Site;
-pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts};
+pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts, read_security_group};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
 pub use trouble::Trouble;

@@ -7,3 +7,8 @@ pub(super) fn pair(text: &str) -> Result<(String, String), String> {
         _ => Err("expected NAME=VALUE".into()),
     }
 }
+
+/// An IP address, for clap.
+pub(super) fn address(text: &str) -> Result<std::net::IpAddr, types::ValueError> {
+    text.parse::<types::Address>().map(|address| address.0)
+}

@@ -167,7 +167,7 @@ impl ControllerArgs {
             return Err(Failure::Usage("https needs --ca FILE (or SITECTL_CA)".into()));
         };
         let read = |path: &PathBuf| {
-            types::read_file(path, 1 << 20)
+            types::read_pem(path, 1 << 20)
                 .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", path.display())))
         };
         let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(read(ca)?));
@@ -262,7 +262,7 @@ impl Controller {
                     Err(Failure::NotFound(_)) => Vec::new(),
                     dpus => dpus?,
                 };
-                let dpu = dpus.into_iter().find(|dpu| dpu.name == name);
+                let dpu = dpus.into_iter().find(|dpu| dpu.name.eq_ignore_ascii_case(name));
                 dpu.ok_or_else(|| Failure::NotFound(format!("no host or DPU is named `{name}`")))?.machine_id
             }
         };

@@ -54,21 +54,13 @@ pub(crate) fn check_reason(why: Option<&str>) -> Result<(), Failure> {
     why.filter(|why| !why.trim().is_empty()).map(drop).ok_or_else(missing)
 }
 
-/// A number with a unit: `s`, `m`, `h` or `d`.
+/// A time span of whole seconds, such as `24h` or `1h30m`.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    let seconds = match text.chars().next_back() {
-        Some('s') => 1,
-        Some('m') => 60,
-        Some('h') => 3_600,
-        Some('d') => 86_400,
-        _ => return Err("needs a unit: s, m, h or d".to_owned()),
-    };
-    let number: u64 = text[..text.len() - 1].parse().map_err(|_| "is not a number with a unit, like 24h".to_owned())?;
-    number
-        .checked_mul(seconds)
-        .filter(|seconds| *seconds > 0)
-        .map(Duration::from_secs)
-        .ok_or_else(|| "is too long or 0".to_owned())
+    let types::TimeSpan(time) = text.parse::<types::TimeSpan>().map_err(|error| error.to_string())?;
+    if time.is_zero() || time.subsec_nanos() != 0 {
+        return Err("must be a whole number of seconds, more than 0".to_owned());
+    }
+    Ok(time)
 }
 
 /// The same in seconds, which need no unit.
@@ -82,9 +74,15 @@ mod tests {
 
     #[test]
     fn times_have_a_unit() {
-        for (text, seconds) in
-            [("90m", Some(5_400)), ("7d", Some(604_800)), ("1s", Some(1)), ("0h", None), ("24", None)]
-        {
+        for (text, seconds) in [
+            ("90m", Some(5_400)),
+            ("1h30m", Some(5_400)),
+            ("0.5s", None),
+            ("7d", Some(604_800)),
+            ("1s", Some(1)),
+            ("0h", None),
+            ("24", None),
+        ] {
             assert_eq!(duration(text).ok().map(|time| time.as_secs()), seconds, "{text}");
         }
         assert!(duration("é").is_err() && duration("").is_err());

@@ -43,7 +43,7 @@ pub(crate) async fn run(
     let failure = controller.failure();
     match command {
         ServiceCommand::Put { name, tenant, file } => {
-            let data = types::read_text(&file, 1 << 20)
+            let data = types::read_document(&file, 1 << 20)
                 .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", file.display())))?;
             let request = PutExtensionServiceRequest { name, tenant_organization_id: tenant, data };
             let service = controller.site.put_extension_service(request).await.map_err(failure)?.into_inner();

@@ -214,13 +214,16 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
 impl Add {
     fn hosts(&self) -> Result<Vec<HostSpec>, Failure> {
         if let Some(path) = &self.file {
-            return app::SiteFile::read(path).map(|site| site.hosts).map_err(|error| Failure::Usage(error.to_string()));
+            return app::SiteFile::read_hosts(path).map_err(|error| Failure::Usage(error.to_string()));
         }
         let password = match &self.bmc_password_file {
-            Some(path) => types::read_text(path, 1 << 20)
+            Some(path) => types::read_secret(path, 1 << 20)
                 .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", path.display())))?,
             None => String::new(),
         };
+        if let Some(path) = self.bmc_password_file.as_ref().filter(|_| password.is_empty()) {
+            return Err(Failure::Usage(format!("{}: the password is empty", path.display())));
+        }
         let dpu = |(name, id): &(String, String)| {
             let id: MachineId = id.parse().map_err(|error| Failure::Usage(format!("--dpu {name}: {error}")))?;
             Ok(DpuSpec { machine_id: Some((&id).into()), name: name.clone(), ..DpuSpec::default() })
@@ -231,7 +234,7 @@ impl Add {
             bmc: Some(BmcSpec {
                 url: self.bmc_url.clone().unwrap_or_default(),
                 username: self.bmc_user.clone(),
-                password: password.trim_end_matches(['\r', '\n']).to_owned(),
+                password,
                 mac: self.bmc_mac.clone(),
                 vendor: self.bmc_vendor.clone(),
                 ..BmcSpec::default()
@@ -242,8 +245,9 @@ impl Add {
             rack: self.rack.clone(),
             labels: self.labels.iter().cloned().collect(),
             instance_type: self.instance_type.clone(),
-            oob_macs: (!self.oob_macs.is_empty())
-                .then(|| OobMacs { macs: self.oob_macs.iter().filter(|mac| *mac != "none").cloned().collect() }),
+            oob_macs: (!self.oob_macs.is_empty()).then(|| OobMacs {
+                macs: self.oob_macs.iter().filter(|mac| !mac.eq_ignore_ascii_case("none")).cloned().collect(),
+            }),
         }])
     }
 }

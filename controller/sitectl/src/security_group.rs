@@ -1,11 +1,10 @@
 //! `sitectl security-group`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use proto::site::{
     AttachSecurityGroupRequest, DeleteSecurityGroupRequest, ListSecurityGroupsRequest, SecurityGroup, SecurityRule,
 };
-use serde::Deserialize;
 
 use crate::{
     connect::Controller,
@@ -50,93 +49,6 @@ pub(crate) enum SecurityGroupCommand {
     },
 }
 
-/// Content of a group's file.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct GroupFile {
-    #[serde(default)]
-    stateful_egress: bool,
-    rules: Vec<RuleEntry>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RuleEntry {
-    #[serde(default)]
-    id: String,
-    direction: String,
-    action: String,
-    protocol: String,
-    #[serde(default)]
-    priority: u32,
-    #[serde(default)]
-    ipv6: bool,
-    #[serde(default)]
-    source: String,
-    #[serde(default)]
-    destination: String,
-    #[serde(default)]
-    source_ports: Ports,
-    #[serde(default)]
-    destination_ports: Ports,
-}
-
-/// One port as a number, or a range such as `80-90`.
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum Ports {
-    One(u16),
-    Some(String),
-}
-
-impl Default for Ports {
-    fn default() -> Self {
-        Self::Some(String::new())
-    }
-}
-
-impl Ports {
-    fn text(self) -> String {
-        match self {
-            Self::One(port) => port.to_string(),
-            Self::Some(ports) => ports,
-        }
-    }
-}
-
-impl GroupFile {
-    fn read(path: &Path) -> Result<Self, Failure> {
-        let fault = |why: &dyn std::fmt::Display| Failure::Usage(format!("{}: {why}", path.display()));
-        let text = types::read_text(path, 16 << 20).map_err(|error| fault(&error))?;
-        if types::nesting(&text) > types::MAX_LEVELS {
-            return Err(fault(&format_args!("is nested deeper than {} levels", types::MAX_LEVELS)));
-        }
-        serde_yaml::from_str(&text).map_err(|error| fault(&error))
-    }
-
-    fn group(self, name: String, tenant_organization_id: String) -> SecurityGroup {
-        let rule = |rule: RuleEntry| SecurityRule {
-            id: rule.id,
-            direction: rule.direction,
-            action: rule.action,
-            protocol: rule.protocol,
-            priority: rule.priority,
-            ipv6: rule.ipv6,
-            source: rule.source,
-            destination: rule.destination,
-            source_ports: rule.source_ports.text(),
-            destination_ports: rule.destination_ports.text(),
-        };
-        SecurityGroup {
-            name,
-            tenant_organization_id,
-            stateful_egress: self.stateful_egress,
-            rules: self.rules.into_iter().map(rule).collect(),
-            version: String::new(),
-        }
-    }
-}
-
 pub(crate) async fn run(
     command: SecurityGroupCommand,
     mut controller: Controller,
@@ -147,7 +59,8 @@ pub(crate) async fn run(
     let done = |text: String| format.answer(&serde_json::json!({}), |_| text);
     match command {
         SecurityGroupCommand::Put { name, tenant, file } => {
-            let group = GroupFile::read(&file)?.group(name, tenant);
+            let group = app::read_security_group(&file).map_err(|error| Failure::Usage(error.to_string()))?;
+            let group = SecurityGroup { name, tenant_organization_id: tenant, ..group };
             let group = site.put_security_group(group).await.map_err(failure)?.into_inner();
             format.answer(&group, |group| list(std::slice::from_ref(group)))
         }

@@ -49,8 +49,8 @@ pub(crate) enum VpcCommand {
         /// Id or name
         vpc: String,
         /// `off` lets them send from any address, as routers do
-        #[arg(value_parser = ["on", "off"])]
-        state: String,
+        #[arg(value_name = "on|off")]
+        state: types::Truth,
     },
     /// Deletes a VPC that no instance uses
     Delete {
@@ -85,9 +85,10 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
             site.peer_vpcs(PeerVpcsRequest { vpc, peer, end }).await.map_err(failure)?;
             format.answer(&serde_json::json!({}), |_| text)
         }
-        VpcCommand::SourceCheck { vpc, state } => {
+        VpcCommand::SourceCheck { vpc, state: types::Truth(source_check) } => {
+            let state = if source_check { "on" } else { "off" };
             let text = format!("the source check of {vpc} is {state}; this takes effect once the DPUs have applied it");
-            let request = SetVpcSourceCheckRequest { vpc, source_check: state == "on" };
+            let request = SetVpcSourceCheckRequest { vpc, source_check };
             site.set_vpc_source_check(request).await.map_err(failure)?;
             format.answer(&serde_json::json!({}), |_| text)
         }

@@ -265,7 +265,7 @@ impl Issuer {
 }
 
 fn read(path: &Path) -> Result<String, IssuerFault> {
-    types::read_text(path, 1 << 20).map_err(file_error(path))
+    types::read_document(path, 1 << 20).map_err(file_error(path))
 }
 
 /// Size of an RSA key in bits; `None` for another kind of key.

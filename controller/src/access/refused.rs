@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use types::{one_line, read_text};
+use types::{one_line, read_document};
 
 use crate::listen::certificate::Names;
 
@@ -71,9 +71,9 @@ fn changed(path: &Path) -> Option<SystemTime> {
 
 /// An invalid line does not keep the others from applying.
 fn read(path: &Path) -> io::Result<List> {
-    let (changed, text) = (changed(path), read_text(path, MAX_BYTES)?);
+    let (changed, text) = (changed(path), read_document(path, MAX_BYTES)?);
     let mut list = List { checked_at: Instant::now(), changed, refused: BTreeSet::new(), invalid: Vec::new() };
-    for (line, number) in text.trim_start_matches('\u{feff}').lines().zip(1..) {
+    for (line, number) in text.lines().zip(1..) {
         let line = line.split('#').next().unwrap_or_default().trim();
         match entry(line) {
             _ if line.is_empty() => {}

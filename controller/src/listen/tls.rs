@@ -148,7 +148,7 @@ fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsFault> {
 }
 
 fn pem(path: &Path) -> Result<Vec<u8>, TlsFault> {
-    types::read_file(path, MAX_BYTES).map_err(|error| fault(path, &error))
+    types::read_pem(path, MAX_BYTES).map_err(|error| fault(path, &error))
 }
 
 fn fault(path: &Path, fault: &dyn std::fmt::Display) -> TlsFault {

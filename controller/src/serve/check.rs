@@ -22,10 +22,16 @@ use crate::{access::Gatekeeper, listen::TlsFiles};
 /// Checks each part of a configuration, with all files that it names. The start is rehearsed in memory, on a copy of
 /// the database.
 pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
-    match inputs::read_site_file(config).await {
-        Ok(file) => check_with(config, Ok(file.as_ref())).await,
-        Err(error) => check_with(config, Err(error)).await,
+    let (mut found, of_site) = match inputs::read_site_file_with_ambiguities(config).await {
+        Ok((file, ambiguities)) => (check_with(config, Ok(file.as_ref())).await, ambiguities),
+        Err(error) => (check_with(config, Err(error)).await, None),
+    };
+    let of_firmware = config.firmware.catalogue.as_deref().and_then(app::Catalogue::ambiguities);
+    for (part, ambiguities) in [("firmware", of_firmware), ("site_file", of_site)] {
+        let lines = ambiguities.map(|all| all.to_string()).unwrap_or_default();
+        found.extend(lines.lines().map(|line| (part, Checked::Warning(line.to_owned()))));
     }
+    found
 }
 
 /// The same with the result of reading the site file.
@@ -61,6 +67,10 @@ pub(super) async fn check_with(
     });
     let warnings = file.flatten().into_iter().flat_map(SiteFile::warnings);
     found.extend(warnings.map(|warning| ("site_file", Checked::Warning(warning))));
+    if file.flatten().is_some_and(|file| file.network.is_none()) {
+        let warning = format!("{} has no `network`: DPUs get no configuration", shown(config.site_file.as_deref()));
+        found.push(("site_file", Checked::Warning(warning)));
+    }
     let inspected = database(config, file.flatten()).await;
     let inspected = keep(&mut found, "database", inspected, |inspected| describe(config, inspected.as_ref()));
     let generation = inspected.iter().flatten().map(|inspected| inspected.login_generation).next();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use app::{BmcKeys, Catalogue, RuleSettings, SiteFile};
+use app::{BmcKeys, Catalogue, RuleSettings, SiteFile, SiteFileError};
 use bmc::{Gate, Redfish, RedfishSettings, RedfishSetupError, VendorTables};
 use fleet::Config;
 use store::{LeaderLease, Store};
@@ -10,9 +10,21 @@ use store::{LeaderLease, Store};
 use super::{error::ServeError, tasks::firmware_reload};
 
 pub(super) async fn read_site_file(config: &Config) -> Result<Option<SiteFile>, ServeError> {
-    let path = config.site_file.clone();
-    let read = tokio::task::spawn_blocking(|| path.map(SiteFile::read).transpose()).await;
-    read.map_err(|error| ServeError::Server(error.to_string()))?.map_err(ServeError::SiteFile)
+    let (file, ambiguities) = read_site_file_with_ambiguities(config).await?;
+    ambiguities.iter().for_each(|ambiguities| tracing::warn!("{ambiguities}"));
+    Ok(file)
+}
+
+/// A new site is refused for ambiguous values. One that exists may have run with them, and has to start.
+pub(super) async fn read_site_file_with_ambiguities(
+    config: &Config,
+) -> Result<(Option<SiteFile>, Option<SiteFileError>), ServeError> {
+    let Some(path) = config.site_file.clone() else { return Ok((None, None)) };
+    let read = tokio::task::spawn_blocking(move || SiteFile::read_with_ambiguities(&path)).await;
+    match read.map_err(|error| ServeError::Server(error.to_string()))?.map_err(ServeError::SiteFile)? {
+        (_, Some(ambiguities)) if config.new_site => Err(ServeError::SiteFile(ambiguities)),
+        (file, ambiguities) => Ok((Some(file), ambiguities)),
+    }
 }
 
 pub(super) fn read_firmware(config: &Config) -> Result<Arc<Catalogue>, ServeError> {

@@ -25,6 +25,6 @@ pub use nearest::{did_you_mean, nearest};
 pub use nesting::{MAX_LEVELS, nesting};
 pub use printable::{one_line, printable};
 pub use regular_file::{open_file, read_file, read_text};
-pub use text::{TextError, decode_text, read_document, read_secret, typographic_hint};
+pub use text::{TextError, decode_text, plain_spaces, read_document, read_pem, read_secret, typographic_hint};
 pub use timestamp::Timestamp;
-pub use value::{Address, HostName, MacAddress, PortList, Prefix, TimeSpan, Truth, ValueError};
+pub use value::{Address, HostName, MacAddress, PortList, Prefix, Seconds, TimeSpan, Truth, ValueError};

@@ -43,6 +43,16 @@ pub fn read_secret(path: &Path, most: u64) -> io::Result<String> {
     Ok(text.trim_start_matches(BYTE_ORDER_MARK).trim_end_matches(['\r', '\n']).to_owned())
 }
 
+/// A file of certificates or keys, decoded like a document. Other encodings are left as they are, because text outside
+/// the PEM blocks means nothing.
+///
+/// # Errors
+/// If it cannot be read, is not a regular file, or has more than `most` bytes.
+pub fn read_pem(path: &Path, most: u64) -> io::Result<Vec<u8>> {
+    let bytes = read_file(path, most)?;
+    Ok(decode_text(&bytes).map_or(bytes, String::into_bytes))
+}
+
 /// Decodes UTF-8 or UTF-16. The result has `\n` as its line end and no byte order marks, which concatenated files also
 /// have at the start of later lines.
 ///
@@ -80,6 +90,19 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextError> {
     let (pairs, rest) = bytes.as_chunks::<2>();
     let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(unit)).collect();
     text.ok().filter(|text| rest.is_empty() && !text.contains('\0')).ok_or(TextError::Wide)
+}
+
+/// The text with plain spaces for the no-break spaces before the first quote of each line and after the last. It is for
+/// a second attempt to parse settings that were pasted from a web page.
+#[must_use]
+pub fn plain_spaces(text: &str) -> String {
+    const QUOTES: [char; 2] = ['"', '\''];
+    let plain = |part: &str| part.replace(['\u{a0}', '\u{2007}', '\u{202f}'], " ");
+    let line = |line: &str| match (line.find(QUOTES), line.rfind(QUOTES)) {
+        (Some(first), Some(last)) => format!("{}{}{}", plain(&line[..first]), &line[first..last], plain(&line[last..])),
+        _ => plain(line),
+    };
+    text.split_inclusive('\n').map(line).collect()
 }
 
 /// Advice for a line with a syntax error, if it has a character that word processors and web pages put in.

@@ -23,7 +23,7 @@ pub fn read_pack_files(directory: &Path, extension: &str, most: usize) -> Result
             return Err(Error::new(ErrorKind::InvalidData, format!("it has more than {most} files")));
         }
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-        let text = types::read_text(&path, FILE_BYTES)
+        let text = types::read_document(&path, FILE_BYTES)
             .map_err(|error| Error::new(error.kind(), format!("{}: {error}", path.display())))?;
         files.push((name, text));
     }

@@ -158,10 +158,13 @@ fn compile(
             }
             Err(ParseError(kind, position)) => {
                 let message = kind.to_string();
+                let line = position.line().and_then(|line| text.lines().nth(line.checked_sub(1)?)).unwrap_or_default();
+                let at_error: String = line.chars().skip(position.position().unwrap_or(1).saturating_sub(1)).collect();
                 let hint = match kind.as_ref() {
                     _ if message.contains("reserved keyword") => "rules have no use for this keyword",
                     ParseErrorType::VariableUndefined(_) => "a guard sees only its parameters",
-                    _ => "look for a bracket, comma, semicolon or quote that is missing here or before",
+                    _ => types::typographic_hint(&at_error)
+                        .unwrap_or("look for a bracket, comma, semicolon or quote that is missing here or before"),
                 };
                 diagnostics.error("syntax", &place(file, position), message, hint);
             }

@@ -74,7 +74,12 @@ pub(super) fn from_facts(facts: &BTreeMap<String, Yaml>, dpus: usize, now: u64) 
         let kind = if at.is_some() { Dpu::NAME } else { owner };
         set(area, kind, name, value, &snapshot)?;
     }
-    serde_yaml::from_value(tree).map_err(|error| format!("a value does not fit its fact: {error}"))
+    serde_path_to_error::deserialize(tree).map_err(|error| {
+        let fact = error.path().to_string().replace("dpus[", "dpu").replacen("].", ".", 1);
+        let cause = error.inner().to_string();
+        let hint = if cause.ends_with("expected a string") { ": put it in quotes" } else { "" };
+        format!("a value does not fit its fact `{fact}`: {cause}{hint}")
+    })
 }
 
 /// Sets one fact in the serialised form of its area.

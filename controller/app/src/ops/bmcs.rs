@@ -48,7 +48,8 @@ impl Operations {
         let machine = request.machine.as_str();
         let unknown = || OpError::NotFound(format!("the site knows no host or DPU `{}`", machine.escape_default()));
         let record = self.cached().await?.find_machine(machine).ok_or_else(unknown)?;
-        let found = machines_of(&record).find(|(id, name, _)| id.as_str() == machine || *name == machine);
+        let found =
+            machines_of(&record).find(|(id, name, _)| id.as_str() == machine || name.eq_ignore_ascii_case(machine));
         let (id, name, bmc) = found.ok_or_else(unknown)?;
         let refused = |why: &str| OpError::FailedPrecondition(format!("the BMC of {name} {why}"));
         let mut tx = self.begin_even_if_paused(caller).await?;

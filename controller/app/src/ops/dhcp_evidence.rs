@@ -27,9 +27,9 @@ pub(super) async fn record_dhcp_suppressed(
                 format!("order {} does not ask for addresses of {} to be refused now", order.id, record.host.name);
             return Err(OpError::FailedPrecondition(error));
         }
-        let mac = arguments.get("mac").map(String::as_str).unwrap_or_default();
+        let mac = mac_of(arguments);
         let mut bmcs = std::iter::once(&record.host.bmc).chain(record.dpus.iter().map(|dpu| &dpu.bmc));
-        if bmcs.any(|bmc| bmc.mac.eq_ignore_ascii_case(mac)) != (order.line.name == act::SUPPRESS_BMC_DHCP) {
+        if bmcs.any(|bmc| bmc.mac.eq_ignore_ascii_case(&mac)) != (order.line.name == act::SUPPRESS_BMC_DHCP) {
             return Err(OpError::InvalidArgument(format!(
                 "`{}` is not for MAC `{}`",
                 order.line.name,
@@ -57,6 +57,12 @@ pub(super) async fn record_dhcp_unused(
     tx.finish_action(host, number?, ActionStatus::Done, &statement, now).await.map_err(OpError::Store)
 }
 
+/// The argument `mac`, spelled as MACs are stored if it is one.
+fn mac_of(arguments: &BTreeMap<String, String>) -> String {
+    let text = arguments.get("mac").map(String::as_str).unwrap_or_default();
+    text.parse::<types::MacAddress>().map_or_else(|_| text.to_owned(), |mac| mac.to_string())
+}
+
 /// Stores a report about one of the host's MACs. Returns the MAC.
 async fn record_mac(
     tx: &mut Tx,
@@ -66,7 +72,7 @@ async fn record_mac(
     now: Timestamp,
 ) -> Result<String, OpError> {
     let host = &record.host;
-    let mac = arguments.get("mac").map(|mac| mac.to_ascii_lowercase()).unwrap_or_default();
+    let mac = mac_of(arguments);
     let of_dpus = record.dpus.iter().flat_map(|dpu| [&dpu.oob_mac, &dpu.bmc.mac]);
     let mut known = of_dpus.chain([&host.mac, &host.bmc.mac]).chain(host.oob_macs.iter().flatten());
     if mac.is_empty() || !known.any(|known| known.eq_ignore_ascii_case(&mac)) {

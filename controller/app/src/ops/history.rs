@@ -77,7 +77,8 @@ impl Operations {
             // The audit events of a deleted host are kept.
             Err(missing @ StoreError::Missing { .. }) => {
                 let mut deleted = tx.deleted_hosts().await?.into_iter();
-                let host = deleted.find(|host| host.name == id_or_name || host.id.as_str() == id_or_name);
+                let host =
+                    deleted.find(|host| host.name.eq_ignore_ascii_case(id_or_name) || host.id.as_str() == id_or_name);
                 host.map(|host| (host.id, host.name)).ok_or(missing)?
             }
             Err(error) => return Err(OpError::Store(error)),

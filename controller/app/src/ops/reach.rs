@@ -28,7 +28,7 @@ impl Operations {
         let (settings, cache) = (self.network()?, self.store.cached().await?);
         let source = optional_address("source", &request.source)?;
         let sender = host_of(&cache, "instance_id", &request.instance_id)?;
-        let address = request.destination.parse::<IpAddr>().ok();
+        let address = request.destination.parse::<types::Address>().ok().map(|address| address.0);
         let is_special =
             |to: IpAddr| to.is_loopback() || to.is_unspecified() || to.is_multicast() || to == Ipv4Addr::BROADCAST;
         if address.is_some_and(is_special) {
@@ -81,8 +81,8 @@ impl Operations {
 }
 
 fn optional_address(field: &str, text: &str) -> Result<Option<IpAddr>, OpError> {
-    let parsed = Some(text).filter(|text| !text.is_empty()).map(str::parse).transpose();
-    parsed.map_err(|_| invalid(field, "is not an IP address"))
+    let parsed = Some(text).filter(|text| !text.is_empty()).map(str::parse::<types::Address>).transpose();
+    parsed.map(|parsed| parsed.map(|address| address.0)).map_err(|_| invalid(field, "is not an IP address"))
 }
 
 fn host_of(cache: &SiteCache, field: &str, instance: &str) -> Result<Arc<HostRecord>, OpError> {

@@ -80,7 +80,7 @@ fn dpu_reprovision(record: &HostRecord, asked: &Request) -> Option<String> {
     if record.dpus.is_empty() {
         return Some("has no DPUs".to_owned());
     }
-    let is = |dpu: &Dpu, name: &str| dpu.name == name || dpu.id.as_str() == name;
+    let is = |dpu: &Dpu, name: &str| dpu.name.eq_ignore_ascii_case(name) || dpu.id.as_str() == name;
     let mut named = asked.argument("dpus").into_iter().flat_map(|names| names.split(','));
     if let Some(unknown) = named.find(|name| !record.dpus.iter().any(|dpu| is(dpu, name))) {
         let known: Vec<&str> = record.dpus.iter().map(|dpu| dpu.name.as_str()).collect();

@@ -167,9 +167,8 @@ fn check_no_bmc_in(prefixes: &[IpNet], site: &SiteCache) -> Result<(), OpError> 
 }
 
 fn parse_prefixes(texts: &[String]) -> Result<Vec<IpNet>, OpError> {
-    let prefix = |text: &String| {
-        text.parse::<IpNet>().map_err(|error| invalid("prefixes", format!("`{}`: {error}", text.escape_default())))
-    };
+    let prefix =
+        |text: &String| types::Prefix::with_host_bits(text).map_err(|error| invalid("prefixes", error.about(text)));
     texts.iter().map(prefix).collect()
 }
 

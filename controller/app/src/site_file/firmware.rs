@@ -4,7 +4,10 @@ use std::path::{Path, PathBuf};
 
 use bmc::{Class, Url};
 
-use super::{MAX_BYTES, SiteFileError, directory, read_document, section::Section};
+use super::{
+    document::{Document, SiteFileError, directory, read_document, read_file},
+    section::Section,
+};
 use crate::firmware::{Catalogue, Component, DpuFirmware, HostFirmware, Image, UpdateMethod};
 
 /// Components of every host. An entry without one of them would skip it silently.
@@ -22,11 +25,14 @@ impl Catalogue {
     /// # Errors
     /// All errors.
     pub fn read(path: &Path) -> Result<Self, SiteFileError> {
-        let file = path.display().to_string();
-        match types::read_text(path, MAX_BYTES) {
-            Ok(text) => Self::parse(&file, &text),
-            Err(error) => Err(SiteFileError { file, faults: vec![(0, format!("cannot be read: {error}"))] }),
-        }
+        let document = read_file(path, Self::document)?;
+        document.ambiguities.iter().for_each(|ambiguities| tracing::warn!("{ambiguities}"));
+        Ok(document.content)
+    }
+
+    /// The ambiguous values of a catalogue that can be read. They keep the meaning that earlier releases gave them.
+    pub fn ambiguities(path: &Path) -> Option<SiteFileError> {
+        read_file(path, Self::document).ok()?.ambiguities
     }
 
     /// Parses a catalogue; `file` is its path, for errors and relative paths.
@@ -34,6 +40,10 @@ impl Catalogue {
     /// # Errors
     /// All errors.
     pub fn parse(file: &str, text: &str) -> Result<Self, SiteFileError> {
+        Self::document(file, text).map(|document| document.content)
+    }
+
+    fn document(file: &str, text: &str) -> Result<Document<Self>, SiteFileError> {
         read_document(file, text, "a catalogue of firmware is a mapping of `hosts` and `dpus`", |root, _| {
             root.only(&["directory", "uploads_at_once", "hosts", "dpus"]);
             let files = directory(file).join(root.value::<PathBuf>("directory").unwrap_or_default());
@@ -69,7 +79,12 @@ fn host(entry: &Section<'_>, files: &Path) -> Option<HostFirmware> {
         entry.fault("components", format_args!("nothing is said of `{missing}`: give its version, or `{ANY}`"));
     }
     let components = sections.iter().filter_map(|section| component(section, vendor, files)).collect();
-    Some(HostFirmware { vendor, models: entry.list("models"), components })
+    Some(HostFirmware { vendor, models: models(entry), components })
+}
+
+fn models(entry: &Section<'_>) -> Vec<String> {
+    entry.not_empty("models", "name the models, or leave the key out for all");
+    entry.list("models")
 }
 
 /// `None` if every version is accepted, or after an error, which is recorded.
@@ -180,5 +195,5 @@ fn dpu(entry: &Section<'_>, directory: &Path) -> DpuFirmware {
             files.extend(image(&file, Class::BlueField, directory).map(|image| (name.to_owned(), image)));
         }
     }
-    DpuFirmware { models: entry.list("models"), versions, files }
+    DpuFirmware { models: models(entry), versions, files }
 }

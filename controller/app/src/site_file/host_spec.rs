@@ -6,6 +6,9 @@ use bmc::Access as Bmc;
 use fleet::{DPU_MAC, HOST_MAC, Labels, MachineAddress, NewDpu, NewHost, OOB_MACS, addresses_of};
 use proto::{MachineId, MachineKind, common, site};
 use rules::StatePath;
+use types::{HostName, MacAddress};
+
+use super::bmc_url;
 
 /// What is wrong with one field of a host's description.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +57,7 @@ pub fn check_hosts(specs: &[site::HostSpec], initial: &StatePath) -> Result<Vec<
         let mut dpus = Vec::with_capacity(spec.dpus.len());
         for (place, dpu) in spec.dpus.iter().enumerate() {
             let at = format!("{at}.dpus[{place}]");
-            let default = format!("{}-dpu{place}", spec.name);
+            let default = format!("{name}-dpu{place}");
             let name = check.name(&at, if dpu.name.is_empty() { &default } else { &dpu.name });
             let id = check.machine_id(&at, dpu.machine_id.as_ref(), MachineKind::Dpu);
             let bmc = check.bmc(&format!("{at}.bmc"), dpu.bmc.as_ref());
@@ -120,19 +123,16 @@ impl Check {
 
     fn name(&mut self, at: &str, name: &str) -> String {
         let field = format!("{at}.name");
-        let letters = name.bytes().all(|letter| matches!(letter, b'a'..=b'z' | b'0'..=b'9' | b'-'));
-        if name.is_empty() {
-            self.fault(field, "is missing");
-        } else if name.len() > 63 || !letters || name.starts_with('-') || name.ends_with('-') {
-            let fault = format!(
-                "`{}` is not a DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)",
-                name.chars().take(80).collect::<String>().escape_default()
-            );
-            self.fault(field, fault);
-        } else if name.parse::<MachineId>().is_ok() {
-            self.fault(field, format!("`{name}` is a machine id, which would stand for another machine"));
-        } else {
-            self.unique(field, name);
+        match name.parse::<HostName>() {
+            _ if name.is_empty() => self.fault(field, "is missing"),
+            Err(error) => self.fault(field, error.about(name)),
+            Ok(name) if name.as_str().parse::<MachineId>().is_ok() => {
+                self.fault(field, format!("`{name}` is a machine id, which would stand for another machine"));
+            }
+            Ok(name) => {
+                self.unique(field, name.as_str());
+                return name.to_string();
+            }
         }
         name.to_owned()
     }
@@ -171,25 +171,26 @@ impl Check {
 
     /// Lower-case text with colons; empty if not given.
     fn mac(&mut self, field: &str, text: &str) -> String {
-        let mac = text.to_ascii_lowercase().replace('-', ":");
-        let parts: Vec<&str> = mac.split(':').collect();
-        let hex = |part: &&str| part.len() == 2 && part.bytes().all(|letter| letter.is_ascii_hexdigit());
-        if !text.is_empty() && (parts.len() != 6 || !parts.iter().all(hex)) {
-            self.fault(field.to_owned(), format!("`{}` is not a MAC address", text.escape_default()));
-        }
-        mac
+        let Ok(mac) = text.parse::<MacAddress>() else {
+            if !text.is_empty() {
+                self.fault(field.to_owned(), format!("`{}` is not a MAC address", text.escape_default()));
+            }
+            return String::new();
+        };
+        mac.to_string()
     }
 
     fn bmc(&mut self, at: &str, bmc: Option<&site::BmcSpec>) -> Bmc {
         let Some(bmc) = bmc else { return Bmc::default() };
-        if !bmc.url.is_empty() && !bmc.url.starts_with("https://") && !bmc.url.starts_with("http://") {
+        let url = bmc_url::canonical(&bmc.url);
+        if !url.is_empty() && !url.starts_with("https://") && !url.starts_with("http://") {
             // The message must not show the URL, which may contain a password.
             self.fault(format!("{at}.url"), "must start with https:// or http://");
         }
-        if bmc.url.contains('@') {
+        if url.contains('@') {
             self.fault(format!("{at}.url"), "must not carry a user: give username and password");
-        } else if let Err(error) = bmc::Url::parse(&bmc.url)
-            && !bmc.url.is_empty()
+        } else if let Err(error) = bmc::Url::parse(&url)
+            && !url.is_empty()
         {
             self.fault(format!("{at}.url"), format!("is not a valid address: {error}"));
         }
@@ -199,7 +200,7 @@ impl Check {
             None
         });
         Bmc {
-            url: bmc.url.trim_end_matches('/').to_owned(),
+            url,
             username: bmc.username.clone(),
             password: bmc.password.clone(),
             mac: self.mac(&format!("{at}.mac"), &bmc.mac),

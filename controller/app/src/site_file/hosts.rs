@@ -59,7 +59,12 @@ impl GivenLogin {
 /// The password from the site file, a password file, an environment variable or a command.
 fn password(section: &Section<'_>, sources: &PasswordSources<'_>) -> Option<String> {
     let mut given = PASSWORD_KEYS.into_iter().filter(|key| section.has(key));
-    let key = given.next()?;
+    let Some(key) = given.next() else {
+        for key in &PASSWORD_KEYS[1..] {
+            section.not_empty(key, "give a value, or leave the key out");
+        }
+        return section.secret("password");
+    };
     if let Some(second) = given.next() {
         section.fault(second, format_args!("there is `{key}`, too: say it once"));
     }
@@ -67,10 +72,12 @@ fn password(section: &Section<'_>, sources: &PasswordSources<'_>) -> Option<Stri
         let written = sources.written.by(&section.list(COMMAND));
         return written.map_err(|fault| section.fault(COMMAND, fault)).ok();
     }
-    let text = section.secret(key)?;
+    if key == "password" {
+        return section.secret(key);
+    }
+    let text = section.unprintable(key)?;
     let read = match key {
-        "password" => return Some(text),
-        "password_file" => types::read_text(&sources.base.join(&text), MAX_BYTES).map_err(|error| error.to_string()),
+        "password_file" => types::read_secret(&sources.base.join(&text), MAX_BYTES).map_err(|error| error.to_string()),
         _ => std::env::var(&text).map_err(|error| error.to_string()),
     };
     match read.as_ref().map(|text| text.trim_end_matches(['\r', '\n'])) {
@@ -128,7 +135,7 @@ fn bmc(section: &Section<'_>, logins: &LoginSources<'_>) -> BmcSpec {
     let own = GivenLogin::read(section, &logins.sources);
     let own = if own.username.is_empty() && own.password.is_empty() { logins.common.clone() } else { own };
     BmcSpec {
-        url: section.secret("url").unwrap_or_default(),
+        url: section.unprintable("url").unwrap_or_default(),
         username: own.username,
         password: own.password,
         mac: section.value("mac").unwrap_or_default(),

@@ -2,7 +2,7 @@
 # `at` lists the mappings that have a section's keys. A key is [name, value, default, meaning].
 
 # The modules of this folder that read other files.
-other_formats: [firmware.rs]
+other_formats: [group.rs, firmware.rs]
 about: |
   A YAML file that describes a site's networks and hosts. `site_file` in the [controller's settings](controller-settings.md)
   names it, `sitectl init` writes one to start from, and [site.example.yaml](../../controller/site.example.yaml) is a full

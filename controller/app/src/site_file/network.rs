@@ -3,13 +3,10 @@
 use std::{net::IpAddr, ops::RangeInclusive};
 
 use fleet::{
-    SecurityRule, Virtualization,
-    network::{
-        AdminSegment, Isolation, RoutedVpcs, RoutingProfile, SiteNetwork, is_host_address, overlap, parse_rules,
-    },
+    Virtualization,
+    network::{AdminSegment, Isolation, RoutedVpcs, RoutingProfile, SiteNetwork, is_host_address, overlap},
 };
 use ipnet::IpNet;
-use proto::site;
 use traffic::limits::{MAX_VLAN, MAX_VNI};
 
 use super::{
@@ -17,11 +14,8 @@ use super::{
     section::Section,
     services,
     single::{BootUrl, Domain, ipv4_prefix, range, within},
+    traffic_rules,
 };
-
-/// Keys of a rule for traffic that have texts.
-const RULE_TEXTS: [&str; 8] =
-    ["direction", "action", "protocol", "source", "destination", "source_ports", "destination_ports", "id"];
 
 /// AS number 0 is reserved.
 const ASNS: RangeInclusive<u32> = 1..=u32::MAX;
@@ -72,7 +66,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
     let domain = section.value("domain").map_or_else(|| "site.internal".to_owned(), |Domain(domain)| domain);
     let mtu = within(section, "mtu", section.value("mtu"), MTUS);
     let routed = section.section("fnn").and_then(|section| routed(&section));
-    let policy_overrides = policy_overrides(section);
+    let (_, policy_overrides) = traffic_rules::read(section, "policy_overrides");
     if virtualization == Virtualization::Fnn {
         if section.section("fnn").is_none() {
             section.fault("virtualization", "fnn needs the settings of `fnn`");
@@ -117,30 +111,6 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         services,
         intercept,
     })
-}
-
-/// The site's rules for traffic of instances. None if one is wrong, which is recorded.
-fn policy_overrides(section: &Section<'_>) -> Vec<SecurityRule> {
-    const LIST: &str = "policy_overrides";
-    let rule = |rule: &Section<'_>| {
-        let [direction, action, protocol, source, destination, source_ports, destination_ports, id] = RULE_TEXTS;
-        rule.only(&[RULE_TEXTS.as_slice(), &["priority", "ipv6"]].concat());
-        let text = |key| rule.value::<String>(key).unwrap_or_default();
-        site::SecurityRule {
-            id: text(id),
-            direction: text(direction),
-            action: text(action),
-            protocol: text(protocol),
-            priority: rule.value("priority").unwrap_or_default(),
-            ipv6: rule.value("ipv6").unwrap_or_default(),
-            source: text(source),
-            destination: text(destination),
-            source_ports: text(source_ports),
-            destination_ports: text(destination_ports),
-        }
-    };
-    let rules = parse_rules(LIST, section.sections(LIST).iter().map(rule).collect());
-    rules.map_err(|fault| section.fault(&fault.field, fault.fault)).unwrap_or_default()
 }
 
 /// Records prefixes that overlap, whose addresses would be assigned twice.
@@ -212,6 +182,7 @@ fn routed(section: &Section<'_>) -> Option<RoutedVpcs> {
     let loopbacks = ipv4_prefix(section, "vrf_loopback_prefix");
     let common_internal = section.value("common_internal_route_target");
     let additional_imports = section.list("additional_route_target_imports");
+    section.not_empty("tenant_host_asn", "give the number, or leave the key out to accept any");
     let tenant_host_asn = within(section, "tenant_host_asn", section.value("tenant_host_asn"), ASNS);
     let site_global_vpc_vni = section.value("site_global_vpc_vni");
     let site_global_vpc_vni = within(section, "site_global_vpc_vni", site_global_vpc_vni, 1..=MAX_VNI);

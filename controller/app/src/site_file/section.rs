@@ -2,26 +2,27 @@
 
 use std::{cell::RefCell, fmt::Display, str::FromStr};
 
-use marked_yaml::{LoadError, Node, Span, types::MarkedMappingNode};
+use types::{Address, Prefix, Truth, typographic_hint};
+use yaml::{Entry, Node};
 
-/// Errors of a file.
+/// Messages with their lines.
+type Found = Vec<(usize, String)>;
+
+/// Errors and ambiguous values of a file.
 pub(super) struct Faults {
-    found: RefCell<Vec<(usize, String)>>,
+    errors: RefCell<Found>,
+    ambiguities: RefCell<Found>,
     /// The file's content, in which the lines of fields are looked up.
     pub(super) document: Node,
 }
 
-fn line(span: &Span) -> usize {
-    span.start().map_or(0, marked_yaml::Marker::line)
-}
-
 impl Faults {
     pub(super) fn of(document: Node) -> Self {
-        Self { found: RefCell::default(), document }
+        Self { errors: RefCell::default(), ambiguities: RefCell::default(), document }
     }
 
     fn add(&self, line: usize, fault: String) {
-        self.found.borrow_mut().push((line, fault));
+        self.errors.borrow_mut().push((line, fault));
     }
 
     /// Adds an error at the line of a field, or of the nearest parent.
@@ -31,35 +32,24 @@ impl Faults {
 
     /// Line of a field, or of the nearest parent.
     pub(super) fn line_of(&self, field: &str) -> usize {
-        let (mut node, mut found) = (&self.document, 0);
-        for step in field.split(['.', '[']) {
-            let inner = match (node, step.strip_suffix(']').and_then(|place| place.parse::<usize>().ok())) {
-                (Node::Sequence(list), Some(place)) => list.get(place).map(|item| (item.span(), item)),
-                (Node::Mapping(keys), _) => {
-                    keys.iter().find(|(key, _)| key.as_str() == step).map(|(key, value)| (key.span(), value))
-                }
-                _ => None,
-            };
-            let Some((named_at, inner)) = inner else { break };
-            (node, found) = (inner, line(inner.as_mapping().map_or(named_at, |keys| keys.span())));
-        }
-        found
+        self.document.line_of(field)
     }
 
-    pub(super) fn take(self) -> Vec<(usize, String)> {
-        self.found.into_inner()
+    /// The errors and the ambiguous values.
+    pub(super) fn take(self) -> (Found, Found) {
+        (self.errors.into_inner(), self.ambiguities.into_inner())
     }
 }
 
 /// A mapping in the file. Its methods return what they can read and record errors.
 pub(super) struct Section<'a> {
-    node: &'a MarkedMappingNode,
+    node: &'a [Entry],
     path: String,
     faults: &'a Faults,
 }
 
 impl<'a> Section<'a> {
-    pub(super) fn new(node: &'a MarkedMappingNode, path: String, faults: &'a Faults) -> Self {
+    pub(super) fn new(node: &'a [Entry], path: String, faults: &'a Faults) -> Self {
         Self { node, path, faults }
     }
 
@@ -73,21 +63,50 @@ impl<'a> Section<'a> {
         self.faults.add_at_field(&field, format!("{field}: {fault}"));
     }
 
+    /// Records a value that earlier releases accepted, but that may not mean what its author thinks.
+    pub(super) fn ambiguous(&self, key: &str, doubt: impl Display) {
+        let field = self.field(key);
+        self.faults.ambiguities.borrow_mut().push((self.faults.line_of(&field), format!("{field}: {doubt}")));
+    }
+
+    /// Records a key that is there without a value as ambiguous. It is for keys whose absence means "any".
+    pub(super) fn not_empty(&self, key: &str, advice: &str) {
+        if self.written(key).is_some() && (!self.has(key) || self.is_empty_text(key)) {
+            self.ambiguous(key, format_args!("is empty: {advice}"));
+        }
+    }
+
     /// Records keys that are not in `known`, with the nearest known one.
     pub(super) fn only(&self, known: &[&str]) {
-        for (key, _) in self.node.iter() {
-            let name = key.as_str();
-            if !known.contains(&name) {
-                let line = line(key.span());
-                let hint = types::did_you_mean(name, known);
-                self.faults.add(line, format!("{}: unknown key{hint}", self.field(&name.escape_default().to_string())));
+        let mut password: Option<&Entry> = None;
+        for entry in self.node {
+            let name = entry.key.text();
+            if known.contains(&name) {
+                password = if is_password(name) { Some(entry) } else { password };
+            } else if let Some(password) = password.filter(|password| password.line == entry.line) {
+                // In `{password: a,b}` the rest of the password is a key.
+                let fault = "is followed by an unknown key: if it has a comma, put it in single quotes";
+                self.fault(password.key.text(), fault);
+            } else {
+                self.faults.add(entry.line, self.unknown_key(name, known));
             }
         }
     }
 
+    fn unknown_key(&self, written: &str, known: &[&str]) -> String {
+        // In `password:x` and `password=x` the value is a part of the key.
+        let name = written.split([':', '=', ' ', '\u{a0}']).next().unwrap_or_default();
+        let hint = match typographic_hint(written) {
+            Some(hint) => format!("; {hint}"),
+            None if known.contains(&name) => format!(": write `{name}: ` with a colon and a space before the value"),
+            None => types::did_you_mean(name, known),
+        };
+        format!("{}: unknown key{hint}", self.field(&name.escape_default().to_string()))
+    }
+
     /// Its keys, for a mapping of names.
     pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
-        self.node.iter().map(|(key, _)| key.as_str())
+        self.node.iter().map(|entry| entry.key.text())
     }
 
     /// Whether one key has a value.
@@ -97,14 +116,22 @@ impl<'a> Section<'a> {
 
     /// Whether a key's value is a text of nothing but blanks.
     pub(super) fn is_empty_text(&self, key: &str) -> bool {
-        self.get(key).and_then(Node::as_scalar).is_some_and(|scalar| scalar.as_str().trim().is_empty())
+        self.get(key).and_then(Node::as_scalar).is_some_and(|scalar| scalar.text().trim().is_empty())
     }
 
+    fn written(&self, key: &str) -> Option<&'a Node> {
+        self.node.iter().find(|entry| entry.key.text() == key).map(|entry| &entry.value)
+    }
+
+    /// As in earlier releases, `null` and `~` are no values even in quotes, unless they are a password.
     fn get(&self, key: &str) -> Option<&'a Node> {
-        let (_, node) = self.node.iter().find(|(name, _)| name.as_str() == key)?;
-        let empty =
-            node.as_scalar().is_some_and(|scalar| scalar.may_coerce() && matches!(scalar.as_str(), "" | "~" | "null"));
-        (!empty).then_some(node)
+        let node = self.written(key)?;
+        let is_absent = node.as_scalar().is_some_and(|scalar| match scalar.text() {
+            "" => true,
+            "~" | "null" => scalar.is_plain() || !is_password(key),
+            _ => false,
+        });
+        (!is_absent).then_some(node)
     }
 
     /// The value of a key, if it is present and valid.
@@ -126,29 +153,61 @@ impl<'a> Section<'a> {
             self.fault(key, "expected a single value");
             return None;
         };
-        let text = scalar.as_str();
-        text.parse()
+        let text = scalar.text();
+        text.parse::<T>()
+            .or_else(|error| canonical_spellings(text).find_map(|canonical| canonical.parse().ok()).ok_or(error))
             .map_err(|error| {
-                let shown: String = text.chars().take(80).collect();
+                // A line that is indented too far continues the value before it.
+                let shown: String = text.split("password").next().unwrap_or_default().chars().take(80).collect();
                 self.fault(key, format_args!("`{}`: {error}", shown.escape_default()));
             })
             .ok()
     }
 
-    /// A text that must not appear in errors.
-    pub(super) fn secret(&self, key: &str) -> Option<String> {
-        let node = self.get(key)?;
-        if node.as_scalar().is_none() {
-            self.fault(key, "expected a single value");
+    fn single(&self, key: &str) -> Option<&'a yaml::Scalar> {
+        let scalar = self.get(key)?.as_scalar();
+        if scalar.is_none() {
+            self.fault(key, "expected a single value: put it in single quotes if it begins with a bracket");
         }
-        node.as_scalar().map(|scalar| scalar.as_str().to_owned())
+        scalar
+    }
+
+    /// A text that must not appear in errors.
+    pub(super) fn unprintable(&self, key: &str) -> Option<String> {
+        self.single(key).map(|scalar| scalar.text().to_owned())
+    }
+
+    /// A password, exactly as it is written. It never appears in errors.
+    pub(super) fn secret(&self, key: &str) -> Option<String> {
+        if !self.has(key) && self.written(key).and_then(Node::as_scalar).is_some_and(yaml::Scalar::is_plain) {
+            self.ambiguous(key, "is empty: put it in single quotes, without which `#` begins a comment");
+        }
+        let scalar = self.single(key)?;
+        if scalar.text() != scalar.verbatim() {
+            let doubt = "has curly quotes or a no-break space around it: remove them, or, if they are a part of it, \
+                         put it in straight quotes";
+            self.ambiguous(key, doubt);
+        }
+        Some(scalar.verbatim().to_owned())
+    }
+
+    /// The texts of a key that has one, or a list that is not empty.
+    pub(super) fn one_or_more(&self, key: &str) -> Vec<String> {
+        let Some(items) = self.get(key).and_then(Node::as_list) else {
+            return Vec::from_iter(self.value::<String>(key));
+        };
+        let texts: Vec<String> = self.list(key);
+        if items.is_empty() || texts.iter().any(|text| text.trim().is_empty()) {
+            self.fault(key, "is an empty list, or has an empty entry");
+        }
+        texts
     }
 
     /// The values of a list; empty if the key is missing.
     pub(super) fn list<T: FromStr<Err: Display>>(&self, key: &str) -> Vec<T> {
         match self.get(key) {
             None => Vec::new(),
-            Some(node) => match node.as_sequence() {
+            Some(node) => match node.as_list() {
                 Some(list) => list.iter().filter_map(|node| self.scalar(key, node)).collect(),
                 None => {
                     self.fault(key, "expected a list");
@@ -171,7 +230,7 @@ impl<'a> Section<'a> {
     /// The mappings in a list; empty if the key is missing.
     pub(super) fn sections(&self, key: &str) -> Vec<Section<'a>> {
         let Some(node) = self.get(key) else { return Vec::new() };
-        let Some(list) = node.as_sequence() else {
+        let Some(list) = node.as_list() else {
             self.fault(key, "expected a list");
             return Vec::new();
         };
@@ -203,18 +262,13 @@ impl<'a> Section<'a> {
     }
 }
 
-/// Line and message of a YAML error.
-pub(super) fn load_fault(error: &LoadError, shape: &str) -> (usize, String) {
-    let (marker, fault) = match error {
-        LoadError::TopLevelMustBeMapping(at) | LoadError::TopLevelMustBeSequence(at) => (Some(*at), shape.to_owned()),
-        LoadError::UnexpectedAnchor(at) => (Some(*at), "anchors are not used in site files".to_owned()),
-        LoadError::MappingKeyMustBeScalar(at) => (Some(*at), "a key must be a single value".to_owned()),
-        LoadError::UnexpectedTag(at) => (Some(*at), "tags are not used in site files".to_owned()),
-        LoadError::ScanError(at, error) => (Some(*at), error.to_string()),
-        LoadError::DuplicateKey(twins) => (
-            twins.key.span().start().copied(),
-            format!("key `{}` is defined twice", twins.key.as_str().escape_default()),
-        ),
-    };
-    (marker.map_or(0, |marker| marker.line()), fault)
+fn is_password(key: &str) -> bool {
+    key.ends_with("password")
+}
+
+/// What a text is as a truth value, an address or a prefix, in the only spelling that `bool`, `IpAddr` and `IpNet` take.
+fn canonical_spellings(text: &str) -> impl Iterator<Item = String> {
+    let truth = text.parse::<Truth>().map(|truth| truth.to_string());
+    let address = text.parse::<Address>().map(|address| address.to_string());
+    [truth, address, Prefix::with_host_bits(text).map(|net| net.to_string())].into_iter().flatten()
 }

@@ -15,6 +15,8 @@ use super::section::Section;
 const LIST: &str = "services";
 /// Each becomes rules on every port of every DPU.
 const MAX_SERVICES: usize = 64;
+/// As many as these have with TCP and UDP each.
+const MAX_RULES: usize = 2 * MAX_SERVICES;
 
 /// The services as rules that permit them; `None` if the key is absent. Errors are recorded. `pools` are the prefixes
 /// whose addresses the site gives to hosts and DPUs, with their keys.
@@ -34,7 +36,11 @@ pub(super) fn read(
         }
         Some(rules)
     };
-    network.has(LIST).then(|| listed.iter().filter_map(checked).flatten().collect())
+    let rules: Vec<SecurityRule> = listed.iter().filter_map(checked).flatten().collect();
+    if listed.len() <= MAX_SERVICES && rules.len() > MAX_RULES {
+        network.fault(LIST, format_args!("has more than {MAX_RULES} pairs of a protocol and a range of ports"));
+    }
+    network.has(LIST).then_some(rules)
 }
 
 fn opens_bgp(service: &SecurityRule, at: IpAddr) -> bool {
@@ -46,7 +52,11 @@ fn opens_bgp(service: &SecurityRule, at: IpAddr) -> bool {
 fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<SecurityRule>> {
     section.only(&["name", "address", "protocol", "ports"]);
     let (name, address) = (section.required::<String>("name"), section.required::<String>("address")?);
-    let Some(prefix) = address.parse::<IpAddr>().map(IpNet::from).ok().or_else(|| address.parse().ok()) else {
+    let Ok(prefix) = address
+        .parse::<types::Address>()
+        .map(|one| IpNet::from(one.0))
+        .or_else(|_| types::Prefix::with_host_bits(&address))
+    else {
         section.fault("address", format_args!("`{}` is neither an IP address nor a prefix", address.escape_default()));
         return None;
     };
@@ -59,7 +69,7 @@ fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<Securit
     } else if let Some((key, pool)) = pools.iter().find(|(_, pool)| overlap(pool, &prefix)) {
         section.fault("address", format_args!("{address} overlaps with {key} {pool}, which no tenant may reach"));
     }
-    let ports: String = section.value("ports").unwrap_or_default();
+    let ports = section.one_or_more("ports").join(",");
     // E.g. from a variable that was not set.
     let is_empty = |key: &&str| !section.has(key) || section.is_empty_text(key);
     if let Some(key) = section.keys().filter(|key| ["protocol", "ports"].contains(key)).find(is_empty) {
@@ -72,15 +82,19 @@ fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<Securit
         None => vec!["tcp".to_owned(), "udp".to_owned()],
     };
     let name = name?;
-    let rule = |protocol| {
+    let ranges: Vec<String> = match ports.parse::<types::PortList>() {
+        Ok(list) => list.to_string().split(',').map(str::to_owned).collect(),
+        Err(_) => vec![ports],
+    };
+    let rule = |(protocol, ports): (&String, &str)| {
         let rule = site::SecurityRule {
             id: name.clone(),
             direction: "egress".to_owned(),
             action: "permit".to_owned(),
-            protocol,
+            protocol: protocol.clone(),
             ipv6: prefix.addr().is_ipv6(),
-            destination: prefix.to_string(),
-            destination_ports: ports.clone(),
+            destination: prefix.trunc().to_string(),
+            destination_ports: ports.to_owned(),
             ..Default::default()
         };
         let key = |field: &str| match field {
@@ -88,9 +102,9 @@ fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<Securit
             ".destination_ports" => "ports",
             _ => "protocol",
         };
-        let hint = |key| if key == "ports" { "; write one port or a range, such as 80 or 80-90" } else { "" };
+        let hint = |key| if key == "ports" { "; write ports or ranges, such as 80 or 80-90" } else { "" };
         let record = |key, fault| section.fault(key, format_args!("{fault}{}", hint(key)));
         parse_rule("", 0, rule).map_err(|error| record(key(&error.field), error.fault)).ok()
     };
-    protocols.into_iter().map(rule).collect()
+    protocols.iter().flat_map(|protocol| ranges.iter().map(move |range| (protocol, range.as_str()))).map(rule).collect()
 }

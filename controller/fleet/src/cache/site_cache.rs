@@ -94,9 +94,11 @@ impl SiteCache {
         Some(record)
     }
 
-    /// The record of the host with this machine id, or otherwise with this name, with the times of the last reports.
+    /// The record of the host with this machine id, or otherwise with this name in any case, with the times of the last reports.
     pub fn find(&self, id_or_name: &str) -> Result<HostRecord, UnknownHost> {
-        let is_host = |record: &HostRecord| [record.host.id.as_str(), &record.host.name].contains(&id_or_name);
+        let is_host = |record: &HostRecord| {
+            record.host.id.as_str() == id_or_name || record.host.name.eq_ignore_ascii_case(id_or_name)
+        };
         let found = self.find_machine(id_or_name).filter(is_host);
         found.ok_or_else(|| UnknownHost(id_or_name.escape_default().to_string()))
     }
@@ -104,7 +106,7 @@ impl SiteCache {
     /// The same, which can also be the id or name of one of its DPUs.
     pub fn find_machine(&self, id_or_name: &str) -> Option<HostRecord> {
         let by_id = id_or_name.parse().ok().and_then(|id| self.current(&id));
-        by_id.or_else(|| self.current(&self.with_name(id_or_name)?))
+        by_id.or_else(|| self.current(&self.with_name(&id_or_name.to_ascii_lowercase())?))
     }
 
     /// The host that has this name, or a DPU with it.

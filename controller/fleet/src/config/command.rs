@@ -98,7 +98,7 @@ fn within(limit: Duration, command: &[String], base: &Path) -> Result<String, Co
     if !status.success() {
         return Err(CommandFault::Failed { program, status: status.to_string() });
     }
-    match std::str::from_utf8(&written).map(str::trim) {
+    match std::str::from_utf8(&written).map(|text| text.trim_start_matches('\u{feff}').trim()) {
         Err(_) => Err(unusable("what is not text")),
         Ok("") => Err(unusable("nothing")),
         Ok(password) => Ok(password.to_owned()),

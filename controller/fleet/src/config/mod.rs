@@ -5,7 +5,9 @@ mod error;
 mod passwords;
 mod replay;
 mod sections;
+mod syntax;
 mod time_zone;
+mod values;
 
 use std::{
     collections::BTreeMap,
@@ -14,7 +16,7 @@ use std::{
 };
 
 use serde::Deserialize;
-use types::read_text;
+use types::read_document;
 
 use self::error::{MAX_BYTES, read_fault};
 
@@ -120,10 +122,10 @@ pub struct Config {
     #[serde(default)]
     pub site: rules::Site,
     /// Versions of the agent that should be replaced, each with the date since when.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "values::dates")]
     pub superseded_agents: BTreeMap<String, String>,
     /// Timeouts in seconds, by name; they override those of the rule pack.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "values::whole_seconds")]
     pub rule_timeouts: BTreeMap<String, i64>,
     /// Limits by name; they override those of the rule pack.
     #[serde(default)]
@@ -178,7 +180,7 @@ impl Config {
     /// If it cannot be read, is not TOML, or has an unknown key or an invalid value.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let shown = path.display().to_string();
-        let text = read_text(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
+        let text = read_document(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
         let mut config = Self::parse(&shown, &text)?;
         let base = path.parent().unwrap_or(Path::new(""));
         let files = [
@@ -219,7 +221,9 @@ impl Config {
         }
         let url_in = |file: &PathBuf| {
             let file = base.join(file);
-            read_text(&file, MAX_BYTES).map(|text| text.trim().to_owned()).map_err(|error| read_fault(&file, &error))
+            read_document(&file, MAX_BYTES)
+                .map(|text| text.trim().to_owned())
+                .map_err(|error| read_fault(&file, &error))
         };
         if let Some(file) = &config.database_file {
             config.database = url_in(file)?;
@@ -241,14 +245,8 @@ impl Config {
     /// # Errors
     /// If it is not TOML, or has an unknown key or an invalid value.
     pub fn parse(path: &str, text: &str) -> Result<Self, ConfigError> {
-        // The parser's message quotes the line, which may contain a password.
         let wrong = |fault: String| ConfigError::Wrong { path: path.to_owned(), fault: without_passwords(&fault) };
-        let file = toml::Deserializer::parse(text).map_err(|error| wrong(error.to_string()))?;
-        let mut config: Self = serde_path_to_error::deserialize(file).map_err(|error| {
-            let key = error.path().to_string();
-            let fault = error.into_inner();
-            wrong(unknown_key(&key, fault.message()).unwrap_or_else(|| fault.to_string()))
-        })?;
+        let mut config: Self = syntax::parse(text).map_err(wrong)?;
         for (name, value) in [
             ("timing.sweep_secs", config.timing.sweep_secs),
             ("timing.report_times_secs", config.timing.report_times_secs),
@@ -285,13 +283,6 @@ impl Config {
         }
         Ok(config)
     }
-}
-
-/// The error for an unknown key, from serde's message: "unknown field `x`, expected one of `a`, `b`".
-fn unknown_key(path: &str, message: &str) -> Option<String> {
-    let (name, known) = message.strip_prefix("unknown field `")?.split_once('`')?;
-    let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
-    Some(format!("{path}: unknown key{}", types::did_you_mean(name, &known)))
 }
 
 fn default_rules_changed_share() -> f64 {

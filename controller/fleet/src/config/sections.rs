@@ -9,7 +9,7 @@ use std::{
 use bmc::Secret;
 use ipnet::IpNet;
 use serde::Deserialize;
-use types::read_text;
+use types::read_secret;
 
 use super::{
     command::password_from,
@@ -38,6 +38,7 @@ pub struct BmcAccess {
     /// If absent: true, except on a site that has run a release without this setting. Not used with `ca`.
     pub enforce_keys: Option<bool>,
     /// Limit for one request, in seconds.
+    #[serde(deserialize_with = "types::Seconds::number")]
     pub timeout_secs: f64,
     /// File with the UEFI password of the site's hosts; without one, hosts that need a password wait.
     pub uefi_password_file: Option<PathBuf>,
@@ -99,7 +100,7 @@ impl BmcAccess {
             };
         }
         let Some(path) = &self.uefi_password_file else { return Ok(None) };
-        let text = read_text(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
+        let text = read_secret(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
         match text.trim() {
             "" => Err(read_fault(path, &std::io::Error::other("it is empty"))),
             password => Ok(Some(Secret::new(password))),
@@ -112,10 +113,13 @@ impl BmcAccess {
 #[serde(default, deny_unknown_fields)]
 pub struct Timing {
     /// Every host of a small site is evaluated at least this often, and each of a large site in 20 times that.
+    #[serde(deserialize_with = "types::Seconds::number")]
     pub sweep_secs: f64,
     /// Seconds between writing the times of DPUs' last unchanged reports to the database.
+    #[serde(deserialize_with = "types::Seconds::number")]
     pub report_times_secs: f64,
     /// How long a shutdown waits for running work.
+    #[serde(deserialize_with = "types::Seconds::number")]
     pub drain_secs: f64,
 }
 
@@ -305,6 +309,7 @@ pub struct IssuerFiles {
 pub struct NicoAgent {
     /// Networks from which DPUs that the site knows get a certificate for their serial numbers. Nothing but DPUs may be
     /// able to send from them.
+    #[serde(deserialize_with = "super::values::prefixes")]
     pub register_from: Vec<IpNet>,
     /// Version that the agents should have: others install it. If absent, all keep theirs.
     pub version: Option<String>,

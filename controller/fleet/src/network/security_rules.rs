@@ -7,6 +7,7 @@ use proto::site;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use traffic::{Ports, limits::MAX_EXPANDED};
+use types::{PortList, Prefix};
 
 use crate::records::{SecurityRule, TrafficProtocol};
 
@@ -38,9 +39,16 @@ pub fn parse_rules(list: &str, rules: Vec<site::SecurityRule>) -> Result<Vec<Sec
     if rules.len() > MAX_RULES {
         return Err(of_list(format!("more than {MAX_RULES}")));
     }
-    let parsed =
-        rules.into_iter().enumerate().map(|(place, rule)| parse_rule(&format!("{list}[{place}]"), place, rule));
-    let rules: Vec<SecurityRule> = parsed.collect::<Result<_, _>>()?;
+    let mut parsed = Vec::new();
+    for (place, rule) in rules.into_iter().enumerate() {
+        for part in by_port_range(place, &rule).take(MAX_RULES + 1) {
+            parsed.push(parse_rule(&format!("{list}[{place}]"), place, part)?);
+        }
+        if parsed.len() > MAX_RULES {
+            return Err(of_list(format!("more than {MAX_RULES}, with one for each entry of a list of ports")));
+        }
+    }
+    let rules = parsed;
     let mut ids = HashSet::new();
     if let Some(twice) = rules.iter().find(|rule| !ids.insert(&rule.id)) {
         return Err(of_list(format!("two have the id `{}`", twice.id)));
@@ -53,33 +61,64 @@ pub fn parse_rules(list: &str, rules: Vec<site::SecurityRule>) -> Result<Vec<Sec
     Ok(rules)
 }
 
+/// One rule for each pair of entries of a rule's port lists. The second has the id `ID-2`, and so on.
+fn by_port_range(place: usize, rule: &site::SecurityRule) -> impl Iterator<Item = site::SecurityRule> {
+    let entries = |text: &str| -> Vec<String> {
+        let list = text.parse::<PortList>().ok().map(|list| list.to_string());
+        list.map_or_else(|| vec![text.to_owned()], |list| list.split(',').map(str::to_owned).collect())
+    };
+    let (sources, destinations) = (entries(&rule.source_ports), entries(&rule.destination_ports));
+    let id = if rule.id.is_empty() { default_id(place) } else { rule.id.clone() };
+    (0..sources.len().saturating_mul(destinations.len())).map(move |pair| site::SecurityRule {
+        id: if pair == 0 { id.clone() } else { format!("{id}-{}", pair + 1) },
+        source_ports: sources[pair / destinations.len()].clone(),
+        destination_ports: destinations[pair % destinations.len()].clone(),
+        ..rule.clone()
+    })
+}
+
+fn default_id(place: usize) -> String {
+    format!("rule-{}", place + 1)
+}
+
+/// Whether a field restricts nothing. The protocol cannot tell an empty field from an absent one; files can, and their
+/// reader does.
+fn is_any(text: &str) -> bool {
+    text.is_empty() || text.eq_ignore_ascii_case("any")
+}
+
 /// A rule, which has the name `at` in errors and this place in its list.
 pub fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<SecurityRule, RuleFault> {
     let wrong = |field: &str, text: &str, why: &str| {
         RuleFault::new(format!("{at}.{field}"), format_args!("`{}` {why}", text.escape_default()))
     };
     let net = |field: &str, text: &str| -> Result<Option<IpNet>, RuleFault> {
-        if text.is_empty() {
+        if is_any(text) {
             return Ok(None);
         }
-        let net: IpNet = text.parse().map_err(|_| wrong(field, text, "is not a CIDR prefix"))?;
-        let of_family = matches!(net, IpNet::V6(_)) == rule.ipv6;
-        if of_family { Ok(Some(net.trunc())) } else { Err(wrong(field, text, "is not of the rule's family")) }
+        let net = text.parse::<Prefix>().map_err(|error| wrong(field, text, &error.to_string()))?.net();
+        match (net, rule.ipv6) {
+            (IpNet::V6(_), false) => Err(wrong(field, text, "is not of the rule's family: IPv6 needs `ipv6: true`")),
+            (IpNet::V4(_), true) => Err(wrong(field, text, "is not of the rule's family: it has `ipv6: true`")),
+            _ => Ok(Some(net)),
+        }
     };
     let protocol: TrafficProtocol = word(at, "protocol", &rule.protocol)?;
     if (protocol == TrafficProtocol::Icmp && rule.ipv6) || (protocol == TrafficProtocol::Icmp6 && !rule.ipv6) {
-        return Err(RuleFault::new(format!("{at}.protocol"), "is not of the rule's family"));
+        return Err(RuleFault::new(
+            format!("{at}.protocol"),
+            "is not of the rule's family: icmp6 goes with `ipv6: true`, icmp without",
+        ));
     }
     let ports = |field: &str, text: &str| -> Result<Option<(u16, u16)>, RuleFault> {
-        if text.is_empty() {
+        if is_any(text) {
             return Ok(None);
         }
-        let (first, last) = text.split_once('-').unwrap_or((text, text));
-        match (first.trim().parse(), last.trim().parse()) {
-            _ if !matches!(protocol, TrafficProtocol::Udp | TrafficProtocol::Tcp) => {
-                Err(wrong(field, text, "makes sense for udp and tcp only"))
-            }
-            (Ok(first), Ok(last)) if first <= last => Ok(Some((first, last))),
+        if !matches!(protocol, TrafficProtocol::Udp | TrafficProtocol::Tcp) {
+            return Err(wrong(field, text, "makes sense for udp and tcp only"));
+        }
+        match text.parse::<PortList>().as_ref().map(PortList::ranges) {
+            Ok([range]) => Ok(Some((*range.start(), *range.end()))),
             _ => Err(wrong(field, text, "is neither a port nor a range of them")),
         }
     };
@@ -97,12 +136,12 @@ pub fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<Se
         destination: net("destination", &rule.destination)?,
         source_ports: ports("source_ports", &rule.source_ports)?,
         destination_ports: ports("destination_ports", &rule.destination_ports)?,
-        id: if rule.id.is_empty() { format!("rule-{}", place + 1) } else { rule.id },
+        id: if rule.id.is_empty() { default_id(place) } else { rule.id },
     })
 }
 
-/// Parses an enum's value as the store spells it. The error lists all values.
+/// Parses an enum's value as the store spells it, in any case. The error lists all values.
 fn word<T: DeserializeOwned>(at: &str, field: &str, text: &str) -> Result<T, RuleFault> {
-    serde_json::from_value(Value::String(text.to_owned()))
+    serde_json::from_value(Value::String(text.to_ascii_lowercase()))
         .map_err(|error| RuleFault::new(format!("{at}.{field}"), error))
 }

@@ -72,7 +72,7 @@ impl Plan {
     }
 
     pub(super) fn read(file: &Path) -> Result<Self, Failure> {
-        let text = types::read_text(file, MAX_FILE_BYTES).map_err(|error| error.to_string());
+        let text = types::read_document(file, MAX_FILE_BYTES).map_err(|error| error.to_string());
         text.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()))
             .map_err(|fault| Failure::Usage(format!("cannot read the plan {}: {fault}", file.display())))
     }

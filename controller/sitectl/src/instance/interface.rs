@@ -92,7 +92,8 @@ pub(super) fn find_prefix<'a>(
     wanted: &str,
 ) -> Result<(&'a site::VpcPrefix, &'a site::Vpc), Failure> {
     let mut all = vpcs.iter().flat_map(|vpc| vpc.prefixes.iter().map(move |prefix| (prefix, vpc)));
-    let found = all.find(|(one, _)| one.id == wanted || one.prefix == wanted || one.ipv6_prefix == wanted);
+    let net = wanted.parse::<types::Prefix>().map_or_else(|_| wanted.to_owned(), |prefix| prefix.to_string());
+    let found = all.find(|(one, _)| one.id == wanted || one.prefix == net || one.ipv6_prefix == net);
     found.filter(|_| !wanted.is_empty()).ok_or_else(|| missing("VPC prefix", wanted))
 }
 

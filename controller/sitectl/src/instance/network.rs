@@ -25,7 +25,7 @@ pub(crate) struct NetworkArgs {
     #[arg(long = "vf", value_name = "N", value_parser = clap::value_parser!(u32).range(0..16))]
     virtual_functions: Vec<u32>,
     /// Address of the physical function; the site picks one if left out
-    #[arg(long)]
+    #[arg(long, value_parser = crate::arguments::address)]
     ip: Option<std::net::IpAddr>,
     /// Its IPv6 address, in a VPC with IPv6; the site picks one if left out
     #[arg(long)]

@@ -28,7 +28,7 @@ pub(crate) struct ReachArgs {
     #[arg(long)]
     ipv6: bool,
     /// Source IP address, to choose an interface or to test a spoofed address
-    #[arg(long, value_name = "ADDRESS")]
+    #[arg(long, value_name = "ADDRESS", value_parser = crate::arguments::address)]
     source: Option<IpAddr>,
 }
 
@@ -47,8 +47,8 @@ fn port(text: &str) -> Result<(String, u16), &'static str> {
 impl ReachArgs {
     pub(super) async fn run(self, controller: &mut Controller, format: Format) -> Result<String, Failure> {
         let instance_id = find(controller, &self.from).await?.id.unwrap_or_default().value;
-        let destination = match self.to.parse::<IpAddr>() {
-            Ok(_) => self.to,
+        let destination = match crate::arguments::address(&self.to) {
+            Ok(address) => address.to_string(),
             Err(_) => find(controller, &self.to).await?.id.unwrap_or_default().value,
         };
         let (protocol, port) = self.port;

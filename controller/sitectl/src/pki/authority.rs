@@ -65,7 +65,7 @@ impl Authority {
     fn read(dir: &Path, name: &str) -> Result<Self, Failure> {
         let (pem, key) = (dir.join(format!("{name}.pem")), dir.join(format!("{name}.key")));
         let text = |path: &Path| {
-            types::read_text(path, 1 << 20).map_err(|fault| {
+            types::read_document(path, 1 << 20).map_err(|fault| {
                 let path = path.display();
                 Failure::Refused(format!("cannot read {path}: {fault}; `sitectl pki init` creates a site's CAs"))
             })

@@ -18,7 +18,7 @@ pub(super) fn subject_of(dir: &Path, name: &str) -> Result<Subject, Failure> {
     super::authority::check_name(name)?;
     let file = dir.join(format!("{name}.pem"));
     let refused = |fault: &dyn std::fmt::Display| Failure::Refused(format!("cannot renew {}: {fault}", file.display()));
-    let text = types::read_file(&file, 1 << 20).map_err(|fault| refused(&fault))?;
+    let text = types::read_pem(&file, 1 << 20).map_err(|fault| refused(&fault))?;
     let certificate = Certificate::from_pem(text).map_err(|fault| refused(&fault))?;
     let certificate = certificate.tbs_certificate();
     let alternatives = certificate.get_extension::<SubjectAltName>().map_err(|fault| refused(&fault))?;

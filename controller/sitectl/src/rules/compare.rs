@@ -51,8 +51,8 @@ struct Replayed {
 /// Replays the transitions of one host's history in a file.
 pub(super) fn replay_file(rules: &RuleSet, from: &Path, format: Format) -> Result<String, Failure> {
     let path = from.display();
-    let text =
-        types::read_text(from, 256 << 20).map_err(|error| Failure::Usage(format!("cannot read {path}: {error}")))?;
+    let text = types::read_document(from, 256 << 20)
+        .map_err(|error| Failure::Usage(format!("cannot read {path}: {error}")))?;
     let history: HostHistory =
         serde_json::from_str(&text).map_err(|error| Failure::Usage(format!("{path} is not a history: {error}")))?;
     format.answer(&replay(rules, &history.transitions)?, |done| {

@@ -41,8 +41,8 @@ impl Explain {
         let text = read(&self.snapshot)?;
         let path = self.snapshot.display();
         // JSON is also YAML.
-        let snapshot: Snapshot = serde_yaml::from_str(&text)
-            .map_err(|error| Failure::Refused(format!("{path} is not a snapshot: {error}")))?;
+        let snapshot: Snapshot =
+            yaml::from_str(&text).map_err(|error| Failure::Refused(format!("{path} is not a snapshot: {error}")))?;
         if !rules.has_state(&snapshot.state.path) {
             return Err(no_state(&rules, self.pack.name(), snapshot.state.path.as_str()));
         }
@@ -79,13 +79,9 @@ impl Example {
 fn read(path: &Path) -> Result<String, Failure> {
     let fault = |error: io::Error| Failure::Usage(format!("cannot read {}: {error}", path.display()));
     if path.as_os_str() == "-" {
-        let mut text = String::new();
-        io::stdin().read_to_string(&mut text).map_err(fault)?;
-        return Ok(text);
+        let mut bytes = Vec::new();
+        io::stdin().read_to_end(&mut bytes).map_err(fault)?;
+        return types::decode_text(&bytes).map_err(|error| fault(error.into()));
     }
-    let text = types::read_text(path, 64 << 20).map_err(fault)?;
-    if types::nesting(&text) > types::MAX_LEVELS {
-        return Err(fault(io::Error::other(format!("it is nested deeper than {} levels", types::MAX_LEVELS))));
-    }
-    Ok(text)
+    types::read_document(path, 64 << 20).map_err(fault)
 }

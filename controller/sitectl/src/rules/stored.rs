@@ -132,7 +132,7 @@ fn origins(dir: &Path) -> Result<Vec<String>, Failure> {
     if !path.exists() {
         return Ok(Vec::new());
     }
-    let text = types::read_text(&path, 1 << 20);
+    let text = types::read_document(&path, 1 << 20);
     let text = text.map_err(|error| Failure::Usage(format!("cannot read {}: {error}", path.display())))?;
     Ok(text.split_whitespace().map(str::to_owned).collect())
 }
@@ -218,7 +218,7 @@ fn lost_tests(active: &[RuleFile], own: &[RuleFile]) -> String {
         files.iter().filter(|file| file.path.starts_with("tests/")).map(|file| (&*file.path, &*file.text)).collect()
     }
     let cases = |text: &str| {
-        let file: serde_yaml::Value = serde_yaml::from_str(text).unwrap_or_default();
+        let file: serde_yaml::Value = yaml::from_str(text).unwrap_or_default();
         file["cases"].as_sequence().cloned().unwrap_or_default()
     };
     let (active, own) = (tests(active), tests(own));

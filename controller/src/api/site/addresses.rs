@@ -44,7 +44,7 @@ impl SiteService {
 }
 
 pub(super) fn parse_address(text: &str) -> Result<IpAddr, OpError> {
-    text.parse().map_err(|_| invalid("address", format_args!("`{text}` is not an IP address")))
+    text.parse::<types::Address>().map(|address| address.0).map_err(|error| invalid("address", error.about(text)))
 }
 
 /// The name of the host, DPU or instance with this id, if it exists and has one.

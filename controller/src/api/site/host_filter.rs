@@ -57,7 +57,7 @@ impl SiteService {
             check_alert(&request.alert, &self.packs.rules().current(), self.ops.cached_now().as_deref())?;
         }
         Ok(HostFilter {
-            name_prefix: request.name_prefix.clone(),
+            name_prefix: request.name_prefix.trim().to_ascii_lowercase(),
             state_prefix: request.state_prefix.clone(),
             selector: request.selector.parse().map_err(|error| invalid("selector", error))?,
             tenant: request.tenant.clone(),

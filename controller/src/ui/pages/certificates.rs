@@ -74,7 +74,7 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Cert
 }
 
 fn in_file(setting: &'static str, path: &Path) -> Vec<InFile> {
-    let text = types::read_file(path, MAX_BYTES).unwrap_or_default();
+    let text = types::read_pem(path, MAX_BYTES).unwrap_or_default();
     let mut all: Vec<_> =
         CertificateDer::pem_slice_iter(&text).flatten().take(ROWS).map(|der| Names::of(&der)).collect();
     if all.is_empty() {

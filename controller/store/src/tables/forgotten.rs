@@ -54,7 +54,7 @@ impl Tx {
     pub async fn restore_host(&mut self, id_or_name: &str) -> Result<DeletedHost> {
         let deleted = self.deleted_hosts().await?;
         let by_id = deleted.iter().find(|host| host.id.as_str() == id_or_name);
-        let found = by_id.or_else(|| deleted.iter().find(|host| host.name == id_or_name));
+        let found = by_id.or_else(|| deleted.iter().find(|host| host.name.eq_ignore_ascii_case(id_or_name)));
         let host = found.ok_or_else(|| StoreError::missing("deleted host", id_or_name.escape_default()))?;
         self.run_all(DOING, &["UPDATE forgotten_machines SET stays_away = 0 WHERE id = $1"], host.id.as_str()).await?;
         Ok(host.clone())

@@ -189,7 +189,8 @@ impl Tx {
         if id_or_name.contains('\0') {
             return Err(StoreError::missing("host", id_or_name.escape_default()));
         }
-        let by_id_first = "SELECT * FROM hosts WHERE id = $1 OR name = $1 ORDER BY CASE WHEN id = $1 THEN 0 ELSE 1 END";
+        let by_id_first =
+            "SELECT * FROM hosts WHERE id = $1 OR name = LOWER($1) ORDER BY CASE WHEN id = $1 THEN 0 ELSE 1 END";
         let row = sqlx::query(by_id_first)
             .bind(id_or_name)
             .fetch_optional(&mut *self.inner)

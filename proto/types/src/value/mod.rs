@@ -15,7 +15,7 @@ pub use error::ValueError;
 pub use host_name::HostName;
 pub use mac::MacAddress;
 pub use ports::PortList;
-pub use time_span::TimeSpan;
+pub use time_span::{Seconds, TimeSpan};
 pub use truth::Truth;
 
 /// Deserializes types from their text.

@@ -2,6 +2,8 @@
 
 use std::{fmt, str::FromStr, time::Duration};
 
+use serde::de::{self, Deserialize, Deserializer, Visitor};
+
 use super::error::ValueError;
 
 /// A duration such as `90s`, `1h30m`, `1.5h`, `2 days` or `PT90M`. A day has 24 hours.
@@ -74,5 +76,52 @@ impl fmt::Display for TimeSpan {
             0 => write!(f, "{rest}s"),
             millis => write!(f, "{rest}.{millis:03}s"),
         }
+    }
+}
+
+/// A setting in seconds: a number, or a [`TimeSpan`] as a text. Its reader checks the range.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Seconds(pub f64);
+
+impl Seconds {
+    /// For `#[serde(deserialize_with)]` on a number of seconds.
+    ///
+    /// # Errors
+    /// If the value is neither a number nor a time span.
+    pub fn number<'de, D: Deserializer<'de>>(from: D) -> Result<f64, D::Error> {
+        from.deserialize_any(SecondsVisitor)
+    }
+}
+
+impl<'de> Deserialize<'de> for Seconds {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Self::number(from).map(Self)
+    }
+}
+
+struct SecondsVisitor;
+
+impl Visitor<'_> for SecondsVisitor {
+    type Value = f64;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a number of seconds, or a text like \"1m30s\"")
+    }
+
+    fn visit_f64<E>(self, seconds: f64) -> Result<f64, E> {
+        Ok(seconds)
+    }
+
+    fn visit_i64<E>(self, seconds: i64) -> Result<f64, E> {
+        Ok(seconds as f64)
+    }
+
+    fn visit_u64<E>(self, seconds: u64) -> Result<f64, E> {
+        Ok(seconds as f64)
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<f64, E> {
+        let span = text.parse::<TimeSpan>().map(|span| span.0.as_secs_f64());
+        span.or_else(|error| text.trim().parse::<u32>().map(f64::from).map_err(|_| E::custom(error.about(text))))
     }
 }

@@ -1,0 +1,104 @@
+//! Reads a YAML file as a whole, and collects its errors with their lines.
+
+use std::{fmt, path::Path};
+
+use super::section::{Faults, Section};
+
+/// Maximum size of a file in bytes.
+const MAX_BYTES: u64 = 64 << 20;
+
+/// Errors of a site file, a firmware catalogue or a security group's file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SiteFileError {
+    file: String,
+    /// Line (0 if there is none) and error, sorted by line.
+    faults: Vec<(usize, String)>,
+}
+
+impl SiteFileError {
+    fn one(file: &str, line: usize, fault: String) -> Self {
+        Self { file: file.to_owned(), faults: vec![(line, fault)] }
+    }
+
+    fn of(file: &str, mut faults: Vec<(usize, String)>) -> Option<Self> {
+        faults.sort();
+        faults.dedup();
+        (!faults.is_empty()).then(|| Self { file: file.to_owned(), faults })
+    }
+
+    /// The errors of fields that do not begin with `prefix`, if there are any.
+    pub(super) fn outside(mut self, prefix: &str) -> Option<Self> {
+        self.faults.retain(|(_, fault)| !fault.starts_with(prefix));
+        Self::of(&self.file, self.faults)
+    }
+}
+
+/// A file without errors.
+pub(super) struct Document<T> {
+    pub(super) content: T,
+    /// Values that earlier releases accepted, but that may not mean what their author thinks.
+    pub(super) ambiguities: Option<SiteFileError>,
+}
+
+/// Directory to which paths in a file are relative.
+pub(super) fn directory(file: &str) -> &Path {
+    Path::new(file).parent().unwrap_or(Path::new(""))
+}
+
+/// Gives the name and the text of a file to `parse`.
+pub(super) fn read_file<T>(
+    path: &Path,
+    parse: impl FnOnce(&str, &str) -> Result<T, SiteFileError>,
+) -> Result<T, SiteFileError> {
+    let file = path.display().to_string();
+    let text = types::read_document(path, MAX_BYTES).map_err(|error| {
+        let expected = if error.kind() == std::io::ErrorKind::InvalidData { " (the format is YAML)" } else { "" };
+        SiteFileError::one(&file, 0, format!("cannot be read: {error}{expected}"))
+    })?;
+    parse(&file, &text)
+}
+
+/// Parses a YAML mapping; `shape` describes it in errors. `read` reads it and records errors.
+pub(super) fn read_document<T>(
+    file: &str,
+    text: &str,
+    shape: &str,
+    read: impl FnOnce(&Section<'_>, &Faults) -> T,
+) -> Result<Document<T>, SiteFileError> {
+    let refuse = |line, fault| {
+        if is_table(text) {
+            SiteFileError::one(file, 0, format!("is a table (CSV), but YAML is expected: {shape}"))
+        } else {
+            SiteFileError::one(file, line, fault)
+        }
+    };
+    let faults = Faults::of(yaml::parse(text).map_err(|error| refuse(error.line(), error.message()))?);
+    let Some(root) = faults.document.as_mapping() else { return Err(refuse(1, shape.to_owned())) };
+    let content = read(&Section::new(root, String::new(), &faults), &faults);
+    let (errors, ambiguities) = faults.take();
+    match SiteFileError::of(file, errors) {
+        Some(error) => Err(error),
+        None => Ok(Document { content, ambiguities: SiteFileError::of(file, ambiguities) }),
+    }
+}
+
+/// Whether a text that is not a YAML mapping begins like the export of a spreadsheet.
+fn is_table(text: &str) -> bool {
+    let first = text.lines().find(|line| !line.trim().is_empty() && !line.starts_with('#')).unwrap_or_default();
+    let has_columns = first.trim_start().contains([',', ';', '\t']) && !first.contains(':');
+    has_columns && !first.trim_start().starts_with(['-', '[', '{'])
+}
+
+impl fmt::Display for SiteFileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (place, (line, fault)) in self.faults.iter().enumerate() {
+            if place > 0 {
+                writeln!(f)?;
+            }
+            if *line == 0 { write!(f, "{}: {fault}", self.file)? } else { write!(f, "{}:{line}: {fault}", self.file)? }
+        }
+        Ok(())
+    }
+}
+
+impl std::error::Error for SiteFileError {}
