@@ -36,6 +36,11 @@ pub trait NvueConfig: Default {
     /// Whether it starts BGP.
     fn has_bgp(&self) -> bool;
 
+    /// Whether NVUE rejects it at every try.
+    fn is_invalid(&self) -> bool {
+        false
+    }
+
     /// The line that NVUE quotes when it rejects the configuration.
     fn rejected_line(&self) -> &str {
         "vlan"
@@ -253,6 +258,7 @@ impl<C: NvueConfig> Hbn<C> {
             return Ok((0, NO_DIFF.to_owned()));
         }
         let id = pending.id;
+        let effect = if pending.plane.is_invalid() { CommandEffect::Refused } else { effect };
         Ok(match (effect, how) {
             (CommandEffect::Refused, _) => {
                 // NVUE quotes what it does not like.

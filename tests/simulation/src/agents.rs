@@ -10,7 +10,7 @@ use proto::forge::{
 };
 use tonic::{Code, Request, Response, Status};
 
-use crate::{config::versions, hbn::Effect, logs::SECRET, machines::Instruction, site::Site};
+use crate::{config::{is_refused, versions}, hbn::Effect, logs::SECRET, machines::Instruction, site::Site};
 
 /// This long after its last fault, an agent has ended its backoff and looked for drift.
 const RECOVERY: Duration = Duration::from_secs(301);
@@ -108,6 +108,7 @@ impl Site {
             Instruction::Isolate => {
                 ensure!(dpu.hbn.is_closed(), "{} is unknown to the site, but lets its host out", dpu.name)
             }
+            Instruction::Run(config) if is_refused(config) => self.count("passes with a refused configuration"),
             Instruction::Run(config) => {
                 if let Some(why) = dpu.hbn.differs_from(config) {
                     bail!("nothing keeps {} from running {:?}, but {why}", dpu.name, versions(config));

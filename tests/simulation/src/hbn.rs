@@ -10,7 +10,7 @@ pub(crate) use simulator::CommandEffect as Effect;
 use simulator::NvueConfig;
 
 use crate::{
-    config::Config,
+    config::{Config, REFUSED_FUNCTION},
     logs::SECRET,
     plane::{Plane, addresses_in},
 };
@@ -26,6 +26,10 @@ impl NvueConfig for Plane {
 
     fn has_bgp(&self) -> bool {
         self.asn.is_some()
+    }
+
+    fn is_invalid(&self) -> bool {
+        self.text.contains(&format!("pf0vf{REFUSED_FUNCTION}_if"))
     }
 
     fn rejected_line(&self) -> &str {

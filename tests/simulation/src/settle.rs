@@ -33,7 +33,7 @@ impl Site {
         }
     }
 
-    /// What an operator does about hosts that need one.
+    /// What an operator does about hosts that need one, and a tenant about a network that a DPU refuses.
     async fn tidy_up(&mut self) -> Result<()> {
         for at in 0..self.hosts.len() {
             self.end_override(at).await?;
@@ -41,6 +41,8 @@ impl Site {
             self.read_truth().await?;
             self.attend(at).await?;
         }
+        self.read_truth().await?;
+        self.leave_refused_networks().await?;
         // The last host may have been added again, and its DPUs can ask next.
         self.read_truth().await
     }

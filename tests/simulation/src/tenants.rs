@@ -13,7 +13,7 @@ use proto::{
 };
 use tonic::Request;
 
-use crate::{config::Versions, logs::SECRET, site::Site};
+use crate::{config::{REFUSED_FUNCTION, Versions}, logs::SECRET, site::Site};
 
 /// Tenant organizations.
 pub(crate) const TENANTS: [&str; 2] = ["amber", "blue"];
@@ -34,6 +34,7 @@ impl Site {
         match self.rng.u32(..100) {
             0..=9 => self.update(id, &tenant).await,
             10..=15 => self.release(id).await,
+            16..=25 => self.leave_refused_networks().await,
             _ => self.look_at(id).await,
         }
     }
@@ -50,7 +51,8 @@ impl Site {
         let kind = own[first].0;
         let own: Vec<_> = own.into_iter().filter(|(its, _)| *its == kind || !is_careful).collect();
         let (mut interfaces, mut what) = (Vec::new(), Vec::new());
-        for (index, function) in [(0, None), (0, Some(0)), (0, Some(1)), (1, None), (1, Some(0))] {
+        let last = if self.rng.bool() { REFUSED_FUNCTION } else { 1 };
+        for (index, function) in [(0, None), (0, Some(0)), (0, Some(last)), (1, None), (1, Some(0))] {
             if (index, function) != (0, None) && self.rng.u32(..4) != 0 {
                 continue;
             }
@@ -103,6 +105,33 @@ impl Site {
     async fn update(&mut self, id: InstanceId, tenant: &str) -> Result<()> {
         let Some((config, what)) = self.some_config(tenant) else { return Ok(()) };
         let what = format!("{tenant} changes instance {} to {what}", short(&id));
+        self.send_update(id, config, &what).await
+    }
+
+    /// Tenants whose network a DPU refuses for good ask for one without that function, or release the instance.
+    pub(crate) async fn leave_refused_networks(&mut self) -> Result<()> {
+        let instances = self.truth.hosts.iter().filter_map(|record| record.instance.as_ref());
+        let kept = instances.filter(|instance| instance.deletion_requested_at.is_none());
+        let configs: Vec<(InstanceId, InstanceConfig)> = kept.map(|one| (one.id.into(), one.config.clone())).collect();
+        for (id, mut config) in configs {
+            let interfaces = &mut config.network.get_or_insert_default().interfaces;
+            let before = interfaces.len();
+            interfaces.retain(|interface| interface.virtual_function_id != Some(REFUSED_FUNCTION));
+            if interfaces.len() == before {
+                continue;
+            }
+            self.count("refused networks left");
+            if self.chance(50) {
+                self.release(id).await?;
+            } else {
+                let what = format!("instance {} gives up the function that its DPU refuses", short(&id));
+                self.send_update(id, config, &what).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn send_update(&mut self, id: InstanceId, config: InstanceConfig, what: &str) -> Result<()> {
         let stale = self.chance(10).then(|| "V1-T1".to_owned());
         let request = InstanceConfigUpdateRequest {
             instance_id: Some(id),
@@ -114,10 +143,10 @@ impl Site {
         match self.call(async move { forge.update_instance_config(Request::new(request)).await }).await? {
             Ok(_) => {
                 ensure!(stale.is_none(), "{what}, although it names a version that the instance does not have");
-                self.say(&what, "");
+                self.say(what, "");
                 self.count("instances changed");
             }
-            Err(status) => self.refused(&what, &status)?,
+            Err(status) => self.refused(what, &status)?,
         }
         Ok(())
     }
