@@ -10,7 +10,13 @@ use proto::forge::{
 };
 use tonic::{Code, Request, Response, Status};
 
-use crate::{config::{is_refused, versions}, hbn::Effect, logs::SECRET, machines::Instruction, site::Site};
+use crate::{
+    config::{is_refused, versions},
+    hbn::Effect,
+    logs::SECRET,
+    machines::Instruction,
+    site::Site,
+};
 
 /// This long after its last fault, an agent has ended its backoff and looked for drift.
 const RECOVERY: Duration = Duration::from_secs(301);

@@ -13,7 +13,11 @@ use proto::{
 };
 use tonic::Request;
 
-use crate::{config::{REFUSED_FUNCTION, Versions}, logs::SECRET, site::Site};
+use crate::{
+    config::{REFUSED_FUNCTION, Versions},
+    logs::SECRET,
+    site::Site,
+};
 
 /// Tenant organizations.
 pub(crate) const TENANTS: [&str; 2] = ["amber", "blue"];

@@ -3,6 +3,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of tests, which end by panicking")]
 
+mod admitted;
 mod cases;
 mod drawn;
+mod limits;
 mod site;

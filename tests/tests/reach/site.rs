@@ -7,7 +7,7 @@ use std::{
 
 use agent::render::{self, DhcpServer, DhcpSettings, Environment, NetworkConfig, Templates};
 use controller::{
-    ActiveRules, DirtyHosts, ForgeService, Judge, SiteFile, Timestamp, add_hosts, check_hosts,
+    ForgeService, RuleSettings, SiteFile, SiteService, Timestamp, add_hosts, check_hosts,
     network::{self, HostPort, SiteNetwork},
     store::{Quarantine, SecurityGroup, Store, Tx, Virtualization, Vpc},
 };
@@ -18,16 +18,16 @@ use proto::{
 use testbed::{AccessLists, acknowledgement, dpu_id, host_id};
 use tonic::{Request, Status};
 
-static RULES: LazyLock<Arc<ActiveRules>> = LazyLock::new(|| {
-    Arc::new(ActiveRules::new(rules::load_pack(&testbed::workspace().join("rules/managed_host")).unwrap()))
-});
+static RULES: LazyLock<Arc<rules::RuleSet>> =
+    LazyLock::new(|| Arc::new(rules::load_pack(&testbed::workspace().join("rules/managed_host")).unwrap()));
 static TEMPLATES: LazyLock<Templates> = LazyLock::new(|| Templates::embedded().unwrap());
 pub(crate) const HOSTS: usize = 3;
 
 pub(crate) struct Site {
-    store: Store,
+    pub(crate) store: Store,
     pub(crate) network: Arc<SiteNetwork>,
-    forge: ForgeService,
+    pub(crate) forge: ForgeService,
+    pub(crate) operators: SiteService,
     groups: RefCell<Vec<SecurityGroup>>,
 }
 
@@ -55,7 +55,12 @@ pub(crate) fn interface(vpc: &Vpc, prefix: usize, function: Option<u32>) -> forg
 impl Site {
     /// A site of [`HOSTS`] hosts with two DPUs each, on [`example_network`].
     pub(crate) async fn start(changes: &str) -> Self {
-        let network = Arc::new(example_network(changes).unwrap_or_else(|error| panic!("{error}")));
+        Self::try_start(changes).await.unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// The same, unless the controller refuses the settings.
+    pub(crate) async fn try_start(changes: &str) -> Result<Self, String> {
+        let network = Arc::new(example_network(changes)?);
         let host = |n| {
             let (id, first, second) = (host_id(n), dpu_id(n, 0), dpu_id(n, 1));
             format!(
@@ -66,6 +71,7 @@ impl Site {
         let file = SiteFile::parse("site.yaml", &format!("hosts:\n{}", (1..=HOSTS).map(host).collect::<String>()));
         let hosts = check_hosts(&file.unwrap().hosts, &"Ready".into()).unwrap();
         let store = Store::open("sqlite::memory:").await.unwrap();
+        network::adopt_settings(&store, &network, Timestamp::now()).await.map_err(|error| error.to_string())?;
         add_hosts(&store, Some(&network), &hosts, Timestamp::now()).await.unwrap();
         let switches = rules::Site {
             attestation: false.into(),
@@ -78,14 +84,16 @@ impl Site {
             supernics: false.into(),
             ..Default::default()
         };
-        let judge = Judge::new(Arc::clone(&RULES), switches);
-        let forge = ForgeService::new(store.clone(), Some(Arc::clone(&network)), judge, DirtyHosts::default());
-        let site = Self { store, network, forge, groups: RefCell::default() };
+        let settings =
+            RuleSettings { switches, options: Default::default(), dir: None, changed_share: 0.2, replace: false };
+        let app = controller::Site::resume(store.clone(), Some(Arc::clone(&network)), settings, Arc::clone(&RULES));
+        let (forge, operators) = (ForgeService::of(&app), SiteService::of(&app));
+        let site = Self { store, network, forge, operators, groups: RefCell::default() };
         for dpu in (1..=HOSTS).flat_map(|n| [(n, 0), (n, 1)]) {
             let report = acknowledgement(&dpu_id(dpu.0, dpu.1), &site.response(dpu, true).await);
             site.forge.record_dpu_network_status(Request::new(report)).await.unwrap();
         }
-        site
+        Ok(site)
     }
 
     pub(crate) async fn write<T>(&self, change: impl AsyncFnOnce(&mut Tx) -> T) -> T {
@@ -177,6 +185,14 @@ impl Site {
         let config = NetworkConfig::try_from(&self.response((n, 0), true).await).unwrap();
         let dhcp = DhcpSettings { server: DhcpServer::None, ..Default::default() };
         render::files(&config, &Environment { dhcp, ..Default::default() }, &TEMPLATES).unwrap().nvue
+    }
+
+    /// NVUE's file for a DPU, if the agent takes its configuration and can render it, with that of the DHCP server.
+    pub(crate) async fn rendered(&self, dpu: (usize, usize)) -> Result<String, String> {
+        let config = NetworkConfig::try_from(&self.response(dpu, true).await).map_err(|error| error.to_string())?;
+        let dhcp = DhcpSettings { ipv6: true, ..Default::default() };
+        let files = render::files(&config, &Environment { dhcp, ..Default::default() }, &TEMPLATES);
+        files.map(|files| files.nvue).map_err(|error| error.to_string())
     }
 
     pub(crate) async fn lists(&self, n: usize) -> AccessLists {

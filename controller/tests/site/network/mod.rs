@@ -14,6 +14,7 @@ mod refused_allocations;
 mod security_groups;
 mod segments;
 mod unserved_wishes;
+mod unworkable;
 mod updates;
 mod vlans;
 mod vpc_holders;

@@ -31,6 +31,7 @@ mod tenants;
 mod uefi_passwords;
 mod unanswered;
 mod vendors;
+mod ways_out;
 mod without_dpus;
 mod work;
 mod work_orders;
