@@ -63,7 +63,7 @@ impl Operations {
             end_order(tx, order, None).await?;
         } else {
             let kind = if *id == record.host.id { EventKind::Seen } else { EventKind::Booted };
-            record_event(tx, id, kind, BTreeMap::new()).await?;
+            record_event(tx, id, kind).await?;
         }
         Ok(())
     }
@@ -78,7 +78,7 @@ impl Operations {
             tx.store_work(&WorkOrder { lease, progress: String::new(), ..order.clone() }).await?;
         }
         let kind = if *id == record.host.id { EventKind::Rebooted } else { EventKind::Booted };
-        record_event(tx, id, kind, BTreeMap::new()).await?;
+        record_event(tx, id, kind).await?;
         Ok(())
     }
 
@@ -137,12 +137,11 @@ impl Operations {
     pub async fn image_failed(&self, caller: &Caller, id: &MachineId, error: &str) -> Result<(), OpError> {
         caller.require(Permission::RunDiscovery)?;
         check_description("error", error)?;
-        let arguments = BTreeMap::from([("error".to_owned(), error.to_owned())]);
         let (mut tx, record) = self.begin_for_machine(caller, id).await?;
         if let Some((order, _)) = taken(&record, id) {
             tx.store_work(&WorkOrder { progress: error.to_owned(), ..order.clone() }).await?;
         }
-        record_event(tx, id, EventKind::ScoutError, arguments).await?;
+        tx.commit().await?;
         let host = &record.host.name;
         tracing::warn!(%host, error = %error.escape_debug(), "the discovery image reports a fault");
         Ok(())
@@ -168,13 +167,8 @@ async fn end_order(mut tx: Change<'_>, order: &WorkOrder, error: Option<&str>) -
     tx.commit().await
 }
 
-async fn record_event(
-    mut tx: Change<'_>,
-    machine: &MachineId,
-    kind: EventKind,
-    arguments: BTreeMap<String, String>,
-) -> Result<(), OpError> {
-    tx.put_event(machine, &Event { kind, at: Timestamp::now(), arguments }).await?;
+async fn record_event(mut tx: Change<'_>, machine: &MachineId, kind: EventKind) -> Result<(), OpError> {
+    tx.put_event(machine, &Event { kind, at: Timestamp::now(), arguments: BTreeMap::new() }).await?;
     tx.commit().await
 }
 

@@ -52,9 +52,9 @@ pub enum EventKind {
     DhcpSuppressed,
     /// An operator says that the machine with this MAC never requests an address.
     DhcpUnused,
-    /// The discovery image reported an error.
+    /// The discovery image reported an error. Only in stored data: the error is shown with its work order.
     ScoutError,
-    /// A tenant reported a problem when releasing the host.
+    /// A tenant reported a problem when releasing the host. Only in stored data: it is a health report.
     TenantIssue,
 }
 
