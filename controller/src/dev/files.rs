@@ -12,7 +12,10 @@ use fleet::Config;
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::machines::{BMC_PASSWORD, BMC_USER, Host, Machines, UPLINK_DOWN};
+use super::{
+    machines::{Host, Machines, UPLINK_DOWN},
+    prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD},
+};
 
 /// A simulated BMC reads the component and its new version from the first line of an image.
 const UEFI_IMAGE: &str = "Installed-159-2.1.5__BIOS.Setup.1-1 2.7.5\n";
@@ -44,7 +47,7 @@ pub(super) fn write_site(directory: &Path, machines: &Machines) -> Result<Config
         ("spare-dpu.yaml", hosts(std::slice::from_ref(&machines.with_spare_dpu)).as_str()),
         ("firmware.yaml", include_str!("files/firmware.yaml").replace("SHA256", &checksum).as_str()),
         ("firmware/uefi-2.7.5.bin", UEFI_IMAGE),
-        ("uefi-password", "simulated-uefi"),
+        ("uefi-password", UEFI_PASSWORD),
         ("pid", format!("{}\n", std::process::id()).as_str()),
     ] {
         write(&directory.join(name), text)?;

@@ -7,13 +7,13 @@ use std::{
 };
 
 use anyhow::{Context as _, Result};
+use bmc::{Redfish, RedfishSettings, Secret};
+use futures_util::future::try_join_all;
 use proto::MachineId;
 use simulator::{SimDpu, VendorBmc, dpu_name, host_name};
 
-/// User of all BMCs.
-pub(super) const BMC_USER: &str = "root";
-/// Their first password.
-pub(super) const BMC_PASSWORD: &str = "simulated-bmc";
+use super::prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, prepare};
+
 /// File to which the controller writes its address, where booted hosts find it.
 pub(super) const ADDRESS_FILE: &str = "controller.address";
 /// Directory with a file for each DPU whose first uplink is down.
@@ -21,6 +21,8 @@ pub(super) const UPLINK_DOWN: &str = "uplink-down";
 
 const BOOT_TIME: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Hosts that are set up before the start. The rules set the others up when a tenant gets one, which takes longer.
+const PREPARED_HOSTS: usize = 8;
 const MAX_RACK_SIZE: usize = 20;
 
 /// A host or a DPU.
@@ -39,8 +41,8 @@ pub(super) struct Host {
     pub(super) machine: Machine,
     pub(super) dpu: Machine,
     rack: usize,
-    /// It starts as `Ready`, like a host that another system has prepared.
-    is_prepared: bool,
+    /// It starts as `Ready`, like a host that is taken over from another system.
+    is_adopted: bool,
 }
 
 /// All machines. Their BMCs run until the runtime ends.
@@ -84,15 +86,14 @@ impl Machine {
 }
 
 impl Host {
-    async fn start(name: String, dpu: String, number: usize, rack: usize, directory: &Path) -> Result<Self> {
+    async fn start(name: String, dpu: String, number: usize, rack: usize) -> Result<Self> {
         let machine = Machine::start(name, 'h', number, "dell").await?;
-        machine.bmc.attach_host(machine.id.to_string(), directory.join(ADDRESS_FILE), BOOT_TIME, POLL_INTERVAL);
-        Ok(Self { machine, dpu: Machine::start_dpu(dpu, number).await?, rack, is_prepared: true })
+        Ok(Self { machine, dpu: Machine::start_dpu(dpu, number).await?, rack, is_adopted: true })
     }
 
     /// Its entry in the list `hosts` of a site file.
     pub(super) fn entry(&self) -> String {
-        let Self { machine: host, dpu, rack, is_prepared } = self;
+        let Self { machine: host, dpu, rack, is_adopted } = self;
         let bmc = |of: &Machine, port| format!("{{url: \"{}\", mac: \"{}\"}}", of.bmc.url(), mac(port, of.number));
         let mut lines = vec![
             format!("- name: {}", host.name),
@@ -103,7 +104,7 @@ impl Host {
             "  instance_type: gpu-8".to_owned(),
             format!("  rack: r{rack}"),
         ];
-        lines.extend(is_prepared.then(|| "  initial_state: Ready".to_owned()));
+        lines.extend(is_adopted.then(|| "  initial_state: Ready".to_owned()));
         lines.extend([
             "  dpus:".to_owned(),
             format!("    - name: {}", dpu.name),
@@ -129,14 +130,36 @@ impl Machines {
         let rack = |number: usize| number.div_ceil(count.div_ceil(2).clamp(1, MAX_RACK_SIZE));
         let mut hosts = Vec::new();
         for number in 1..=count {
-            hosts.push(Host::start(host_name(number), dpu_name(number, 0), number, rack(number), directory).await?);
+            hosts.push(Host::start(host_name(number), dpu_name(number, 0), number, rack(number)).await?);
             // Lets a signal end the start of a large site.
             tokio::task::yield_now().await;
         }
-        let spare = Host::start("spare-1".into(), "spare-1-dpu0".into(), count + 1, rack(count), directory).await?;
+        let spare = Host::start("spare-1".into(), "spare-1-dpu0".into(), count + 1, rack(count)).await?;
         let last = hosts.last().context("a site needs a host")?.clone();
         let dpu = Machine::start_dpu(last.dpu.name.clone(), count + 2).await?;
-        Ok(Self { hosts, spare_host: Host { is_prepared: false, ..spare }, with_spare_dpu: Host { dpu, ..last } })
+        let all = Self { hosts, spare_host: Host { is_adopted: false, ..spare }, with_spare_dpu: Host { dpu, ..last } };
+        all.prepare().await.context("cannot set up the simulated machines")?;
+        for Host { machine, .. } in all.hosts.iter().chain([&all.spare_host]) {
+            machine.bmc.attach_host(machine.id.to_string(), directory.join(ADDRESS_FILE), BOOT_TIME, POLL_INTERVAL);
+        }
+        Ok(all)
+    }
+
+    async fn prepare(&self) -> Result<()> {
+        let uefi_password = Some(Secret::new(UEFI_PASSWORD));
+        let redfish = &Redfish::new(&RedfishSettings { uefi_password, ..RedfishSettings::default() })?;
+        let mut work = Vec::new();
+        for Host { machine, dpu, .. } in self.prepared() {
+            let boot_mac = mac(Port::Host, machine.number);
+            work.push(async move { prepare(redfish, &machine.bmc, &boot_mac, &dpu.bmc).await });
+        }
+        try_join_all(work).await?;
+        Ok(())
+    }
+
+    /// The hosts that were set up before the start.
+    pub(super) fn prepared(&self) -> &[Host] {
+        &self.hosts[..self.hosts.len().min(PREPARED_HOSTS)]
     }
 
     /// The host that is stuck: the second, or the only one.

@@ -6,6 +6,7 @@ mod files;
 mod greeting;
 mod machines;
 mod options;
+mod prepare;
 mod run;
 mod seed;
 mod signals;

@@ -27,7 +27,8 @@ use super::{
 /// Threads for the agents, which block while they write their files.
 const AGENT_THREADS: usize = 4;
 /// Timeouts of the rules that wait minutes for real hardware, in seconds. Rules that lack one are not affected.
-const SHORT_TIMEOUTS: [(&str, i64); 7] = [
+const SHORT_TIMEOUTS: [(&str, i64); 8] = [
+    ("bmc_poll_interval", 1),
     ("power_down_wait", 1),
     ("uefi_boot_wait", 1),
     ("dpu_wait_time", 1),
@@ -123,6 +124,7 @@ impl Site<'_> {
         files::write(&self.directory.join("addresses"), &String::from_iter(lines))?;
         self.start_agents(&url);
         let controller = Channel::from_shared(url)?.connect_lazy();
+        seed::report_passwords(&controller, &self.machines).await?;
         let prefix = seed::create_vpc(&controller).await?;
         let machines = Arc::clone(&self.machines);
         let seeding = tokio::spawn(async move { seed::create_instances(&controller, &machines, &prefix).await });

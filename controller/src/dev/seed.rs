@@ -10,7 +10,7 @@ use proto::{
         InstanceAllocationRequest, InstanceConfig, InstanceInterfaceConfig, InstanceNetworkConfig, Metadata,
         TenantConfig, forge_client::ForgeClient, instance_interface_config::NetworkDetails,
     },
-    site::{CreateVpcRequest, DpuStatus, HostRef, site_client::SiteClient},
+    site::{CreateVpcRequest, DpuStatus, HostEvent, HostRef, site_client::SiteClient},
 };
 use tokio::time::sleep;
 use tonic::transport::Channel;
@@ -23,6 +23,19 @@ pub(super) const VPC: &str = "blue";
 const TENANT: &str = "acme";
 const PREFIX: &str = "10.20.0.0/22";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Tells the site which hosts have their UEFI password, which no BMC shows.
+pub(super) async fn report_passwords(controller: &Channel, machines: &Machines) -> Result<()> {
+    for host in machines.prepared() {
+        let event = HostEvent {
+            host: host.machine.name.clone(),
+            kind: "host.bios_password_set".to_owned(),
+            arguments: [("value".to_owned(), "true".to_owned())].into(),
+        };
+        SiteClient::new(controller.clone()).report_host_event(event).await.context("cannot report a UEFI password")?;
+    }
+    Ok(())
+}
 
 /// Creates the VPC, and returns the id of its prefix.
 pub(super) async fn create_vpc(controller: &Channel) -> Result<String> {

@@ -65,7 +65,7 @@ impl VendorBmc {
 
 /// Boots the host of a vendor's BMC whenever the BMC starts it.
 pub(super) async fn boot_of_vendor(bmc: VendorBmc, booted: BootedAs, time: Duration) {
-    let mut boots = 0;
+    let mut boots = bmc.boots();
     loop {
         if boots == bmc.boots() {
             sleep(booted.poll).await;
