@@ -8,6 +8,7 @@ mod support;
 mod access;
 mod agents;
 mod backup;
+mod bmc_keys;
 mod costs;
 mod costs_of_changes;
 mod daemon;

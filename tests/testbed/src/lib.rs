@@ -20,6 +20,7 @@ pub mod real;
 mod reports;
 mod rooms;
 mod site;
+mod tls_front;
 mod traces;
 mod wait;
 
@@ -48,5 +49,6 @@ pub use site::{
     Binaries, DevSite, DpuPlan, HostPlan, SECS, Site, SitePlan, is_acknowledged, is_current, on_prepared, on_site,
     workspace,
 };
+pub use tls_front::TlsFront;
 pub use traces::{TestDir, record_log, recorded_log, test_dir};
 pub use wait::{block_until, until};

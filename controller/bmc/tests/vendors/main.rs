@@ -7,6 +7,7 @@ mod links;
 mod locks;
 mod models;
 mod monitors;
+mod protocol;
 mod site_tables;
 mod uefi_passwords;
 

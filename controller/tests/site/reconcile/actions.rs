@@ -109,3 +109,35 @@ async fn a_failed_action_rests_longer_each_time() {
     site.until_state(1, "Assigned/Ready").await;
     running.stop().await;
 }
+
+#[tokio::test]
+async fn an_action_that_stays_refused_waits_for_an_operator() {
+    use proto::site::{HostRef, site_server::Site as _};
+    let site = ManagedSite::start(1, "Ready").await;
+    let running = site.reconcile(settings());
+    site.instance_under_way(1).await;
+    site.bmc(1).set_faults(|faults| faults.refuse_resets = 100);
+    site.acknowledge_all(1).await;
+    site.until(1, "a failure", |record| record.life.outcome.reason.contains("; next try at 20")).await;
+    running.stop().await;
+    site.bmc(1).set_faults(|faults| faults.refuse_resets = 0);
+
+    // The refusals of half an hour.
+    let line = site.record(1).await.actions.remove(0);
+    let (bmc, message) = (site.bmc(1).url().to_owned(), "Never.".to_owned());
+    let refusal = bmc::BmcError::Refused { bmc, doing: "resetting the system", status: 400, message }.to_string();
+    let (id, at, mut tx) = (host(1), line.intended_at, site.store.write().await.unwrap());
+    for _ in 0..15 {
+        let number = tx.intend_action(&id, line.state_version, &line.name, &line.target, &line.arguments, at).await;
+        tx.finish_action(&id, number.unwrap(), ActionStatus::Failed, &refusal, at).await.unwrap();
+    }
+    tx.commit().await.unwrap();
+
+    let running = site.reconcile(settings());
+    let way_out = "Never.; it is not sent again until `sitectl bmc retry host-1`";
+    site.until(1, "the way out", |record| record.life.outcome.reason.contains(way_out)).await;
+    assert_eq!(site.bmc(1).resets(), Vec::<String>::new());
+    site.operators.retry_bmc_actions(tonic::Request::new(HostRef { host: "host-1".into() })).await.unwrap();
+    site.until_state(1, "Assigned/Ready").await;
+    running.stop().await;
+}

@@ -155,7 +155,7 @@ pub(crate) fn site_network() -> Arc<SiteNetwork> {
     Arc::new(SiteFile::parse("site.yaml", &site_text(0)).unwrap().network.unwrap())
 }
 
-async fn add(store: &Store, network: &SiteNetwork, hosts: &[NewHost]) {
+pub(crate) async fn add(store: &Store, network: &SiteNetwork, hosts: &[NewHost]) {
     add_hosts(store, Some(network), hosts, Timestamp::now()).await.unwrap();
 }
 
