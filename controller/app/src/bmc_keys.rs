@@ -104,7 +104,7 @@ impl BmcKeys {
         let mut tx = self.store.write().await?;
         let Some(known) = tx.bmc_key(bmc).await? else { return Ok(()) };
         // Where changed keys are tolerated, the request may have gone to another device.
-        if known.presented.is_some() {
+        if !self.is_enforced && known.presented.is_some() {
             return Ok(());
         }
         tx.put_bmc_key(&BmcKey { may_change_until: known.may_change_until.max(Some(until)), ..known }, None).await?;

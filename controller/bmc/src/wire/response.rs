@@ -30,7 +30,10 @@ impl RawResponse {
     pub(super) fn normalised(mut self) -> Self {
         let (body, location) = (self.json(), self.headers.remove(header::LOCATION));
         let location = location.as_ref().and_then(|location| location.to_str().ok());
-        let task = [body["@odata.id"].as_str(), location].into_iter().flatten().find(|path| is_task(path));
+        let task = [body["@odata.id"].as_str(), location, body["TaskMonitor"].as_str()]
+            .into_iter()
+            .flatten()
+            .find(|path| is_task(path));
         let named = task.or(location).and_then(|path| self.url.join(path).ok());
         let named = named.and_then(|url| path_and_query(&url).parse().ok());
         self.status = match (task, &named) {

@@ -25,6 +25,9 @@ const MONITOR: &str = "/redfish/v1/TaskMonitor/7";
 const TASK: &str = "/redfish/v1/TaskService/Tasks/7";
 const PASSWORD: &str = "the-password";
 
+/// The last response about a task.
+type End = fn() -> Response;
+
 /// A request as a stand-in sees it.
 struct Sent {
     method: Method,
@@ -94,7 +97,7 @@ fn task(state: &str) -> Response {
 }
 
 /// Every write gets a 202, and what is at `location` runs for one read.
-async fn with_task(location: &'static str, end: fn() -> Response) -> StandIn {
+async fn with_task(location: &'static str, end: End) -> StandIn {
     StandIn::start(move |sent| match (&sent.method, sent.path == location, sent.earlier) {
         (&Method::POST | &Method::PATCH, ..) => Some(accepted(location)),
         (_, true, 0) if location == TASK => Some(task("Running")),
@@ -107,7 +110,7 @@ async fn with_task(location: &'static str, end: fn() -> Response) -> StandIn {
 
 #[tokio::test]
 async fn a_write_whose_task_fails_has_failed() {
-    let ends: [(&str, fn() -> Response); 5] = [
+    let ends: [(&str, End); 5] = [
         (TASK, || task("Exception")),
         (TASK, || task("Killed")),
         (MONITOR, || error(400, "No power.")),
@@ -129,8 +132,7 @@ async fn a_write_whose_task_fails_has_failed() {
 
 #[tokio::test]
 async fn a_write_is_done_when_its_task_is() {
-    let ends: [(&str, fn() -> Response); 2] =
-        [(TASK, || task("Completed")), (MONITOR, || StatusCode::NO_CONTENT.into_response())];
+    let ends: [(&str, End); 2] = [(TASK, || task("Completed")), (MONITOR, || StatusCode::NO_CONTENT.into_response())];
     for (location, end) in ends {
         let bmc = with_task(location, end).await;
         client().reset(&bmc.access, ResetType::ForceRestart).await.unwrap();
@@ -143,7 +145,7 @@ async fn a_write_is_done_when_its_task_is() {
 #[tokio::test]
 async fn the_result_of_a_task_that_runs_on_or_vanishes_is_unknown() {
     let settings = RedfishSettings { timeout: Duration::from_secs(1), ..RedfishSettings::default() };
-    let ends: [fn() -> Response; 2] = [|| task("Running"), || error(404, "")];
+    let ends: [End; 2] = [|| task("Running"), || error(404, "")];
     for end in ends {
         let bmc = with_task(TASK, end).await;
         let error = Redfish::new(&settings).unwrap().reset(&bmc.access, ResetType::ForceOff).await.unwrap_err();
