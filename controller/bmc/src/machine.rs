@@ -89,7 +89,15 @@ impl<'a> Machine<'a> {
         let named = self.models.iter().rev().find_map(|model| model.manager_id.as_deref());
         let path = match self.member("Managers", named.or(self.class.members().1)).await {
             Err(unclear @ BmcError::Unexpected { .. }) => {
-                link(&self.system().await?.body["Links"]["ManagedBy"][0]).ok_or(unclear)?
+                match link(&self.system().await?.body["Links"]["ManagedBy"][0]) {
+                    Some(path) => path,
+                    // Makers of machines with AMI's firmware choose the name. This is that of GB300 trays.
+                    None if named.is_none() && self.class == Class::Ami => {
+                        let only = self.member("Managers", None).await;
+                        self.member("Managers", Some("BMC_0")).await.or(only).map_err(|_| unclear)?
+                    }
+                    None => return Err(unclear),
+                }
             }
             path => path?,
         };
