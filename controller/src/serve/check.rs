@@ -2,7 +2,7 @@
 
 use std::{fs, io, net::SocketAddr, path::Path};
 
-use app::{RulePacks, SiteFile, rule_packs::turn_unset_switches_off};
+use app::{RulePacks, rule_packs::turn_unset_switches_off};
 use fleet::{Config, config::without_passwords};
 use rustix::fs::{Access, access};
 use store::{Inspected, LeaderLease, Replica, Store};
@@ -14,6 +14,7 @@ use super::{
     first_release, identities, inputs, missing_services,
     new_site::{self, NewSiteError},
     rehearsal,
+    site_input::SiteInput,
     sockets::cannot_listen,
     standby,
 };
@@ -22,22 +23,16 @@ use crate::{access::Gatekeeper, listen::TlsFiles};
 /// Checks each part of a configuration, with all files that it names. The start is rehearsed in memory, on a copy of
 /// the database.
 pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
-    let (mut found, of_site) = match inputs::read_site_file_with_ambiguities(config).await {
-        Ok((file, ambiguities)) => (check_with(config, Ok(file.as_ref())).await, ambiguities),
-        Err(error) => (check_with(config, Err(error)).await, None),
-    };
-    let of_firmware = config.firmware.catalogue.as_deref().and_then(app::Catalogue::ambiguities);
-    for (part, ambiguities) in [("firmware", of_firmware), ("site_file", of_site)] {
-        let lines = ambiguities.map(|all| all.to_string()).unwrap_or_default();
-        found.extend(lines.lines().map(|line| (part, Checked::Warning(line.to_owned()))));
+    match inputs::read_site_file(config).await {
+        Ok(file) => check_with(config, Ok(file.as_ref())).await,
+        Err(error) => check_with(config, Err(error)).await,
     }
-    found
 }
 
 /// The same with the result of reading the site file.
 pub(super) async fn check_with(
     config: &Config,
-    file: Result<Option<&SiteFile>, ServeError>,
+    file: Result<Option<&SiteInput>, ServeError>,
 ) -> Vec<(&'static str, Checked)> {
     let mut found: Vec<_> = addresses(config).map(|(key, address)| (key, listening(address))).collect();
     found.extend(config.address_file.as_deref().map(|file| ("address_file", has_directory(file).into())));
@@ -61,12 +56,15 @@ pub(super) async fn check_with(
         (path, read) => ("firmware", read.map(|_| shown(path.as_deref())).into()),
     });
     found.extend(missing_for_new_hosts(config));
+    let of_firmware = config.firmware.catalogue.as_deref().and_then(app::Catalogue::ambiguities);
+    found.extend(as_warnings("firmware", of_firmware.as_ref()));
     let file = keep(&mut found, "site_file", file, |file| match file {
         Some(file) => format!("{} describes {} hosts", shown(config.site_file.as_deref()), file.hosts.len()),
         None => "there is none".to_owned(),
     });
-    let warnings = file.flatten().into_iter().flat_map(SiteFile::warnings);
+    let warnings = file.flatten().into_iter().flat_map(|file| file.warnings());
     found.extend(warnings.map(|warning| ("site_file", Checked::Warning(warning))));
+    found.extend(as_warnings("site_file", file.flatten().and_then(|file| file.ambiguities.as_ref())));
     if file.flatten().is_some_and(|file| file.network.is_none()) {
         let warning = format!("{} has no `network`: DPUs get no configuration", shown(config.site_file.as_deref()));
         found.push(("site_file", Checked::Warning(warning)));
@@ -119,6 +117,11 @@ fn missing_for_new_hosts(config: &Config) -> impl Iterator<Item = (&'static str,
     let lacks_password = config.bmc.uefi_password_file.is_none() && config.bmc.uefi_password_command.is_empty();
     let missing = [("firmware", lacks_firmware, FIRMWARE), ("bmc", lacks_password, PASSWORD)].into_iter();
     missing.filter(|(_, lacks, _)| *lacks).map(|(part, _, warning)| (part, Checked::Warning(warning.to_owned())))
+}
+
+fn as_warnings(part: &'static str, ambiguities: Option<&app::SiteFileError>) -> Vec<(&'static str, Checked)> {
+    let text = ambiguities.map(ToString::to_string).unwrap_or_default();
+    text.lines().map(|line| (part, Checked::Warning(line.to_owned()))).collect()
 }
 
 const NO_REHEARSAL: &str = "needs the site file and the rules";
@@ -186,7 +189,7 @@ fn clients(config: &Config) -> Result<(Gatekeeper, String), ServeError> {
     Ok((gatekeeper, who.to_owned()))
 }
 
-async fn database(config: &Config, file: Option<&SiteFile>) -> Result<Option<Inspected>, ServeError> {
+async fn database(config: &Config, file: Option<&SiteInput>) -> Result<Option<Inspected>, ServeError> {
     if config.standby {
         standby::needs_server(config)?;
     }

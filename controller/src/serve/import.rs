@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use app::{
-    RulePacks, Site, SiteFile, SpecFault, add_hosts, check_hosts,
+    RulePacks, Site, SpecFault, add_hosts, check_hosts,
     inventory::{check_dpus_in_time, give_missing_addresses},
     network::adopt_settings,
     site_file::check_new_addresses,
@@ -20,6 +20,7 @@ use super::{
     error::ServeError,
     inputs::rule_settings,
     new_site::{self, without_deleted},
+    site_input::SiteInput,
 };
 
 /// Loads the pause and the rules, and imports the site file: all that a start and its rehearsal do with an open
@@ -27,14 +28,23 @@ use super::{
 pub(super) async fn load_site(
     store: &Store,
     config: &Config,
-    file: Option<&SiteFile>,
+    file: Option<&SiteInput>,
     has_its_hosts: bool,
 ) -> Result<Site, ServeError> {
     store.load_pause().await?;
     new_site::check(store, file, config.new_site).await?;
+    if let Some(file) = file
+        && let Some(ambiguities) = file.new_ambiguities(store).await?
+    {
+        return Err(ServeError::SiteFile(ambiguities));
+    }
     let network = file.and_then(|file| file.network.as_ref());
     let site = Site::open(store.clone(), network.cloned().map(Arc::new), rule_settings(config)).await?;
     import_site_file(store, network, file.filter(|_| !has_its_hosts), site.packs()).await?;
+    if let Some(file) = file {
+        file.ambiguities.iter().for_each(|ambiguities| warn!("{ambiguities}"));
+        file.tolerate_ambiguities(store).await?;
+    }
     Ok(site)
 }
 
@@ -42,7 +52,7 @@ pub(super) async fn load_site(
 pub(super) async fn import_site_file(
     store: &Store,
     site: Option<&SiteNetwork>,
-    site_file: Option<&SiteFile>,
+    site_file: Option<&SiteInput>,
     packs: &RulePacks,
 ) -> Result<(), ServeError> {
     let now = Timestamp::now();

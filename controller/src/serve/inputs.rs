@@ -2,28 +2,20 @@
 
 use std::sync::Arc;
 
-use app::{BmcKeys, Catalogue, RuleSettings, SiteFile, SiteFileError};
+use app::{BmcKeys, Catalogue, RuleSettings, SiteFile};
 use bmc::{Gate, Redfish, RedfishSettings, RedfishSetupError, VendorTables};
 use fleet::Config;
 use store::{LeaderLease, Store};
 
-use super::{error::ServeError, tasks::firmware_reload};
+use super::{error::ServeError, site_input::SiteInput, tasks::firmware_reload};
 
-pub(super) async fn read_site_file(config: &Config) -> Result<Option<SiteFile>, ServeError> {
-    let (file, ambiguities) = read_site_file_with_ambiguities(config).await?;
-    ambiguities.iter().for_each(|ambiguities| tracing::warn!("{ambiguities}"));
-    Ok(file)
-}
-
-/// A new site is refused for ambiguous values. One that exists may have run with them, and has to start.
-pub(super) async fn read_site_file_with_ambiguities(
-    config: &Config,
-) -> Result<(Option<SiteFile>, Option<SiteFileError>), ServeError> {
-    let Some(path) = config.site_file.clone() else { return Ok((None, None)) };
+/// A new site is refused here for ambiguous values, before its database is created.
+pub(super) async fn read_site_file(config: &Config) -> Result<Option<SiteInput>, ServeError> {
+    let Some(path) = config.site_file.clone() else { return Ok(None) };
     let read = tokio::task::spawn_blocking(move || SiteFile::read_with_ambiguities(&path)).await;
     match read.map_err(|error| ServeError::Server(error.to_string()))?.map_err(ServeError::SiteFile)? {
         (_, Some(ambiguities)) if config.new_site => Err(ServeError::SiteFile(ambiguities)),
-        (file, ambiguities) => Ok((Some(file), ambiguities)),
+        (file, ambiguities) => Ok(Some(SiteInput { file, ambiguities })),
     }
 }
 

@@ -15,6 +15,7 @@ mod new_site;
 mod only_leader;
 mod open_site;
 mod rehearsal;
+mod site_input;
 mod sockets;
 mod standby;
 mod tasks;

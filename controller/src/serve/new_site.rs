@@ -4,11 +4,12 @@
 
 use std::{collections::HashSet, fs};
 
-use app::SiteFile;
 use fleet::NewHost;
 use proto::MachineId;
 use store::{DeletedHost, Store, StoreError};
 use tracing::warn;
+
+use super::site_input::SiteInput;
 
 /// Why the controller does not start with this database.
 #[derive(Debug, thiserror::Error)]
@@ -31,14 +32,14 @@ pub enum NewSiteError {
 }
 
 /// Refuses a missing SQLite database before one is created.
-pub(crate) fn refuse_missing(url: &str, file: Option<&SiteFile>, new_site: bool) -> Result<(), NewSiteError> {
+pub(crate) fn refuse_missing(url: &str, file: Option<&SiteInput>, new_site: bool) -> Result<(), NewSiteError> {
     let Some(path) = url.strip_prefix("sqlite:").filter(|path| *path != ":memory:") else { return Ok(()) };
     let is_there = fs::metadata(path).is_ok_and(|found| found.len() > 0);
     if is_there || new_site || !has_hosts(file) { Ok(()) } else { Err(NewSiteError::NotSaid(url.to_owned())) }
 }
 
 /// Refuses a database that never had hosts if the file has some, unless `new_site`; and `new_site` if it had some.
-pub(crate) async fn check(store: &Store, file: Option<&SiteFile>, new_site: bool) -> Result<(), NewSiteError> {
+pub(crate) async fn check(store: &Store, file: Option<&SiteInput>, new_site: bool) -> Result<(), NewSiteError> {
     let known = store.read().await?.has_had_hosts().await?;
     match (known, new_site) {
         (true, true) => Err(NewSiteError::NotNew(store.shown().to_owned())),
@@ -47,7 +48,7 @@ pub(crate) async fn check(store: &Store, file: Option<&SiteFile>, new_site: bool
     }
 }
 
-pub(super) fn has_hosts(file: Option<&SiteFile>) -> bool {
+pub(super) fn has_hosts(file: Option<&SiteInput>) -> bool {
     file.is_some_and(|file| !file.hosts.is_empty())
 }
 

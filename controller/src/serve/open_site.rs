@@ -2,7 +2,7 @@
 
 use std::{fs, sync::Arc};
 
-use app::{Catalogue, Site, SiteFile, check_hosts};
+use app::{Catalogue, Site, check_hosts};
 use fleet::Config;
 use store::{LeadClaim, LeaderLock, Replica, Store, WaitPolicy};
 use tracing::warn;
@@ -13,6 +13,7 @@ use super::{
     import::load_site,
     inputs::{read_firmware, read_site_file},
     new_site::{self, without_deleted},
+    site_input::SiteInput,
     upgrade,
 };
 
@@ -69,7 +70,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
 
 /// Each takes seconds on a large site, so both are read at once. But a fault in the site file must leave nothing behind: it
 /// comes first if the database would be created or migrated, or is on a server, where a standby may wait for it.
-async fn read_file_and_database(config: &Config) -> Result<(Option<SiteFile>, (Store, LeaderLock)), ServeError> {
+async fn read_file_and_database(config: &Config) -> Result<(Option<SiteInput>, (Store, LeaderLock)), ServeError> {
     let patience = if config.standby { WaitPolicy::Standby } else { WaitPolicy::UntilStopped };
     let claim = || Store::claim_lead(&config.database, config.bmc.login_file.clone(), patience);
     if config.database.starts_with("sqlite:") && Store::is_up_to_date(&config.database).await {
@@ -92,7 +93,7 @@ async fn open_database(config: &Config, claim: LeadClaim) -> Result<(Store, Lead
 }
 
 /// Whether the site has all hosts as the file describes them.
-async fn has_all_of(store: &Store, file: Option<&SiteFile>) -> Result<bool, ServeError> {
+async fn has_all_of(store: &Store, file: Option<&SiteInput>) -> Result<bool, ServeError> {
     let Some(Ok(hosts)) = file.map(|file| check_hosts(&file.hosts, &Default::default())) else { return Ok(false) };
     let hosts = without_deleted(store, hosts).await?;
     let (site, tx) = (store.cached().await?, store.read().await?);

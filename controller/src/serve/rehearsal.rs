@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use app::{RulePacks, SiteFile};
+use app::RulePacks;
 use fleet::Config;
 use rules::RuleSet;
 use store::{DirtyHosts, Store};
@@ -12,13 +12,14 @@ use super::{
     error::ServeError,
     import::{import_site_file, load_site},
     inputs::rule_settings,
+    site_input::SiteInput,
 };
 
 /// Names that one warning lists.
 const MAX_NAMES: usize = 10;
 
 /// Migrates a copy of the database, and gives it the rules and the site file. Returns warnings.
-pub(super) async fn on_copy(config: &Config, file: Option<&SiteFile>) -> Result<Vec<String>, ServeError> {
+pub(super) async fn on_copy(config: &Config, file: Option<&SiteInput>) -> Result<Vec<String>, ServeError> {
     let rehearsal = async {
         let store = Store::scratch_copy(&config.database, config.bmc.login_file.clone()).await?;
         let warnings = start(&store, config, file).await;
@@ -29,7 +30,7 @@ pub(super) async fn on_copy(config: &Config, file: Option<&SiteFile>) -> Result<
     rehearsal.with_subscriber(NoSubscriber::new()).await
 }
 
-async fn start(store: &Store, config: &Config, file: Option<&SiteFile>) -> Result<Vec<String>, ServeError> {
+async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Result<Vec<String>, ServeError> {
     let known = store.cached().await?.host_ids().len();
     load_site(store, config, file, false).await?;
 
@@ -53,7 +54,7 @@ async fn start(store: &Store, config: &Config, file: Option<&SiteFile>) -> Resul
 }
 
 /// Imports the site file into an empty site.
-pub(super) async fn on_empty_site(config: &Config, file: &SiteFile, rules: RuleSet) -> Result<(), ServeError> {
+pub(super) async fn on_empty_site(config: &Config, file: &SiteInput, rules: RuleSet) -> Result<(), ServeError> {
     let store = Store::open("sqlite::memory:").await?;
     let packs = RulePacks::resume(store.clone(), DirtyHosts::default(), rule_settings(config), Arc::new(rules));
     let imported = import_site_file(&store, file.network.as_ref(), Some(file), &packs).await;

@@ -2,7 +2,6 @@
 
 use std::{path::Path, time::Duration};
 
-use app::SiteFile;
 use fleet::Config;
 use store::Store;
 use tracing::warn;
@@ -12,13 +11,14 @@ use super::{
     checked::Checked,
     error::ServeError,
     inputs::read_site_file,
+    site_input::SiteInput,
 };
 
 /// A standby also waits for a server that does not answer.
 const INSPECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// If a standby's takeover would migrate the database: refuses now what would be refused then.
-pub(super) async fn check_standby(config: &Config, file: Option<&SiteFile>) -> Result<(), ServeError> {
+pub(super) async fn check_standby(config: &Config, file: Option<&SiteInput>) -> Result<(), ServeError> {
     if let Ok(Some(_)) = tokio::time::timeout(INSPECTION_TIMEOUT, former_schema(config)).await {
         check(config, file).await?;
         warn!(
@@ -31,7 +31,7 @@ pub(super) async fn check_standby(config: &Config, file: Option<&SiteFile>) -> R
 
 /// If opening the database would migrate it: checks all that a start needs, and copies an SQLite file aside. The lock of
 /// a server's database has to be held.
-pub(super) async fn prepare(config: &Config, file: Option<&SiteFile>) -> Result<(), ServeError> {
+pub(super) async fn prepare(config: &Config, file: Option<&SiteInput>) -> Result<(), ServeError> {
     let Some(schema) = former_schema(config).await else { return Ok(()) };
     let path = config.database.strip_prefix("sqlite:").map(Path::new);
     if let Some(path) = path {
@@ -59,7 +59,7 @@ async fn former_schema(config: &Config) -> Option<usize> {
     (inspected.migrations_due > 0).then_some(inspected.schema)
 }
 
-async fn check(config: &Config, file: Option<&SiteFile>) -> Result<(), ServeError> {
+async fn check(config: &Config, file: Option<&SiteInput>) -> Result<(), ServeError> {
     for (part, checked) in check_with(config, Ok(file)).await {
         // The start has checked the clients already, and goes on with an expired certificate.
         if let Checked::Wrong(error) = checked

@@ -26,9 +26,14 @@ impl SiteFileError {
         (!faults.is_empty()).then(|| Self { file: file.to_owned(), faults })
     }
 
-    /// The errors of fields that do not begin with `prefix`, if there are any.
-    pub(super) fn outside(mut self, prefix: &str) -> Option<Self> {
-        self.faults.retain(|(_, fault)| !fault.starts_with(prefix));
+    /// Field and cause of each error, without file and line.
+    pub fn messages(&self) -> impl Iterator<Item = &str> {
+        self.faults.iter().map(|(_, message)| message.as_str())
+    }
+
+    /// The errors whose messages pass a test, if there are any.
+    pub fn filtered(mut self, keep: impl Fn(&str) -> bool) -> Option<Self> {
+        self.faults.retain(|(_, message)| keep(message));
         Self::of(&self.file, self.faults)
     }
 }

@@ -62,7 +62,7 @@ impl SiteFile {
     /// All errors, or the ambiguous values of hosts.
     pub fn read_hosts(path: &Path) -> Result<Vec<HostSpec>, SiteFileError> {
         let (file, ambiguities) = Self::read_with_ambiguities(path)?;
-        ambiguities.and_then(|all| all.outside("network.")).map_or(Ok(file.hosts), Err)
+        ambiguities.and_then(|all| all.filtered(|message| !message.starts_with("network."))).map_or(Ok(file.hosts), Err)
     }
 
     /// Settings that are valid, but leave open what should be closed, or the reverse.

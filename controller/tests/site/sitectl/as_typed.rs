@@ -13,7 +13,7 @@ use fleet::NewHost;
 use rules::StatePath;
 
 use super::{Desk, sitectl};
-use crate::support::{config, site_text};
+use crate::support::{config, site_text, start};
 
 fn file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/site/sitectl/as_typed").join(name)
@@ -72,7 +72,9 @@ fn no_error_shows_a_part_of_a_password() {
         let error = SiteFile::parse("site.yaml", &format!("\nbmc: {bmc}\n")).unwrap_err().to_string();
         assert!(error.starts_with("site.yaml:2: ") && !error.contains("Zq9"), "{bmc}: {error}");
     }
-    for line in ["database = “postgres://u:Zq9 Zq9@h/d”", "database = \"postgres://u:Zq9\"Zq9", "databse = 'Zq9'"] {
+    for line in
+        ["database = “postgres://u:Zq9 Zq9@h/d”", "database = \"postgres://u:Zq9\"Zq9", "open = 'postgres://u:Zq9@h/d'"]
+    {
         let error = Config::parse("site.toml", &format!("\n{line}\n")).unwrap_err().to_string();
         assert!(error.starts_with("site.toml: line 2: ") && !error.contains("Zq9"), "{line}: {error}");
         assert_eq!(error.contains("use straight quotes"), line.contains('“'), "{error}");
@@ -117,9 +119,9 @@ async fn names_and_times_are_taken_as_typed() {
     let before = SystemTime::now();
     let report = site.json("health insert HOST-1 --probe Maintenance --source desk --for 1h30m").await;
     let end: prost_types::Timestamp = report["expires_at"].as_str().unwrap().parse().unwrap();
-    let start = SystemTime::try_from(end).unwrap() - Duration::from_secs(90 * 60);
+    let begun = SystemTime::try_from(end).unwrap() - Duration::from_secs(90 * 60);
     // The time may be cut to whole seconds.
-    assert!((before - Duration::from_secs(1)..=SystemTime::now()).contains(&start), "{report}");
+    assert!((before - Duration::from_secs(1)..=SystemTime::now()).contains(&begun), "{report}");
     site.daemon.stop().await;
 }
 
@@ -151,10 +153,9 @@ async fn a_group_opens_what_its_author_meant_or_is_refused() {
     site.daemon.stop().await;
 }
 
-fn check_config(dir: &Path, arguments: &[&str]) -> (Option<i32>, String) {
+fn controller(dir: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_site-controller"));
-    let done =
-        command.arg("check-config").args(arguments).arg("--config").arg(dir.join("config.toml")).output().unwrap();
+    let done = command.args(arguments).arg("--config").arg(dir.join("config.toml")).output().unwrap();
     (done.status.code(), String::from_utf8([done.stdout, done.stderr].concat()).unwrap())
 }
 
@@ -171,23 +172,39 @@ fn settings_are_read_as_typed() {
     let dir = testbed::test_dir();
     config(dir.path(), "");
     fs::copy(file("site-empty.yaml"), dir.path().join("site.yaml")).unwrap();
-    let (_, said) = check_config(dir.path(), &[]);
+    let (_, said) = controller(dir.path(), &["check-config"]);
     assert!(said.lines().any(|line| line.starts_with("warning") && line.contains("has no `network`")), "{said}");
 }
 
-#[test]
-fn an_empty_source_is_refused_for_a_new_site_and_keeps_its_meaning_for_an_existing_one() {
+#[tokio::test(flavor = "multi_thread")]
+async fn an_empty_source_is_refused_unless_the_site_had_it_in_an_earlier_release() {
     let dir = testbed::test_dir();
     config(dir.path(), "");
-    let rule = "  policy_overrides:\n  - {direction: egress, action: deny, protocol: tcp, source: }\n  domain:";
     let path = dir.path().join("site.yaml");
-    fs::write(&path, site_text(0).replace("  domain:", rule)).unwrap();
-    for (arguments, verdict) in [(&["--new-site"][..], "FAULT"), (&[], "warning")] {
-        let (_, said) = check_config(dir.path(), arguments);
-        let line = said.lines().find(|line| line.contains("network.policy_overrides[0].source: is empty"));
-        assert!(line.is_some_and(|line| line.starts_with(verdict)), "{said}");
-    }
+    let clean = fs::read_to_string(&path).unwrap();
+    let rule = "  policy_overrides:\n  - {direction: egress, action: deny, protocol: tcp, source: }\n  domain:";
+    let ambiguous = clean.replace("  domain:", rule);
+    let expect = |text: &str, arguments: &[&str], code: i32| {
+        fs::write(&path, text).unwrap();
+        let (found, said) = controller(dir.path(), arguments);
+        let is_named = said.contains("network.policy_overrides[0].source: is empty");
+        assert_eq!((found, is_named), (Some(code), text != clean), "{arguments:?}: {said}");
+    };
+    expect(&ambiguous, &["init"], 1);
+    expect(&clean, &["init"], 0);
+    expect(&ambiguous, &["check-config"], 1);
+
+    // Earlier releases leave no note.
+    let url = format!("sqlite://{}", dir.path().join("site.db").display());
+    let database = sqlx::SqlitePool::connect(&url).await.unwrap();
+    sqlx::query("DELETE FROM site_notes WHERE name = 'tolerated ambiguous values'").execute(&database).await.unwrap();
+    database.close().await;
+    expect(&ambiguous, &["check-config"], 0);
     assert_eq!(SiteFile::read(&path).unwrap().network.unwrap().policy_overrides[0].source, None);
+    let settings = Config::read(&dir.path().join("config.toml")).unwrap();
+    start(dir.path(), settings).await.stop().await;
+    expect(&ambiguous, &["check-config"], 0);
+    expect(&ambiguous.replace("source: }", "source: , destination: }"), &["check-config"], 1);
 }
 
 #[tokio::test]

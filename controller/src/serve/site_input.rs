@@ -1,0 +1,44 @@
+//! The site file as a start has read it.
+
+use std::ops::Deref;
+
+use app::{SiteFile, SiteFileError};
+use store::{Store, StoreError};
+
+/// The ambiguous values that the site had before they were refused; one a line.
+const TOLERATED: &str = "tolerated ambiguous values";
+
+/// A site file with its ambiguous values.
+pub(crate) struct SiteInput {
+    pub(super) file: SiteFile,
+    pub(super) ambiguities: Option<SiteFileError>,
+}
+
+impl Deref for SiteInput {
+    type Target = SiteFile;
+
+    fn deref(&self) -> &SiteFile {
+        &self.file
+    }
+}
+
+impl SiteInput {
+    /// The ambiguous values that are new to the site. A site of an earlier release starts with whatever it has.
+    pub(super) async fn new_ambiguities(&self, store: &Store) -> Result<Option<SiteFileError>, StoreError> {
+        let Some(all) = self.ambiguities.clone() else { return Ok(None) };
+        let tolerated = store.read().await?.site_note(TOLERATED).await?;
+        Ok(tolerated.and_then(|known| all.filtered(|message| known.lines().all(|line| line != message))))
+    }
+
+    /// Notes the ambiguous values that the site has started with.
+    pub(super) async fn tolerate_ambiguities(&self, store: &Store) -> Result<(), StoreError> {
+        let all = self.ambiguities.iter().flat_map(SiteFileError::messages).collect::<Vec<_>>().join("\n");
+        let tolerated = store.read().await?.site_note(TOLERATED).await?;
+        if tolerated.as_ref() == Some(&all) {
+            return Ok(());
+        }
+        let mut tx = store.write().await?;
+        tx.put_site_note(TOLERATED, &all).await?;
+        tx.commit().await
+    }
+}
