@@ -88,3 +88,19 @@ async fn a_backup_is_restored() -> Result<()> {
     ensure!(vpcs.contains("blue") && !vpcs.contains("green"), "{vpcs}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_host_is_power_cycled_and_a_tenants_only_with_force() -> Result<()> {
+    let dev = DevSite::start(&[]).await?;
+    for (line, is_done, words) in [
+        ("host power host-3 cycle", true, "power_cycle done for host-3"),
+        ("host power host-1 cycle", false, "has an instance of acme"),
+        ("host power host-1 cycle --force", true, "power_cycle done for host-1"),
+        ("host power host-2 off --force", false, "where the rules take no power request"),
+    ] {
+        let (has_succeeded, said) = dev.sitectl(line)?;
+        assert!(has_succeeded == is_done && said.contains(words), "{line}: {said}");
+    }
+    assert!(dev.must("host show host-1")?.contains("redfish.ac_power_cycle"));
+    Ok(())
+}

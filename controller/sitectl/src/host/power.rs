@@ -4,7 +4,11 @@ use std::time::Duration;
 
 use proto::site::{HostRef, HostRequest, HostSummary};
 
-use crate::{connect::Controller, failure::Failure, output::Format};
+use crate::{
+    connect::Controller,
+    failure::Failure,
+    output::{Format, instant},
+};
 
 /// The request that has the operation.
 const KIND: &str = "maintenance";
@@ -82,7 +86,10 @@ impl PowerArgs {
             let Some(pending) = host.requests.iter().find(|request| request.kind == KIND) else { return Ok(()) };
             let is_new = |first: &HostSummary| (&first.state_since, &first.reason) != (&host.state_since, &host.reason);
             let is_stuck = ["error", "needs_operator"].contains(&host.trouble.as_str()) && !host.reason.is_empty();
-            if (is_stuck && first.as_ref().is_some_and(is_new)) || tokio::time::Instant::now() >= deadline {
+            let has_moved = instant(&host.state_since) > instant(&pending.since);
+            if (is_stuck && (has_moved || first.as_ref().is_some_and(is_new)))
+                || tokio::time::Instant::now() >= deadline
+            {
                 return Err(Failure::Refused(format!(
                     "{} is not done; it waits for {}\nto take it back: sitectl host request {} {KIND} --withdraw",
                     self.operation.name(),
