@@ -26,7 +26,7 @@ async fn put(site: &ManagedSite, probe: Option<&str>, replace: bool, seconds: u6
     let alerts = probe.into_iter().map(|probe| alert(probe, "", &["PreventAllocations"])).collect();
     let request = site::PutReportRequest {
         subject: "host-1".into(),
-        health_report_entry: entry("", alerts, 0),
+        health_report_entry: entry("ada", alerts, 0),
         replace,
         seconds,
     };
@@ -63,7 +63,8 @@ async fn an_operators_second_alert_ends_the_first_only_with_replace() {
 
 #[tokio::test]
 async fn an_issue_that_comes_with_a_release_keeps_the_next_tenant_off() {
-    let site = ManagedSite::ready(&Database::sqlite()).await;
+    let database = Database::sqlite();
+    let site = ManagedSite::ready(&database).await;
     let vpc = site.create_vpc().await;
     let id = site.create_instance(1, &vpc).await;
     let issue = forge::Issue { category: 1, summary: "GPU 3 drops off the bus".into(), details: "Under load".into() };

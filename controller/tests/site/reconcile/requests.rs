@@ -43,7 +43,8 @@ async fn withdraw(site: &ManagedSite, n: usize, kind: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tenants_host_is_power_cycled_once_and_only_if_that_is_approved() {
-    let site = ManagedSite::ready(&Database::sqlite()).await;
+    let database = Database::sqlite();
+    let site = ManagedSite::ready(&database).await;
     let running = site.reconcile(settings());
     site.instance_in_use().await;
     assert!(refusal(&site, "maintenance", &[POWER_CYCLE]).await.contains("sitectl host power host-1 … --force"));
