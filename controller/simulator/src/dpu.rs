@@ -18,13 +18,14 @@ use anyhow::{Context as _, Result};
 use proto::{
     MachineId,
     forge::{VersionRequest, forge_client::ForgeClient},
+    site::{ListDpusRequest, site_client::SiteClient},
 };
 use tokio::{
     sync::Semaphore,
     task::{JoinSet, LocalSet},
     time::sleep,
 };
-use tonic::transport::Channel;
+use tonic::{Code, transport::Channel};
 
 use crate::hbn::{CommandEffect, Hbn};
 
@@ -37,7 +38,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Name of the DHCP server's file.
 const DHCP_FILE: &str = "kea.conf";
 
-/// A simulated DPU.
+/// A simulated DPU. One that the site does not know is on a shelf: after its agent has isolated the host, it stays off
+/// until the site lists it.
 #[derive(Debug, Clone)]
 pub struct SimDpu {
     /// Its machine id.
@@ -48,6 +50,8 @@ pub struct SimDpu {
     pub uplink_down: PathBuf,
     /// Time between two passes of its agent.
     pub interval: Duration,
+    /// It starts on the shelf.
+    pub is_spare: bool,
 }
 
 /// Runs the agents of DPUs on this thread until `stop` is ready. `controller` is a URL. The thread must not be a worker
@@ -74,12 +78,17 @@ impl SimDpu {
         let mut agent = Agent::new(self.settings(&controller)?)?;
         let (sender, calls) = mpsc::channel();
         let surroundings = Surroundings { calls: sender, disk_full: Arc::default() };
+        let channel = Channel::from_shared(controller)?.timeout(CALL_TIMEOUT).connect_lazy();
         let mut environment = Environment {
-            forge: ForgeClient::new(Channel::from_shared(controller)?.timeout(CALL_TIMEOUT).connect_lazy()),
+            forge: ForgeClient::new(channel.clone()),
+            is_unknown: self.is_spare,
             hbn: Hbn::new(self.directory.join(DHCP_FILE), true),
             started: Instant::now(),
         };
         loop {
+            while environment.is_unknown && !self.is_listed(&channel).await {
+                sleep(self.interval).await;
+            }
             let turn = turns.acquire().await?;
             environment.hbn.down_until[0] = if self.uplink_down.exists() { Duration::MAX } else { Duration::ZERO };
             let mut pass = pin!(surroundings.clone().around(agent.pass()));
@@ -95,6 +104,12 @@ impl SimDpu {
             drop(turn);
             sleep(next_in).await;
         }
+    }
+
+    async fn is_listed(&self, controller: &Channel) -> bool {
+        let request = ListDpusRequest { host: self.id.to_string(), ..Default::default() };
+        let listed = SiteClient::new(controller.clone()).list_dpus(request).await;
+        listed.is_ok_and(|listed| listed.get_ref().dpus.iter().any(|dpu| dpu.machine_id == self.id.as_str()))
     }
 
     fn settings(&self, controller: &str) -> Result<Settings> {
@@ -125,6 +140,8 @@ impl SimDpu {
 /// What an agent talks to.
 struct Environment {
     forge: ForgeClient<Channel>,
+    /// The site did not know the DPU when it last asked.
+    is_unknown: bool,
     hbn: Hbn<String>,
     started: Instant,
 }
@@ -138,7 +155,11 @@ impl Environment {
                 let output = self.hbn.run(&words, CommandEffect::All, self.started.elapsed());
                 let _ = to.send(output.unwrap_or_else(|error| (1, format!("Error: {error:#}\n"))));
             }
-            Call::Fetch(request, to) => drop(to.send(self.forge.get_managed_host_network_config(request).await)),
+            Call::Fetch(request, to) => {
+                let answer = self.forge.get_managed_host_network_config(request).await;
+                self.is_unknown = answer.as_ref().is_err_and(|status| status.code() == Code::NotFound);
+                let _ = to.send(answer);
+            }
             Call::Report(report, to) => drop(to.send(self.forge.record_dpu_network_status(*report).await)),
             Call::Version(to) => drop(to.send(self.forge.version(VersionRequest::default()).await)),
             Call::Sleep(time, to) => {

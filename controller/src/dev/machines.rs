@@ -23,6 +23,8 @@ const BOOT_TIME: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Hosts that are set up before the start. The rules set the others up when a tenant gets one, which takes longer.
 const PREPARED_HOSTS: usize = 8;
+/// Threads for the agents of free hosts, which block while they write their files.
+const AGENT_THREADS: usize = 4;
 const MAX_RACK_SIZE: usize = 20;
 
 /// A host or a DPU.
@@ -181,15 +183,21 @@ impl Machines {
         self.all().flat_map(|host| [&host.machine, &host.dpu]).map(|machine| machine.bmc.url().to_owned()).collect()
     }
 
-    /// All DPUs. In a larger site their agents poll less often, except on the first hosts, which a start waits for.
-    pub(super) fn dpus(&self, directory: &Path) -> Vec<SimDpu> {
+    /// All DPUs, in groups that get a thread each. The tenant's have one of their own and poll often, as a start waits for
+    /// them. The others poll less often in a larger site.
+    pub(super) fn dpus(&self, directory: &Path) -> Vec<Vec<SimDpu>> {
         let interval = Duration::from_millis((self.hosts.len() as u64 * 15).clamp(1_000, 15_000));
-        let dpu = |host: &Host| SimDpu {
-            id: host.dpu.id.clone(),
-            directory: directory.join("dpus").join(host.dpu.id.as_str()),
-            uplink_down: host.uplink_down(directory),
-            interval: if host.dpu.number <= 2 { POLL_INTERVAL } else { interval },
-        };
-        self.all().map(dpu).collect()
+        let mut groups = vec![Vec::new(); 1 + AGENT_THREADS];
+        for (place, host) in self.all().enumerate() {
+            let is_tenants = place < 2;
+            groups[if is_tenants { 0 } else { 1 + place % AGENT_THREADS }].push(SimDpu {
+                id: host.dpu.id.clone(),
+                directory: directory.join("dpus").join(host.dpu.id.as_str()),
+                uplink_down: host.uplink_down(directory),
+                interval: if is_tenants { POLL_INTERVAL } else { interval },
+                is_spare: place >= self.hosts.len(),
+            });
+        }
+        groups
     }
 }

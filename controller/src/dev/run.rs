@@ -11,7 +11,11 @@ use std::{
 
 use anyhow::{Context as _, Result, anyhow};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::{sync::watch, task::JoinSet, time::timeout};
+use tokio::{
+    sync::watch,
+    task::JoinSet,
+    time::{Instant, timeout_at},
+};
 use tonic::transport::Channel;
 
 use super::{
@@ -24,8 +28,6 @@ use super::{
     signals::{Request, Signals},
 };
 
-/// Threads for the agents, which block while they write their files.
-const AGENT_THREADS: usize = 4;
 /// Timeouts of the rules that wait minutes for real hardware, in seconds. Rules that lack one are not affected.
 const SHORT_TIMEOUTS: [(&str, i64); 8] = [
     ("bmc_poll_interval", 1),
@@ -37,9 +39,10 @@ const SHORT_TIMEOUTS: [(&str, i64); 8] = [
     ("power_drain_cycle", 1),
     ("power_drain_on", 1),
 ];
-/// How long a start waits for the hosts to settle. An operator's rules may never let them.
-const SETTLING: Duration = Duration::from_secs(120);
-const SETTLING_WITH_OTHER_RULES: Duration = Duration::from_secs(7);
+/// A start waits until the hosts have settled, but only until this long after it began.
+const SETTLING: Duration = Duration::from_secs(8);
+/// On a busy machine it waits longer for the tenant's hosts, unless the rules are an operator's and may never let them.
+const SETTLING_OF_TENANT: Duration = Duration::from_secs(120);
 
 /// Runs a development site until SIGINT or SIGTERM, and removes its files. `listen` is the address of its API, instead of
 /// a port in `options`; `rules` is a directory, instead of the built-in rules.
@@ -47,7 +50,7 @@ const SETTLING_WITH_OTHER_RULES: Duration = Duration::from_secs(7);
 /// # Errors
 /// If a port is taken, the rules are invalid, or a part of the site fails.
 pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<PathBuf>) -> Result<()> {
-    let mut signals = Signals::install()?;
+    let (began, mut signals) = (Instant::now(), Signals::install()?);
     let listen = options.listen(listen)?;
     let reserved = listen.reserve()?;
     let temporary = files::create_directory()?;
@@ -58,7 +61,7 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
         machines = Machines::start(options.hosts.into(), directory) => Arc::new(machines?),
         () = signals.end() => return Ok(()),
     };
-    let settling = if rules.is_some() { SETTLING_WITH_OTHER_RULES } else { SETTLING };
+    let for_tenant = if rules.is_some() { SETTLING } else { SETTLING_OF_TENANT };
     let config = configure(files::write_site(directory, &machines)?, listen, rules)?;
     drop(reserved);
     let mut site = Site {
@@ -69,7 +72,7 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
         stop_agents: watch::channel(false).0,
     };
     let started = tokio::select! {
-        started = site.start(settling) => started.map(|()| true),
+        started = site.start(began + for_tenant, began + SETTLING) => started.map(|()| true),
         () = signals.end() => Ok(false),
     };
     let ran = match started {
@@ -115,8 +118,9 @@ struct Site<'a> {
 }
 
 impl Site<'_> {
-    /// Starts the controller and the agents, adds the tenant, and says what to try.
-    async fn start(&mut self, settling: Duration) -> Result<()> {
+    /// Starts the controller and the agents, adds the tenant, and says what to try. It waits for the
+    /// first hosts until `for_tenant`, and for the others until `for_others`.
+    async fn start(&mut self, for_tenant: Instant, for_others: Instant) -> Result<()> {
         let at = self.daemon.start().await?;
         let url = format!("http://{}", at.grpc);
         let named = [("controller", Some(at.grpc)), ("page", at.page), ("metrics", at.metrics)];
@@ -126,10 +130,16 @@ impl Site<'_> {
         let controller = Channel::from_shared(url)?.connect_lazy();
         seed::report_passwords(&controller, &self.machines).await?;
         let prefix = seed::create_vpc(&controller).await?;
-        let machines = Arc::clone(&self.machines);
-        let seeding = tokio::spawn(async move { seed::create_instances(&controller, &machines, &prefix).await });
+        let (channel, machines) = (controller.clone(), Arc::clone(&self.machines));
+        // As a task, it goes on after the deadline.
+        let seeding = tokio::spawn(async move { seed::create_instances(&channel, &machines, &prefix).await });
+        let settling = async {
+            let has_settled = timeout_at(for_tenant, seeding).await.is_ok();
+            let _ = timeout_at(for_others, seed::settle(&controller, &self.machines, &self.machines.hosts)).await;
+            has_settled
+        };
         let has_settled = tokio::select! {
-            seeded = timeout(settling, seeding) => seeded.is_ok(),
+            has_settled = settling => has_settled,
             Some(ended) = self.agents.join_next() => return ended?,
             ended = self.daemon.ended() => return ended,
         };
@@ -143,9 +153,7 @@ impl Site<'_> {
     }
 
     fn start_agents(&mut self, url: &str) {
-        let all = self.machines.dpus(self.directory);
-        for first in 0..AGENT_THREADS {
-            let dpus = all.iter().skip(first).step_by(AGENT_THREADS).cloned().collect();
+        for dpus in self.machines.dpus(self.directory) {
             let (url, mut stop) = (url.to_owned(), self.stop_agents.subscribe());
             let stopped = async move {
                 let _ = stop.wait_for(|stop| *stop).await;

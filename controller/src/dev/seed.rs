@@ -49,14 +49,20 @@ pub(super) async fn create_vpc(controller: &Channel) -> Result<String> {
     Ok(vpc.into_inner().prefixes.pop().context("the VPC has no prefix")?.id)
 }
 
-/// Creates the instances, and returns when all hosts are where they will stay. With other rules, that may be never.
+/// Creates the instances, and returns when the first hosts have settled. With other rules, that may be never.
 pub(super) async fn create_instances(controller: &Channel, machines: &Machines, prefix: &str) {
     let (running, stuck) = (machines.running(), machines.stuck());
     allocate(controller, stuck, "cache", prefix).await;
     if let Some(host) = running {
         allocate(controller, host, "db", prefix).await;
     }
-    for host in &machines.hosts {
+    settle(controller, machines, machines.prepared()).await;
+}
+
+/// Waits until these hosts are where they will stay.
+pub(super) async fn settle(controller: &Channel, machines: &Machines, hosts: &[Host]) {
+    let (running, stuck) = (machines.running(), machines.stuck());
+    for host in hosts {
         let is = |other: &Host| other.machine.id == host.machine.id;
         let state = match (is(stuck), running.is_some_and(is)) {
             (true, _) => "Assigned/WaitingForNetworkConfig",

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use testbed::{DevSite, until};
 
 /// Time limit in seconds for a task, which can have several restarts of a host.
-const TASK_SECS: f64 = 240.0;
+const TASK_SECS: f64 = 150.0;
 
 /// Waits until the output of a command contains a text.
 async fn shows(dev: &DevSite, line: &str, text: &str) -> Result<()> {
@@ -55,12 +55,13 @@ async fn firmware_power_and_passwords_of_a_host_change() -> Result<()> {
     let dev = DevSite::start(&["--hosts", "5"]).await?;
     let logins = || fs::read_to_string(dev.directory().join("site.db.logins"));
     let first_passwords = logins()?.matches("simulated-bmc").count();
+    let is_outdated = || anyhow::Ok(dev.must("host show host-3 --bmc --ask")?.contains("uefi is 2.1.5, to be 2.7.5"));
+    ensure!(is_outdated()?, "there is nothing to update");
     dev.must("host request host-3 host_reprovision")?;
     dev.must("host request host-4 maintenance --argument operation=power_cycle")?;
     dev.must("host event host-5 credentials.bmc --argument value=due")?;
     passes(&dev, "host-3", "HostReprovision").await?;
-    let firmware = dev.must("host show host-3 --bmc --ask -o json")?;
-    ensure!(firmware.contains("2.7.5"), "{firmware}");
+    ensure!(!is_outdated()?, "the firmware is not updated");
     passes(&dev, "host-4", "Maintenance").await?;
     passes(&dev, "host-5", "RotatingBmc").await?;
     let after = logins()?;
