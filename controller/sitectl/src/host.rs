@@ -221,8 +221,13 @@ impl Add {
                 .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", path.display())))?,
             None => String::new(),
         };
-        if let Some(path) = self.bmc_password_file.as_ref().filter(|_| password.is_empty()) {
-            return Err(Failure::Usage(format!("{}: the password is empty", path.display())));
+        if let Some(path) = self.bmc_password_file.as_ref().map(|path| path.display()) {
+            if password.is_empty() || password.contains(['\r', '\n']) {
+                return Err(Failure::Usage(format!("{path}: the password is empty, or has more than one line")));
+            }
+            if password.trim() != password {
+                terminal::warn(&format!("{path}: the white space around the password is taken as a part of it"));
+            }
         }
         let dpu = |(name, id): &(String, String)| {
             let id: MachineId = id.parse().map_err(|error| Failure::Usage(format!("--dpu {name}: {error}")))?;

@@ -21,7 +21,9 @@ pub(crate) fn explained(error: &ScanError, text: &str) -> Error {
     let near = || {
         [line, line.saturating_sub(1)].into_iter().filter_map(|at| Some((at, text.lines().nth(at.checked_sub(1)?)?)))
     };
-    let cause = if info.starts_with("unexpected character") {
+    let cause = if near().take(1).any(|(_, written)| written.starts_with("```")) {
+        "the line is a code fence of Markdown: remove it".to_owned()
+    } else if info.starts_with("unexpected character") {
         format!("a value begins with a character that YAML reserves: {QUOTE_IT}")
     } else if info.contains("unknown anchor") {
         format!("a value that begins with `*` is an alias, and no anchor has its name: define it, or {QUOTE_IT}")

@@ -9,7 +9,7 @@ use serde_yaml::{Mapping, Value as Yaml};
 
 use super::case::{Case, Suite};
 use crate::{
-    ir::snapshot::{Area, Dpu, HealthReport, Relation, Snapshot, StoredTimestamp, fact_dictionary},
+    ir::snapshot::{Area, Dpu, FactType, HealthReport, Relation, Snapshot, StoredTimestamp, fact_dictionary},
     suite::read,
 };
 
@@ -72,7 +72,7 @@ pub(super) fn from_facts(facts: &BTreeMap<String, Yaml>, dpus: usize, now: u64) 
         };
         let Some(Yaml::Mapping(area)) = area else { return Err(format!("there is no area `{owner}`")) };
         let kind = if at.is_some() { Dpu::NAME } else { owner };
-        set(area, kind, name, value, &snapshot)?;
+        set(area, kind, name, truth(kind, name, value).as_ref().unwrap_or(value), &snapshot)?;
     }
     serde_path_to_error::deserialize(tree).map_err(|error| {
         let fact = error.path().to_string().replace("dpus[", "dpu").replacen("].", ".", 1);
@@ -80,6 +80,14 @@ pub(super) fn from_facts(facts: &BTreeMap<String, Yaml>, dpus: usize, now: u64) 
         let hint = if cause.ends_with("expected a string") { ": put it in quotes" } else { "" };
         format!("a value does not fit its fact `{fact}`: {cause}{hint}")
     })
+}
+
+/// The value of a fact that is true or false, if it has another spelling, such as `yes`.
+fn truth(kind: &str, name: &str, value: &Yaml) -> Option<Yaml> {
+    let types::Truth(truth) = value.as_str()?.parse().ok()?;
+    let is_bool =
+        fact_dictionary().iter().any(|fact| (fact.area, fact.name, fact.kind) == (kind, name, FactType::Bool));
+    is_bool.then_some(Yaml::Bool(truth))
 }
 
 /// Sets one fact in the serialised form of its area.

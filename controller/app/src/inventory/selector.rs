@@ -53,7 +53,7 @@ impl FromStr for Selector {
 
 impl Term {
     fn parse(text: &str) -> Result<Self, LabelError> {
-        let (key, negated, values) = match text.split_once('=') {
+        let (key, negated, mut values): (_, _, Vec<String>) = match text.split_once('=') {
             Some((key, values)) => (key, key.strip_suffix('!'), values.split('|').map(str::to_owned).collect()),
             None => (text, text.strip_prefix('!'), Vec::new()),
         };
@@ -63,6 +63,9 @@ impl Term {
         // or everything, silently.
         for value in values.iter().filter(|value| value.is_empty() || value.contains('=')) {
             Labels::check_word(value)?;
+        }
+        if key == "name" {
+            values.iter_mut().for_each(|name| name.make_ascii_lowercase());
         }
         Ok(Self { key: key.to_owned(), values, is_negated: negated.is_some() })
     }

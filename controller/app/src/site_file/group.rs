@@ -21,6 +21,7 @@ pub fn read_security_group(path: &Path) -> Result<SecurityGroup, SiteFileError> 
             if root.keys().all(|key| key != "rules") {
                 root.fault("rules", "is missing: write `rules: []` for a group without rules");
             }
+            root.not_empty("stateful_egress", "write true or false");
             SecurityGroup {
                 stateful_egress: root.value("stateful_egress").unwrap_or_default(),
                 rules: traffic_rules::read(root, "rules").0,

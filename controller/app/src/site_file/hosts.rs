@@ -82,7 +82,12 @@ fn password(section: &Section<'_>, sources: &PasswordSources<'_>) -> Option<Stri
     };
     match read.as_ref().map(|text| text.trim_end_matches(['\r', '\n'])) {
         Ok("") => section.fault(key, format_args!("`{}` is empty", text.escape_default())),
-        Ok(password) => return Some(password.to_owned()),
+        Ok(password) => {
+            if password.contains(['\r', '\n']) {
+                section.ambiguous(key, format_args!("`{}` has more than one line", text.escape_default()));
+            }
+            return Some(password.to_owned());
+        }
         Err(error) => section.fault(key, format_args!("`{}`: {error}", text.escape_default())),
     }
     None

@@ -266,9 +266,12 @@ fn is_password(key: &str) -> bool {
     key.ends_with("password")
 }
 
-/// What a text is as a truth value, an address or a prefix, in the only spelling that `bool`, `IpAddr` and `IpNet` take.
+/// What a text is as a truth value, an address, a prefix or a keyword, in the only spelling that `bool`, `IpAddr`,
+/// `IpNet` and enums take.
 fn canonical_spellings(text: &str) -> impl Iterator<Item = String> {
     let truth = text.parse::<Truth>().map(|truth| truth.to_string());
     let address = text.parse::<Address>().map(|address| address.to_string());
-    [truth, address, Prefix::with_host_bits(text).map(|net| net.to_string())].into_iter().flatten()
+    [truth, address, Prefix::with_host_bits(text).map(|net| net.to_string()), Ok(text.to_ascii_lowercase())]
+        .into_iter()
+        .flatten()
 }

@@ -22,6 +22,10 @@ const KEYS: [&str; 10] = [
 /// The rules of a list as they are written, and as they are parsed. None are parsed if one is wrong, which is recorded.
 pub(super) fn read(section: &Section<'_>, list: &str) -> (Vec<site::SecurityRule>, Vec<SecurityRule>) {
     let written: Vec<_> = section.sections(list).iter().map(rule).collect();
+    // Missing words are recorded already.
+    if written.iter().any(|rule| [&rule.direction, &rule.action, &rule.protocol].iter().any(|word| word.is_empty())) {
+        return (written, Vec::new());
+    }
     let parsed = parse_rules(list, written.clone()).map_err(|fault| section.fault(&fault.field, fault.fault));
     (written, parsed.unwrap_or_default())
 }
@@ -31,6 +35,7 @@ fn rule(section: &Section<'_>) -> site::SecurityRule {
     for key in ["source", "destination", "source_ports", "destination_ports"] {
         section.not_empty(key, "give a value, or write `any`");
     }
+    section.not_empty("priority", "give a number, or leave the key out");
     let word = |key| section.required::<String>(key).unwrap_or_default();
     let (protocol, source, destination) = (word("protocol"), prefix(section, "source"), prefix(section, "destination"));
     let is_ipv6 = source.contains(':') || destination.contains(':') || protocol.eq_ignore_ascii_case("icmp6");

@@ -20,7 +20,7 @@ pub(crate) struct CanaryArgs {
     #[arg(long, requires_all = ["selector", "time"])]
     canary: bool,
     /// Selects the canary's hosts, as in `sitectl host list --selector`
-    #[arg(long, requires = "canary")]
+    #[arg(long, requires = "canary", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     selector: Option<String>,
     /// How long the canary runs, e.g. `30m`
     #[arg(long = "for", requires = "canary", value_parser = duration)]

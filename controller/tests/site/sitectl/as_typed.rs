@@ -58,6 +58,8 @@ fn a_network_takes_the_usual_spellings() {
     };
     let typed = site_text(0).replace("10.180.61.5", "010.180.061.005").replace(".62.0/24", ".62.0/255.255.255.0");
     assert_ne!(typed, site_text(0));
+    let open = |word: &str| read(&site_text(0).replace("  domain:", &format!("  vpc_isolation: {word}\n  domain:")));
+    assert_eq!(open("Open"), open("open"));
     let network = read(&with(typed, "[80, 443]"));
     assert_eq!(network, read(&with(site_text(0), "'80,443'")));
     let ports: Vec<_> = network.services.unwrap().iter().map(|rule| rule.destination_ports.unwrap()).collect();
@@ -111,6 +113,7 @@ async fn names_and_times_are_taken_as_typed() {
         (&add, 0, "1 unchanged"),
         ("host show GPU-R07-U12", 0, "gpu-r07-u12"),
         ("host show gpu-r07-u12", 0, "gpu-r07-u12"),
+        ("host list --selector name=GPU-R07-U12", 0, "gpu-r07-u12"),
         ("host history HOST-1", 0, ""),
         ("host label HOST-1 a=b", 0, "a=b"),
         ("health list HOST-1-DPU0", 0, ""),
@@ -224,4 +227,22 @@ async fn rule_files_and_their_tests_are_read_as_typed() {
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(output.status.code() == Some(code) && text.contains(words), "{rules}: {text}");
     }
+}
+
+#[test]
+fn facts_of_rule_tests_take_the_spellings_of_truth_values() {
+    let test = "cases: [{name: a, facts: {instance.present: Yes, host.rack: no}}]";
+    let (_, snapshot) = rules::test_snapshots([("a.yaml", test)]).unwrap().remove(0);
+    let snapshot = serde_json::to_value(snapshot).unwrap();
+    assert_eq!((&snapshot["instance"]["present"], &snapshot["host"]["rack"]), (&true.into(), &"no".into()));
+}
+
+#[test]
+fn a_password_file_with_a_second_line_is_refused_where_it_enters() {
+    let dir = testbed::test_dir();
+    let path = dir.path().join("site.yaml");
+    fs::write(&path, "bmc: {username: root, password_file: dell}\n").unwrap();
+    fs::write(dir.path().join("dell"), "Zq9\n \n").unwrap();
+    let error = SiteFile::read_hosts(&path).unwrap_err().to_string();
+    assert!(error.ends_with("site.yaml:1: bmc.password_file: `dell` has more than one line"), "{error}");
 }
