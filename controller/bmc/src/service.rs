@@ -14,7 +14,8 @@ impl Redfish {
     /// Detects the class, unless it is configured, and replaces a default password.
     async fn open<'a>(&'a self, access: &'a Access, doing: &'static str) -> Result<Machine<'a>, BmcError> {
         let call = self.call(access, doing)?;
-        let root = call.root().await?;
+        let needs_root = access.vendor.is_none_or(|class| self.vendor_tables.detects_models_of(class));
+        let root = if needs_root { call.root().await? } else { Value::Null };
         let given = access.vendor.or_else(|| self.vendor_tables.class_of(&root));
         let class = given.unwrap_or_else(|| Class::of(&root, false));
         let needs_systems = given.is_none() && class.needs_systems();

@@ -88,6 +88,11 @@ impl VendorTables {
         detected.last().map(|entry| entry.vendor)
     }
 
+    /// Whether the service root tells models of this class apart.
+    pub(crate) fn detects_models_of(&self, class: Class) -> bool {
+        self.entries().any(|entry| entry.vendor == class && !entry.detect.is_empty())
+    }
+
     /// The models that a BMC can be, by its class and service root.
     pub(crate) fn candidates(&self, class: Class, root: &Value) -> Vec<&ModelEntry> {
         self.entries().filter(|entry| entry.vendor == class && entry.detect.match_all(root)).collect()

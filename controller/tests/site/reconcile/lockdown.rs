@@ -53,6 +53,17 @@ async fn a_lockdown_is_restored_after_a_restart_of_the_controller() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bmc_whose_lockdown_cannot_be_read_is_still_reset() {
+    let site = ManagedSite::of_vendor("dell", false, "Ready").await;
+    let bmc = site.vendor();
+    bmc.set_faults(|faults| faults.garbled = Some("/DellAttributes/iDRAC.Embedded.1".into()));
+    site.request("maintenance", &[("operation", "bmc_reset")]).await.unwrap();
+    let running = site.reconcile(settings());
+    eventually("the reset", async || was_reset(&bmc)).await;
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_locked_bmc_gets_a_new_password_and_stays_locked() {
     let (site, bmc) = locked_dell("Ready").await;
     site.event("credentials.bmc", &[("value", "due")]).await.unwrap();

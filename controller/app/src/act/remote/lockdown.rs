@@ -44,7 +44,7 @@ impl LockdownEffect {
             return Ok(None);
         }
         let mut is_due = relock_due_since(record).is_some();
-        if matches!(self, Self::Opens | Self::Resets) && is_blocked(bmc, record).await? {
+        if matches!(self, Self::Opens | Self::Resets) && is_blocked(bmc, record).await {
             let mut tx = store.write().await?;
             tx.put_finding(target.id, &Finding::new(FindingId::RELOCK, true, Timestamp::now())).await?;
             tx.commit().await?;
@@ -56,14 +56,21 @@ impl LockdownEffect {
 }
 
 /// Whether the host's lockdown refuses changes now.
-async fn is_blocked(bmc: &dyn BmcClient, record: &HostRecord) -> Result<bool, ActionError> {
+async fn is_blocked(bmc: &dyn BmcClient, record: &HostRecord) -> bool {
     let vendor = record.finding(&record.host.id, rules::Bmc::vendor).and_then(|vendor| vendor.value.as_str());
     if vendor.is_some_and(|vendor| ![Vendor::Dell.as_str(), Vendor::Supermicro.as_str()].contains(&vendor)) {
-        return Ok(false);
+        return false;
     }
     match bmc.blocks_changes(&record.host.bmc).await {
-        Err(error) if error.retryable() => Err(ActionError::NotSent(error)),
-        // What cannot be read is not opened either, and the work reports its own error.
-        blocked => Ok(blocked.unwrap_or_default()),
+        Ok(is_blocked) => is_blocked,
+        // A BMC that fails must still get its reset, and may answer by then.
+        Err(error) => error.retryable() && vendor.is_some() && should_be_locked(record),
     }
+}
+
+/// Whether the host is one that is locked, and the rules have not unlocked it since.
+fn should_be_locked(record: &HostRecord) -> bool {
+    const UNLOCK: &str = "redfish.disable_lockdown";
+    let last = record.actions.iter().find(|line| line.name == UNLOCK || line.name == "redfish.enable_lockdown");
+    !record.host.bmc.never_lock && last.is_none_or(|line| line.name != UNLOCK)
 }
