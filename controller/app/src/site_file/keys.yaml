@@ -12,6 +12,22 @@ about: |
   line; `site-controller check-config` finds them beforehand. Hosts that you remove from the file stay in the site. A change
   of `network` gives every host a new network version, which its DPUs have to confirm. The file has at most 64 MiB;
   [add further hosts](../add-a-server.md) with `sitectl host add`.
+
+  ## Values that cannot work
+
+  The start and `check-config` refuse these as `network.FIELD: cause`. Values that a site had stored before it was upgraded
+  only cause a warning.
+
+  - Pools or route servers in [special-purpose ranges](../vpcs.md#limits), and IPv6 route servers. The same holds for
+    `bridge_prefix`, which may be link-local.
+  - A route, DHCP or boot server within a pool or a VPC.
+  - Anycast or public prefixes that overlap the admin network, loopbacks, gateways' endpoints or a route server.
+  - The reserved AS numbers 23456, 65535 and 4294967295, also within `asn_pool`. `asn` or `tenant_host_asn` within `asn_pool`,
+    and `tenant_host_asn` equal to `asn`.
+  - A route target with both numbers above 65535, including `datacenter_asn` with the highest VNI. An exported target whose
+    number is `site_global_vpc_vni` or a routed `admin.vpc_vni`. A common target whose number is the VNI of a routed VPC.
+  - A `leaf_session_password` with spaces or more than 80 bytes.
+  - Lists that exceed [a DPU's limit](../templates.md#limits).
 sections:
 - title: Top level
   at: [""]
@@ -74,7 +90,7 @@ sections:
   - [destination, prefix, any, "Destination addresses."]
   - [source_ports, ports, any, "For TCP and UDP."]
   - [destination_ports, ports, any, "For TCP and UDP."]
-  - [ipv6, boolean, "`false`", "Whether the rule is for IPv6 instead of IPv4."]
+  - [ipv6, boolean, "as the prefixes, else `false`", "Whether the rule is for IPv6 instead of IPv4."]
   - [priority, integer, "`0`", "Lower numbers come first."]
   - [id, text, "", "The rule's name in `sitectl instance reach`."]
 - title: network.fnn
