@@ -35,7 +35,7 @@ fn registered() -> Result<BTreeMap<String, String>> {
                 _ => continue,
             };
             let is_name = !name.is_empty() && name.chars().all(|letter| letter.is_ascii_lowercase() || letter == '_');
-            if is_name && help.starts_with(|letter: char| letter.is_ascii_alphanumeric() && !letter.is_lowercase()) {
+            if is_name && (help.contains(' ') || help.starts_with(char::is_uppercase)) {
                 found.insert(name.clone(), help.to_owned());
             }
         }
