@@ -88,7 +88,8 @@ async fn metrics_tell_hosts_calls_and_rules() {
         for name in names {
             let name = ["_total", "_bucket"].iter().find_map(|end| name.strip_suffix(end)).unwrap_or(name);
             // There are none of these now, so their metrics are absent.
-            let absent = ["hosts_above_sla", "work_orders_open", "certificate_expires_in_seconds"];
+            let absent =
+                ["hosts_above_sla", "hosts_above_sla_suppressed", "work_orders_open", "certificate_expires_in_seconds"];
             let absent = absent.contains(&name.trim_start_matches("site_controller_"));
             assert!(absent || text.contains(&format!("# TYPE {name} ")), "{file}: no metric is called {name}");
         }

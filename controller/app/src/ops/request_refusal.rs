@@ -20,7 +20,9 @@ pub(super) fn refusal(queries: &RuleQueries, record: &HostRecord, asked: &Reques
 
 fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
     let (rules, switches) = (queries.rules().of(record), queries.switches());
-    let is_read = |fact: &str| rules.states().any(|state| rules.state_reads(state, fact));
+    // A switch would not help a host whose lifecycle is ending.
+    let depends_on =
+        |fact: &str| !rules.is_ending(&record.life.state) && rules.states().any(|state| rules.state_reads(state, fact));
     match asked.kind {
         RequestKind::Retry => retry(queries, record, asked),
         RequestKind::CustomIpxe => match &record.instance {
@@ -49,11 +51,11 @@ fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Optio
         RequestKind::MachineValidation => {
             // It is also the way out of a validation that failed before the site turned them off.
             let has_failed = record.life.failure.as_ref().is_some_and(|failure| failure.cause == "MachineValidation");
-            (!switches.machine_validation && !has_failed && is_read("site.machine_validation"))
+            (!switches.machine_validation && !has_failed && depends_on("site.machine_validation"))
                 .then(|| turned_off("machine_validation"))
         }
         RequestKind::BomValidation => (switches.bom_validation.known() != Some(&true)
-            && is_read("site.bom_validation"))
+            && depends_on("site.bom_validation"))
         .then(|| turned_off("bom_validation")),
         RequestKind::Maintenance => maintenance(&rules, record, asked),
         RequestKind::ForceDelete | RequestKind::HostReprovision | RequestKind::BootConfiguration => None,

@@ -107,7 +107,7 @@ async fn a_report_of_somebody_else_is_not_replaced_unasked() {
     for (user, options, code, words) in [
         ("ada", "--probe Maintenance --message fan", 0, "report of ada@"),
         ("bob", "--probe Maintenance", 0, "report of bob@"),
-        ("ada", "--probe BgpStats", 0, "(Maintenance: fan)"),
+        ("ada", "--probe BgpStats --replace", 0, "(Maintenance: fan)"),
         ("ada", "--probe Maintenance --source desk --message psu", 0, "report of desk is on host-1"),
         ("ada", "--probe Maintenance --source desk --message psu", 0, "it replaces"),
         ("bob", "--healthy --source desk", 1, "this would replace the report of `desk` by ada@"),
