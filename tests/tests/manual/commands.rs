@@ -11,6 +11,14 @@ use crate::{
     page::Page,
 };
 
+/// clap lists possible values one below the other.
+fn in_one_line(meaning: &str) -> String {
+    match meaning.split_once(" Possible values: - ") {
+        Some((about, values)) => format!("{}. Values: {}", about.trim_end_matches('.'), values.replace(" - ", "; ")),
+        None => meaning.to_owned(),
+    }
+}
+
 fn reference(program: &Help) -> Result<String> {
     let mut page = String::new();
     for command in program.all() {
@@ -34,7 +42,7 @@ fn reference(program: &Help) -> Result<String> {
             page += &header(&["Argument", "Meaning"]);
         }
         for entry in own {
-            page += &row(&[&format!("`{}`", entry.syntax), &entry.meaning]);
+            page += &row(&[&format!("`{}`", entry.syntax), &in_one_line(&entry.meaning)]);
         }
         if !command.epilogue.trim().is_empty() {
             writeln!(page, "\n```text\n{}\n```", command.epilogue.trim())?;
