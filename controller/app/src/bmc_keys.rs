@@ -95,7 +95,7 @@ impl BmcKeys {
         Ok((status == KeyStatus::Changed).then(|| {
             format!(
                 "its TLS key has changed, so it gets no password until an operator accepts the new one: \
-                 `sitectl bmc accept-key {name} --key {key}`"
+                 `sitectl bmc accept-key {name} --fingerprint {key}`"
             )
         }))
     }

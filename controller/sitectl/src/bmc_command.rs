@@ -29,8 +29,8 @@ pub(crate) enum BmcCommand {
         /// The host or DPU, by machine id or name
         machine: String,
         /// The SHA-256 fingerprint of the public key that you have verified; any other is refused
-        #[arg(long, value_name = "FINGERPRINT")]
-        key: Option<String>,
+        #[arg(long)]
+        fingerprint: Option<String>,
     },
     /// Retries the failed actions of a host at its BMCs now, also those that were given up
     #[command(after_help = "Example:\n  sitectl bmc retry host-1")]
@@ -51,8 +51,8 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
                 table(["MACHINE", "BMC", "STATUS", "SINCE", "KEY"], answer.keys.iter().map(row).collect(), none)
             })
         }
-        BmcCommand::AcceptKey { machine, key } => {
-            let request = AcceptBmcKeyRequest { machine, key: key.unwrap_or_default() };
+        BmcCommand::AcceptKey { machine, fingerprint } => {
+            let request = AcceptBmcKeyRequest { machine, key: fingerprint.unwrap_or_default() };
             let answer = controller.site.accept_bmc_key(request).await.map_err(failure)?.into_inner();
             format
                 .answer(&answer, |key| format!("the BMC of {} is trusted with {}", one_line(&key.machine), key.trusted))

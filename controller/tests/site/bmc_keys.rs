@@ -167,11 +167,13 @@ async fn a_changed_key_waits_for_an_operator_also_after_a_restore() {
     site.front.change_key().unwrap();
     let daemon = site.start("").await;
     let (refusal, second) = (fault(&daemon).await, key(&daemon).await.presented);
-    let command = format!("bmc accept-key host-1 --key {second}");
+    let command = format!("bmc accept-key host-1 --fingerprint {second}");
     assert!(refusal.contains(CHANGED) && refusal.contains(&format!("`sitectl {command}`")), "{refusal}");
     assert!(site.sitectl("bmc keys --changed", 0).await.contains(&second));
-    assert!(site.sitectl(&format!("bmc accept-key host-1 --key {first}"), 1).await.contains("presents another key"));
-    assert!(site.sitectl("bmc accept-key host-1 --key 12", 1).await.contains("64 hexadecimal digits"));
+    assert!(
+        site.sitectl(&format!("bmc accept-key host-1 --fingerprint {first}"), 1).await.contains("presents another key")
+    );
+    assert!(site.sitectl("bmc accept-key host-1 --fingerprint 12", 1).await.contains("64 hexadecimal digits"));
     site.sitectl("bmc accept-key host-7", 3).await;
     assert_eq!(site.front.handshakes(), 0);
 

@@ -111,7 +111,10 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
     if path != "/redfish/v1"
         && headers.get(header::AUTHORIZATION).is_none_or(|given| given.as_bytes() != login.as_bytes())
     {
-        return refuse(StatusCode::UNAUTHORIZED, "NoValidSession", "There is no valid session established.");
+        // RFC 9110 requires the challenge; the realm is a guess.
+        let challenge = [(header::WWW_AUTHENTICATE, "Basic realm=\"RedfishService\"")];
+        let refusal = refuse(StatusCode::UNAUTHORIZED, "NoValidSession", "There is no valid session established.");
+        return (challenge, refusal).into_response();
     }
     let account = path.starts_with("/redfish/v1/AccountService/Accounts/");
     if path != "/redfish/v1" && !account && vendor.with(|state| state.faults.wants_password) {
