@@ -112,7 +112,7 @@ impl BmcAccess {
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Timing {
-    /// Every host of a small site is evaluated at least this often, and each of a large site in 20 times that.
+    /// Time between two sweeps. Each checks 500 hosts for missed changes, and evaluates those that were idle for 120 sweeps.
     #[serde(deserialize_with = "types::Seconds::number")]
     pub sweep_secs: f64,
     /// Seconds between writing the times of DPUs' last unchanged reports to the database.
