@@ -112,13 +112,30 @@ pub(crate) fn group_lines(groups: &[Group], by: GroupBy, width: Option<u16>, now
         ]
     };
     let headers = ["HOSTS", "OVER TIME LIMIT", "UNALLOCATABLE", "LONGEST", "NAMES", by.header()];
+    // On a terminal, the reason gets the room of counts that are zero or that it implies.
+    let has_late = width.is_none() || groups.iter().any(|group| group.above_limit > 0);
+    let has_withheld = width.is_none() || (by != GroupBy::Reason && groups.iter().any(|group| group.withheld > 0));
+    let shown = [true, has_late, has_withheld, true, true, true];
+    let rows = groups.iter().map(|group| only(row(group), shown)).collect();
     let tones = std::iter::once(Tone::Heading).chain(groups.iter().map(|group| group.tone));
-    tones.zip(grid(&headers, groups.iter().map(row).collect(), width, Overflow::Cut)).collect()
+    tones.zip(grid(&only(headers.to_vec(), shown), rows, width, Overflow::Cut)).collect()
+}
+
+fn only<T>(cells: Vec<T>, shown: [bool; 6]) -> Vec<T> {
+    cells.into_iter().zip(shown).filter_map(|(cell, is_shown)| is_shown.then_some(cell)).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_narrow_terminal_has_room_for_the_reason() {
+        let gist = "Waiting for the primary DPU p0 BGP session";
+        let hosts = [HostSummary { name: "host-1".into(), gist: gist.into(), above_sla: true, ..Default::default() }];
+        let lines = group_lines(&group(&hosts, GroupBy::Reason), GroupBy::Reason, Some(90), SystemTime::now());
+        assert!(lines[0].1.contains("OVER TIME LIMIT") && lines[1].1.contains(gist), "{lines:?}");
+    }
 
     #[test]
     fn hosts_that_need_attention_are_grouped_by_trouble_and_reason_the_worst_first() {
