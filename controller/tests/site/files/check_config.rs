@@ -181,3 +181,16 @@ fn a_file_of_models_is_checked() {
     let (code, said) = controller(dir.path(), &["check-config", "--new-site"]);
     assert!(code == 1 && said.contains("models.yaml:3: ") && said.contains("did you mean `grace`"), "{said}");
 }
+
+#[test]
+fn settings_that_new_hosts_would_wait_for_are_named() {
+    let complete = "[firmware]\ndpu_bmc = 'BF-24.10-17'\n[bmc]\nuefi_password_file = 'uefi-password'";
+    for (settings, warns) in [("", true), (complete, false)] {
+        let dir = testbed::test_dir();
+        fs::write(dir.path().join("uefi-password"), testbed::UEFI_PASSWORD).unwrap();
+        config(dir.path(), settings);
+        let (code, said) = controller(dir.path(), &["check-config", "--new-site"]);
+        let named = ["`firmware.dpu_bmc`", "`bmc.uefi_password_file`"].map(|setting| said.contains(setting));
+        assert_eq!((code, named), (0, [warns; 2]), "{said}");
+    }
+}

@@ -76,5 +76,7 @@ async fn a_monitor_that_has_fallen_silent_is_shown() {
         let applied = AppliedReport { mode: ApplyMode::Merge, report };
         site.write(async |tx| tx.put_health_report(&host(1), &applied).await.unwrap()).await;
         assert_eq!(shown(&operators).await.concat(), expected, "{source} {minutes}");
+        let hosts = operators.list_hosts(Request::new(Default::default())).await.unwrap().into_inner().hosts;
+        assert_eq!(hosts[0].withheld.contains("MissingReport"), !expected.is_empty(), "{source} {minutes}");
     }
 }

@@ -60,3 +60,11 @@ async fn an_update_of_a_dpu_that_fails_or_is_forgotten_says_so() {
         running.stop().await;
     }
 }
+
+#[tokio::test]
+async fn a_dpu_without_a_target_version_waits_with_the_name_of_the_setting() {
+    let site = ManagedSite::with_bluefield(INITIALIZING).await;
+    let running = site.reconcile(ReconcileSettings { firmware: Default::default(), ..crate::support::settings() });
+    until_reason(&site, "set `firmware.dpu_bmc`").await;
+    running.stop().await;
+}
