@@ -24,6 +24,15 @@ pub(super) fn canonical(written: &str) -> String {
     }
 }
 
+/// Whether the host of a canonical URL is a number that URL parsers complete to another IPv4 address than it seems to
+/// be, as they do with `127.1.5` and `0x7f.0.0.1`.
+pub(super) fn has_odd_address(url: &str) -> bool {
+    let rest = url.split_once("://").map_or("", |(_, rest)| rest);
+    let host = rest.split([':', '/', '?', '#']).next().unwrap_or_default().trim_end_matches('.');
+    let last = host.rsplit('.').next().unwrap_or_default().to_ascii_lowercase();
+    (last.parse::<u64>().is_ok() || last.starts_with("0x")) && host.parse::<IpAddr>().is_err()
+}
+
 /// Whether a text is an address or a name, with or without a port.
 fn is_host(text: &str) -> bool {
     let host = text.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(text, |(host, _)| host);

@@ -64,7 +64,42 @@ pub(super) fn read_file<T>(
 }
 
 /// Parses a YAML mapping; `shape` describes it in errors. `read` reads it and records errors.
+///
+/// Earlier releases read only the first document of a file. So if that is valid alone, the errors of the others make
+/// the file ambiguous, not invalid.
 pub(super) fn read_document<T>(
+    file: &str,
+    text: &str,
+    shape: &str,
+    read: impl Fn(&Section<'_>, &Faults) -> T,
+) -> Result<Document<T>, SiteFileError> {
+    read_joined(file, text, shape, &read).or_else(|error| {
+        let Some(Ok(first)) = first_of_several(text).map(|first| read_joined(file, first, shape, &read)) else {
+            return Err(error);
+        };
+        let unused =
+            |(line, fault): (usize, String)| (line, format!("the documents after the first cannot be used: {fault}"));
+        let own = first.ambiguities.into_iter().flat_map(|own| own.faults);
+        let ambiguities = SiteFileError::of(file, own.chain(error.faults.into_iter().map(unused)).collect());
+        Ok(Document { content: first.content, ambiguities })
+    })
+}
+
+/// The text before the `---` or `...` that ends the first document, if there is one.
+fn first_of_several(text: &str) -> Option<&str> {
+    let (mut length, mut has_content) = (0, false);
+    for line in text.split_inclusive('\n') {
+        let is_marker = line.starts_with(['-', '.']) && matches!(line.split_whitespace().next(), Some("---" | "..."));
+        if is_marker && has_content {
+            return Some(&text[..length]);
+        }
+        has_content |= !is_marker && !line.trim().is_empty() && !line.trim_start().starts_with(['#', '%']);
+        length += line.len();
+    }
+    None
+}
+
+fn read_joined<T>(
     file: &str,
     text: &str,
     shape: &str,
@@ -77,7 +112,7 @@ pub(super) fn read_document<T>(
             SiteFileError::one(file, line, fault)
         }
     };
-    let faults = Faults::of(yaml::parse(text).map_err(|error| refuse(error.line(), error.message()))?);
+    let faults = Faults::of(yaml::parse(text).map_err(|error| refuse(error.line(), error.message()))?, text);
     let Some(root) = faults.document.as_mapping() else { return Err(refuse(1, shape.to_owned())) };
     let content = read(&Section::new(root, String::new(), &faults), &faults);
     let (errors, ambiguities) = faults.take();

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use fleet::{DPU_MAC, MachineAddress, NewHost, SiteCache, addresses_of, addresses_of_host, network::SiteNetwork};
 
-use super::host_spec::SpecFault;
+use super::{bmc_url::has_odd_address, host_spec::SpecFault};
 
 /// Refuses new MAC addresses that no port can have, and new BMCs at addresses that the site gives to hosts and DPUs.
 ///
@@ -27,6 +27,17 @@ pub fn check_new_addresses(
         }
     };
     for (place, host) in hosts.iter().enumerate() {
+        let of_dpus = host.dpus.iter().enumerate().map(|(at, dpu)| (Some(at), &dpu.bmc));
+        for (dpu, bmc) in [(None, &host.bmc)].into_iter().chain(of_dpus).filter(|(_, bmc)| has_odd_address(&bmc.url)) {
+            let is_new = |address: &MachineAddress| {
+                matches!(address, MachineAddress::Bmc(_)) && known.owner_of(address, |_| true).is_none()
+            };
+            if addresses_of(std::iter::empty(), bmc).iter().any(|(_, address)| is_new(address)) {
+                let machine = dpu.map(|at| format!("dpus[{at}].")).unwrap_or_default();
+                let fault = "is not an IPv4 address of four decimal numbers".to_owned();
+                faults.push(SpecFault { field: format!("hosts[{place}].{machine}bmc.url"), fault, other: None });
+            }
+        }
         let own = (String::new(), addresses_of_host(&host.mac, host.oob_macs.as_ref(), &host.bmc));
         let of_dpus = host.dpus.iter().enumerate();
         let of_dpus = of_dpus

@@ -1,6 +1,6 @@
 //! Typed reads from a YAML mapping; errors are recorded with their line.
 
-use std::{cell::RefCell, fmt::Display, str::FromStr};
+use std::{cell::RefCell, collections::HashMap, fmt::Display, str::FromStr};
 
 use types::{Address, Prefix, Truth, typographic_hint};
 use yaml::{Entry, Node};
@@ -14,11 +14,18 @@ pub(super) struct Faults {
     ambiguities: RefCell<Found>,
     /// The file's content, in which the lines of fields are looked up.
     pub(super) document: Node,
+    /// By line, what stands before a comment that may be the rest of a password, as in `password: ab #cd`.
+    before_comments: HashMap<usize, String>,
 }
 
 impl Faults {
-    pub(super) fn of(document: Node) -> Self {
-        Self { errors: RefCell::default(), ambiguities: RefCell::default(), document }
+    pub(super) fn of(document: Node, text: &str) -> Self {
+        let before_comment = |(number, line): (usize, &str)| {
+            let (before, comment) = line.split_once("password:")?.1.split_once(" #")?;
+            comment.starts_with(|first: char| !first.is_whitespace()).then(|| (number, before.to_owned()))
+        };
+        let before_comments = (1..).zip(text.lines()).filter_map(before_comment).collect();
+        Self { errors: RefCell::default(), ambiguities: RefCell::default(), document, before_comments }
     }
 
     fn add(&self, line: usize, fault: String) {
@@ -183,7 +190,10 @@ impl<'a> Section<'a> {
             self.ambiguous(key, "is empty: put it in single quotes, without which `#` begins a comment");
         }
         let scalar = self.single(key)?;
-        if scalar.text() != scalar.verbatim() {
+        let before_comment = self.written(key).and_then(|node| self.faults.before_comments.get(&node.line()));
+        if scalar.is_plain() && before_comment.is_some_and(|before| before.ends_with(scalar.verbatim())) {
+            self.ambiguous(key, "ends where `#` begins a comment: put it in single quotes");
+        } else if scalar.text() != scalar.verbatim() {
             let doubt = "has curly quotes or a no-break space around it: remove them, or, if they are a part of it, \
                          put it in straight quotes";
             self.ambiguous(key, doubt);

@@ -100,6 +100,10 @@ async fn a_refused_site_file_names_its_cause_and_adds_nothing() {
         assert!(code == Some(2) && text.contains(&format!("{name}{cause}")), "{text}");
         assert!(["Ab3", "x9", "kLm"].iter().all(|part| !text.contains(part)), "{text}");
     }
+    for url in ["https://127.1.5:9", "https://127.0.0.0010:9", "https://0x7f.0.0.9:9"] {
+        let add = format!("host add odd --machine-id {} --bmc-url {url}", crate::support::host(9));
+        site.expect(&[(&add, 1, "bmc.url: is not an IPv4 address of four decimal numbers")]).await;
+    }
     assert_eq!(site.json("host list").await["hosts"].as_array().unwrap().len(), 2);
     site.daemon.stop().await;
 }
@@ -245,4 +249,25 @@ fn a_password_file_with_a_second_line_is_refused_where_it_enters() {
     fs::write(dir.path().join("dell"), "Zq9\n \n").unwrap();
     let error = SiteFile::read_hosts(&path).unwrap_err().to_string();
     assert!(error.ends_with("site.yaml:1: bmc.password_file: `dell` has more than one line"), "{error}");
+}
+
+#[test]
+fn what_earlier_releases_dropped_in_silence_is_refused_where_it_enters() {
+    let dir = testbed::test_dir();
+    let path = dir.path().join("site.yaml");
+    let site = site_text(1);
+    let first = SiteFile::parse("site.yaml", &site).unwrap();
+    for (text, cause) in [
+        (format!("---\n{site}\n---\n{site}"), "the documents after the first cannot be used: hosts[1].name"),
+        (format!("{site}\n---\nnetwork: {{asn: 1}}\n"), "document 2 (see `---`) sets `network` differently"),
+        (format!("bmc:\n  password: Zq9 #Zq9\n{site}"), ":2: bmc.password: ends where `#` begins a comment"),
+    ] {
+        fs::write(&path, text).unwrap();
+        let error = SiteFile::read_hosts(&path).unwrap_err().to_string();
+        assert!(error.contains(cause) && !error.contains("Zq9"), "{error}");
+        let stored = SiteFile::read(&path).unwrap();
+        assert_eq!((&stored.network, stored.hosts.len()), (&first.network, 1));
+    }
+    fs::write(&path, format!("bmc:\n  password: Zq9 # of all\n{site}")).unwrap();
+    assert_eq!(SiteFile::read_hosts(&path).unwrap().len(), 1);
 }
