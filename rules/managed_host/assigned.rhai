@@ -93,7 +93,8 @@ state("Assigned/Ready")
     .wait("The tenant owns the host");
 
 // A live update keeps the old resources until every DPU has acknowledged the new ones. It restarts nothing, and
-// deletion interrupts it only if a DPU refuses its configuration. Then all resources are kept until the instance's end.
+// deletion does not bypass its checks: it takes the update back, which the DPUs acknowledge. Only if one still refuses
+// its configuration at the time limit does the release go on, and all resources are kept until the instance's end.
 state("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
     .steps("prepare_segments")
@@ -165,7 +166,7 @@ fn update_is_waiting(h) {
 }
 
 fn release_is_held_up(h) {
-    h.instance.deletion_requested && h.dpus.any(|d| d.config_error != "")
+    h.instance.deletion_requested && h.state.elapsed >= minutes(30) && h.dpus.any(|d| d.config_error != "")
 }
 
 fn lock_is_overdue(h) {
