@@ -38,7 +38,7 @@ async fn needs_chromium_small_sites_are_shown_and_stay_live() {
 
     // An update changes the text, but neither loads the page again nor closes what was opened.
     browser.operate("summary", None).await;
-    browser.shows(".verdict", "no tenant can get it").await;
+    browser.shows(".verdict", "cannot be allocated").await;
     desk.report(2, 0, true).await;
     browser.shows(".verdict", "host-2 is in Ready: Nobody wants it").await;
     assert_eq!(browser.run("return document.querySelector('details').open").await, json!(true));
