@@ -22,7 +22,7 @@ fn one(bmc: &BmcAnswers, now: SystemTime) -> String {
     let mut parts = vec![fields(&[
         ("machine", bmc.machine.clone()),
         ("bmc", format!("{}  {}", bmc.url, bmc.mac)),
-        ("not told", fault),
+        ("not available", fault),
     ])];
     let row = |answer: &BmcAnswer| {
         let value = if answer.value.is_empty() { "unknown" } else { &answer.value };
