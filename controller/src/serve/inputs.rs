@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use app::{BmcKeys, Catalogue, RuleSettings, SiteFile};
 use bmc::{Gate, Redfish, RedfishSettings, RedfishSetupError, VendorTables};
-use fleet::Config;
+use fleet::{Config, VirtualFunctions};
 use store::{LeaderLease, Store};
 
 use super::{error::ServeError, site_input::SiteInput, tasks::firmware_reload};
@@ -50,6 +50,23 @@ pub(super) fn redfish(config: &Config, lead: LeaderLease) -> Result<Redfish, Ser
     .with_unknown_as_generic(config.bmc.unknown_is_generic.unwrap_or_default());
     let tables = config.bmc.vendor_tables.as_deref().map(VendorTables::read).transpose();
     Ok(tables.map_err(RedfishSetupError::from)?.into_iter().fold(redfish, Redfish::with_vendor_tables))
+}
+
+/// How many virtual functions tenants can request. A site that ran without this limit may have ports for all of them,
+/// and DPUs do not report theirs, so it keeps all until it sets a number.
+pub(super) async fn virtual_functions(config: &Config, store: &Store) -> Result<VirtualFunctions, ServeError> {
+    if let Some(count) = config.instances.virtual_functions {
+        return Ok(count);
+    }
+    // Both came with the same release.
+    if !store.read().await?.predates_bmc_keys().await? {
+        return Ok(VirtualFunctions::default());
+    }
+    tracing::warn!(
+        "virtual functions 14 and 15 can still be requested, as in earlier releases; unless your HBN has ports for \
+         them, add to [instances]: virtual_functions = 14"
+    );
+    Ok(VirtualFunctions::MAX)
 }
 
 /// The remembered TLS keys of BMCs. A site that ran without them only warns of a changed one, until it opts in.

@@ -113,6 +113,7 @@ pub(crate) async fn serve_as(
     {
         warn!("{warning}");
     }
+    let virtual_functions = inputs::virtual_functions(&config, site.store()).await?;
     grow_by_small_pages();
     for missing in
         missing_services::warnings(&site.packs().rules().current(), site.switches(), |work| gatekeeper.is_served(work))
@@ -159,7 +160,7 @@ pub(crate) async fn serve_as(
         .signing(issuer)
         .with_nico_agent(config.nico_agent.clone())
         .with_others(config.instances.fulfilled_by_others.clone())
-        .with_virtual_functions(config.instances.virtual_functions);
+        .with_virtual_functions(virtual_functions);
     let operator = SiteService::of(&site)
         .asking(bmc_query)
         .enrolling(config.issuer.is_some())

@@ -74,7 +74,7 @@ impl Source {
             "PathBuf" => "path".to_owned(),
             "bool" => "boolean".to_owned(),
             "Duration" | "f64" => "number".to_owned(),
-            "u16" | "u32" | "u64" | "i64" | "usize" | "NonZeroU32" => "integer".to_owned(),
+            "u16" | "u32" | "u64" | "i64" | "usize" | "NonZeroU32" | "VirtualFunctions" => "integer".to_owned(),
             "SocketAddr" | "SocketAddrV4" => "address:port".to_owned(),
             "Ipv4Addr" => "IPv4 address".to_owned(),
             "Ipv6Addr" => "IPv6 address".to_owned(),

@@ -229,7 +229,8 @@ pub struct Instances {
     /// What others on the site read from an instance's config and fulfil. Requests for the rest are refused.
     pub fulfilled_by_others: BTreeSet<OthersFulfil>,
     /// How many virtual functions HBN has ports for on each DPU. Requests for others are refused.
-    pub virtual_functions: VirtualFunctions,
+    /// If absent: 14, but 16 on a site that has run a release without this setting.
+    pub virtual_functions: Option<VirtualFunctions>,
 }
 
 /// How many virtual functions each DPU has, numbered from 0. The default is that of HBN.
@@ -238,6 +239,9 @@ pub struct Instances {
 pub struct VirtualFunctions(u32);
 
 impl VirtualFunctions {
+    /// As many as a DPU can have.
+    pub const MAX: Self = Self(traffic::limits::MAX_VIRTUAL_FUNCTIONS);
+
     /// Their number.
     #[must_use]
     pub fn count(self) -> u32 {

@@ -10,7 +10,8 @@ use sha2::{Digest as _, Sha256};
 use tonic::{Code, Request};
 
 use crate::support::{
-    Database, TestSite, allocation, dpu, for_virtual, instance_config, interface, ready_site, site_text,
+    Database, TestSite, allocation, config_of, dpu, for_virtual, instance_config, interface, ready_site, site_text,
+    start,
 };
 
 /// The network of the tests' site, with one text replaced.
@@ -134,6 +135,37 @@ async fn virtual_functions_that_hbn_lacks_are_refused_unless_the_site_has_them()
     site.update(&id, instance_config(swapped)).await.expect("an instance keeps the function that it has");
     let error = controller::Config::parse("c", "instances.virtual_functions = 17").unwrap_err().to_string();
     assert!(error.contains("virtual_functions") && error.contains("must be 0 to 16, not 17"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_site_of_an_earlier_release_keeps_all_virtual_functions_until_it_sets_a_number() {
+    for (is_upgraded, settings, is_accepted) in
+        [(false, "", false), (true, "", true), (true, "instances.virtual_functions = 14", false)]
+    {
+        let (database, dir) = (Database::sqlite(), testbed::test_dir());
+        let (site, vpc) = ready_site(&database).await;
+        let physical = interface(&vpc.prefixes[0]);
+        let instance = site.allocate(allocation(1, vec![physical.clone()])).await.unwrap();
+        if is_upgraded {
+            site.write(async |tx| tx.put_site_note("predates_bmc_keys", "").await.unwrap()).await;
+        }
+        let config = controller::Config {
+            database: database.url.clone(),
+            new_site: false,
+            ..config_of(dir.path(), 2, settings)
+        };
+        let daemon = start(dir.path(), config).await;
+        let request = forge::InstanceConfigUpdateRequest {
+            instance_id: instance.id,
+            config: Some(instance_config(vec![physical, for_virtual(15, interface(&vpc.prefixes[1]))])),
+            ..Default::default()
+        };
+        match daemon.forge().await.update_instance_config(request).await {
+            Ok(_) => assert!(is_accepted, "{is_upgraded}, `{settings}`"),
+            Err(refusal) => assert!(!is_accepted && refusal.message().contains("have 0 to 13"), "{refusal}"),
+        }
+        daemon.stop().await;
+    }
 }
 
 #[tokio::test]
