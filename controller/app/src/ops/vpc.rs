@@ -154,6 +154,10 @@ fn check_network_name(name: &str) -> Result<(), OpError> {
 
 /// Refuses prefixes from which an instance would get the address of a BMC.
 fn check_no_bmc_in(prefixes: &[IpNet], site: &SiteCache) -> Result<(), OpError> {
+    // Only a refusal needs a look at the hosts, for the name.
+    if !prefixes.iter().any(|prefix| site.has_bmc_in(*prefix)) {
+        return Ok(());
+    }
     for record in site.all() {
         let of_dpus = record.dpus.iter().map(|dpu| (&dpu.name, &dpu.bmc));
         for (name, bmc) in [(&record.host.name, &record.host.bmc)].into_iter().chain(of_dpus) {

@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     hash::Hash,
+    net::IpAddr,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
@@ -20,7 +21,7 @@ use super::{
 };
 use crate::{
     ids::InstanceId,
-    records::{Dpu, Event, EventKind, HostRecord},
+    records::{Dpu, Event, EventKind, HostRecord, MachineAddress},
 };
 
 #[derive(Debug, Default)]
@@ -37,6 +38,8 @@ pub(super) struct CachedHosts {
     pub with_work: HashSet<MachineId>,
     /// The host of each name and address that only one machine may have, by their hash, which takes less memory.
     unique: HashMap<u64, MachineId>,
+    /// The IP addresses of all BMCs.
+    pub bmcs: Multiset<IpAddr>,
     /// Without pools, and what follows from the next two.
     stats: SiteStats,
     certificate_ends: Multiset<i64>,
@@ -153,12 +156,20 @@ impl CachedHosts {
         if former.map(source) == new.map(source) {
             return;
         }
-        for hash in former.into_iter().flat_map(unique_of) {
+        let (before, after) = (former.map(addresses).unwrap_or_default(), new.map(addresses).unwrap_or_default());
+        for address in &before {
+            self.bmcs.exchange(address.ip(), None);
+        }
+        for address in &after {
+            self.bmcs.exchange(None, address.ip());
+        }
+        for hash in former.into_iter().flat_map(|record| unique_of(record, &before)) {
             if self.unique.get(&hash) == Some(host) {
                 self.unique.remove(&hash);
             }
         }
-        self.unique.extend(new.into_iter().flat_map(unique_of).map(|hash| (hash, host.clone())));
+        let hashes = new.into_iter().flat_map(|record| unique_of(record, &after));
+        self.unique.extend(hashes.map(|hash| (hash, host.clone())));
     }
 
     /// The record of the host that is probably the one with a unique name or address.
@@ -193,10 +204,14 @@ fn second(at: Timestamp) -> u64 {
     at.since_epoch().as_secs()
 }
 
+/// The addresses of a host and its DPUs.
+fn addresses(record: &HostRecord) -> Vec<MachineAddress> {
+    record.dpus.iter().flat_map(Dpu::addresses).chain(record.host.addresses()).map(|(_, address)| address).collect()
+}
+
 /// Hashes of what only one machine may have.
-fn unique_of(record: &HostRecord) -> Vec<u64> {
-    let addresses = record.dpus.iter().flat_map(Dpu::addresses).chain(record.host.addresses());
-    addresses.map(|(_, address)| hash_of(address)).chain(record.names().map(hash_of)).collect()
+fn unique_of(record: &HostRecord, addresses: &[MachineAddress]) -> Vec<u64> {
+    addresses.iter().map(hash_of).chain(record.names().map(hash_of)).collect()
 }
 
 impl CachedDpu {

@@ -3,8 +3,14 @@
 use std::collections::BTreeMap;
 
 /// How often each value occurs.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Multiset<T>(BTreeMap<T, u64>);
+
+impl<T> Default for Multiset<T> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
 
 impl<T: Ord + Copy> Multiset<T> {
     /// Takes one value out and puts one in.
@@ -24,6 +30,11 @@ impl<T: Ord + Copy> Multiset<T> {
 
     pub(super) fn least(&self) -> Option<T> {
         self.0.keys().next().copied()
+    }
+
+    /// Whether one is from `first` to `last`.
+    pub(super) fn has_between(&self, first: T, last: T) -> bool {
+        self.0.range(first..).next().is_some_and(|(value, _)| *value <= last)
     }
 
     /// How many are at least `value`.

@@ -133,6 +133,11 @@ impl SiteCache {
         })
     }
 
+    /// Whether the BMC of a host or DPU has an address in this prefix.
+    pub fn has_bmc_in(&self, prefix: ipnet::IpNet) -> bool {
+        self.read().bmcs.has_between(prefix.network(), prefix.broadcast())
+    }
+
     /// The records of all hosts, in any order. Their DPUs' last reports can be older than they are.
     pub fn all(&self) -> Vec<Arc<HostRecord>> {
         self.read().records.values().cloned().collect()

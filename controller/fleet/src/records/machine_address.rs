@@ -1,7 +1,7 @@
 //! Addresses that have to be unique among machines. If two machines had the same MAC address or BMC, requests for one
 //! would reach the other.
 
-use std::fmt;
+use std::{fmt, net::IpAddr};
 
 use bmc::{Access as Bmc, Url};
 
@@ -28,6 +28,16 @@ impl MachineAddress {
         let host = url.host_str()?.trim_end_matches('.');
         let port = url.port().filter(|port| !matches!(port, 80 | 443)).map(|port| format!(":{port}"));
         Some(Self::Bmc(format!("{host}{}{}", port.unwrap_or_default(), url.path().trim_end_matches('/'))))
+    }
+
+    /// The IP address of a BMC, unless it is called by a name.
+    pub(crate) fn ip(&self) -> Option<IpAddr> {
+        let Self::Bmc(bmc) = self else { return None };
+        let host = match bmc.strip_prefix('[') {
+            Some(ipv6) => ipv6.split(']').next(),
+            None => bmc.split([':', '/']).next(),
+        };
+        host?.parse().ok()
     }
 }
 

@@ -190,3 +190,33 @@ async fn an_automatic_address_is_none_that_the_same_request_names() {
     site.forge.allocate_instances(Request::new(batch)).await.unwrap();
     assert_eq!([addresses(2).await, addresses(3).await], [["10.20.0.3"], ["10.20.0.2"]]);
 }
+
+#[tokio::test]
+async fn a_vpc_cannot_contain_the_current_address_of_a_bmc() {
+    use proto::site::{CreateVpcRequest, site_server::Site as _};
+
+    let database = Database::sqlite();
+    let store = controller::store::Store::open(&database.url).await.unwrap();
+    let network = std::sync::Arc::new(SiteFile::parse("site.yaml", &site_text(0)).unwrap().network.unwrap());
+    let opened = controller::Site::open(store, Some(network), crate::support::rule_settings()).await.unwrap();
+    let (site, operators) = (TestSite::of(&opened), controller::SiteService::of(&opened));
+    let create = async |name: &str, prefix: &str| {
+        let request = CreateVpcRequest {
+            name: name.to_owned(),
+            tenant_organization_id: crate::support::TENANT.to_owned(),
+            prefixes: vec![prefix.to_owned()],
+            ..Default::default()
+        };
+        operators.create_vpc(Request::new(request)).await
+    };
+    for (bmc, prefix) in [("10.7.0.255:8443", "10.7.0.0/24"), ("[2001:db8::7]:8443", "2001:db8::/64")] {
+        let file = SiteFile::parse("site.yaml", &site_text(1)).unwrap();
+        let mut hosts = check_hosts(&file.hosts, &"Ready".into()).unwrap();
+        hosts[0].bmc.url = format!("https://{bmc}");
+        site.add(&hosts).await;
+        let refusal = create("blue", prefix).await.unwrap_err();
+        assert!(refusal.message().ends_with("overlaps with the BMC of host-1"), "{refusal}");
+    }
+    assert!(!site.store.cached().await.unwrap().has_bmc_in("10.7.0.0/24".parse().unwrap()));
+    create("blue", "10.7.0.0/24").await.expect("the BMC has moved");
+}
