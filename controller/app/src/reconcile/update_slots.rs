@@ -14,6 +14,9 @@ use store::{DirtyHosts, Store, StoreError};
 const LIMIT: &str = "max_concurrent_updates";
 const FACT: &str = "requests.update_queued";
 
+/// Most hosts that one evaluation wakes. Each of theirs wakes the next, so a raised limit costs no more for each.
+const MAX_WOKEN: usize = 16;
+
 #[derive(Default)]
 pub(super) struct UpdateSlots {
     /// Held from counting the slots until a grant is committed.
@@ -36,8 +39,10 @@ impl UpdateSlots {
             self.forget(host);
             return Ok(false);
         }
-        let _granting = self.granting.lock().await;
+        let granting = self.granting.lock().await;
         let slot = if free_slots(store, active).await? > 0 { UpdateSlot::Granted } else { UpdateSlot::Queued };
+        // Hosts that are only queued share their commits, and hold up no other evaluation.
+        let _granting = (slot == UpdateSlot::Granted).then_some(granting);
         match slot {
             UpdateSlot::Granted => self.forget(host),
             UpdateSlot::Queued => drop(self.queue().insert(host.clone())),
@@ -55,13 +60,13 @@ impl UpdateSlots {
         Ok(true)
     }
 
-    /// Has as many queued hosts evaluated as there are free slots. Whatever frees one is followed by an evaluation.
+    /// Has queued hosts evaluated while there are free slots. Whatever frees one is followed by an evaluation.
     pub(super) async fn wake(&self, store: &Store, dirty: &DirtyHosts, active: &RuleSet) -> Result<(), StoreError> {
         if self.queue().is_empty() {
             return Ok(());
         }
         let free = usize::try_from(free_slots(store, active).await?).unwrap_or(usize::MAX);
-        let next: Vec<_> = self.queue().iter().take(free).cloned().collect();
+        let next: Vec<_> = self.queue().iter().take(free.min(MAX_WOKEN)).cloned().collect();
         if !next.is_empty() {
             dirty.mark_many(next);
         }

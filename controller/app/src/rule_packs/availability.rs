@@ -78,13 +78,25 @@ pub(super) fn availability(
 /// only if the host is in the state of free hosts or has a blocker.
 #[must_use]
 pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) -> Option<Blocker> {
-    if snapshot.instance.present || (!is_in_free_state(snapshot) && blocker(rules, host, snapshot, false).is_none()) {
+    if snapshot.instance.present {
+        return None;
+    }
+    // Nearly all free hosts end here, after one decision. A host whose decisions fail needs both.
+    if blocker(rules, host, snapshot, false).is_none()
+        && (!is_in_free_state(snapshot)
+            || (host.life.outcome.kind != fleet::OutcomeKind::Error && starts_instance(rules, snapshot.clone())))
+    {
         return None;
     }
     match availability(rules, host, snapshot.clone(), false) {
         Availability::Unallocatable(blocker) => Some(blocker),
         Availability::Free | Availability::Busy(_) => None,
     }
+}
+
+fn starts_instance(rules: &RuleSet, mut snapshot: Snapshot) -> bool {
+    snapshot.instance.present = true;
+    matches!(rules.decision(&snapshot), Decision::Go(_))
 }
 
 fn is_in_free_state(snapshot: &Snapshot) -> bool {
