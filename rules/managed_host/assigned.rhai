@@ -97,6 +97,10 @@ state("Assigned/Ready")
 // its configuration at the time limit does the release go on, and all resources are kept until the instance's end.
 state("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
+    // The update of a released instance is taken back, so nothing needs the segments that do not get ready.
+    .go("Assigned/NetworkConfigUpdate/WaitingForConfigSynced")
+        .when(|h| h.instance.deletion_requested && h.state.elapsed >= minutes(30))
+        .does("network.promote_update")
     .steps("prepare_segments")
     .pass("segments_ready")
     .go("Assigned/NetworkConfigUpdate/WaitingForConfigSynced").does("network.promote_update");
