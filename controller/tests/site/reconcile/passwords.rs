@@ -73,6 +73,26 @@ async fn a_change_that_nobody_heard_of_is_found_out() {
 }
 
 #[tokio::test]
+async fn a_password_that_is_in_effect_despite_a_refusal_is_kept() {
+    let keeps = async |status: u16, is_retry: bool| {
+        let site = ManagedSite::of_vendor("dell", false, "Ready").await;
+        if is_retry {
+            site.write(async |tx| tx.begin_password(&host(1), "Of-an-earlier-try-7")).await;
+        }
+        site.vendor().set_faults(|faults| faults.wrong_status = Some(("/Accounts/2".to_owned(), status)));
+        let running = site.reconcile(settings());
+        ask_for_a_new_one(&site).await;
+        until_converged(&site, 1, "credentials.bmc").await;
+        running.stop().await;
+        assert_ne!(site.vendor().password(), BMC_PASSWORD, "{status}, {is_retry}");
+        assert_eq!(known_password(&site).await, site.vendor().password(), "{status}, {is_retry}");
+    };
+    for (status, is_retry) in [(400, false), (400, true), (404, true), (408, true), (429, true)] {
+        keeps(status, is_retry).await;
+    }
+}
+
+#[tokio::test]
 async fn new_passwords_can_come_from_a_secret_store() {
     let site = ManagedSite::of_vendor("dell", false, "Ready").await;
     let command = ["sh", "-c", "echo minted-for-$0"].map(str::to_owned).to_vec();

@@ -53,6 +53,7 @@ impl NewPasswords<'_> {
     /// Returns the new password.
     pub(super) async fn change(self, bmc: &dyn BmcClient, target: &Target<'_>) -> Result<String, ActionError> {
         let begun = self.store.read().await?.next_password(target.id);
+        let is_retry = begun.is_some();
         let next = match begun {
             Some(next) => next,
             None => {
@@ -63,20 +64,28 @@ impl NewPasswords<'_> {
                 new
             }
         };
+        let with_next = Bmc { password: next.clone(), ..target.bmc.clone() };
         match bmc.change_password(target.bmc, &next).await {
             // The BMC refuses the old one if an earlier, interrupted try has already changed it.
-            Ok(()) | Err(BmcError::Unauthorized { .. }) => {}
-            Err(error) => {
-                // A password that the BMC rejects is not tried again. After a server error it may be in effect.
-                if matches!(error, BmcError::Refused { status: 400..=499 | 501, .. }) {
-                    let mut tx = self.store.write().await?;
-                    tx.drop_next_password(target.id);
-                    tx.commit().await?;
+            Ok(()) | Err(BmcError::Unauthorized { .. }) => drop(bmc.firmware_version(&with_next).await?),
+            // A rejected password is not tried again, but this is its only copy: a login has to show that it is not in
+            // effect. After an earlier try the old login shows nothing, as its session can outlive the change.
+            Err(error) if is_rejection(&error) => {
+                let login = bmc.firmware_version(if is_retry { &with_next } else { target.bmc }).await;
+                match (is_retry, login) {
+                    (true, Ok(_)) => {}
+                    (true, Err(BmcError::Unauthorized { .. }))
+                    | (false, Ok(_) | Err(BmcError::PasswordChangeRequired { .. })) => {
+                        let mut tx = self.store.write().await?;
+                        tx.drop_next_password(target.id);
+                        tx.commit().await?;
+                        return Err(error.into());
+                    }
+                    _ => return Err(error.into()),
                 }
-                return Err(error.into());
             }
+            Err(error) => return Err(error.into()),
         }
-        bmc.firmware_version(&Bmc { password: next.clone(), ..target.bmc.clone() }).await?;
         let mut tx = self.store.write().await?;
         tx.take_next_password(target.id);
         tx.commit().await?;
@@ -103,8 +112,7 @@ impl NewPasswords<'_> {
         let access = Bmc { uefi: known.clone(), ..target.bmc.clone() };
         let changed = bmc.change_uefi_password(&access, &next, tries).await;
         // Once the BMC has accepted it, a later boot can apply it, whatever the BMC answers then.
-        if !begun && matches!(changed, Err(BmcError::Refused { status: 400..=499, .. } | BmcError::Unsupported { .. }))
-        {
+        if !begun && changed.as_ref().is_err_and(|error| is_rejection(error) || matches!(error, BmcError::Unsupported { .. })) {
             self.keep_uefi(target, known).await?;
         }
         Ok(changed?)
@@ -139,6 +147,11 @@ impl NewPasswords<'_> {
         tx.put_uefi_passwords(target.id, uefi);
         Ok(tx.commit().await?)
     }
+}
+
+/// Whether the BMC objects to the request itself. One that is busy or restarts answers 404, 408, 429 or 5xx to any.
+fn is_rejection(error: &BmcError) -> bool {
+    matches!(error, BmcError::Refused { status: status @ (400..=499 | 501), .. } if !matches!(status, 404 | 408 | 429))
 }
 
 async fn new_password(command: &[String], machine: &str) -> Result<String, ActionError> {
