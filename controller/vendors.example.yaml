@@ -12,7 +12,8 @@
 # system_id            the host's member of Systems
 # manager_id           its BMC's member of Managers
 # password_on_label    true: a factory reset does not restore the vendor's default password
-# bios                 attributes; those that a BIOS lacks are skipped. `Name*` is `Name` with a suffix such as `_009F`
+# bios                 attributes; those that a BIOS lacks are skipped, and named by `sitectl host show HOST --bmc`.
+#                      `Name*` is `Name` with a suffix such as `_009F`
 #   value              is written, and checked after the next boot
 #   accept             a list of the values that pass that check; without `value`, it is only checked
 #   write_only         true: `value` is not checked

@@ -140,6 +140,34 @@ pub(crate) async fn differences(machine: &Machine<'_>, mac: Option<&str>) -> Res
     Ok(found)
 }
 
+/// An error for each attribute of a file of models that the BIOS lacks, as it may be misspelt. None if the BIOS cannot
+/// be read, which [`differences`] reports.
+pub(crate) async fn unknown_attributes(machine: &Machine<'_>) -> Vec<BmcError> {
+    if machine.models.is_empty() {
+        return Vec::new();
+    }
+    let Ok(tables) = tables::of(machine).await else { return Vec::new() };
+    let mut wanted = tables.bios.clone();
+    // Of several entries with one name, the last one counts.
+    wanted.retain(|it| {
+        it.is_wanted_by_file()
+            && tables.bios.iter().rfind(|last| last.name == it.name).is_some_and(|last| last.is_wanted_by_file())
+    });
+    if wanted.is_empty() {
+        return Vec::new();
+    }
+    let Ok(bios) = filled(machine).await else { return Vec::new() };
+    let Ok(known) = attributes(machine, &bios) else { return Vec::new() };
+    let mut unknown = Vec::new();
+    for attribute in wanted.iter().filter(|attribute| !known.keys().any(|name| attribute.fits(name))) {
+        let nearest = types::nearest(attribute.name, known.keys().map(String::as_str));
+        let hint = nearest.map(|name| format!(", did you mean `{name}`?")).unwrap_or_default();
+        let what = format!("the BIOS attribute `{}` of the vendor tables, which is skipped{hint}", attribute.name);
+        unknown.push(machine.call.unsupported(what));
+    }
+    unknown
+}
+
 /// Resets all settings to their defaults, from the next boot on.
 pub(crate) async fn reset(machine: &Machine<'_>) -> Result<(), BmcError> {
     if machine.class == Class::Viking {

@@ -29,7 +29,8 @@ impl Registry {
             let Some(name) = entry["AttributeName"].as_str() else { continue };
             // Some BIOSes use the display names as values.
             let values = items(&entry["Value"]).flat_map(|value| [&value["ValueName"], &value["ValueDisplayName"]]);
-            let read_only = entry["ReadOnly"] == true || entry["Immutable"] == true;
+            // A BlueField calls `HostPrivilegeLevel` immutable but not read-only, and lets it be changed.
+            let read_only = entry["ReadOnly"].as_bool().unwrap_or(entry["Immutable"] == true);
             declared.insert(name.to_owned(), Declaration { read_only, values: texts(values) });
         }
         // Whether these are read-only depends on other attributes, which the same request may change.

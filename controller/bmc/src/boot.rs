@@ -103,7 +103,13 @@ pub(crate) async fn is_first(machine: &Machine<'_>, mac: Option<&str>) -> Result
     }
     let mac = mac.ok_or_else(|| no_mac(machine))?;
     let unread = || machine.call.unexpected(format!("{} does not show what boots first", system.path));
+    // An XCC's order can begin with an entry that is none of its options, and so is not the network.
+    let is_unlisted = |first: &&str| !paths.is_empty() && !paths.iter().any(|path| first.ends_with(id_of(path)));
+    let begins_unlisted = machine.class == Class::LenovoXcc && order_of(&system).first().is_some_and(is_unlisted);
     let first = first_of(machine, &system, paths).await?;
+    if begins_unlisted && first.is_none() {
+        return Ok(false);
+    }
     if machine.class == Class::Supermicro
         && !first.as_ref().is_some_and(|first| boots_over(machine.class, first, mac))
         && let Some(fixed) = fixed_order(machine, &system).await?
@@ -197,7 +203,9 @@ pub(crate) async fn put_first(machine: &Machine<'_>, mac: Option<&str>) -> Resul
         return fixed_first(machine, &system, mac, no_option(machine, mac)).await;
     };
     let job = enable(machine, &wanted).await?;
-    if wanted.disabled_at.is_some() && order_of(&system).first() == Some(&wanted.reference.as_str()) {
+    // An iDRAC's pending job blocks further changes, so the order is left to the try after it.
+    let is_blocked = machine.class == Class::Dell && job.is_some();
+    if is_blocked || wanted.disabled_at.is_some() && order_of(&system).first() == Some(&wanted.reference.as_str()) {
         return Ok(job);
     }
     let order = with_first(if machine.class == Class::Dell { Vec::new() } else { order_of(&system) }, &wanted);

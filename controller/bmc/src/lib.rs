@@ -262,7 +262,7 @@ pub struct BmcSettings {
     pub differences: Option<Vec<Difference>>,
     /// Whether the boot order is correct.
     pub boot_order_set: Option<bool>,
-    /// Why settings could not be read; empty if all were.
+    /// Why settings could not be read, and attributes of a file of models that the BIOS lacks.
     pub faults: Vec<BmcError>,
 }
 

@@ -65,15 +65,11 @@ impl Logins {
         self.last().get(&self.id(access)).map(|last| last.failures == 0)
     }
 
-    /// Whether a session is tried after basic authentication was refused. With a wrong password that is a second failure
-    /// towards a lockout, so where basic authentication is offered or has worked, it is tried only now and then.
-    pub(crate) fn may_try_session(&self, access: &Access, offers_basic: bool) -> bool {
+    /// Whether a session is tried instead of basic authentication, which was refused. They take turns, because both at
+    /// once would double the failures of a wrong password.
+    pub(crate) fn is_turn_of_session(&self, access: &Access) -> bool {
         let login = self.last().get(&self.id(access)).cloned().unwrap_or_default();
-        match (login.has_worked, offers_basic) {
-            (true, _) => login.failures % 4 == 2,
-            (false, true) => login.failures % 4 == 1,
-            (false, false) => login.failures.is_multiple_of(2),
-        }
+        if login.has_worked { login.failures % 4 == 2 } else { login.failures % 2 == 1 }
     }
 
     /// Records that the BMC refused it at `now`. Returns when it may be tried again.

@@ -81,13 +81,28 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
     }
     let lacks = || machine.call.unsupported(format!("reset type {}", wanted.as_str()));
     let (last, before) = steps.split_last().ok_or_else(lacks)?;
-    let target =
-        action.map_or_else(|| format!("{}/Actions/ComputerSystem.Reset", resource.path), |action| action.target);
+    let target = action
+        .as_ref()
+        .map_or_else(|| format!("{}/Actions/ComputerSystem.Reset", resource.path), |it| it.target.clone());
     for step in before {
         machine.post_power(&target, &json!({ "ResetType": step }), ResetType::ForceOff).await?;
         wait_until_off(machine).await?;
     }
-    machine.post_power(&target, &json!({ "ResetType": last }), wanted).await
+    let done = machine.post_power(&target, &json!({ "ResetType": last }), wanted).await;
+    // An iDRAC refuses to restart a machine that is off, which the power state may not have shown yet.
+    if matches!(wanted, ResetType::ForceRestart | ResetType::GracefulRestart | ResetType::PowerCycle)
+        && let Err(BmcError::Refused { status: 409, message, .. }) = &done
+        && let Some([on]) = reset_type::choose(machine.class, ResetType::On, allowed.as_deref())
+        && (message.to_lowercase().contains("already powered off") || is_off(machine).await)
+    {
+        return machine.post_power(&target, &json!({ "ResetType": on }), ResetType::On).await;
+    }
+    done
+}
+
+async fn is_off(machine: &Machine<'_>) -> bool {
+    machine.call.forget_resources();
+    machine.system().await.is_ok_and(|system| system.body["PowerState"] == "Off")
 }
 
 /// How long a machine stays off instead of a restart.

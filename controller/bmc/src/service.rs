@@ -121,7 +121,7 @@ impl BmcClient for Redfish {
         if let Err(fault) = machine.known_class("which settings it needs") {
             return Ok(BmcSettings { faults: vec![fault], ..BmcSettings::default() });
         }
-        let mut faults = Vec::new();
+        let mut faults = Box::pin(bios::unknown_attributes(&machine)).await;
         let of_dpu = machine.class == Class::BlueField;
         Ok(BmcSettings {
             lockdown: or_fault(lockdown::read(&machine).await, &mut faults),

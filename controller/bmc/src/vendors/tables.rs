@@ -49,6 +49,11 @@ impl<'a> Attribute<'a> {
         }
     }
 
+    /// Whether a file of models wants it written or checked.
+    pub(crate) fn is_wanted_by_file(&self) -> bool {
+        matches!(self.accepted, Values::FromFile(values) if self.write.is_some() || !values.is_empty())
+    }
+
     pub(crate) fn fits(&self, name: &str) -> bool {
         match self.name.strip_suffix('*') {
             // What follows may only be the BIOS's own suffix.

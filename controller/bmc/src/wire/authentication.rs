@@ -97,6 +97,18 @@ impl Wire {
             return self.in_session(request).await;
         }
         let (again, url) = (request.try_clone(), request.url().clone());
+        if self.logins.is_turn_of_session(&self.access)
+            && let Ok(Some(collection)) = self.declared_sessions(&url).await
+        {
+            match self.log_in(&url, &collection).await? {
+                Attempt::Passed(session) => return self.with_token(request, &session).await,
+                Attempt::Denied(response) if matches!(response.status.as_u16(), 400 | 401 | 403) => {
+                    return Ok(Attempt::Denied(response));
+                }
+                // It has not checked the password.
+                Attempt::Denied(_) => {}
+            }
+        }
         let request = RequestBuilder::from_parts(self.connection.http.clone(), request);
         let request = request.basic_auth(&self.access.username, Some(&self.access.password)).build()?;
         let denied = match Attempt::of(self.connection.send(request).await?) {
@@ -106,12 +118,15 @@ impl Wire {
         let challenges = denied.headers.get_all(header::WWW_AUTHENTICATE);
         let challenges: Vec<_> = challenges.iter().filter_map(|it| it.to_str().ok()).map(str::to_lowercase).collect();
         let offers_basic = challenges.iter().any(|challenge| challenge.contains("basic"));
-        if !self.logins.may_try_session(&self.access, offers_basic) {
+        // A missing challenge alone shows nothing: BMCs can accept basic authentication without offering it.
+        let asks_for_session = !offers_basic
+            && (!challenges.is_empty() || words::messages(&denied.json()).to_lowercase().contains("session"));
+        if !asks_for_session || self.logins.was_accepted(&self.access).is_some() {
             return Ok(Attempt::Denied(denied));
         }
         let collection = match self.declared_sessions(&url).await {
             Ok(Some(declared)) => declared,
-            Ok(None) if !challenges.is_empty() && !offers_basic => usual_sessions(),
+            Ok(None) if !challenges.is_empty() => usual_sessions(),
             _ => return Ok(Attempt::Denied(denied)),
         };
         match self.log_in(&url, &collection).await? {

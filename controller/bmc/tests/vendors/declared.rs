@@ -77,6 +77,25 @@ async fn the_attribute_registry_decides_what_is_sent() {
     assert_eq!(values, [None, Some("NIC.Slot.5-1"), Some("OnConRedirAuto"), None]);
 }
 
+/// The flags are those of a recorded BlueField-3 with BMC 24.10.
+#[tokio::test]
+async fn a_dpu_is_restricted_although_it_calls_that_setting_immutable() {
+    let (bmc, access) = vendor("bluefield").await;
+    let file = "/redfish/v1/Registries/BiosAttributeRegistry";
+    let registry = format!("{file}/BiosAttributeRegistry");
+    bmc.add("/redfish/v1/Systems/Bluefield/Bios", &json!({ "AttributeRegistry": "BiosAttributeRegistry" }));
+    bmc.add("/redfish/v1/Registries", &json!({ "Members": [{ "@odata.id": file }] }));
+    bmc.add(file, &json!({ "Location": [{ "Uri": registry }] }));
+    let entries = ["HostPrivilegeLevel", "InternalCPUModel"]
+        .map(|name| json!({ "AttributeName": name, "Immutable": true, "ReadOnly": false }));
+    bmc.add(&registry, &json!({ "RegistryEntries": { "Attributes": entries } }));
+    assert_ne!(bmc.attributes()["HostPrivilegeLevel"], "Restricted");
+    client().set_up(&access, MAC).await.unwrap();
+    restart(&client(), &access).await;
+    assert_eq!(bmc.attributes()["HostPrivilegeLevel"], "Restricted");
+    assert_eq!(differences(&client(), &access).await, Vec::<String>::new());
+}
+
 #[tokio::test]
 async fn the_boot_order_counts_and_not_the_list_of_options() {
     for name in ["lenovo", "supermicro", "dell"] {
@@ -91,6 +110,16 @@ async fn the_boot_order_counts_and_not_the_list_of_options() {
         restart(&client(), &access).await;
         assert_eq!(bmc.property(system, "/Boot/BootOrder/0"), Some(json!("Boot0002")), "{name}");
     }
+}
+
+#[tokio::test]
+async fn a_lenovo_whose_order_begins_with_no_option_gets_the_network_first() {
+    let (bmc, access) = vendor("lenovo").await;
+    bmc.set_property(SYSTEM, "/Boot/BootOrder", vec!["Boot0000", "Boot0001", "Boot0002"]);
+    assert!(!is_first(&access).await);
+    client().boot_first(&access, MAC).await.unwrap();
+    restart(&client(), &access).await;
+    assert!(is_first(&access).await);
 }
 
 #[tokio::test]

@@ -184,6 +184,50 @@ async fn a_conflict_is_a_success_only_if_the_power_state_is_the_wanted_one() {
 }
 
 #[tokio::test]
+async fn a_machine_that_is_too_off_for_a_restart_is_powered_on() {
+    for (reset, first, then, message) in [
+        (ResetType::ForceRestart, "On", "On", "Server is already powered OFF."),
+        (ResetType::GracefulRestart, "On", "Off", "Not now."),
+        (ResetType::PowerCycle, "Off", "Off", "Not now."),
+    ] {
+        let bmc = StandIn::start(move |sent| match sent.path.as_str() {
+            RESET if sent.body["ResetType"] != "On" => Some(error(409, message)),
+            SYSTEM => Some(Json(json!({ "PowerState": if sent.earlier == 0 { first } else { then } })).into_response()),
+            _ => None,
+        })
+        .await;
+        let idrac = Access { vendor: Some(bmc::Class::Dell), system_id: "1".into(), ..bmc.access.clone() };
+        client().reset(&idrac, reset).await.unwrap();
+        assert_eq!(bmc.count("POST"), 2, "{reset:?}");
+    }
+}
+
+/// That an iDRAC makes a job of this change is a guess; that a pending job blocks others is known.
+#[tokio::test]
+async fn a_job_that_enables_a_boot_option_is_not_followed_by_another_change() {
+    const OPTIONS: &str = "/redfish/v1/Systems/1/BootOptions";
+    const OPTION: &str = "/redfish/v1/Systems/1/BootOptions/Boot0002";
+    let bmc = StandIn::start(|sent| {
+        let body = match sent.path.as_str() {
+            _ if sent.method == Method::PATCH => return Some(accepted("/redfish/v1/TaskService/Tasks/JID_7")),
+            SYSTEM => {
+                json!({ "Boot": { "BootOptions": { "@odata.id": OPTIONS }, "BootOrder": ["Boot0001", "Boot0002"] } })
+            }
+            OPTIONS => json!({ "Members": [{ "@odata.id": OPTION }] }),
+            OPTION => {
+                json!({ "BootOptionReference": "Boot0002", "DisplayName": "HTTP Device 1", "BootOptionEnabled": false })
+            }
+            _ => return None,
+        };
+        Some(Json(body).into_response())
+    })
+    .await;
+    let idrac = Access { vendor: Some(bmc::Class::Dell), system_id: "1".into(), ..bmc.access.clone() };
+    let job = client().boot_first(&idrac, crate::MAC).await.unwrap();
+    assert_eq!((job.as_deref(), bmc.count("PATCH")), (Some("JID_7"), 1));
+}
+
+#[tokio::test]
 async fn one_refusal_of_a_login_that_works_is_not_a_wrong_password() {
     let once = |sent: &Sent| matches!(sent.path.as_str(), RESET | "/redfish/v1/Managers") && sent.earlier == 0;
     let bmc = StandIn::start(move |sent| once(sent).then(|| error(401, "No."))).await;
@@ -269,6 +313,17 @@ async fn a_wrong_password_opens_no_session_and_is_not_repeated() {
         assert!(matches!(error, BmcError::Unauthorized { .. }), "{error}");
     }
     assert_eq!(bmc.count("POST"), 1);
+}
+
+#[tokio::test]
+async fn without_a_sign_of_sessions_each_try_costs_one_failed_login() {
+    let bmc = StandIn::start(|sent| (sent.path != "/redfish/v1/").then(|| error(401, "Invalid credentials."))).await;
+    let redfish = Redfish::new(&RedfishSettings { login_rest: Duration::ZERO, ..RedfishSettings::default() }).unwrap();
+    for failures in [(1, 0), (1, 1), (2, 1), (2, 2)] {
+        let error = redfish.system(&bmc.access).await.unwrap_err();
+        assert!(matches!(error, BmcError::Unauthorized { .. }), "{error}");
+        assert_eq!((bmc.count("GET /redfish/v1/Systems"), bmc.count("POST")), failures);
+    }
 }
 
 /// Users of gofish report BMCs that refuse their own weak ETag, and others that refuse any.

@@ -61,6 +61,19 @@ async fn a_model_overrides_its_vendors_values_on_the_machines_that_match() {
 }
 
 #[tokio::test]
+async fn an_attribute_that_the_bios_lacks_is_named_unless_it_is_ignored() {
+    let (_bmc, access) = vendor("dell").await;
+    let model = "- { name: all, vendor: dell, bios: [{ name: FailSaveBaud, value: 57600 }] }";
+    let read = with_models(model).settings(&access, MAC).await.unwrap();
+    let [fault] = read.faults.as_slice() else { panic!("{:?}", read.faults) };
+    let text = fault.to_string();
+    assert!(text.contains("`FailSaveBaud`") && text.ends_with("did you mean `FailSafeBaud`?"), "{text}");
+    assert!(read.differences.is_some(), "the other settings are still checked");
+    let ignored = format!("{model}\n- {{ name: some, vendor: dell, bios: [{{ name: FailSaveBaud, ignore: true }}] }}");
+    assert_eq!(with_models(&ignored).settings(&access, MAC).await.unwrap().faults, []);
+}
+
+#[tokio::test]
 async fn an_added_part_is_locked_before_the_one_that_blocks_changes() {
     let (bmc, access) = vendor("supermicro").await;
     let part = "{ at: bios, name: IPv6PXESupport_00A2, locked: Disabled, unlocked: Enabled }";

@@ -112,7 +112,9 @@ impl NewPasswords<'_> {
         let access = Bmc { uefi: known.clone(), ..target.bmc.clone() };
         let changed = bmc.change_uefi_password(&access, &next, tries).await;
         // Once the BMC has accepted it, a later boot can apply it, whatever the BMC answers then.
-        if !begun && changed.as_ref().is_err_and(|error| is_rejection(error) || matches!(error, BmcError::Unsupported { .. })) {
+        if !begun
+            && changed.as_ref().is_err_and(|error| is_rejection(error) || matches!(error, BmcError::Unsupported { .. }))
+        {
             self.keep_uefi(target, known).await?;
         }
         Ok(changed?)
