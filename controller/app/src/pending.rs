@@ -2,6 +2,9 @@
 
 use fleet::{HostRecord, Request, RequestKind, UpdateSlot};
 use proto::site::PendingRequest;
+use types::Timestamp;
+
+use crate::facts;
 
 /// How the facts begin by which a rotation of credentials is requested.
 const CREDENTIALS: &str = "credentials.";
@@ -21,7 +24,7 @@ pub fn pending_requests(record: &HostRecord) -> Vec<PendingRequest> {
         kind: found.name.clone(),
         author: String::new(),
         since: found.at.to_string(),
-        waits_for: if record.instance.is_some() { RELEASE.to_owned() } else { the_host(record) },
+        waits_for: if record.instance.is_some() { RELEASE.to_owned() } else { its_turn(record, found.at) },
     });
     requests.chain(rotations).collect()
 }
@@ -44,14 +47,47 @@ fn waits_for(record: &HostRecord, request: &Request) -> String {
         (Maintenance, None) if life.state.is_within("Failed") && request.at.micros() <= life.version.micros() => {
             "an operator: the host has failed since, so request it again or withdraw it".to_owned()
         }
-        _ => the_host(record),
+        // Rules read it in every state, whatever the host waits for.
+        (RequestKind::ForceDelete, _) if !life.state.is_within("ForceDeletion") => next_decision(record),
+        _ => its_turn(record, request.at),
     }
+}
+
+/// What a request of this time waits for. The reason for which a host was idle before it is no obstacle.
+fn its_turn(record: &HostRecord, requested: Timestamp) -> String {
+    let (state, outcome) = (record.life.state.as_str(), &record.life.outcome);
+    let is_idle = matches!(state, "Ready" | "Assigned/Ready")
+        && outcome.kind != fleet::OutcomeKind::Error
+        && outcome.gate.is_empty();
+    if is_idle && outcome.at <= requested { next_decision(record) } else { the_host(record) }
+}
+
+fn next_decision(record: &HostRecord) -> String {
+    format!("the next evaluation of the rules (the host is in {})", record.life.state)
+}
+
+/// The reason for a wait, with the MACs that decommissioning waits for, if any, and how to confirm one.
+#[must_use]
+pub fn with_pending_macs(record: &HostRecord, reason: &str) -> String {
+    let macs = match record.life.state.as_str() {
+        "Decommissioning/WaitingForOobDhcpAcknowledgement" => facts::pending_macs(record).0,
+        "Decommissioning/WaitingForBmcDhcpAcknowledgement" => facts::pending_macs(record).1,
+        _ => Vec::new(),
+    };
+    let Some(first) = macs.first() else { return reason.to_owned() };
+    format!(
+        "{reason}: {}; if one never uses DHCP: `sitectl host event {} dhcp_unused --argument mac={first} --argument \
+         reason=TEXT`",
+        macs.join(", "),
+        record.host.name
+    )
 }
 
 fn the_host(record: &HostRecord) -> String {
     match record.life.outcome.kind {
         fleet::OutcomeKind::Wait | fleet::OutcomeKind::Error => {
-            format!("the host, which is in {}: {}", record.life.state, record.life.outcome.reason)
+            let reason = with_pending_macs(record, &record.life.outcome.reason);
+            format!("the host, which is in {}: {reason}", record.life.state)
         }
         fleet::OutcomeKind::None | fleet::OutcomeKind::Go => format!("the host, which is in {}", record.life.state),
     }

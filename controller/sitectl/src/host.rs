@@ -205,8 +205,21 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             if event.kind == "dhcp_unused" {
                 event.arguments.entry("by".to_owned()).or_insert_with(crate::connect::myself);
             }
+            let (host, kind) = (event.host.clone(), event.kind.clone());
             site.report_host_event(event).await.map_err(failure)?;
-            format.answer(&serde_json::json!({}), |_| String::new())
+            let text = if kind == "dhcp_unused" {
+                format!("{kind} reported for {host}; `sitectl host show {host}` lists the MACs that it still waits for")
+            } else if kind.starts_with("credentials.") {
+                // The fact is stored, even if the caller may not read hosts.
+                let shown = site.get_host(HostRef { host: host.clone() }).await.ok();
+                let requests = shown.and_then(|shown| shown.into_inner().summary).unwrap_or_default().requests;
+                let pending = requests.into_iter().find(|request| request.kind == kind);
+                let waits = pending.map(|pending| format!("\nit waits for {}", pending.waits_for));
+                format!("{kind} reported for {host}{}", waits.unwrap_or_default())
+            } else {
+                String::new()
+            };
+            format.answer(&serde_json::json!({}), |_| text)
         }
     }
 }

@@ -34,7 +34,8 @@ pub(crate) fn run(dir: &Path, format: Format) -> Result<String, Failure> {
             "wrote {config}, {site_file} and {rules}\n\
              Put your networks and hosts into {SITE_FILE}, then:\n  \
              site-controller --config {quoted} --new-site check-config\n  \
-             site-controller --config {quoted} --new-site    # later starts without --new-site"
+             site-controller --config {quoted} --new-site\n\
+             Give --new-site until the site has started with its first host, and leave it out from then on."
         )
     })
 }

@@ -45,7 +45,7 @@ fn code(error: &OpError, missing: Code) -> Code {
             StoreError::Missing { .. } => missing,
             StoreError::Conflict { .. } => Code::Aborted,
             StoreError::Nul { .. } => Code::InvalidArgument,
-            StoreError::Taken { .. } | StoreError::Shared { .. } => Code::AlreadyExists,
+            StoreError::Taken { .. } | StoreError::OtherDpu { .. } | StoreError::Shared { .. } => Code::AlreadyExists,
             StoreError::Leaving { .. } | StoreError::NoReason | StoreError::Paused => Code::FailedPrecondition,
             StoreError::Unavailable { .. } | StoreError::Gone { .. } => {
                 tracing::warn!("{error}");

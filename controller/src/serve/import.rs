@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use app::{
     RulePacks, Site, SpecFault, add_hosts, check_hosts,
-    inventory::{check_dpus_in_time, give_missing_addresses},
+    inventory::{check_dpus_in_time, give_missing_addresses, state_hint},
     network::adopt_settings,
     site_file::check_new_addresses,
 };
@@ -76,7 +76,7 @@ pub(super) async fn import_site_file(
         let unknown_states: Vec<SpecFault> = unknown_states
             .map(|(place, host)| SpecFault {
                 field: format!("hosts[{place}].initial_state"),
-                fault: format!("the rules have no state `{}`", host.state),
+                fault: format!("the rules have no state `{}`{}", host.state, state_hint(&rules, host.state.as_str())),
                 other: None,
             })
             .collect();

@@ -17,7 +17,7 @@ pub enum NewSiteError {
     /// The database is new, and `--new-site` was not given.
     #[error(
         "database {0} has no host and never had one, but the site file has: if the site has a database, mend `database` or \
-         put it back; start with --new-site only if the site itself is new"
+         put it back; start with --new-site only if the site itself is new, or has only run without hosts so far"
     )]
     NotSaid(String),
     /// `--new-site` was given, and the database is not new.

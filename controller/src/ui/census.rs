@@ -105,7 +105,7 @@ impl Census {
             state_since: host.state_since,
             rack: host.rack,
             tenant: host.tenant,
-            reason: clipped(&reason, 240),
+            reason: clipped(&reason, 600),
             troubles,
             alerts: host.alerts.iter().take(MAX_PROBES).map(|probe| clipped(probe, 64)).collect(),
         });

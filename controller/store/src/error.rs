@@ -39,6 +39,19 @@ pub enum StoreError {
         /// Which one.
         id: String,
     },
+    /// A host's entry has another DPU under the name, or in the position, of a stored one.
+    #[error(
+        "DPU {dpu} is {stored} in the database, but the host's entry has {described} in its place: if the entry is out \
+         of date, write the current DPU into it; to replace the DPU, run `sitectl dpu forget {dpu}` first"
+    )]
+    OtherDpu {
+        /// Name of the stored DPU.
+        dpu: String,
+        /// Its machine id.
+        stored: String,
+        /// The machine id in the entry.
+        described: String,
+    },
     /// Two machines would have the same address.
     #[error("{address} of {machine} is that of {owner}, too: no two machines have one")]
     Shared {

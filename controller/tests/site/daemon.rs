@@ -234,7 +234,7 @@ async fn a_wrong_start_is_refused_with_its_reason() {
     fs::write(dir.path().join("site.yaml"), site_text(1).replace("Ready", "Redy")).unwrap();
     assert_eq!(
         refused(strange.clone()).await,
-        "the site file's hosts are refused:\nhosts[0].initial_state: the rules have no state `Redy`"
+        "the site file's hosts are refused:\nhosts[0].initial_state: the rules have no state `Redy`, did you mean `Ready`?"
     );
     fs::write(dir.path().join("site.yaml"), "hosts: 7").unwrap();
     assert!(refused(strange.clone()).await.contains("site.yaml:1: hosts: expected a list"));

@@ -28,7 +28,10 @@ pub(crate) fn explained(error: &ScanError, text: &str) -> Error {
     } else if info.contains("unknown anchor") {
         format!("a value that begins with `*` is an alias, and no anchor has its name: define it, or {QUOTE_IT}")
     } else if info.contains("tab") && !info.contains("block scalar") {
-        "the line is indented with a tab: use spaces".to_owned()
+        // After a plain value, the parser names the line where that value begins.
+        let has_tab = |written: &str| written.trim_start_matches(' ').starts_with('\t');
+        let found = (1..).zip(text.lines()).find(|(at, written)| *at >= line && has_tab(written));
+        return Error::new(found.map_or(line, |(at, _)| at), "the line is indented with a tab: use spaces".to_owned());
     } else if let Some((at, hint)) = near().find_map(|(at, written)| Some((at, typographic_hint(written)?))) {
         return Error::new(at, format!("{info}; {hint}"));
     } else if info.contains("escape") || near().take(1).any(|(_, written)| written.contains("password")) {

@@ -70,6 +70,7 @@ fn errors_have_line_field_and_cause() {
             "f:3: document 2 (see `---`) sets `open` differently from line 1: set it once",
         ),
         ("```yaml\nopen: true\n```", "f:1: the line is a code fence of Markdown: remove it"),
+        ("hosts:\n- rack: a\n\tport: 1\n", "f:3: the line is indented with a tab: use spaces"),
         ("hosts:\n- <<: 5", "f:2: `<<` takes a mapping, or a list of mappings"),
         ("hosts: &a [*a]", "f:1: an alias is inside its own anchor"),
         ("open: true\n\0hosts: []", "f:2: has a NUL byte: the file is damaged, or not a text"),

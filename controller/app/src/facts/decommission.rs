@@ -61,6 +61,12 @@ pub(super) fn decommission(record: &HostRecord, found: &Findings<'_>) -> rules::
     }
 }
 
+/// The out-of-band MACs, and the BMC MACs, that have not been seen without an address yet.
+pub(crate) fn pending_macs(record: &HostRecord) -> (Vec<String>, Vec<String>) {
+    let facts = decommission(record, &Findings::of(record, &record.host.id));
+    (facts.oob_macs_pending, facts.bmc_macs_pending)
+}
+
 /// Names of the machines with unknown out-of-band MACs, and of those with an unknown BMC MAC.
 pub(crate) fn unknown_macs(record: &HostRecord) -> (Vec<String>, Vec<String>) {
     let (host, dpus) = (&record.host, &record.dpus);

@@ -22,7 +22,7 @@ use self::findings::Findings;
 use crate::act;
 
 pub use compact::compact;
-pub(crate) use decommission::{DhcpReport, DhcpReports, unknown_macs};
+pub(crate) use decommission::{DhcpReport, DhcpReports, pending_macs, unknown_macs};
 pub(crate) use findings::finding_of;
 pub use kinds::Signature;
 pub(crate) use kinds::{EVENTS, REQUESTS};

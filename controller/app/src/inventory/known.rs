@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use fleet::{NewHost, SiteCache};
+use fleet::{NewDpu, NewHost, SiteCache};
 use store::{StoreError, Tx};
 
 /// Machines that the site knows, and those that were compared before.
@@ -26,6 +26,21 @@ pub(super) enum ToDo {
 impl KnownMachines {
     pub(super) async fn new(site: Arc<SiteCache>, tx: &mut Tx) -> Result<Self, StoreError> {
         Ok(Self { site, names: HashSet::new(), former: tx.former_owners().await? })
+    }
+
+    /// The error of adding a host, with both machine ids if one of its DPUs is in the place of another.
+    pub(super) fn explain(&self, new: &NewHost, error: StoreError) -> StoreError {
+        let (StoreError::Taken { id: name, .. }, Some(known)) = (&error, self.site.host(&new.id)) else { return error };
+        let is_refused = |dpu: &NewDpu| dpu.name == *name && known.dpu(&dpu.id).is_none();
+        let replaced = (0_u32..).zip(&new.dpus).find(|(_, dpu)| is_refused(dpu)).and_then(|(position, dpu)| {
+            let stored = known.dpus.iter().find(|stored| stored.name == dpu.name || stored.position == position)?;
+            Some(StoreError::OtherDpu {
+                dpu: stored.name.clone(),
+                stored: stored.id.to_string(),
+                described: dpu.id.to_string(),
+            })
+        });
+        replaced.unwrap_or(error)
     }
 
     /// Compares one host with what is known, and with those that were compared before.

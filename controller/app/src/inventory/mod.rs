@@ -86,7 +86,7 @@ pub async fn add_hosts_under(
             ToDo::Add => new.push(host),
             ToDo::Compare => {
                 others.push(host);
-                match tx.add_host(host, now).await? {
+                match tx.add_host(host, now).await.map_err(|error| known.explain(host, error))? {
                     Added::New => counts.added += 1,
                     Added::Changed => counts.changed += 1,
                     Added::Unchanged => counts.unchanged += 1,
@@ -98,7 +98,10 @@ pub async fn add_hosts_under(
     if let Some(site) = site {
         give_dpu_addresses(&mut tx, site, &dpus_of(&others), now).await?;
     }
-    tx.describe(described(0, others.len()));
+    // Hosts that come back after their deletion are new, too.
+    let returned = usize::try_from(counts.added).unwrap_or(usize::MAX);
+    let updated = others.len().saturating_sub(returned);
+    tx.describe(described(returned, updated));
     for (place, batch) in new.chunks(BATCH_SIZE).enumerate() {
         if place > 0 {
             tx.commit().await?;
@@ -107,7 +110,7 @@ pub async fn add_hosts_under(
             tx.set_author(author);
         }
         tx.add_new_hosts(batch, now).await?;
-        tx.describe(described(batch.len(), if place == 0 { others.len() } else { 0 }));
+        tx.describe(if place == 0 { described(batch.len() + returned, updated) } else { described(batch.len(), 0) });
         if let Some(site) = site {
             give_dpu_addresses(&mut tx, site, &dpus_of(batch), now).await?;
         }
@@ -133,7 +136,15 @@ pub fn check_dpus_in_time(rules: RulesOf<'_>, site: &SiteCache, new: &NewHost) -
     }
 }
 
-/// The act of adding hosts. `known` ones were described differently, or have come back.
+/// The end of an error about an initial state that the rules lack: the nearest state, if one is similar.
+#[must_use]
+pub fn state_hint(rules: &RuleSet, state: &str) -> String {
+    let states = || rules.states().map(rules::StatePath::as_str);
+    let nearest = states().find(|known| known.eq_ignore_ascii_case(state)).or_else(|| types::nearest(state, states()));
+    nearest.map(|nearest| format!(", did you mean `{nearest}`?")).unwrap_or_default()
+}
+
+/// The act of adding hosts. `known` ones were described differently.
 fn described(new: usize, known: usize) -> String {
     format!("added hosts: {new} new, {known} known")
 }

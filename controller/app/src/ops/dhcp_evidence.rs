@@ -9,7 +9,7 @@ use types::Timestamp;
 use super::error::OpError;
 use crate::{
     act,
-    facts::{DhcpReport, DhcpReports},
+    facts::{DhcpReport, DhcpReports, pending_macs},
 };
 
 /// Records that DHCP was refused to a MAC, as decommissioning requires; for a certain work order, if `request` names
@@ -52,6 +52,14 @@ pub(super) async fn record_dhcp_unused(
     let (reason, by) = (text("reason"), text("by"));
     let statement = format!("{reason} ({by})");
     let mac = record_mac(tx, record, arguments, DhcpReport::Unused { reason, by }, now).await?;
+    let (oob, bmc) = pending_macs(record);
+    if !oob.iter().chain(&bmc).any(|pending| pending.eq_ignore_ascii_case(&mac)) {
+        let [oob, bmc] = [oob, bmc].map(|macs| if macs.is_empty() { "none".to_owned() } else { macs.join(", ") });
+        return Err(OpError::FailedPrecondition(format!(
+            "{} does not wait for MAC {mac}; pending out-of-band MACs: {oob}; pending BMC MACs: {bmc}",
+            record.host.name
+        )));
+    }
     let (host, version, kind) = (&record.host.id, record.life.version, EventKind::DhcpUnused.to_string());
     let number = tx.intend_action(host, version, &kind, &mac, &serde_json::json!({}), now).await;
     tx.finish_action(host, number?, ActionStatus::Done, &statement, now).await.map_err(OpError::Store)

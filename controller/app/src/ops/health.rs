@@ -93,8 +93,18 @@ impl Operations {
         let mut tx = self.begin_even_if_paused(caller).await?;
         check_machine_exists(&mut tx, machine).await?;
         let stored = tx.health_reports(machine).await?;
-        let missing = || OpError::NotFound(format!("{machine} has no health report of source `{source}`"));
-        let former = stored.iter().find(|applied| applied.report.source == source).ok_or_else(missing)?;
+        let Some(former) = stored.iter().find(|applied| applied.report.source == source) else {
+            let record = tx.record_of_machine(machine).await?;
+            let name = record.dpu(machine).map_or(&record.host.name, |dpu| &dpu.name);
+            let rack = record.host.rack.as_ref().filter(|_| !record.rack_health.is_empty());
+            let hint = rack.map(|rack| {
+                format!(
+                    "; its rack has a report: see `sitectl health list rack/{rack}`, and remove it from `rack/{rack}`"
+                )
+            });
+            let hint = hint.unwrap_or_default();
+            return Err(OpError::NotFound(format!("{name} has no health report of source `{source}`{hint}")));
+        };
         tx.remove_health_report(machine, &source).await?;
         tx.describe(format!("health: removed {}", describe_report(former)));
         tx.commit().await

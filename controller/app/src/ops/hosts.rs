@@ -12,7 +12,7 @@ use super::{
     error::{OpError, invalid, invalid_fields},
 };
 use crate::{
-    inventory::{AddedHosts, add_hosts_under},
+    inventory::{AddedHosts, add_hosts_under, state_hint},
     site_file::{check_hosts, check_new_addresses},
 };
 
@@ -31,7 +31,8 @@ impl Operations {
         check_new_addresses(&hosts, self.network.as_deref(), &*self.store.cached().await?)
             .map_err(|errors| invalid_fields(&errors))?;
         if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
-            let error = format!("host `{}`: the rules have no state `{}` to start in", host.name, host.state);
+            let hint = state_hint(&rules, host.state.as_str());
+            let error = format!("host `{}`: the rules have no state `{}` to start in{hint}", host.name, host.state);
             return Err(OpError::InvalidArgument(error));
         }
         let deleted = self.store.read().await?.deleted_hosts().await?;

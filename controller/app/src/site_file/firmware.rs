@@ -175,10 +175,7 @@ fn image(section: &Section<'_>, vendor: Class, files: &Path) -> Option<Image> {
 
 fn dpu(entry: &Section<'_>, directory: &Path) -> DpuFirmware {
     entry.only(&["models", "versions", "files"]);
-    let versions = entry.section("versions");
-    if versions.is_none() {
-        entry.fault("versions", "is missing");
-    }
+    let versions = entry.required_section("versions", "");
     let versions = versions.map(|versions| {
         versions.only(&OF_DPUS);
         OF_DPUS.into_iter().filter_map(|name| Some((name.to_owned(), versions.value(name)?))).collect()

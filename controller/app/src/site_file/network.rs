@@ -227,10 +227,7 @@ fn profile(section: &Section<'_>) -> RoutingProfile {
 }
 
 fn admin(section: &Section<'_>) -> Option<AdminSegment> {
-    let Some(section) = section.section("admin") else {
-        section.fault("admin", "is missing");
-        return None;
-    };
+    let section = section.required_section("admin", "")?;
     section.only(&["prefix", "gateway", "vlan", "vni", "vpc_vni", "svi"]);
     let prefix = ipv4_prefix(&section, "prefix");
     if prefix.is_some_and(|prefix| prefix.hosts().take(2).count() < 2) {

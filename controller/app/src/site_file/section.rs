@@ -86,14 +86,21 @@ impl<'a> Section<'a> {
     /// Records keys that are not in `known`, with the nearest known one.
     pub(super) fn only(&self, known: &[&str]) {
         let mut password: Option<&Entry> = None;
+        let mut ports: Option<&Entry> = None;
         for entry in self.node {
             let name = entry.key.text();
             if known.contains(&name) {
+                ports = name.ends_with("ports").then_some(entry);
                 password = if is_password(name) { Some(entry) } else { password };
             } else if let Some(password) = password.filter(|password| password.line == entry.line) {
                 // In `{password: a,b}` the rest of the password is a key.
                 let fault = "is followed by an unknown key: if it has a comma, put it in single quotes";
                 self.fault(password.key.text(), fault);
+            } else if name.starts_with(|first: char| first.is_ascii_digit())
+                && let Some(list) = ports.filter(|list| list.line == entry.line)
+            {
+                // In `{ports: 80,443}` the second port is a key.
+                self.fault(list.key.text(), "a comma ends the value here: put the list in quotes, as in '80,443'");
             } else {
                 self.faults.add(entry.line, self.unknown_key(name, known));
             }
@@ -235,6 +242,17 @@ impl<'a> Section<'a> {
             return None;
         };
         Some(Section::new(mapping, self.field(key), self.faults))
+    }
+
+    /// The mapping of a required key. `advice` ends the error.
+    pub(super) fn required_section(&self, key: &str, advice: &str) -> Option<Section<'a>> {
+        let fault = match self.get(key) {
+            Some(node) if node.as_mapping().is_some() => return self.section(key),
+            Some(_) => "expected a mapping",
+            None => "is missing",
+        };
+        self.fault(key, format_args!("{fault}{advice}"));
+        None
     }
 
     /// The mappings in a list; empty if the key is missing.

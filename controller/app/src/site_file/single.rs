@@ -31,10 +31,7 @@ pub(super) fn ipv4_prefix(section: &Section<'_>, key: &str) -> Option<IpNet> {
 
 /// A required range of numbers.
 pub(super) fn range(section: &Section<'_>, key: &str, highest: u32) -> Option<RangeInclusive<u32>> {
-    let Some(pool) = section.section(key) else {
-        section.fault(key, "is missing: give first and last");
-        return None;
-    };
+    let pool = section.required_section(key, ": give first and last, as in `{first: 100, last: 199}`")?;
     pool.only(&["first", "last"]);
     let (first, last) = (pool.required("first"), pool.required("last"));
     let (first, last) = (first?, last?);

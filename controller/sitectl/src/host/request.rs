@@ -1,11 +1,20 @@
 //! `sitectl host request`: for one host here, for several in [`super::bulk`].
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use proto::site::{HostRef, HostRequest, PlannedRequest};
 
 use super::bulk::{Plan, harm};
-use crate::{arguments::pair, connect::Controller, events::check_reason, failure::Failure, output::Format, terminal};
+use crate::{
+    arguments::pair,
+    connect::Controller,
+    events::{check_reason, seconds},
+    failure::Failure,
+    output::Format,
+    terminal,
+};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const USAGE: &str = "\
 sitectl host request [OPTIONS] <HOST> <KIND>
@@ -46,6 +55,12 @@ pub(crate) struct RequestArgs {
     /// Skips the confirmation prompt of `force_delete`, `decommission` and `reset`
     #[arg(long, short)]
     yes: bool,
+    /// Returns when the request has ended or the host is deleted
+    #[arg(long, conflicts_with_all = ["selector", "plan", "dry_run", "withdraw"])]
+    wait: bool,
+    /// With --wait, fails after this time; the request stays
+    #[arg(long, value_name = "TIME", default_value = "30m", value_parser = seconds, requires = "wait")]
+    timeout: u64,
 }
 
 impl RequestArgs {
@@ -55,7 +70,8 @@ impl RequestArgs {
         needs_reason: bool,
         format: Format,
     ) -> Result<String, Failure> {
-        let Self { host: first, kind, withdraw, arguments, selector, dry_run, plan, yes } = self;
+        let Self { host: first, kind, withdraw, arguments, selector, dry_run, plan, yes, wait, timeout } = self;
+        let wait = wait.then_some(Duration::from_secs(timeout));
         // Before anybody is asked to agree, and once for all hosts.
         if needs_reason && !dry_run {
             check_reason(controller.why.as_deref())?;
@@ -64,7 +80,9 @@ impl RequestArgs {
         let has_options = withdraw || !arguments.is_empty();
         let request = |host, kind| HostRequest { host, kind, withdraw, arguments: arguments.into_iter().collect() };
         match (selector, first, kind, plan) {
-            (None, Some(host), Some(kind), None) => one(request(host, kind), dry_run, yes, controller, format).await,
+            (None, Some(host), Some(kind), None) => {
+                one(request(host, kind), dry_run, yes, wait, controller, format).await
+            }
             (Some(_), _, _, Some(_)) if !dry_run => {
                 usage("a plan is written with --dry-run, and then used without --selector")
             }
@@ -93,6 +111,7 @@ async fn one(
     request: HostRequest,
     dry_run: bool,
     yes: bool,
+    wait: Option<Duration>,
     mut controller: Controller,
     format: Format,
 ) -> Result<String, Failure> {
@@ -104,6 +123,10 @@ async fn one(
     let harm = harm(&request.kind, request.withdraw).filter(|_| !yes && !dry_run && terminal::is_interactive());
     if !dry_run && harm.is_none() {
         site.request_host(request).await.map_err(failure)?;
+        if let Some(limit) = wait {
+            let end = until_ended(&mut controller, &name, &kind, limit).await?;
+            return format.answer(&serde_json::json!({}), |_| format!("{text}\n{end}"));
+        }
         // The host may be gone already, and the request is made in any case.
         let host = site.get_host(HostRef { host: name }).await.ok().and_then(|host| host.into_inner().summary);
         let delayed = host.filter(|host| !withdraw && (!host.instance_id.is_empty() || host.state != "Ready"));
@@ -124,5 +147,27 @@ async fn one(
         terminal::confirm(&format!("{} is in {}{tenant}: `{kind}` {harm}", host.name, planned.state), &host.name)?;
         site.request_host_if(PlannedRequest { dry_run: false, ..planned }).await.map_err(failure)?;
     }
-    format.answer(&serde_json::json!({}), |_| text)
+    let Some(limit) = wait else { return format.answer(&serde_json::json!({}), |_| text) };
+    let end = until_ended(&mut controller, &name, &kind, limit).await?;
+    format.answer(&serde_json::json!({}), |_| format!("{text}\n{end}"))
+}
+
+/// Waits until the host no longer has the request, or is deleted, and says which.
+async fn until_ended(controller: &mut Controller, name: &str, kind: &str, limit: Duration) -> Result<String, Failure> {
+    let (failure, began) = (controller.failure(), tokio::time::Instant::now());
+    loop {
+        let host = match controller.site.get_host(HostRef { host: name.to_owned() }).await {
+            Err(status) if status.code() == tonic::Code::NotFound => return Ok(format!("{name} is deleted")),
+            answer => answer.map_err(&failure)?.into_inner().summary.unwrap_or_default(),
+        };
+        let waits_for = match host.requests.into_iter().find(|request| request.kind == kind) {
+            Some(pending) => pending.waits_for,
+            None if host.state == "ForceDeletion" => "the deletion of the host".to_owned(),
+            None => return Ok(format!("the request has ended; {name} is in {}", host.state)),
+        };
+        if began.elapsed() >= limit {
+            return Err(Failure::Refused(format!("{kind} is still requested for {name}; it waits for {waits_for}")));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
 }

@@ -1,6 +1,6 @@
 //! `ExplainHost`: the decision for a host, arm by arm, with the facts that it read.
 
-use app::{explanation::explanation, facts, ops::OpError, rule_packs::unallocatable};
+use app::{explanation::explanation, facts, ops::OpError, pending::with_pending_macs, rule_packs::unallocatable};
 use fleet::{ActionStatus, Dpu, HELD_SOURCE, HostRecord};
 use proto::site;
 use types::Timestamp;
@@ -30,6 +30,7 @@ impl SiteService {
         if !answer.reason.is_empty() && stored.starts_with(&answer.reason) {
             answer.reason.clone_from(stored);
         }
+        answer.reason = with_pending_macs(&record, &answer.reason);
         // No rule reads the alert of a fenced DPU, but it means that the DPU does not run the desired configuration.
         let held = summary::alerts(&record).into_iter().filter(|alert| alert.source == HELD_SOURCE);
         let unlisted: Vec<_> = held.filter(|alert| !answer.alerts.contains(alert)).collect();

@@ -1,6 +1,11 @@
 //! Hosts and DPUs as operators see them, from rows. Pure.
 
-use app::{dpu_health::is_dpu_healthy, explanation::alert, ops::host_labels, pending::pending_requests};
+use app::{
+    dpu_health::is_dpu_healthy,
+    explanation::alert,
+    ops::host_labels,
+    pending::{pending_requests, with_pending_macs},
+};
 use fleet::{
     AppliedReport, Dpu, HostRecord, OutcomeKind,
     network::{NetworkVersions, unconverged},
@@ -30,7 +35,11 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         state_since: Timestamp::from_micros(life.version.micros()).to_string(),
         outcome: outcome.to_owned(),
         // The reason for the last move does not explain the current state.
-        reason: if life.outcome.kind == OutcomeKind::Go { String::new() } else { life.outcome.reason.clone() },
+        reason: if life.outcome.kind == OutcomeKind::Go {
+            String::new()
+        } else {
+            with_pending_macs(record, &life.outcome.reason)
+        },
         instance_id: record.instance.as_ref().map(|instance| instance.id.to_string()).unwrap_or_default(),
         dpus: u32::try_from(record.dpus.len()).unwrap_or(u32::MAX),
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),

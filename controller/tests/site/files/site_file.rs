@@ -193,6 +193,15 @@ fn text_that_is_no_site_file_is_refused() {
 }
 
 #[test]
+fn a_value_in_place_of_a_mapping_is_one_fault() {
+    let found = faults("network: {admin: 5, vlan_pool: 100-3999}");
+    for key in ["network.admin", "network.vlan_pool"] {
+        let own: Vec<_> = found.iter().filter(|fault| fault.contains(key)).collect();
+        assert!(own.len() == 1 && own[0].contains("expected a mapping"), "{found:?}");
+    }
+}
+
+#[test]
 fn passwords_are_never_shown() {
     let text = format!(
         "hosts:\n- name: a\n  machine_id: {}\n  bmc: {{url: 'x://root:secret@h', password: hidden, mac: zz}}\n",
@@ -270,6 +279,12 @@ async fn hosts_come_in_all_or_none_and_a_second_time_change_nothing() {
     thief.dpus[0].id = dpu(1, 0);
     let refusal = add_hosts(&store, Some(&network), &[third, thief], now).await.unwrap_err();
     assert!(matches!(refusal, StoreError::Taken { what: "DPU", .. }), "{refusal}");
+    let mut outdated = hosts[0].clone();
+    outdated.dpus[0].id = dpu(4, 0);
+    let refusal = add_hosts(&store, Some(&network), &[outdated], now).await.unwrap_err().to_string();
+    for words in [dpu(1, 0).as_str(), dpu(4, 0).as_str(), "`sitectl dpu forget host-1-dpu0`"] {
+        assert!(refusal.contains(words), "{refusal}");
+    }
     let mut tx = store.read().await.unwrap();
     assert_eq!(tx.hosts().await.unwrap().len(), 2, "host-3 did not come in alone");
 }

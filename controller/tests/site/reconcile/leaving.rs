@@ -88,6 +88,11 @@ async fn a_mac_without_dhcp_needs_an_operators_word() {
     let running = site.reconcile(settings());
     site.event("dhcp_unused", &unused).await.unwrap();
     site.until(1, "the wait", |record| record.life.outcome.reason.contains("out-of-band MACs")).await;
+    let reason = site.list_hosts().await.remove(0).reason;
+    let command = format!("`sitectl host event host-1 dhcp_unused --argument mac={}", macs[1]);
+    assert!(reason.contains(&command) && !reason.contains(&macs[0]), "{reason}");
+    let again = site.event("dhcp_unused", &unused).await.unwrap_err();
+    assert!(again.message().contains(&format!("pending out-of-band MACs: {};", macs[1])), "{again:?}");
     site.event("dhcp_suppressed", &[("mac", &macs[1])]).await.unwrap();
     site.until_state(1, "Decommissioning/SuppressingBmcDhcp").await;
     running.stop().await;

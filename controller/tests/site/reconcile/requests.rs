@@ -60,6 +60,14 @@ async fn a_tenants_host_is_power_cycled_once_and_only_if_that_is_approved() {
     let pending = site.list_hosts().await.remove(0).requests;
     assert_eq!(pending.iter().filter(|one| one.waits_for.starts_with("the release of")).count(), 2, "{pending:?}");
     running.stop().await;
+
+    // The rules have not seen these yet.
+    withdraw(&site, 1, "host_reprovision").await;
+    for (kind, arguments) in [("host_reprovision", &[("approved", "true")][..]), ("force_delete", &[][..])] {
+        site.request(kind, arguments).await.unwrap();
+        let pending = site.list_hosts().await.remove(0).requests.into_iter().find(|one| one.kind == kind).unwrap();
+        assert_eq!(pending.waits_for, "the next evaluation of the rules (the host is in Assigned/Ready)");
+    }
 }
 
 #[tokio::test]

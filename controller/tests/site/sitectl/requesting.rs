@@ -200,3 +200,40 @@ async fn one_of_an_operators_alerts_is_removed_alone() {
     ])
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_script_waits_for_a_deletion_and_adds_the_host_again() {
+    let site = Desk::start().await;
+    let add = format!("host add --file {}", site.dir.path().join("site.yaml").display());
+    site.expect(&[
+        ("host request host-1 force_delete --wait --dry-run", 2, "cannot be used with"),
+        ("host request host-1 force_delete --wait", 0, "host-1 is deleted"),
+        ("host restore host-1", 0, "can be added again"),
+        (&add, 0, "1 added, 0 changed"),
+        ("events", 0, "added hosts: 1 new, 0 known"),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refusals_name_what_was_probably_meant() {
+    let site = Desk::start().await;
+    let add = format!("host add new --machine-id {} --bmc-url http://127.0.0.1:9", crate::support::host(9));
+    let group = site.dir.path().join("group.yaml");
+    let put = format!("security-group put web --tenant acme --file {}", group.display());
+    let rule = |ports: &str| {
+        format!("rules:\n- {{direction: ingress, action: permit, protocol: tcp, destination_ports: {ports}}}")
+    };
+    std::fs::write(&group, rule("80,443")).unwrap();
+    site.expect(&[
+        (&format!("{add} --state ready"), 1, "did you mean `Ready`?"),
+        (&format!("{add} --state Ready --rack r7"), 0, "1 added"),
+        ("health insert rack/r7 --probe Maintenance", 0, "is on rack/r7"),
+        ("health remove new", 3, "new has no health report"),
+        ("health remove new", 3, "remove it from `rack/r7`"),
+        (&put, 2, "destination_ports: a comma ends the value here: put the list in quotes"),
+    ])
+    .await;
+    std::fs::write(&group, rule("'80,443'")).unwrap();
+    site.json(&put).await;
+}

@@ -93,3 +93,13 @@ async fn a_host_that_a_canary_keeps_from_tenants_is_unallocatable_everywhere() {
     assert!(!offers_rollback().await);
     desk.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn attention_shows_the_end_of_a_long_reason() {
+    let desk = Desk::start(4).await;
+    desk.report_all(4).await;
+    let message = format!("{}remedy", "cause,".repeat(40));
+    let insert = "health insert host-1 --probe Maintenance --classification PreventAllocations";
+    desk.sitectl(&format!("{insert} --message {message}")).await;
+    eventually("the whole reason", async || desk.json("attention").await.to_string().contains(&message)).await;
+}
