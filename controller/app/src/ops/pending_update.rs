@@ -50,17 +50,18 @@ pub(super) async fn renew_host_network(tx: &mut Tx, host: &MachineId, now: Times
     tx.set_host_network(&host.id, version, host.use_admin_network, quarantine, now).await.map(drop)
 }
 
-/// Takes back the update of a released instance, unless all DPUs run it. An update that they were told of leaves the
-/// interface over which the host booted before, which is all that a release needs.
+/// Takes back the update of a released instance, unless all DPUs run it. Of a network that they have not
+/// confirmed and may refuse, only the interface over which the host booted before is left: a release needs no more.
 pub(super) async fn take_back_update(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Result<(), StoreError> {
     let record = tx.host_record(host).await?;
     let Some(mut instance) = record.instance.clone() else { return Ok(()) };
     let interfaces = match &instance.network_update {
-        Some(update) if update.stage == UpdateStage::Requested => instance.interfaces.clone(),
-        Some(update) if unconfirmed_network(&record).is_some() => {
+        Some(_) if unconfirmed_network(&record).is_some() => {
+            let known = instance.interfaces_by_age();
             let boots = |one: &&InstanceInterface| (one.dpu_position, one.function) == (0, PortFunction::Physical);
-            update.interfaces.iter().find(boots).or(update.interfaces.first()).into_iter().cloned().collect()
+            known.iter().find(boots).or(known.first()).into_iter().cloned().collect()
         }
+        Some(update) if update.stage == UpdateStage::Requested => instance.interfaces.clone(),
         _ => return Ok(()),
     };
     let read = instance.desired_instance_version;
