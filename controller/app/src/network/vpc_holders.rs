@@ -117,8 +117,8 @@ fn unconfirmed(instance: &Instance, record: &HostRecord) -> Option<String> {
     let is_changing = instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Promoted);
     match unconfirmed_network(record) {
         Some(Unconfirmed::MissingDpu(place)) => Some(format!("the DPU at place {place} of host {}", record.host.name)),
-        _ if is_changing => Some(format!("host {}, whose network is being changed,", record.host.name)),
         Some(Unconfirmed::Dpu(dpu, _)) => Some(format!("DPU {}", dpu.name)),
+        None if is_changing => Some(format!("host {}, whose network is being changed,", record.host.name)),
         None => None,
     }
 }
