@@ -19,7 +19,8 @@ impl Entry {
     /// Its short and long flags, with their aliases; none for a positional argument.
     pub(crate) fn flags(&self) -> impl Iterator<Item = &str> {
         let aliases = self.meaning.split_once("[alias").map_or("", |(_, aliases)| aliases);
-        let words = [self.syntax.as_str(), aliases].into_iter().flat_map(|text| text.split([' ', ',', '[', ']', '=', '.']));
+        let words =
+            [self.syntax.as_str(), aliases].into_iter().flat_map(|text| text.split([' ', ',', '[', ']', '=', '.']));
         words.filter(|word| word.starts_with('-'))
     }
 }
