@@ -113,10 +113,10 @@ fn requests_to_a_ready_host_are_served_in_their_order() {
 fn network_gates_are_passed_in_their_order() {
     let (synced, of_instance) = ("managed_host_config_synced", "instance_config_synced");
     let (health, uplink) = ("no_blocking_health", "primary_p0_ready");
-    assert_eq!(
-        asks("Assigned/WaitingForNetworkConfig"),
-        ["Assigned", synced, "other_nics_synced", of_instance, health, uplink, "fabrics_synced"]
-    );
+    // A network that was changed meanwhile is sent before any acknowledgement counts.
+    let (changed, gates) = (["Assigned", "wait", "segments_ready"], asks("Assigned/WaitingForNetworkConfig"));
+    assert_eq!(gates[..3], changed);
+    assert_eq!(gates[3..], [synced, "other_nics_synced", of_instance, health, uplink, "fabrics_synced"]);
     assert_eq!(asks("Assigned/WaitingForRebootToReady"), ["Assigned", health, uplink, "fail"]);
     let update = |state| asks(&format!("Assigned/NetworkConfigUpdate/{state}"));
     assert_eq!(update("WaitingForConfigSynced"), ["Assigned", synced, of_instance, health]);
