@@ -1,20 +1,47 @@
 //! What a tenant says about the operating system reaches the host, on a whole site, and goes with the tenant.
 
-use std::net::Ipv4Addr;
+use std::{env, net::Ipv4Addr, process::Command};
 
 use anyhow::{Result, ensure};
 use proto::forge::{InstanceAllocationRequest, TenantState};
 use serde_json::json;
-use testbed::{MetadataClient, SECS, SitePlan, on_site, until};
+use testbed::{
+    MetadataClient, SECS, SitePlan, on_site,
+    real::{Part, require},
+    until,
+};
+
+/// The host asks from its address in the VPC, which only a namespace of the test's own can have.
+const HOST: Ipv4Addr = Ipv4Addr::new(10, 20, 0, 9);
+const IN_NAMESPACE: &str = "SITE_TEST_IN_NAMESPACE";
 
 #[tokio::test]
-async fn each_tenants_host_gets_its_data_and_phones_home() -> Result<()> {
-    let client = MetadataClient::new(Ipv4Addr::new(127, 20, 0, 9))?;
+#[ignore = "needs root and iproute2"]
+async fn needs_iproute2_each_tenants_host_gets_its_data_and_phones_home() -> Result<()> {
+    if env::var_os(IN_NAMESPACE).is_some() {
+        return two_tenants_in_turn().await;
+    }
+    require(&[Part::Namespaces]);
+    let set_up =
+        format!(r#"PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && ip address add {HOST} dev lo && exec "$@""#);
+    let output = Command::new("unshare")
+        .args(["--net", "sh", "-c", &set_up, "sh"])
+        .arg(env::current_exe()?)
+        .args(["--ignored", "--nocapture", "each_tenants_host"])
+        .env(IN_NAMESPACE, "1")
+        .output()?;
+    let printed = String::from_utf8([output.stdout, output.stderr].concat())?;
+    ensure!(output.status.success() && printed.contains(" 1 passed"), "{printed}");
+    Ok(())
+}
+
+async fn two_tenants_in_turn() -> Result<()> {
+    let client = MetadataClient::new(HOST)?;
     let mut plan = SitePlan::new(1, 1);
     plan.hosts[0].dpus[0].metadata = Some(client.service);
     on_site(plan, async |site| {
         let host = site.ready_host().await?;
-        let vpc = site.create_vpc("blue", &["127.20.0.0/24"]).await?;
+        let vpc = site.create_vpc("blue", &["10.20.0.0/24"]).await?;
         for secret in ["first-secret", "second-secret"] {
             let (script, user_data) = (format!("#!ipxe\nboot {secret}\n"), format!("#cloud-config\n# {secret}\n"));
             let interface = json!({ "vpc_prefix_id": { "value": vpc.prefixes[0].id }, "ip_address": client.host });
