@@ -113,7 +113,14 @@ impl Site {
     }
 
     /// Tenants whose network a DPU refuses for good ask for one without that function, or release the instance.
+    /// A release that such a network holds up is repeated.
     pub(crate) async fn leave_refused_networks(&mut self) -> Result<()> {
+        let waiting = self.truth.hosts.iter().filter(|host| host.life.state.as_str() == "Assigned/WaitingForDpusToUp");
+        let released =
+            waiting.filter_map(|host| host.instance.as_ref().filter(|one| one.deletion_requested_at.is_some()));
+        for id in released.map(|instance| instance.id.into()).collect::<Vec<InstanceId>>() {
+            self.release(id).await?;
+        }
         let instances = self.truth.hosts.iter().filter_map(|record| record.instance.as_ref());
         let kept = instances.filter(|instance| instance.deletion_requested_at.is_none());
         let configs: Vec<(InstanceId, InstanceConfig)> = kept.map(|one| (one.id.into(), one.config.clone())).collect();

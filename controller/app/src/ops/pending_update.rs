@@ -54,20 +54,47 @@ pub(super) async fn renew_host_network(tx: &mut Tx, host: &MachineId, now: Times
 /// confirmed and may refuse, only the interface over which the host booted before is left: a release needs no more.
 pub(super) async fn take_back_update(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Result<(), StoreError> {
     let record = tx.host_record(host).await?;
-    let Some(mut instance) = record.instance.clone() else { return Ok(()) };
+    let Some(instance) = record.instance.clone() else { return Ok(()) };
     let interfaces = match &instance.network_update {
-        Some(_) if unconfirmed_network(&record).is_some() => {
-            let known = instance.interfaces_by_age();
-            let boots = |one: &&InstanceInterface| (one.dpu_position, one.function) == (0, PortFunction::Physical);
-            known.iter().find(boots).or(known.first()).into_iter().cloned().collect()
-        }
+        Some(_) if unconfirmed_network(&record).is_some() => boot_interface(&instance),
         Some(update) if update.stage == UpdateStage::Requested => instance.interfaces.clone(),
         _ => return Ok(()),
     };
+    replace_network(tx, instance, interfaces, "its network update is taken back", now).await
+}
+
+/// Leaves a released instance only its boot interface if a DPU refuses its network. A primary DPU without an earlier
+/// configuration to fall back to could otherwise never boot the discovery image.
+pub(super) async fn reduce_refused_network(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> Result<(), StoreError> {
+    let is_refused = !record.host.use_admin_network
+        && unconfirmed_network(record).is_some()
+        && record.observations.values().any(|seen| seen.network_error.is_some());
+    match record.instance.clone().filter(|instance| is_refused && instance.interfaces.len() > 1) {
+        Some(instance) => {
+            let interfaces = boot_interface(&instance);
+            replace_network(tx, instance, interfaces, "its refused network is reduced to the boot interface", now).await
+        }
+        None => Ok(()),
+    }
+}
+
+fn boot_interface(instance: &Instance) -> Vec<InstanceInterface> {
+    let known = instance.interfaces_by_age();
+    let boots = |one: &&InstanceInterface| (one.dpu_position, one.function) == (0, PortFunction::Physical);
+    known.iter().find(boots).or(known.first()).into_iter().cloned().collect()
+}
+
+async fn replace_network(
+    tx: &mut Tx,
+    mut instance: Instance,
+    interfaces: Vec<InstanceInterface>,
+    cause: &str,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     let read = instance.desired_instance_version;
     instance.replace_update(interfaces, now);
     instance.desired_instance_version = read.next(now.micros());
     tx.store_instance(&instance, instance.config_version, read).await?;
-    tx.note_instance(&instance, "its network update is taken back", "its release", now).await?;
-    renew_host_network(tx, host, now).await
+    tx.note_instance(&instance, cause, "its release", now).await?;
+    renew_host_network(tx, &instance.host, now).await
 }

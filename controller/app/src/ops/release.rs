@@ -57,6 +57,8 @@ impl Operations {
             if instance.network_update.is_some() {
                 super::pending_update::take_back_update(&mut tx, &instance.host, now).await?;
             }
+        } else {
+            super::pending_update::reduce_refused_network(&mut tx, &record, now).await?;
         }
         if let Some(issue) = request.issue.filter(|issue| *issue != Default::default()) {
             let rules = self.queries.rules().of(&record);

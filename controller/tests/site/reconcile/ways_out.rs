@@ -129,6 +129,25 @@ async fn a_release_ends_although_a_dpu_refuses_the_update() {
 }
 
 #[tokio::test]
+async fn a_repeated_release_leaves_only_the_boot_interface_of_a_refused_network() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let vpc = site.create_vpc().await;
+    let interfaces = vec![interface(&vpc.prefixes[0]), for_virtual(REFUSED, interface(&vpc.prefixes[1]))];
+    let instance = site.allocate(allocation(1, interfaces)).await.unwrap().id.unwrap();
+    settle(&site).await;
+    let ports = async || site.config(&dpu(1, 0)).await.unwrap().tenant_interfaces.len();
+    site.release(&instance).await.unwrap();
+    site.release(&instance).await.unwrap();
+    assert_eq!(ports().await, 2, "no DPU has refused anything");
+
+    answer(&site).await;
+    site.release(&instance).await.unwrap();
+    assert_eq!((ports().await, site.instance_addresses().await.len()), (1, 2));
+    until_released(&site).await;
+    assert_eq!(site.instance_addresses().await, [""; 0]);
+}
+
+#[tokio::test]
 async fn a_first_network_that_is_refused_is_changed_or_released() {
     for is_released in [false, true] {
         let site = ManagedSite::start(1, "Ready").await;
