@@ -10,7 +10,6 @@ use std::{
 };
 
 use anyhow::{Context as _, Result, anyhow};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::{
     sync::watch,
     task::JoinSet,
@@ -56,7 +55,8 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
     let temporary = files::create_directory()?;
     let directory = temporary.path();
     start_log(directory)?;
-    raise_file_limit();
+    // Each host takes about six descriptors, and the usual soft limit is 1024.
+    crate::listen::raise_file_limit();
     let machines = tokio::select! {
         machines = Machines::start(options.hosts.into(), directory) => Arc::new(machines?),
         () = signals.end() => return Ok(()),
@@ -196,11 +196,4 @@ fn start_log(directory: &Path) -> Result<()> {
     let file = File::create(directory.join("controller.log")).context("cannot create the log")?;
     let log = tracing_subscriber::fmt().with_env_filter("info,agent=off").with_ansi(false);
     log.with_writer(Mutex::new(file)).try_init().map_err(|error| anyhow!("cannot start the log: {error}"))
-}
-
-/// Each host takes about six descriptors, and the usual soft limit is 1024.
-fn raise_file_limit() {
-    let limit = getrlimit(Resource::Nofile);
-    // If this fails, the error of a socket says why.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
 }

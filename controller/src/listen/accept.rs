@@ -133,7 +133,7 @@ fn connection_limits(files: usize) -> (usize, usize) {
 }
 
 /// Raises the process's soft limit for file descriptors to the hard limit, and returns it.
-fn raise_file_limit() -> usize {
+pub(crate) fn raise_file_limit() -> usize {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let limit = getrlimit(Resource::Nofile);
     if limit.current < limit.maximum {

@@ -13,6 +13,8 @@ mod stream;
 mod tls;
 mod truncate;
 
+#[cfg(feature = "dev")]
+pub(crate) use accept::raise_file_limit;
 pub(crate) use accept::{accept, is_of_this_machine};
 pub(crate) use browsers::serve_browsers;
 pub(crate) use grpc::serve_grpc;

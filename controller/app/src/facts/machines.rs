@@ -97,7 +97,7 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
     let up = running.filter(since_restart).max(reported);
     let request = record.request(RequestKind::DpuReprovision);
     let asked = request.is_some_and(|request| match request.argument("dpus") {
-        Some(named) => named.split(',').any(|name| name.eq_ignore_ascii_case(&dpu.name) || name == dpu.id.as_str()),
+        Some(named) => named.split(',').any(|name| dpu.is_named(name)),
         None => true,
     });
     let restart = record.request(RequestKind::DpuReprovisionRestart);

@@ -153,7 +153,7 @@ impl Operations {
         for machine in &choice.machines {
             let missing = || OpError::NotFound(format!("there is no host or DPU `{}`", machine.escape_default()));
             let record = site.find_machine(machine).ok_or_else(missing)?;
-            match record.dpus.iter().find(|dpu| dpu.name.eq_ignore_ascii_case(machine) || dpu.id.as_str() == machine) {
+            match record.dpus.iter().find(|dpu| dpu.is_named(machine)) {
                 Some(dpu) => dpus.extend([named(dpu)]),
                 None => dpus.extend(record.dpus.iter().map(named)),
             }

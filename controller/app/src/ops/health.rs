@@ -218,7 +218,7 @@ impl Operations {
         let host = self.store.cached().await?.find_machine(name).ok_or_else(|| {
             OpError::NotFound(format!("no host or DPU is named `{:.80}`", name.escape_default().to_string()))
         })?;
-        let dpu = host.dpus.iter().find(|dpu| dpu.name.eq_ignore_ascii_case(name) || dpu.id.as_str() == name);
+        let dpu = host.dpus.iter().find(|dpu| dpu.is_named(name));
         Ok(Subject::Machine { id: dpu.map_or(&host.host.id, |dpu| &dpu.id).clone(), host: Box::new(host) })
     }
 }

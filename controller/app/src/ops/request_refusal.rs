@@ -1,6 +1,6 @@
 //! Why a request is refused: the rules would not carry it out, now or later. Each text follows the host's name.
 
-use fleet::{Dpu, HostRecord, Request, RequestKind};
+use fleet::{HostRecord, Request, RequestKind};
 use rules::{Decision, RuleSet};
 
 use crate::{facts, rule_packs::RuleQueries};
@@ -82,9 +82,8 @@ fn dpu_reprovision(record: &HostRecord, asked: &Request) -> Option<String> {
     if record.dpus.is_empty() {
         return Some("has no DPUs".to_owned());
     }
-    let is = |dpu: &Dpu, name: &str| dpu.name.eq_ignore_ascii_case(name) || dpu.id.as_str() == name;
     let mut named = asked.argument("dpus").into_iter().flat_map(|names| names.split(','));
-    if let Some(unknown) = named.find(|name| !record.dpus.iter().any(|dpu| is(dpu, name))) {
+    if let Some(unknown) = named.find(|name| !record.dpus.iter().any(|dpu| dpu.is_named(name))) {
         let known: Vec<&str> = record.dpus.iter().map(|dpu| dpu.name.as_str()).collect();
         return Some(format!("has no DPU `{}`{}", unknown.escape_default(), types::did_you_mean(unknown, &known)));
     }

@@ -12,7 +12,10 @@ use super::{
     error::{OpError, invalid},
     fields::check_name,
 };
-use crate::network::{create_segment, create_vpc, delete_segment, delete_vpc, peer_vpcs, set_source_check};
+use crate::{
+    bmc_keys::machines_of,
+    network::{create_segment, create_vpc, delete_segment, delete_vpc, peer_vpcs, set_source_check},
+};
 
 /// Limit for the prefixes and segments of a VPC.
 const MAX_PREFIXES: usize = 64;
@@ -159,8 +162,7 @@ fn check_no_bmc_in(prefixes: &[IpNet], site: &SiteCache) -> Result<(), OpError> 
         return Ok(());
     }
     for record in site.all() {
-        let of_dpus = record.dpus.iter().map(|dpu| (&dpu.name, &dpu.bmc));
-        for (name, bmc) in [(&record.host.name, &record.host.bmc)].into_iter().chain(of_dpus) {
+        for (_, name, bmc) in machines_of(&record) {
             let address = fleet::network::address_in(&bmc.url).filter(|address| !address.is_loopback());
             if let Some(prefix) = address.and_then(|address| prefixes.iter().find(|one| one.contains(&address))) {
                 return Err(OpError::AlreadyExists(format!("prefix {prefix} overlaps with the BMC of {name}")));

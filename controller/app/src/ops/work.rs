@@ -208,7 +208,7 @@ async fn finding(
         dpus.into_iter().filter(|dpu| entry.dpus.is_empty() || entry.dpus.iter().any(|id| id == dpu.id.as_str()));
     let dpu = match fact.dpu.as_str() {
         "" => own.next().filter(|_| own.next().is_none()),
-        name => own.find(|dpu| dpu.name.eq_ignore_ascii_case(name) || dpu.id.as_str() == name),
+        name => own.find(|dpu| dpu.is_named(name)),
     };
     let missing = || invalid_fact(format!("`{}` needs `dpu`, one of those that the work is for", fact.name));
     Ok((dpu.ok_or_else(missing)?.id, found))

@@ -1,8 +1,6 @@
 //! Addresses of machines that are well-formed, but cannot work. Earlier releases accepted them, so only those that the
 //! site does not have yet are refused.
 
-use std::net::IpAddr;
-
 use fleet::{DPU_MAC, MachineAddress, NewHost, SiteCache, addresses_of, addresses_of_host, network::SiteNetwork};
 
 use super::{bmc_url::has_odd_address, host_spec::SpecFault};
@@ -20,8 +18,8 @@ pub fn check_new_addresses(
     let cause = |address: &MachineAddress| match address {
         MachineAddress::Mac(mac) => (!is_of_one_port(mac))
             .then(|| format!("`{mac}` is a multicast, broadcast or all-zero address, which no port has")),
-        MachineAddress::Bmc(bmc) => {
-            let address: IpAddr = bmc.split([':', '/']).next()?.parse().ok()?;
+        MachineAddress::Bmc(_) => {
+            let address = address.ip()?;
             let (field, pool) = pools.iter().find(|(_, pool)| pool.contains(&address))?;
             Some(format!("{address} is in network.{field} {pool}, so a host or DPU would get it, too"))
         }

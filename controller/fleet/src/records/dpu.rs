@@ -23,6 +23,12 @@ pub struct Dpu {
 }
 
 impl Dpu {
+    /// Whether this is its machine id, or its name in any case.
+    #[must_use]
+    pub fn is_named(&self, id_or_name: &str) -> bool {
+        self.id.as_str() == id_or_name || self.name.eq_ignore_ascii_case(id_or_name)
+    }
+
     /// Whether the host boots through this DPU.
     #[must_use]
     pub fn primary(&self) -> bool {

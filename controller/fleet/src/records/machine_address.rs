@@ -31,7 +31,8 @@ impl MachineAddress {
     }
 
     /// The IP address of a BMC, unless it is called by a name.
-    pub(crate) fn ip(&self) -> Option<IpAddr> {
+    #[must_use]
+    pub fn ip(&self) -> Option<IpAddr> {
         let Self::Bmc(bmc) = self else { return None };
         let host = match bmc.strip_prefix('[') {
             Some(ipv6) => ipv6.split(']').next(),

@@ -210,7 +210,7 @@ impl SiteDir {
             "vni_pool": { "first": 10_000, "last": 10_999 },
             "vlan_pool": { "first": 100, "last": 199 },
             "route_servers": [ROUTE_SERVER.to_string()],
-            "site_fabric_prefixes": ["10.20.0.0/16", "127.20.0.0/16"],
+            "site_fabric_prefixes": ["10.20.0.0/16"],
             "min_dpu_functioning_links": 2,
         });
         let site = json!({ "network": network, "hosts": self.host_specs(plan)? });
