@@ -23,7 +23,7 @@ impl Deref for SiteInput {
 }
 
 impl SiteInput {
-    /// The ambiguous values that are new to the site. A site of an earlier release starts with whatever it has.
+    /// The ambiguous values that are new to the site. None is new to a site that has not recorded any yet.
     pub(super) async fn new_ambiguities(&self, store: &Store) -> Result<Option<SiteFileError>, StoreError> {
         let Some(all) = self.ambiguities.clone() else { return Ok(None) };
         let tolerated = store.read().await?.site_note(TOLERATED).await?;

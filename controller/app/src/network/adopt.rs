@@ -51,7 +51,7 @@ pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -
     if !misfits.is_empty() {
         return Err(AdoptError::Misfits(misfits));
     }
-    // A site of an earlier release starts with whatever it has.
+    // Stored settings without a list of tolerated values are tolerated as they are.
     let is_upgrade = before.is_some() && tolerated.is_none();
     let faults = unworkable(&mut tx, site).await?;
     let known: Vec<&str> = tolerated.iter().flat_map(|all| all.lines()).collect();

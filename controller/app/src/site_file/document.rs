@@ -41,7 +41,7 @@ impl SiteFileError {
 /// A file without errors.
 pub(super) struct Document<T> {
     pub(super) content: T,
-    /// Values that earlier releases accepted, but that may not mean what their author thinks.
+    /// Values that can be read, but may not mean what their author thinks.
     pub(super) ambiguities: Option<SiteFileError>,
 }
 
@@ -65,8 +65,8 @@ pub(super) fn read_file<T>(
 
 /// Parses a YAML mapping; `shape` describes it in errors. `read` reads it and records errors.
 ///
-/// Earlier releases read only the first document of a file. So if that is valid alone, the errors of the others make
-/// the file ambiguous, not invalid.
+/// If the first document is valid alone, errors of the others make the file ambiguous, not invalid: a site may be
+/// running with it.
 pub(super) fn read_document<T>(
     file: &str,
     text: &str,

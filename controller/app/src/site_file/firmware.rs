@@ -30,7 +30,7 @@ impl Catalogue {
         Ok(document.content)
     }
 
-    /// The ambiguous values of a catalogue that can be read. They keep the meaning that earlier releases gave them.
+    /// The ambiguous values of a catalogue that can be read. They are only warned of.
     pub fn ambiguities(path: &Path) -> Option<SiteFileError> {
         read_file(path, Self::document).ok()?.ambiguities
     }

@@ -47,8 +47,8 @@ impl SiteFile {
         Self::read_with_ambiguities(path.as_ref()).map(|(file, _)| file)
     }
 
-    /// Reads a site file, and names its ambiguous values, if it has any. They keep the meaning that earlier releases
-    /// gave them, so that a site that has them still starts.
+    /// Reads a site file, and names its ambiguous values, if it has any. They are no errors here, so that a site that
+    /// has them still starts.
     ///
     /// # Errors
     /// All errors.

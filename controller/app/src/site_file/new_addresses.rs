@@ -1,5 +1,5 @@
-//! Addresses of machines that are well-formed, but cannot work. Earlier releases accepted them, so only those that the
-//! site does not have yet are refused.
+//! Addresses of machines that are well-formed, but cannot work. Only those that the site does not have yet are
+//! refused, so that it still starts.
 
 use fleet::{DPU_MAC, MachineAddress, NewHost, SiteCache, addresses_of, addresses_of_host, network::SiteNetwork};
 

@@ -70,7 +70,7 @@ impl<'a> Section<'a> {
         self.faults.add_at_field(&field, format!("{field}: {fault}"));
     }
 
-    /// Records a value that earlier releases accepted, but that may not mean what its author thinks.
+    /// Records a value that can be read, but may not mean what its author thinks.
     pub(super) fn ambiguous(&self, key: &str, doubt: impl Display) {
         let field = self.field(key);
         self.faults.ambiguities.borrow_mut().push((self.faults.line_of(&field), format!("{field}: {doubt}")));
@@ -137,7 +137,7 @@ impl<'a> Section<'a> {
         self.node.iter().find(|entry| entry.key.text() == key).map(|entry| &entry.value)
     }
 
-    /// As in earlier releases, `null` and `~` are no values even in quotes, unless they are a password.
+    /// `null` and `~` are no values even in quotes, unless they are a password.
     fn get(&self, key: &str) -> Option<&'a Node> {
         let node = self.written(key)?;
         let is_absent = node.as_scalar().is_some_and(|scalar| match scalar.text() {

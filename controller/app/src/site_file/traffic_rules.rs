@@ -53,7 +53,7 @@ fn rule(section: &Section<'_>) -> site::SecurityRule {
     }
 }
 
-/// Host bits are ambiguous. Earlier releases dropped them.
+/// Host bits are dropped, and recorded as ambiguous.
 fn prefix(section: &Section<'_>, key: &str) -> String {
     let text: String = section.value(key).unwrap_or_default();
     let Ok(net) = Prefix::with_host_bits(&text) else { return text };

@@ -1,6 +1,6 @@
 //! Network settings that are well-formed, but cannot work or collide with each other. Pure.
 //!
-//! Earlier releases accepted them, so they are no errors of the site file: they are refused when they enter a site.
+//! They are refused when they enter a site, not as errors of the site file, so that a site that has them still starts.
 
 use std::net::IpAddr;
 
