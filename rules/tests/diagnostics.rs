@@ -151,7 +151,7 @@ fn values_of_different_types_do_not_compare() {
         (r#".go("B").when(|h| ¶h)"#, "expected true or false, found the host"),
         (
             r#".go("B").¶when(|h, d| d.primary)"#,
-            "this guard takes a DPU, and there is none here (write `|h| h.dpus.all(|d| …)`, or use it in a `dpu_state` that is no barrier)",
+            "this guard takes a DPU, and there is none here (write `|h| h.dpus.all(|d| …)`, or use it in a `dpu_state` that is not a barrier)",
         ),
         (r#".go("B").¶when(|| true)"#, "a guard takes the host, or the host and a DPU (write `|h| …` or `|h, d| …`)"),
         (

@@ -280,7 +280,7 @@ pub fn diff(text: &str) -> Result<Diff, String> {
         return Err(format!("a diff of more than {MAX_LEVELS} levels"));
     }
     let entries: Vec<serde_yaml::Value> =
-        serde_yaml::from_str(text).map_err(|error| format!("a diff that is no YAML list ({error})"))?;
+        serde_yaml::from_str(text).map_err(|error| format!("a diff that is not a YAML list ({error})"))?;
     let mut leaves = Leaves::default();
     for entry in entries.iter().filter_map(serde_yaml::Value::as_mapping) {
         // The header has the model and the release, not configuration.

@@ -75,7 +75,7 @@ fn templates_that_open_the_walls_are_refused_and_others_are_not() {
         };
         match (rendered.map_err(|error| error.to_string()), &case.refused) {
             (Ok(_), None) => {}
-            (Err(error), Some(part)) if error.contains("breaks the site's walls") && error.contains(part) => {}
+            (Err(error), Some(part)) if error.contains("breaks the isolation policy") && error.contains(part) => {}
             (found, _) => faults.push(format!("{}: {:?}", case.what, found.map(drop))),
         }
     }

@@ -16,7 +16,7 @@ use super::site_input::SiteInput;
 pub enum NewSiteError {
     /// The database is new, and `--new-site` was not given.
     #[error(
-        "database {0} has no host and never had one, but the site file has: if the site has a database, mend `database` or \
+        "database {0} has no host and never had one, but the site file has: if the site has a database, correct `database` or \
          put it back; start with --new-site only if the site itself is new, or has only run without hosts so far"
     )]
     NotSaid(String),

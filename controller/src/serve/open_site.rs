@@ -57,7 +57,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     };
     if store.is_new() && !config.new_site {
         let database = store.shown();
-        warn!(database, "a NEW, EMPTY database was made; if the site has one already, stop and mend `database`");
+        warn!(database, "a NEW, EMPTY database was made; if the site has one already, stop and correct `database`");
     }
     if store.paused_since().is_some() {
         warn!("the database was restored: no host is acted on, and nothing is allocated, until `sitectl resume`");

@@ -14,7 +14,7 @@ pub struct ConfigVersion {
 
 /// A text that is not a version.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no config version: expected V<number>-T<microseconds>, for example V3-T1733950583707475")]
+#[error("`{0}` is not a config version: expected V<number>-T<microseconds>, for example V3-T1733950583707475")]
 pub struct ConfigVersionError(String);
 
 impl ConfigVersion {

@@ -20,7 +20,7 @@ pub enum MachineKind {
 
 /// A text that is not a machine id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is no machine id: {fault}")]
+#[error("`{text}` is not a machine id: {fault}")]
 pub struct MachineIdError {
     text: String,
     fault: &'static str,

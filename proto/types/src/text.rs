@@ -13,7 +13,7 @@ pub enum TextError {
     #[error("it is {0}, but a text file is expected")]
     Binary(&'static str),
     /// A legacy encoding. It is not guessed, because a wrong guess would change passwords.
-    #[error("it is no UTF-8 at line {0}: save it with the encoding UTF-8")]
+    #[error("it is not valid UTF-8 at line {0}: save it with the encoding UTF-8")]
     Encoding(usize),
     /// UTF-16 that is cut off or damaged, or UTF-32.
     #[error("it is neither UTF-8 nor valid UTF-16: save it with the encoding UTF-8")]

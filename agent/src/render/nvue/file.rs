@@ -32,7 +32,7 @@ pub(super) fn text(
     drop(root);
     match lint::read(&text) {
         Ok(read) if fingerprint(&read) == meant => {
-            prove(&read).map_err(|hole| located(template, None, format!("breaks the site's walls: {hole}")))?;
+            prove(&read).map_err(|hole| located(template, None, format!("breaks the isolation policy: {hole}")))?;
             Ok(text)
         }
         Ok(_) => Err(RenderError::ReadsOtherwise { template: template.into() }),

@@ -65,7 +65,7 @@ fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<Securit
         section
             .fault("address", format_args!("{address} has host bits: write {one} for one address, or {all} for all"));
     } else if prefix.prefix_len() == 0 {
-        section.fault("address", format_args!("{address} would open all of the site's walls"));
+        section.fault("address", format_args!("{address} would open all that the isolation policy blocks"));
     } else if let Some((key, pool)) = pools.iter().find(|(_, pool)| overlap(pool, &prefix)) {
         section.fault("address", format_args!("{address} overlaps with {key} {pool}, which no tenant may reach"));
     }

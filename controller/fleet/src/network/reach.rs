@@ -165,7 +165,7 @@ impl<'a> HostPort<'a> {
     fn walls(&self, packet: &Packet) -> Verdict {
         let (site, to, vpc) = (self.site, packet.destination, &self.vpc.name);
         let within = |prefixes: &[IpNet]| prefixes.iter().copied().find(|prefix| prefix.contains(&to));
-        let closed = |what: String| deny(Layer::Walls, format!("the site's walls close {what}"));
+        let closed = |what: String| deny(Layer::Walls, format!("the isolation policy blocks {what}"));
         let is_own = has(self.vpc, to);
         if let Some(service) = site.open_services().find(|service| service.packets().contains(packet)) {
             permit(Layer::Walls, format!("the site's service `{}` is open", service.id))
@@ -180,7 +180,7 @@ impl<'a> HostPort<'a> {
         } else if let Some(prefix) = within(site.closed_fabric()) {
             closed(format!("{prefix}, of `site_fabric_prefixes`, except for VPC `{vpc}`, its peers and the services"))
         } else {
-            permit(Layer::Walls, format!("{to} is outside the site's walls"))
+            permit(Layer::Walls, format!("the isolation policy does not block {to}"))
         }
     }
 

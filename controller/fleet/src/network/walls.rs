@@ -105,7 +105,7 @@ impl SiteNetwork {
             let closed = |to: &IpNet| self.is_behind_walls(to.addr()) && !self.is_service(to.addr());
             if let Some(prefix) = rule.destination.filter(closed) {
                 warnings.push(format!(
-                    "override `{}` does not open {prefix}, which is behind the site's walls: `network.services` does",
+                    "override `{}` does not open {prefix}, which the isolation policy blocks: `network.services` does",
                     rule.id
                 ));
             }

@@ -159,7 +159,7 @@ fn a_service_that_opens_more_than_it_seems_to_is_refused() {
         ("address: 10.9.0.53, protocol: ~", "protocol: is empty"),
         ("address: 10.9.0.53, ports: '80,http'", "such as 80 or 80-90"),
         ("address: 10.9.0.53/24", "write 10.9.0.53 for one address, or 10.9.0.0/24 for all"),
-        ("address: '::/0'", "would open all of the site's walls"),
+        ("address: '::/0'", "would open all that the isolation policy blocks"),
         ("address: 10.9.0.5, ports: 100-200", "must leave out BGP (TCP 179) of the route server 10.9.0.5"),
     ] {
         let added = format!("  route_servers: [10.9.0.5]\n  services: [{{name: dns, {service}}}]\n  domain:");

@@ -46,7 +46,7 @@ hosts:
             "site.yaml:9: network.vpc_isolation: `closed`: expected mutual or open",
             "site.yaml:11: hosts[0].machine_id: is missing",
             "site.yaml:12: hosts[1].name: `A b` is not a DNS label: 1 to 63 of a-z, 0-9 and - (not first or last)",
-            "site.yaml:13: hosts[1].machine_id: `fm100` is no machine id: it must be 59 characters long",
+            "site.yaml:13: hosts[1].machine_id: `fm100` is not a machine id: it must be 59 characters long",
             "site.yaml:14: hosts[1].dpu: unknown key, did you mean `dpus`?",
             "site.yaml:15: hosts[2]: expected a mapping",
         ]

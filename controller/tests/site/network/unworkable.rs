@@ -32,7 +32,7 @@ async fn settings_that_cannot_work_are_refused_with_their_field() {
         ("last: 4200000099", "last: 4294967295", "fnn.asn_pool: has the reserved AS number 4294967295"),
         ("asn: 65100", "asn: 4200000001", "fnn.tenant_host_asn: 4200000001 is in fnn.asn_pool"),
         ("last: 10999}", "last: 70000}\n  datacenter_asn: 65536", "datacenter_asn: with the VNI 70000"),
-        ("65001:200", "65536:65536", "fnn.common_internal_route_target: 65536:65536 is no route target"),
+        ("65001:200", "65536:65536", "fnn.common_internal_route_target: 65536:65536 is not a valid route target"),
         ("65001:7", "70000:70000", "fnn.routing_profiles.closed.route_target_imports: 70000:70000 is no"),
         ("65001:200", "65001:10000", "fnn.common_internal_route_target: 10000 is the VNI of VPC `green`"),
         ("asn: 65100", "asn: 65100\n    site_global_vpc_vni: 200", "fnn.common_internal_route_target: 200 is fnn.site"),

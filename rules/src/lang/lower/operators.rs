@@ -60,7 +60,7 @@ impl Lowerer<'_> {
             }
             None => self.unsupported(
                 position,
-                format!("`{name}` is no operator of guards"),
+                format!("`{name}` is not an operator of guards"),
                 "there are `&& || !`, comparisons and `+ - * / %`",
             ),
         }

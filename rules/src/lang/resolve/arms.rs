@@ -109,7 +109,7 @@ impl Resolver<'_> {
         let condition = arm.conditions.iter().find(|(guard, _)| guard.of_dpu).map(|(guard, _)| &guard.place);
         if let Some(place) = gate.or(condition) {
             let message = "this guard takes a DPU, and there is none here";
-            let hint = "write `|h| h.dpus.all(|d| …)`, or use it in a `dpu_state` that is no barrier";
+            let hint = "write `|h| h.dpus.all(|d| …)`, or use it in a `dpu_state` that is not a barrier";
             self.diagnostics.error("type", place, message, hint);
         }
     }

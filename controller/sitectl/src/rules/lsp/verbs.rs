@@ -49,7 +49,7 @@ pub(super) const CHAINED: Vocabulary = &[
     ("entry()", "Hosts get here by other means than an arm."),
     ("barrier()", "No DPU leaves before all are here; the arms are evaluated once, for the host."),
     ("aside()", "A DPU here takes no part: barriers do not wait for it."),
-    ("go(\"Path\")", "An arm that moves the host; in a `dpu_state` that is no barrier, the DPU alone."),
+    ("go(\"Path\")", "An arm that moves the host; in a `dpu_state` that is not a barrier, the DPU alone."),
     ("host_go(\"Path\")", "An arm that moves the whole host, in whatever states its DPUs are."),
     ("pass(\"gate\")", "Continues with the next arm if the gate is open, else waits with its reason."),
     ("or_fail()", "A closed gate is an error."),
