@@ -20,6 +20,13 @@ pub mod common {
     include!(concat!(env!("OUT_DIR"), "/common.rs"));
 }
 
+/// A host's components, and the wiping of its disks.
+#[cfg(feature = "messages")]
+#[allow(missing_docs, clippy::all, unreachable_pub)]
+pub mod hardware {
+    include!(concat!(env!("OUT_DIR"), "/hardware.rs"));
+}
+
 /// Health reports.
 #[cfg(feature = "messages")]
 #[allow(missing_docs, clippy::all, unreachable_pub)]
