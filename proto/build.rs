@@ -32,6 +32,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("next_page_token", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("other_interfaces", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("forge.InstanceInterfaceStatus.state", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute("site.Explanation.boots", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

@@ -29,7 +29,7 @@ pub use ir::{
     },
     state_path::StatePath,
     trace::{AlertSeen, ArmResult, ArmTrace, Decided, Explanation, FactSeen, Trace, TraceStep},
-    view::{Prevented, ScoutTask, TenantState},
+    view::{BootChoice, BootTarget, Prevented, ScoutTask, TenantState},
 };
 pub use lang::{files::read_pack_files, format::format, load::verbs, options::LoadOptions};
 pub use load::{load_files, load_pack, load_pack_with};

@@ -1,7 +1,7 @@
 //! The rules' explanation of a decision, as the API and `sitectl rules explain` give it.
 
 use proto::site;
-use rules::{AlertSeen, ArmResult, ArmTrace, Decision, Explanation, FactSeen, Snapshot};
+use rules::{AlertSeen, ArmResult, ArmTrace, BootChoice, Decision, Explanation, FactSeen, RuleSet, Snapshot};
 use types::{HealthAlert, Timestamp};
 
 /// An alert that the rules have seen, as operators get it.
@@ -38,6 +38,17 @@ pub fn explanation(explained: Explanation, snapshot: &Snapshot, pack_hash: &str)
     answer.reason = reason;
     answer.gate = gate;
     answer
+}
+
+/// What the host would boot, as operators get it; `None` at a site without the boot service.
+#[must_use]
+pub fn boot_choice(rules: &RuleSet, snapshot: &Snapshot) -> Option<site::BootChoice> {
+    snapshot.site.boot_service.then(|| match rules.boots(snapshot) {
+        Some(BootChoice { target, at }) => {
+            site::BootChoice { target: target.name().to_owned(), at: format!("{}:{}", at.file, at.line) }
+        }
+        None => site::BootChoice { target: "nothing".to_owned(), at: String::new() },
+    })
 }
 
 fn text(gate: Option<std::sync::Arc<str>>) -> String {

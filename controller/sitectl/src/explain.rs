@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use proto::site::{ActionResult, Alert, ArmTrace, Explanation, FactSeen};
+use proto::site::{ActionResult, Alert, ArmTrace, BootChoice, Explanation, FactSeen};
 use types::one_line;
 
 use crate::{
@@ -22,6 +22,7 @@ pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
         ("gate", answer.gate.clone()),
         ("unallocatable", answer.withheld.clone()),
         ("action", answer.action_error.clone()),
+        ("boots", answer.boots.as_ref().map(boot_choice).unwrap_or_default()),
         ("rules", format!("{:.12}{canary}", answer.pack_hash)),
     ])];
     if !answer.work.is_empty() {
@@ -75,6 +76,11 @@ pub(crate) fn undeclared(names: &[String]) -> String {
 fn lines(title: &str, texts: &[String]) -> String {
     let lines: Vec<String> = texts.iter().map(|text| one_line(text)).collect();
     format!("{title}\n  {}", lines.join("\n  "))
+}
+
+fn boot_choice(choice: &BootChoice) -> String {
+    let at = if choice.at.is_empty() { "no `boots` line of the rules applies" } else { &choice.at };
+    format!("{} ({at})", choice.target)
 }
 
 fn verdict(answer: &Explanation) -> String {

@@ -1,5 +1,5 @@
-//! Switches that the rules read and a site does not set. Hosts wait at such a rule, so operators hear of it when the rules are
-//! loaded.
+//! Switches that the rules read and a site does not set, and views that a site needs and the rules lack. Hosts wait for
+//! either, so operators hear of it when the rules are loaded.
 
 use crate::{
     eval::RuleSet,
@@ -26,6 +26,20 @@ impl std::fmt::Display for UnsetSwitch {
 }
 
 impl RuleSet {
+    /// Warnings about what these rules and `site` need of each other and do not get.
+    #[must_use]
+    pub fn site_warnings(&self, site: &Site) -> Vec<String> {
+        let mut warnings: Vec<String> = self.unset_switches(site).iter().map(ToString::to_string).collect();
+        if site.boot_service && !self.declares_boots() {
+            warnings.push(
+                "[boot] is configured, but the rules have no `boots` line, so the boot service boots no host: \
+                 `sitectl rules upgrade DIR` adds them to a pack's directory"
+                    .to_owned(),
+            );
+        }
+        warnings
+    }
+
     /// Switches that these rules read and `site` does not set, in the order of the pack.
     #[must_use]
     pub fn unset_switches(&self, site: &Site) -> Vec<UnsetSwitch> {

@@ -1,5 +1,5 @@
-//! Views of a host beside its decision: what its tenant sees, what its discovery image should do, and which alerts
-//! prevent something.
+//! Views of a host beside its decision: what its tenant sees, what it boots, what its discovery image should do, and
+//! which alerts prevent something.
 
 use crate::{
     eval::{RuleSet, env::Env, evidence::seen, health::Content},
@@ -7,7 +7,7 @@ use crate::{
         expr::ReportRef,
         snapshot::{HealthAlert, Snapshot},
         trace::AlertSeen,
-        view::{Prevented, ScoutTask, TenantState},
+        view::{BootChoice, BootView, Prevented, ScoutTask, TenantState},
     },
 };
 
@@ -29,6 +29,31 @@ impl RuleSet {
         };
         let mut views = self.views.scout.iter().filter(|view| view.guard.of_dpu == dpu.is_some());
         views.find(|view| view.guard.holds(&env) == Ok(true)).map(|view| view.task)
+    }
+
+    /// What the host boots. `None` if no line holds, or if one before it cannot be evaluated: a later line must not
+    /// decide only because a fact is unknown.
+    #[must_use]
+    pub fn boots(&self, snapshot: &Snapshot) -> Option<BootChoice> {
+        let (_, view) = self.boot_line(snapshot)?;
+        Some(BootChoice { target: view.target, at: view.guard.place.clone() })
+    }
+
+    /// Whether the pack has a `boots` line.
+    #[must_use]
+    pub fn declares_boots(&self) -> bool {
+        !self.views.boots.is_empty()
+    }
+
+    /// The `boots` line that applies, with its number.
+    pub(crate) fn boot_line(&self, snapshot: &Snapshot) -> Option<(usize, &BootView)> {
+        let env = self.env(snapshot);
+        for (number, view) in self.views.boots.iter().enumerate() {
+            if view.guard.holds(&env).ok()? {
+                return Some((number, view));
+            }
+        }
+        None
     }
 
     /// The alerts that the rules raise themselves in the report that hosts are judged by. No stored report has them.

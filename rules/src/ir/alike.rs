@@ -41,7 +41,8 @@ impl Pack {
 
     fn shared_by_all_states(&self) -> impl PartialEq {
         let Self { reports, no_sla_while, views, probes, classifications, .. } = self;
-        let Views { tenant: _, scout, prevents, judged_by } = views;
+        // What tenants see and what hosts boot is evaluated on request, and never stored.
+        let Views { tenant: _, boots: _, scout, prevents, judged_by } = views;
         (reports, no_sla_while, scout, prevents, judged_by, probes, classifications)
     }
 

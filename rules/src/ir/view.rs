@@ -1,11 +1,11 @@
-//! Views that a pack declares beside decisions: what tenants see, what the discovery image should do, and what alerts
-//! prevent.
+//! Views that a pack declares beside decisions: what tenants see, what hosts boot, what the discovery image should
+//! do, and what alerts prevent.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ir::guard::Guard;
+use crate::ir::{diagnostic::Place, guard::Guard};
 
 /// What alerts can prevent beside state changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -115,6 +115,48 @@ impl ScoutTask {
     }
 }
 
+/// What a host that asks the boot service is told to boot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BootTarget {
+    /// The discovery image.
+    Discovery,
+    /// The tenant's iPXE script, or the installer of the tenant's disk image.
+    Installer,
+    /// Its own disk.
+    Disk,
+}
+
+impl BootTarget {
+    pub(crate) const ALL: [Self; 3] = [Self::Discovery, Self::Installer, Self::Disk];
+
+    /// The name that rules use.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Discovery => "discovery",
+            Self::Installer => "installer",
+            Self::Disk => "disk",
+        }
+    }
+}
+
+/// What a host boots, with the line that chose it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BootChoice {
+    /// What it boots.
+    pub target: BootTarget,
+    /// The place of the `boots` line.
+    pub at: Place,
+}
+
+/// One `boots` line.
+#[derive(Debug, PartialEq)]
+pub(crate) struct BootView {
+    pub(crate) target: BootTarget,
+    pub(crate) guard: Guard,
+}
+
 /// One `scout_task` line.
 #[derive(Debug, PartialEq)]
 pub(crate) struct ScoutView {
@@ -137,6 +179,8 @@ pub(crate) struct Views {
     pub(crate) tenant: Vec<TenantView>,
     /// The first line whose guard holds applies.
     pub(crate) scout: Vec<ScoutView>,
+    /// The first line whose guard holds applies.
+    pub(crate) boots: Vec<BootView>,
     pub(crate) prevents: Vec<(Prevented, Arc<str>)>,
     /// Number of the report whose alerts count for `prevents`.
     pub(crate) judged_by: Option<usize>,

@@ -44,6 +44,8 @@ pub struct Expectation {
     pub tenant_sees: Option<String>,
     /// The task of the discovery image, or `nothing`; can be the only expectation.
     pub scout_task: Option<String>,
+    /// What the host boots, or `nothing`; can be the only expectation.
+    pub boots: Option<String>,
 }
 
 /// An action by name, or with its DPUs and arguments.
@@ -119,14 +121,23 @@ pub(super) fn compare(
             return Err(format!("the discovery image of {} is told {told}", dpu.unwrap_or("the host")));
         }
     }
+    if let Some(wanted) = &expected.boots {
+        match rules.boots(snapshot) {
+            Some(choice) if choice.target.name() != wanted => {
+                return Err(format!("the host boots {} ({}:{})", choice.target.name(), choice.at.file, choice.at.line));
+            }
+            None if wanted != "nothing" => return Err("the host boots nothing".to_owned()),
+            _ => {}
+        }
+    }
     let said = [expected.go.is_some(), expected.wait.is_some(), expected.error.is_some(), expected.delete];
     let decisions = said.iter().filter(|said| **said).count();
-    if decisions == 0 && (expected.tenant_sees.is_some() || tells) {
+    if decisions == 0 && (expected.tenant_sees.is_some() || expected.boots.is_some() || tells) {
         return Ok(());
     }
     if decisions != 1 {
         return Err(
-            "`expect` needs exactly one of `go`, `wait`, `error` and `delete`, or `tenant_sees` or `scout_task`"
+            "`expect` needs exactly one of `go`, `wait`, `error` and `delete`, or `tenant_sees`, `scout_task` or `boots`"
                 .to_owned(),
         );
     }

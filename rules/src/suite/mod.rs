@@ -47,9 +47,9 @@ pub use expect::{Expectation, ExpectedAction, ExpectedDpu};
 pub struct SuiteResult {
     /// Every case, in order.
     pub cases: Vec<CaseResult>,
-    /// Arms that no test covers.
+    /// Arms and `boots` lines that no test covers.
     pub untested: Vec<UntestedArm>,
-    /// How many arms there are.
+    /// How many arms and `boots` lines there are.
     pub arms: usize,
 }
 
@@ -89,7 +89,8 @@ impl RuleSet {
     /// Runs tests given as names and texts of files.
     #[must_use]
     pub fn run_tests<'t>(&self, files: impl IntoIterator<Item = (&'t str, &'t str)>) -> SuiteResult {
-        let mut result = SuiteResult { arms: self.arms.len(), ..SuiteResult::default() };
+        let mut result = SuiteResult { arms: self.arms.len() + self.views.boots.len(), ..SuiteResult::default() };
+        let mut reached_boots = BTreeSet::new();
         let mut reached = vec![false; self.arms.len()];
         for (file, text) in files {
             let suite = read::suite(text).map_err(|error| format!("the file cannot be read: {error}"));
@@ -112,14 +113,30 @@ impl RuleSet {
             };
             for case in &suite.cases {
                 let (failure, decided_by) = match self.snapshot_of(&suite, case) {
-                    Ok(snapshot) => self.run_case(case, &snapshot, &mut reached).unzip(),
+                    Ok(snapshot) => {
+                        let line = case.expect.boots.as_ref().and_then(|_| self.boot_line(&snapshot));
+                        reached_boots.extend(line.map(|(number, _)| number));
+                        self.run_case(case, &snapshot, &mut reached).unzip()
+                    }
                     Err(fault) => (Some(fault), None),
                 };
                 result.cases.push(CaseResult { file: file.to_owned(), name: case.name.clone(), failure, decided_by });
             }
         }
         result.untested = self.untested(&reached);
+        result.untested.extend(self.untested_boots(&reached_boots));
         result
+    }
+
+    /// The `boots` lines that decide in no case that expects a boot target.
+    fn untested_boots(&self, reached: &BTreeSet<usize>) -> Vec<UntestedArm> {
+        let lines = self.views.boots.iter().enumerate().filter(|(number, _)| !reached.contains(number));
+        let untested = lines.map(|(_, view)| UntestedArm {
+            at: format!("{}:{}", view.guard.place.file, view.guard.place.line),
+            state: "any state".to_owned(),
+            arm: format!("boots {}", view.target.name()),
+        });
+        untested.collect()
     }
 
     fn snapshot_of(&self, suite: &Suite, case: &Case) -> Result<Snapshot, String> {

@@ -223,7 +223,7 @@ impl RulePacks {
             changes: shadow.changes,
             reworded: shadow.reworded.listed(),
             stranded: shadow.stranded,
-            warnings: rules.unset_switches(&self.settings.switches).iter().map(ToString::to_string).collect(),
+            warnings: rules.site_warnings(&self.settings.switches),
             ..Verdict::default()
         };
         if !verdict.stranded.is_empty() {

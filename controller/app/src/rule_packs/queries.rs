@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use fleet::{HELD_SOURCE, HostRecord, Request, RequestKind};
 use proto::site;
-use rules::{Decision, Prevented, RuleSet, Snapshot, TenantState};
+use rules::{BootChoice, Decision, Prevented, RuleSet, Snapshot, TenantState};
 use types::{HealthReport, Timestamp};
 
 use super::{
@@ -121,6 +121,18 @@ impl RuleQueries {
     /// What the rules want of the host's discovery image now.
     pub(crate) fn image_task(&self, host: &HostRecord) -> Option<rules::ScoutTask> {
         self.rules.of(host).scout_task(&self.snapshot_now(host), None)
+    }
+
+    /// What the host boots now, with the line that chose it; `None` if the rules do not say.
+    #[must_use]
+    pub fn boots(&self, host: &HostRecord) -> Option<BootChoice> {
+        self.rules.of(host).boots(&self.snapshot_now(host))
+    }
+
+    /// Whether the host's rules say what hosts boot. Packs of older releases do not.
+    #[must_use]
+    pub fn declares_boots(&self, host: &HostRecord) -> bool {
+        self.rules.of(host).declares_boots()
     }
 
     /// Probes and classifications in the host's reports that the rules do not declare, with their places.

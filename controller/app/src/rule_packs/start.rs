@@ -139,8 +139,8 @@ impl RulePacks {
             }
             None => {}
         }
-        for unset in packs.rules.current().unset_switches(&packs.settings.switches) {
-            warn!("{unset}");
+        for warning in packs.rules.current().site_warnings(&packs.settings.switches) {
+            warn!("{warning}");
         }
         Ok(packs)
     }

@@ -46,7 +46,8 @@ impl Explain {
         if !rules.has_state(&snapshot.state.path) {
             return Err(no_state(&rules, self.pack.name(), snapshot.state.path.as_str()));
         }
-        let told = app::explanation(rules.explain(&snapshot), &snapshot, rules.hash());
+        let mut told = app::explanation(rules.explain(&snapshot), &snapshot, rules.hash());
+        told.boots = app::explanation::boot_choice(&rules, &snapshot);
         let now = SystemTime::UNIX_EPOCH + Duration::from_micros(snapshot.now);
         format.answer(&told, |told| explain::text(told, now))
     }

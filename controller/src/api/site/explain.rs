@@ -1,6 +1,12 @@
 //! `ExplainHost`: the decision for a host, arm by arm, with the facts that it read.
 
-use app::{explanation::explanation, facts, ops::OpError, pending::with_pending_macs, rule_packs::unallocatable};
+use app::{
+    explanation::{boot_choice, explanation},
+    facts,
+    ops::OpError,
+    pending::with_pending_macs,
+    rule_packs::unallocatable,
+};
 use fleet::{ActionStatus, Dpu, HELD_SOURCE, HostRecord};
 use proto::site;
 use types::Timestamp;
@@ -23,6 +29,7 @@ impl SiteService {
             canary: rules.hash() != self.packs.rules().current().hash(),
             work: work_of_host(&record),
             config_errors: config_errors(&record),
+            boots: boot_choice(&rules, &snapshot),
             ..explanation(rules.explain(&snapshot), &snapshot, rules.hash())
         };
         // The stored reason can have the BMCs' messages, too.

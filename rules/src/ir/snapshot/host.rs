@@ -33,6 +33,8 @@ area! {
             quarantined: bool,
             /// A tenant had the host, and its disks have not been cleaned since.
             cleaning_due: bool,
+            /// It was added as a new machine, not taken over, and has been neither cleaned nor `Ready` since.
+            is_new: bool,
         [Site]
             /// Managed SuperNICs are part of the host.
             supernics_managed: bool,
@@ -79,6 +81,8 @@ area! {
         scout_seen_at: Option<Micros>,
         /// Last restart or power cycle that the controller asked for.
         reboot_requested_at: Option<Micros>,
+        /// Last request for its boot script.
+        boot_requested_at: Option<Micros>,
         /// The oldest among the last reports of hardware monitors.
         monitored_at: Option<Micros>,
     }
@@ -96,11 +100,17 @@ area! {
             discovered_since_failure: Bool = after(s.host.discovered_at, s.failure.at) => AfterFailure of discovered_at,
             /// Cleanup was reported after the recorded failure.
             cleaned_since_failure: Bool = after(s.host.cleaned_at, s.failure.at) => AfterFailure of cleaned_at,
+            /// A reboot was reported after the host last asked for its boot script.
+            rebooted_since_boot_request: Bool = after(s.host.rebooted_at, s.host.boot_requested_at.unwrap_or(0)),
             /// Time since the last contact of the discovery image.
             scout_age: Age(optional) = age(s.now, s.host.scout_seen_at) => Age of scout_seen_at,
         [Record]
             /// Time since the controller last asked for a restart.
             reboot_age: Age(optional) = age(s.now, s.host.reboot_requested_at) => Age of reboot_requested_at,
+            /// It has asked for its boot script after the last restart that the controller asked for.
+            boot_requested_since_restart: Bool = after(s.host.boot_requested_at, s.host.reboot_requested_at.unwrap_or(0)),
+            /// Time since it last asked for its boot script.
+            boot_request_age: Age(optional) = age(s.now, s.host.boot_requested_at) => Age of boot_requested_at,
             /// Time since the last report of the hardware monitor that has been silent longest.
             monitor_age: Age(optional) = age(s.now, s.host.monitored_at) => Age of monitored_at,
     }

@@ -17,6 +17,8 @@ area! {
             deletion_requested: bool,
             /// A one-shot boot into custom iPXE was requested.
             custom_ipxe_requested: bool,
+            /// The tenant's iPXE script or disk image has yet to be installed.
+            install_pending: bool,
             /// A changed network configuration waits to be applied.
             network_update_pending: bool,
             /// The instance has called home since it was created; true if nobody waits for that.

@@ -105,6 +105,8 @@ area! {
             without_boss: bool,
             /// A service prepares the links of routed interfaces before hosts get them, and removes them afterwards.
             segment_service: bool,
+            /// Hosts boot from the controller's boot service, which `[boot]` turns on.
+            boot_service: bool,
             /// Install DPU images over Redfish with secure boot on.
             dpu_secure_boot: bool,
             /// Reset the BMC to factory settings when an instance is deleted.

@@ -14,6 +14,28 @@ use crate::ir::{
 pub(super) fn check(rules: &Pack, diagnostics: &mut Diagnostics) {
     constant(rules, diagnostics);
     implied(rules, diagnostics);
+    unreachable_boots(rules, diagnostics);
+}
+
+/// `boots` lines that can never apply. The last one may hold for every host.
+fn unreachable_boots(rules: &Pack, diagnostics: &mut Diagnostics) {
+    let anywhere = Specialise { path: None, reports: &rules.reports };
+    let mut catch_all: Option<&Place> = None;
+    for guard in rules.views.boots.iter().map(|view| &view.guard) {
+        if let Some(earlier) = catch_all {
+            let message = format!("this line never applies, because the one at {earlier} always holds");
+            diagnostics.error("settled", &guard.place, message, "remove it, or move it up");
+        } else if guard.lintable {
+            match anywhere.expr(&guard.expr) {
+                Expr::Bool(true) => catch_all = Some(&guard.place),
+                Expr::Bool(false) => {
+                    let message = "this condition holds for no host";
+                    diagnostics.error("constant", &guard.place, message, "remove it, or use a fact");
+                }
+                _ => {}
+            }
+        }
+    }
 }
 
 /// Conditions with a constant value.

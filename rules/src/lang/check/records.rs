@@ -52,7 +52,8 @@ fn target<'r>(arm: &Arm, rules: &'r Pack) -> Option<&'r DeclaredState> {
 /// Counters that are read but never incremented, notes that are read but never written.
 fn never_written(rules: &Pack, diagnostics: &mut Diagnostics) {
     let of_arms = rules.arms.iter().flat_map(|arm| crate::ir::pack::arm_guards(arm, &rules.gates));
-    for guard in of_arms.chain(&rules.no_sla_while) {
+    let of_boots = rules.views.boots.iter().map(|view| &view.guard);
+    for guard in of_arms.chain(of_boots).chain(&rules.no_sla_while) {
         for (kind, name, _) in &guard.reads.records {
             let (says, hint) = match kind {
                 RecordKind::Counter if !rules.arms.iter().any(|arm| counts(arm, name)) => {

@@ -174,6 +174,7 @@ pub(crate) struct Declarations {
     pub(crate) judged_by: Vec<Use>,
     pub(crate) tenant_views: Vec<Named<TenantViewDecl>>,
     pub(crate) scout_tasks: Vec<Named<GuardDecl>>,
+    pub(crate) boots: Vec<Named<GuardDecl>>,
     pub(crate) causes: Vec<Use>,
     pub(crate) actions: Vec<Named<Signature>>,
     pub(crate) timeouts: Vec<Named<i64>>,

@@ -1,4 +1,4 @@
-//! Resolves `tenant_sees`, `scout_task`, and what alerts prevent.
+//! Resolves `tenant_sees`, `scout_task`, `boots`, and what alerts prevent.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use super::resolver::Resolver;
 use crate::{
     ir::{
         diagnostic::Place,
-        view::{Prevented, ScoutTask, ScoutView, TenantState, TenantView, Views},
+        view::{BootTarget, BootView, Prevented, ScoutTask, ScoutView, TenantState, TenantView, Views},
     },
     lang::declare::Declarations,
 };
@@ -37,7 +37,18 @@ impl Resolver<'_> {
                 prevents.extend(known.map(|known| (known, classification.name.clone())));
             }
         }
-        Views { tenant, scout, prevents, judged_by: self.judged_by(declarations) }
+        Views { tenant, scout, boots: self.boots(declarations), prevents, judged_by: self.judged_by(declarations) }
+    }
+
+    fn boots(&mut self, declarations: &Declarations) -> Vec<BootView> {
+        let mut lines = Vec::new();
+        for decl in &declarations.boots {
+            let what = ("unknown-boot-target", "boot target");
+            let target = self.one_of(BootTarget::ALL, BootTarget::name, what, &decl.name, &decl.place);
+            let guard = self.host_guard(&decl.value);
+            lines.extend(target.zip(guard).map(|(target, guard)| BootView { target, guard }));
+        }
+        lines
     }
 
     /// Finds the value that a pack names. `what` is the name of the check, and the kind of the value, for the error if

@@ -35,7 +35,7 @@ impl Line {
     }
 
     pub(super) fn is_arm(&self) -> bool {
-        matches!(self.verb, "go" | "host_go" | "pass" | "wait" | "fail" | "delete")
+        matches!(self.verb, "go" | "host_go" | "pass" | "wait" | "fail" | "delete" | "boots")
     }
 }
 
@@ -48,7 +48,7 @@ impl fmt::Display for Line {
 type Describe = fn(&Pack) -> Declared;
 
 /// All kinds of declarations but states.
-pub(super) const OTHERS: [(&str, Describe); 17] = [
+pub(super) const OTHERS: [(&str, Describe); 18] = [
     ("rule for any state", |pack| {
         grouped(pack.arms.iter().filter_map(|one| Some((one.rule.as_ref()?, arm(one, pack)))))
     }),
@@ -66,6 +66,14 @@ pub(super) const OTHERS: [(&str, Describe); 17] = [
     }),
     ("what the discovery image is told:", |pack| {
         grouped(pack.views.scout.iter().map(|view| (view.task.name(), when(&view.guard.text))))
+    }),
+    // One list, since the order of the lines matters.
+    ("boot choice of", |pack| {
+        grouped(pack.views.boots.iter().map(|view| {
+            let line =
+                Line { details: vec![format!("when {}", view.guard.text)], ..Line::new("boots", view.target.name()) };
+            ("hosts", line)
+        }))
     }),
     ("what alerts prevent:", |pack| {
         grouped(pack.views.prevents.iter().map(|(what, class)| (what.name(), Line::text(format!("by {class}")))))

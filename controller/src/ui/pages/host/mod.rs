@@ -167,6 +167,9 @@ impl HostPage {
                     }
                 }
                 dt { "Network" } dd { @if detail.use_admin_network { "admin" } @else { "the tenant's" } }
+                @if let Some(choice) = &self.explanation.boots {
+                    dt { "Boots" } dd { (why::boot_choice(choice, &self.explanation.pack_hash)) }
+                }
                 @if !labels.is_empty() {
                     dt { "Labels" } dd {
                         @for label in &labels { a href=(link("/hosts", &[("selector", label)])) { (label) } " " }

@@ -1,7 +1,7 @@
 //! The arms that the rules tried for a host, each with its own text and the values that it read.
 
 use maud::{Markup, html};
-use proto::site::{ArmTrace, Explanation};
+use proto::site::{ArmTrace, BootChoice, Explanation};
 use rules::RuleSet;
 
 use crate::ui::{
@@ -48,6 +48,22 @@ pub(super) fn html(seen: &Explanation, texts: &[String]) -> Markup {
     }
 }
 
+/// What the host would boot, with a link to the line that chose it.
+pub(super) fn boot_choice(choice: &BootChoice, hash: &str) -> Markup {
+    html! {
+        code { (choice.target) } " "
+        @if choice.at.is_empty() { span.muted { "no boots line of the rules applies" } } @else {
+            (source_link(&choice.at, hash))
+        }
+    }
+}
+
+/// A link to a place in the pack, `file:line`.
+fn source_link(at: &str, hash: &str) -> Markup {
+    let (file, line) = at.rsplit_once(':').unwrap_or_default();
+    html! { a href={ (link("/rules/source", &[("hash", hash), ("file", file)])) "#L" (line) } { (at) } }
+}
+
 fn arm(arm: &ArmTrace, text: &str, hash: &str) -> Markup {
     // A plain `wait` is how every idle host is decided.
     let result = if arm.result == "blocked" && arm.arm.starts_with("wait") { "taken" } else { &arm.result };
@@ -58,11 +74,10 @@ fn arm(arm: &ArmTrace, text: &str, hash: &str) -> Markup {
         "failed" => "bad",
         _ => "late",
     };
-    let (file, line) = arm.at.rsplit_once(':').unwrap_or_default();
     html! {
         li class=(tone) {
             (badge(tone, result)) " " strong { (clipped(&arm.arm, 300)) } " "
-            a href={ (link("/rules/source", &[("hash", hash), ("file", file)])) "#L" (line) } { (arm.at) }
+            (source_link(&arm.at, hash))
             pre { (text) }
             ul {
                 @for fact in arm.facts.iter().take(MAX_FACTS) {
