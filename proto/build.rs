@@ -18,7 +18,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .build_transport(false)
         // Test servers do not have to implement every call.
         .generate_default_stubs(true)
-        .skip_debug(["forge.MachineCertificate", "site.CreatedToken"])
+        .skip_debug(["forge.DiskImage", "forge.MachineCertificate", "site.CreatedToken"])
         .field_attribute("forge.InstancePhoneHomeLastContactResponse.timestamp", "#[serde(skip)]")
         .compile_well_known_types(false)
         // JSON with the names of the .proto files, for support files and fixtures.
@@ -33,6 +33,9 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("other_interfaces", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("forge.InstanceInterfaceStatus.state", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("site.Explanation.boots", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute("relay_boot", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
+        .field_attribute("ssh_keys", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute("pending_updates", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

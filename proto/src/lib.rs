@@ -126,6 +126,14 @@ impl std::fmt::Debug for forge::MachineCertificate {
     }
 }
 
+/// Omits the URL, which can hold credentials.
+#[cfg(feature = "messages")]
+impl std::fmt::Debug for forge::DiskImage {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("DiskImage").field("sha256", &self.sha256).finish_non_exhaustive()
+    }
+}
+
 /// Omits the token, which must not be logged.
 #[cfg(feature = "messages")]
 impl std::fmt::Debug for site::CreatedToken {

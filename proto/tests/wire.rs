@@ -35,11 +35,47 @@ const NEWER: [&str; 4] = [
     "field forge.ManagedHostNetworkConfigResponse 24 site_fabric_null_routes common.StringList optional",
     "field forge.ManagedHostNetworkConfigResponse 25 dhcpv6_server_preference uint32 optional",
 ];
+/// What this product adds for instances' operating systems.
+const ADDED_FOR_SYSTEMS: &[&str] = &[
+    "field forge.BuildInfo 10000 reads_os_images bool implicit",
+    "field forge.ManagedHostNetworkConfigResponse 20000 relay_boot bool implicit",
+    "field forge.InstanceOperatingSystemConfig 10000 image forge.DiskImage oneof variant",
+    "field forge.InstanceOperatingSystemConfig 10001 ssh_keys common.StringList message",
+    "field forge.InstanceStatus 10000 pending_updates string repeated",
+    "message forge.DiskImage",
+    "field forge.DiskImage 1 url string implicit",
+    "field forge.DiskImage 2 sha256 string implicit",
+    "rpc forge.Forge RelayBootRequest forge.RelayedBootRequest forge.RelayedBootResponse",
+    "message forge.RelayedBootRequest",
+    "field forge.RelayedBootRequest 1 dpu_machine_id common.MachineId message",
+    "field forge.RelayedBootRequest 2 instance_id common.InstanceId message",
+    "field forge.RelayedBootRequest 3 resource forge.RelayedBootRequest.Resource implicit",
+    "field forge.RelayedBootRequest 4 content bytes implicit",
+    "value forge.RelayedBootRequest.Resource 0 RESOURCE_UNSPECIFIED",
+    "value forge.RelayedBootRequest.Resource 1 RESOURCE_SCRIPT",
+    "value forge.RelayedBootRequest.Resource 2 RESOURCE_TASK",
+    "value forge.RelayedBootRequest.Resource 3 RESOURCE_REPORT",
+    "message forge.RelayedBootResponse",
+    "field forge.RelayedBootResponse 1 content string implicit",
+];
+/// A deployed call that the table lacks. Names and numbers are known; the types are inferred.
+const POWER: &[&str] = &[
+    "rpc forge.Forge InvokeInstancePower forge.InstancePowerRequest forge.InstancePowerResult",
+    "message forge.InstancePowerRequest",
+    "field forge.InstancePowerRequest 1 machine_id common.MachineId message",
+    "field forge.InstancePowerRequest 2 operation forge.InstancePowerRequest.Operation implicit",
+    "field forge.InstancePowerRequest 3 boot_with_custom_ipxe bool implicit",
+    "field forge.InstancePowerRequest 4 apply_updates_on_reboot bool implicit",
+    "field forge.InstancePowerRequest 5 instance_id common.InstanceId message",
+    "value forge.InstancePowerRequest.Operation 0 POWER_RESET",
+    "message forge.InstancePowerResult",
+];
 
 #[test]
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
     let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
+    let deployed = deployed.chain(ADDED_FOR_SYSTEMS.iter().chain(POWER).map(ToString::to_string));
     let spoken: BTreeSet<String> = deployed.chain(ADDED.into_iter().chain(NEWER).map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();
     let unknown: Vec<_> = ours.difference(&spoken).collect();

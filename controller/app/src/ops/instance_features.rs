@@ -106,6 +106,7 @@ fn requested(config: &forge::InstanceConfig) -> Vec<Feature> {
             phone_home_enabled,
             run_provisioning_instructions_on_every_boot,
             user_data,
+            ssh_keys,
         } = os;
         match variant {
             Some(Variant::Ipxe(ipxe)) => add("os.ipxe", Some(OthersFulfil::Ipxe), ipxe.encode_to_vec()),
@@ -113,12 +114,14 @@ fn requested(config: &forge::InstanceConfig) -> Vec<Feature> {
             Some(Variant::OperatingSystemId(id)) => {
                 add("os.operating_system_id", Some(OthersFulfil::OperatingSystem), id.encode_to_vec());
             }
+            Some(Variant::Image(image)) => add("os.image", Some(OthersFulfil::Image), image.encode_to_vec()),
             None => {}
         }
         let flag = |on: &bool| if *on { vec![1] } else { Vec::new() };
         add("os.phone_home_enabled", Some(OthersFulfil::PhoneHome), flag(phone_home_enabled));
         let every_boot = flag(run_provisioning_instructions_on_every_boot);
         add("os.run_provisioning_instructions_on_every_boot", Some(OthersFulfil::EveryBoot), every_boot);
+        add("os.ssh_keys", Some(OthersFulfil::SshKeys), encoded(ssh_keys.as_ref()));
         add("os.user_data", Some(OthersFulfil::UserData), user_data.clone().unwrap_or_default().into_bytes());
     }
     features

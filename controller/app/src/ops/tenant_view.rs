@@ -33,6 +33,7 @@ pub(super) fn tenant_view(
             tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
             configs_synced: sync(pending.is_none()),
+            pending_updates: Vec::new(),
         }),
         network_config_version: instance.desired_instance_version.to_string(),
         config_version: instance.config_version.to_string(),

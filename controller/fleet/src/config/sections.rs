@@ -289,6 +289,12 @@ pub enum OthersFulfil {
     /// SSH keys.
     #[serde(rename = "tenant.tenantKeysetIds")]
     Keysets,
+    /// A disk image by its URL.
+    #[serde(rename = "os.image")]
+    Image,
+    /// SSH keys in the instance's own config.
+    #[serde(rename = "os.ssh_keys")]
+    SshKeys,
 }
 
 /// CA that renews machines' certificates.

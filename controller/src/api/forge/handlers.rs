@@ -36,6 +36,7 @@ impl Forge for ForgeService {
             build_version: env!("CARGO_PKG_VERSION").to_owned(),
             rust_version: env!("CARGO_PKG_RUST_VERSION").to_owned(),
             runtime_config: request.get_ref().display_config.then(|| self.runtime_config()),
+            reads_os_images: true,
             ..Default::default()
         }))
     }

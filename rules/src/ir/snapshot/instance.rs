@@ -13,6 +13,12 @@ area! {
             present: bool,
             /// Its tenant; empty without an instance.
             tenant: String,
+            /// The boot service has yet to finish installing its image, or to hand out its iPXE script.
+            installing: bool,
+            /// The installation of its image has failed, and the tenant has not asked for another.
+            install_failed: bool,
+            /// The tenant has asked for a restart.
+            reboot_requested: bool,
             /// Its deletion was requested.
             deletion_requested: bool,
             /// A one-shot boot into custom iPXE was requested.
@@ -38,6 +44,8 @@ area! {
             /// NVLink is as configured.
             nvlink_synced: Reported<bool>,
         [Agent]
+            /// The primary DPU's agent relays between the host and the boot service.
+            boot_relay: bool,
             /// Configured services.
             extension_services: i64,
             /// All run at the desired version on every DPU.
