@@ -20,6 +20,9 @@ pub struct Access {
     pub mac: String,
     /// Redfish system id; empty means the vendor's usual one.
     pub system_id: String,
+    /// Serial number of the machine behind it; empty if unknown.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub serial: String,
     /// The class, if configured; otherwise it is detected from the service root. A BMC configured as generic has no
     /// vendor settings to check, which counts as correct.
     #[serde(default, alias = "maker", skip_serializing_if = "Option::is_none")]

@@ -16,8 +16,8 @@ pub mod passwords;
 pub use dpu::{SimDpu, run_dpus};
 pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
 pub use host::{
-    BmcFaults, BmcView, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults, controller_address,
-    serve_bmcs,
+    BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
+    controller_address, serve_bmcs,
 };
 pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_name, host_name};

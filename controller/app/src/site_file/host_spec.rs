@@ -205,6 +205,7 @@ impl Check {
             password: bmc.password.clone(),
             mac: self.mac(&format!("{at}.mac"), &bmc.mac),
             system_id: bmc.system_id.clone(),
+            serial: String::new(),
             vendor,
             never_lock: bmc.never_lock,
             uefi: bmc::UefiPasswords::default(),

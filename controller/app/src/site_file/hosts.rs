@@ -120,6 +120,7 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
         labels: labels.unwrap_or_default(),
         rack: section.value("rack").unwrap_or_default(),
         instance_type: section.value("instance_type").unwrap_or_default(),
+        ..HostSpec::default()
     }
 }
 
@@ -130,6 +131,7 @@ fn dpu(section: &Section<'_>, logins: &LoginSources<'_>) -> DpuSpec {
         name: section.value("name").unwrap_or_default(),
         bmc: section.section("bmc").map(|section| bmc(&section, logins)),
         oob_mac: section.value("oob_mac").unwrap_or_default(),
+        ..DpuSpec::default()
     }
 }
 

@@ -45,6 +45,11 @@ pub struct Host {
 }
 
 impl Host {
+    /// Its serial number or service tag, if that is known.
+    pub fn serial(&self) -> Option<&str> {
+        Some(self.bmc.serial.as_str()).filter(|serial| !serial.is_empty())
+    }
+
     /// Whether its description says what is known.
     pub fn is_as(&self, new: &NewHost) -> bool {
         (&self.name, &self.mac, &self.oob_macs, &self.bmc) == (&new.name, &new.mac, &new.oob_macs, &new.bmc)

@@ -21,6 +21,7 @@ const TYPES: &[(&str, &str)] = &[
         "NetworkDeviceFunctionCollection.NetworkDeviceFunctionCollection",
     ),
     ("/Chassis/*/NetworkAdapters/*/NetworkDeviceFunctions/*", "NetworkDeviceFunction.v1_9_0.NetworkDeviceFunction"),
+    ("/Chassis/*/PCIeDevices/*", "PCIeDevice.v1_11_0.PCIeDevice"),
     ("/Managers", "ManagerCollection.ManagerCollection"),
     ("/Managers/*", "Manager.v1_19_0.Manager"),
     ("/Managers/*/EthernetInterfaces", "EthernetInterfaceCollection.EthernetInterfaceCollection"),

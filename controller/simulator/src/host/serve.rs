@@ -125,7 +125,7 @@ pub async fn serve_bmcs(config: &SimHostConfig) -> Result<()> {
 }
 
 /// A loopback port and its URL; 0 chooses a free port.
-pub(super) async fn listen(port: u16) -> Result<(TcpListener, String)> {
+async fn listen(port: u16) -> Result<(TcpListener, String)> {
     let listener = TcpListener::bind(("127.0.0.1", port)).await?;
     let url = format!("http://{}", listener.local_addr()?);
     Ok((listener, url))

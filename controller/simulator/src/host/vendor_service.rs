@@ -1,6 +1,7 @@
 //! The Redfish service of a vendor's BMC.
 
 use std::{
+    net::SocketAddr,
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -15,12 +16,12 @@ use axum::{
 };
 use data_encoding::BASE64;
 use serde_json::{Value, json};
+use tokio::net::TcpListener;
 
 use super::{
     described::{described, merge},
     moved,
     profile::{EtagRule, PROFILE_MAC, Profile},
-    serve::listen,
     vendor::{Vendor, VendorState},
     vendor_bmc::VendorBmc,
     vendor_faults::VendorFaults,
@@ -44,8 +45,17 @@ impl VendorBmc {
     /// # Errors
     /// If there is no profile of the vendor, or the port is not available.
     pub async fn start_at(vendor: &str, mac: &str, port: u16) -> Result<Self> {
+        Self::start_on(vendor, mac, SocketAddr::from(([127, 0, 0, 1], port))).await
+    }
+
+    /// The same at any address of this machine.
+    ///
+    /// # Errors
+    /// If there is no profile of the vendor, or the address is not available.
+    pub async fn start_on(vendor: &str, mac: &str, address: SocketAddr) -> Result<Self> {
         let vendor = Arc::new(Vendor::new(Profile::of(vendor, mac)?));
-        let (listener, url) = listen(port).await?;
+        let listener = TcpListener::bind(address).await?;
+        let url = format!("http://{}", listener.local_addr()?);
         let service = Router::new().fallback(serve).with_state(Arc::clone(&vendor));
         tokio::spawn(async move { axum::serve(listener, service).await });
         Ok(Self { url, vendor })

@@ -46,6 +46,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         quarantined: record.host.quarantine.is_some(),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
+        serial: record.host.serial().unwrap_or_default().to_owned(),
         labels: host_labels(&record.host),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
         requests: pending_requests(record),
