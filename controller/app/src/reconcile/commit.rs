@@ -15,7 +15,7 @@ use types::Timestamp;
 use super::preconditions::Preconditions;
 use crate::{
     act::{self, ActionError, ActionSpec, Kind, Step},
-    rule_packs::ActiveRules,
+    rule_packs::{ActiveRules, FREE_STATE},
 };
 
 /// A move to be committed.
@@ -28,6 +28,8 @@ pub(super) struct Move<'a> {
     pub(super) active: &'a ActiveRules,
     /// What the rules saw.
     pub(super) snapshot: String,
+    /// The site has the boot service, so a new host stays new until it is wiped.
+    pub(super) wipes_new_hosts: bool,
 }
 
 impl Move<'_> {
@@ -72,8 +74,19 @@ impl Move<'_> {
         }
         change(&mut tx, self.record, &changes, now).await?;
         self.carry_over_boot(&mut tx, now).await?;
+        if self.ends_first_setup(&transition) {
+            tx.remove_finding(host, rules::Host::is_new).await?;
+        }
         tx.commit().await?;
         Ok(())
+    }
+
+    /// Whether a new host becomes ready without a wipe. A boot service that the site turns on later leaves it alone.
+    fn ends_first_setup(&self, transition: &Transition) -> bool {
+        !self.wipes_new_hosts
+            && transition.to.as_str() == FREE_STATE
+            && transition.failure.is_none()
+            && self.record.finding(&self.record.host.id, rules::Host::is_new).is_some()
     }
 
     /// If the move was interrupted after its restart, the host can have reported that boot already. It does so only once,

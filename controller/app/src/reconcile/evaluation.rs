@@ -179,6 +179,7 @@ impl Evaluation<'_> {
             pack_hash: self.rules.hash(),
             active: &self.context.rules,
             snapshot: facts::compact(self.snapshot),
+            wipes_new_hosts: self.snapshot.site.boot_service,
         };
         match movement.commit(&self.context.store, &all_actions(&go.actions, &go.dpus)).await {
             Ok(()) => {

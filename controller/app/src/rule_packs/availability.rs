@@ -8,7 +8,7 @@ use types::HealthAlert;
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
 
 /// The state in which hosts wait for tenants.
-const FREE_STATE: &str = "Ready";
+pub(crate) const FREE_STATE: &str = "Ready";
 
 /// Whether a tenant can get a host.
 #[derive(Debug, Clone, PartialEq, Eq)]

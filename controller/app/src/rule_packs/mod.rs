@@ -45,6 +45,7 @@ use self::{
 };
 
 pub use active_rules::{ActiveRules, Offers};
+pub(crate) use availability::FREE_STATE;
 pub use availability::{Availability, Blocker, unallocatable};
 pub(crate) use canary::CanaryError;
 pub use decision_log::DecisionLog;

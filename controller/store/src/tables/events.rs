@@ -36,6 +36,7 @@ impl Tx {
         .map_err(failed("recording an event"))?;
         if event.kind == EventKind::Cleaned && !event.says_failed() {
             self.remove_finding(machine, rules::Host::cleaning_due).await?;
+            self.remove_finding(machine, rules::Host::is_new).await?;
         }
         Ok(())
     }

@@ -74,6 +74,7 @@ impl Tx {
                 .execute(self.changing(&new.id))
                 .await
                 .map_err(taken_or_failed("host name", &new.name, "adding a host"))?;
+                self.mark_new(&[new], now).await?;
                 Added::New
             }
             Some(host) if host.is_as(new) => Added::Unchanged,

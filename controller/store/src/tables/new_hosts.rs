@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use fleet::{NewDpu, NewHost};
+use fleet::{FindingId, NewDpu, NewHost};
 use proto::ConfigVersion;
 use sqlx::AssertSqlSafe;
 use types::Timestamp;
@@ -16,6 +16,9 @@ use crate::{
 };
 
 const DOING: &str = "adding hosts";
+
+/// The state in which a host is taken over from another system.
+const TAKEN_OVER: &str = "Ready";
 
 impl Tx {
     /// Ids of machines and others that the site knew once, and that go on where they ended if they come back.
@@ -53,6 +56,7 @@ impl Tx {
             }
             query.execute(&mut *self.inner).await.map_err(taken_or_failed("host", "one of those to add", DOING))?;
         }
+        self.mark_new(hosts, now).await?;
         let dpus: Vec<(&NewHost, usize, &NewDpu)> = hosts
             .iter()
             .flat_map(|host| host.dpus.iter().enumerate().map(|(place, dpu)| (*host, place, dpu)))
@@ -68,6 +72,23 @@ impl Tx {
                 query = query.bind(bmc).bind(&dpu.oob_mac).bind(Uuid::new_v4().to_string());
             }
             query.execute(&mut *self.inner).await.map_err(taken_or_failed("DPU", "one of those to add", DOING))?;
+        }
+        Ok(())
+    }
+
+    /// Records the fact `host.is_new` for those hosts, added in this transaction, that are not taken over.
+    pub(super) async fn mark_new(&mut self, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
+        let fact = FindingId::from(rules::Host::is_new);
+        let new: Vec<_> = hosts.iter().filter(|host| host.state.as_str() != TAKEN_OVER).collect();
+        for some in new.chunks(CHUNK) {
+            let mut query = sqlx::query(AssertSqlSafe(format!(
+                "INSERT INTO findings (machine_id, name, value, at) VALUES {}",
+                rows(4, some.len())
+            )));
+            for host in some {
+                query = query.bind(host.id.as_str()).bind(fact.name()).bind("true").bind(micros(now));
+            }
+            query.execute(&mut *self.inner).await.map_err(failed(DOING))?;
         }
         Ok(())
     }

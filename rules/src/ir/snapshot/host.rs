@@ -33,7 +33,7 @@ area! {
             quarantined: bool,
             /// A tenant had the host, and its disks have not been cleaned since.
             cleaning_due: bool,
-            /// It was added as a new machine, not taken over, and has been neither cleaned nor `Ready` since.
+            /// It was not taken over, and has neither been cleaned nor become `Ready` without the boot service.
             is_new: bool,
         [Site]
             /// Managed SuperNICs are part of the host.
