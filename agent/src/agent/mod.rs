@@ -328,6 +328,7 @@ impl Agent {
             ports: &ports,
             dhcp_requests: last_dhcp_requests(&self.settings.dhcp, self.desired.last()),
             host_mac: self.settings.hbn.host_mac,
+            installation_id: crate::state::installation_id(&self.settings.state_dir),
         };
         self.site.report(&report).await;
     }

@@ -31,6 +31,8 @@ pub(crate) struct Report<'a> {
     pub(crate) dhcp_requests: Vec<LastDhcpRequest>,
     /// MAC address of the host's physical function, if it is configured.
     pub(crate) host_mac: Option<MacAddress>,
+    /// Id of the installation, if the controller has installed this DPU.
+    pub(crate) installation_id: Option<String>,
 }
 
 impl Controller {
@@ -83,6 +85,7 @@ fn message(id: &MachineId, certificate_expiry: Option<i64>, report: &Report<'_>)
         instance_config_version: report.runs.and_then(|runs| runs.instance_config.clone()),
         dpu_extension_service_version: report.desired.and_then(extension_services::version),
         dpu_extension_services: report.desired.map(extension_services::observations).unwrap_or_default(),
+        installation_id: report.installation_id.clone(),
         ..DpuNetworkStatus::default()
     }
 }

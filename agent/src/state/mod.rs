@@ -2,6 +2,7 @@
 //! module above may call it.
 
 mod digest;
+mod installation_id;
 mod intent;
 mod lock;
 mod marker;
@@ -9,6 +10,7 @@ mod private_file;
 mod status;
 
 pub(crate) use digest::Digest;
+pub(crate) use installation_id::installation_id;
 pub(crate) use intent::{Intent, IntentFile};
 pub use lock::StateDirLock;
 pub(crate) use marker::{AppliedDir, Marker, Note, Versions, timestamp};

@@ -11,6 +11,7 @@
 //! act                     actions: rows, BMCs, the journal
 //! site_file, inventory    reads the site file, imports its hosts and networks, selects hosts
 //! bmc_keys                which TLS keys of BMCs are trusted
+//! dpu_install             renders what is appended to a DPU's bundle
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
 //! ```
@@ -18,7 +19,7 @@
 pub mod act;
 mod bmc_keys;
 pub mod dpu_health;
-
+pub mod dpu_install;
 pub mod explanation;
 pub mod facts;
 pub mod firmware;

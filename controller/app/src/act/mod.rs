@@ -107,6 +107,9 @@ pub enum ActionError {
         "the controller has no firmware for the host: name a firmware catalogue in the configuration (`firmware.catalogue`)"
     )]
     NoFirmware,
+    /// The configuration has no bundle for DPUs.
+    #[error("the controller has no bundle to install: its configuration lacks `[dpu_install]`")]
+    NoBundle,
     /// The firmware image that the host needs is unavailable.
     #[error(transparent)]
     Firmware(#[from] ImageError),

@@ -129,6 +129,10 @@ const fn install(name: &'static str) -> ActionSpec {
     spec.seen_by(Evidence::InstallTask).again_after(10).stales(&[Dpu::install_task, Dpu::install_percent])
 }
 
+const fn install_bundle(name: &'static str) -> ActionSpec {
+    ActionSpec { kind: Kind::Bmc(Remote::InstallBundle), arguments: &[], ..install(name) }
+}
+
 const fn uefi(name: &'static str, work: UefiWork) -> ActionSpec {
     ActionSpec::new(name, Kind::Bmc(Remote::Uefi(work))).within(180).again_after(10)
 }
@@ -270,6 +274,7 @@ const ACTIONS: &[ActionSpec] = &[
         .again_after(10)
         .stales(BOSS),
     install("redfish.install_dpu_os"),
+    install_bundle("redfish.install_dpu_bundle"),
     install("redfish.install_preingestion_dpu_os"),
     settings("redfish.restore_bmc_credentials", SettingsWork::RestoreLogin).again_after(10),
     service("redfish.upload_platform_certificate").stales(&[Dpu::cert_upload_task, Dpu::platform_cert_present]),

@@ -101,6 +101,7 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         None => true,
     });
     let restart = record.request(RequestKind::DpuReprovisionRestart);
+    let installation: Option<String> = found.value(FindingId::INSTALLATION);
     let actions = journal::of_dpu(record, dpu, since);
     let restart_failed = actions.get(act::RESTART_DPU).is_some_and(|last| last.status == rules::ActionStatus::Failed);
     rules::Dpu {
@@ -121,6 +122,9 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         reprovision_requested: asked,
         reprovision_approved: asked && (record.instance.is_none() || request.is_some_and(Request::is_approved)),
         restart_retry_pending: asked && restart_failed,
+        installation_pending: record.pending_installation(&dpu.id).is_some(),
+        bundle_requested: installation.is_some()
+            && found.value::<Option<String>>(FindingId::BUNDLE_REQUEST) == installation,
         state: own.map(|own| own.state.clone()),
         state_since: since.micros(),
         counters: own.map(|own| own.counters.clone()).unwrap_or_default(),

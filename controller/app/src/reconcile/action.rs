@@ -46,7 +46,8 @@ impl ActionRunner<'_> {
             return Err(ActionError::GivenUp { error: error.to_owned(), host: self.record.host.name.clone() });
         }
         let (bmc, firmware) = (self.context.bmc.as_ref(), &self.context.firmware);
-        let target = BmcContext { bmc, firmware, passwords: self.context.passwords(), record: self.record };
+        let (passwords, boot_url) = (self.context.passwords(), self.context.settings.dpu_install_url.as_deref());
+        let target = BmcContext { bmc, firmware, passwords, record: self.record, boot_url };
         let mut progress = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
             // The next try shows whether the failure lasts.

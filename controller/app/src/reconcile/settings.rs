@@ -30,6 +30,8 @@ pub struct ReconcileSettings {
     pub new_password_command: Vec<String>,
     /// The same for UEFI passwords.
     pub new_uefi_password_command: Vec<String>,
+    /// URL of the boot service from which DPUs are installed; `None` if the site installs them in another way.
+    pub dpu_install_url: Option<String>,
 }
 
 impl Default for ReconcileSettings {
@@ -47,6 +49,7 @@ impl Default for ReconcileSettings {
             firmware: Arc::default(),
             new_password_command: Vec::new(),
             new_uefi_password_command: Vec::new(),
+            dpu_install_url: None,
         }
     }
 }

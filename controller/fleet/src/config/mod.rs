@@ -1,6 +1,7 @@
 //! The daemon's configuration: a TOML file, parsed and checked as a whole before anything starts.
 
 mod command;
+mod dpu_install;
 mod error;
 mod passwords;
 mod replay;
@@ -21,6 +22,7 @@ use types::read_document;
 use self::error::{MAX_BYTES, read_fault};
 
 pub use command::{CommandFault, password_from};
+pub use dpu_install::DpuInstall;
 pub use error::ConfigError;
 pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
@@ -109,6 +111,8 @@ pub struct Config {
     /// Settings for requests to BMCs.
     #[serde(default)]
     pub bmc: BmcAccess,
+    /// What the controller installs on DPUs; they are installed in another way if absent.
+    pub dpu_install: Option<DpuInstall>,
     /// Desired firmware.
     #[serde(default)]
     pub firmware: Firmware,
@@ -162,6 +166,7 @@ impl Default for Config {
             nico_agent: NicoAgent::default(),
             log: Log::default(),
             bmc: BmcAccess::default(),
+            dpu_install: None,
             firmware: Firmware::default(),
             replay: ReplayLimits::default(),
             instances: Instances::default(),
@@ -195,6 +200,9 @@ impl Config {
         ];
         for file in files.into_iter().filter_map(Option::as_mut) {
             *file = base.join(&*file);
+        }
+        if let Some(install) = &mut config.dpu_install {
+            install.resolve(base);
         }
         let bmc = &mut config.bmc;
         for command in

@@ -116,6 +116,12 @@ impl HostRecord {
         self.events.get(machine)?.iter().filter(|event| kinds.contains(&event.kind)).map(|event| event.at).max()
     }
 
+    /// The installation of a DPU that the controller has begun, until its agent reports that id.
+    pub fn pending_installation(&self, dpu: &MachineId) -> Option<&Finding> {
+        let reported = self.observations.get(dpu).and_then(|seen| seen.details.installation_id.as_deref());
+        self.finding(dpu, FindingId::INSTALLATION).filter(|begun| begun.value.as_str() != reported)
+    }
+
     /// The last finding with this id about the host or one of its DPUs.
     pub fn finding(&self, machine: &MachineId, id: impl Into<FindingId>) -> Option<&Finding> {
         let id = id.into();

@@ -62,4 +62,7 @@ pub struct ObservationDetails {
     pub extension_service_version: Option<String>,
     /// Extension services on the DPU.
     pub extension_services: Vec<forge::DpuExtensionServiceStatusObservation>,
+    /// Id of the installation that the DPU runs, if the controller has installed it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub installation_id: Option<String>,
 }

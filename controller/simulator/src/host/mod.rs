@@ -13,6 +13,7 @@ mod redfish;
 mod serve;
 mod vendor;
 mod vendor_bmc;
+mod vendor_bundle;
 mod vendor_faults;
 mod vendor_firmware;
 mod vendor_log;

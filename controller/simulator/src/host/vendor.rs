@@ -46,6 +46,8 @@ pub(super) struct VendorState {
     pub(super) updates: BTreeMap<String, NewFirmware>,
     /// Firmware that waits for a restart.
     pub(super) staged: Vec<NewFirmware>,
+    /// URL of a DPU's image that has yet to be downloaded.
+    pub(super) bundle_url: Option<String>,
 }
 
 #[derive(Debug)]
@@ -87,6 +89,7 @@ impl Vendor {
             faults: VendorFaults::default(),
             updates: BTreeMap::new(),
             staged: Vec::new(),
+            bundle_url: None,
         };
         Self { profile, state: Mutex::new(state) }
     }

@@ -136,6 +136,7 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
         return refuse(StatusCode::NOT_FOUND, "ResourceMissingAtURI", "There is no such resource.");
     }
     if method == Method::GET {
+        vendor.download_bundle(path);
         vendor.look_at_update(path);
         let (resource, tag) = vendor.with(|state| (state.resources.get(path).cloned(), state.tags));
         let resource = resource.map(|resource| described(path, &vendor.shown(path, resource)));
@@ -311,6 +312,9 @@ fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> 
         return vendor
             .fetch(body)
             .map_err(|(status, id, _)| (status, id, "There is no such firmware for this machine."));
+    }
+    if is_dpu_image {
+        vendor.with(|state| state.bundle_url = body["ImageURI"].as_str().map(str::to_owned));
     }
     if let Some(manager) = path.strip_suffix("/Actions/Manager.Reset") {
         let now = prost_types::Timestamp { nanos: 0, ..SystemTime::now().into() }.to_string();

@@ -44,6 +44,7 @@ impl ForgeService {
                 last_dhcp_requests: seen.details.last_dhcp_requests,
                 dpu_extension_service_version: seen.details.extension_service_version,
                 dpu_extension_services: seen.details.extension_services,
+                installation_id: seen.details.installation_id,
             });
         }
         Ok(forge::ManagedHostNetworkStatusResponse { all })
@@ -108,6 +109,7 @@ fn parse_observation(
             last_dhcp_requests: status.last_dhcp_requests,
             extension_service_version: status.dpu_extension_service_version,
             extension_services: status.dpu_extension_services,
+            installation_id: status.installation_id.map(|text| storable_text(&text)),
         },
     })
 }

@@ -73,6 +73,10 @@ area! {
             reprovision_started: bool,
             /// A restart at the start of reprovisioning failed and has to be repeated.
             restart_retry_pending: bool,
+            /// The controller has begun an installation, and the agent has not reported its id.
+            installation_pending: bool,
+            /// The BMC has requested the bundle of the last installation.
+            bundle_requested: bool,
         [Service("platform keys")]
             /// Task that uploads the platform certificate.
             cert_upload_task: Reported<InstallTask>,

@@ -109,6 +109,8 @@ area! {
             boot_service: bool,
             /// Install DPU images over Redfish with secure boot on.
             dpu_secure_boot: bool,
+            /// The controller installs DPUs itself: its configuration has `[dpu_install]`.
+            dpu_install: bool,
             /// Reset the BMC to factory settings when an instance is deleted.
             deletion_bmc_reset: bool,
             /// A missing contact of the discovery image keeps tenants off the host.

@@ -40,4 +40,6 @@ pub struct BmcContext<'a> {
     pub firmware: &'a FirmwareUpdates,
     pub passwords: NewPasswords<'a>,
     pub record: &'a HostRecord,
+    /// URL of the boot service, if it installs DPUs.
+    pub boot_url: Option<&'a str>,
 }

@@ -1,6 +1,7 @@
 //! Work at BMCs: on which machines an action runs, and what shows that it has happened. The reconciler calls it before
 //! it commits.
 
+mod bundle;
 mod context;
 mod firmware;
 mod lockdown;
@@ -48,6 +49,8 @@ pub enum Remote {
     NewPasswords,
     /// New UEFI passwords.
     Uefi(UefiWork),
+    /// Has DPUs install the bundle that the boot service has for them.
+    InstallBundle,
 }
 
 /// What shows that an action has happened when its result is unknown.
@@ -86,7 +89,7 @@ impl Remote {
 
     async fn run_once(
         self,
-        BmcContext { bmc, firmware, passwords, record }: BmcContext<'_>,
+        BmcContext { bmc, firmware, passwords, record, boot_url }: BmcContext<'_>,
         action: &Action,
         progress: &mut Progress,
     ) -> Result<(), ActionError> {
@@ -96,6 +99,7 @@ impl Remote {
                 Self::Power(work) => work.run(bmc, record, action, &target).await?,
                 Self::Settings(work) => work.run(bmc, record, action, &target).await?,
                 Self::Storage(work) => work.run(bmc, action, &target).await?,
+                Self::InstallBundle => bundle::install(bmc, passwords.store, boot_url, &target).await?,
                 Self::Firmware => firmware::start(firmware, bmc, record, &target).await?,
                 Self::DpuFirmware => firmware::start_on_dpu(firmware, bmc, record, &target).await?,
                 Self::ActivateDpuFirmware => firmware::activate_on_dpu(bmc, record, &target).await?,

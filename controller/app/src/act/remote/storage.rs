@@ -32,14 +32,20 @@ impl StorageWork {
         Ok(match self {
             Self::EraseBootStorage => boss_job(bmc.erase_boot_storage(target.bmc).await?),
             Self::CreateBootVolume => boss_job(bmc.create_boot_volume(target.bmc).await?),
-            Self::InstallImage => {
-                // It shows the result of the task if the BMC has forgotten that.
-                let before = bmc.image_version(target.bmc).await.unwrap_or_default();
-                let task = bmc.simple_update(target.bmc, text(action, "image")?).await?;
-                installing(target, task, before)
-            }
+            Self::InstallImage => install(bmc, target, text(action, "image")?).await?,
         })
     }
+}
+
+/// Has a BMC download and install the image at `url`.
+pub(super) async fn install(
+    bmc: &dyn BmcClient,
+    target: &Target<'_>,
+    url: &str,
+) -> Result<Vec<NewFinding>, ActionError> {
+    // It shows the result of the task if the BMC has forgotten that.
+    let before = bmc.image_version(target.bmc).await.unwrap_or_default();
+    Ok(installing(target, bmc.simple_update(target.bmc, url).await?, before))
 }
 
 /// Findings of an installation that has begun. `before` is the version of the former image, if that is known.

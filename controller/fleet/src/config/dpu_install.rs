@@ -1,0 +1,124 @@
+//! The section `[dpu_install]`: what the controller installs on DPUs.
+
+use std::path::{Path, PathBuf};
+
+use serde::Deserialize;
+use types::read_document;
+
+use super::{
+    error::{ConfigError, MAX_BYTES, read_fault},
+    syntax,
+};
+
+/// Files that DPUs are installed from.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct DpuInstall {
+    /// NVIDIA's bundle for BlueField (`.bfb`), unchanged.
+    pub bundle: PathBuf,
+    /// HBN's container image for Arm, as a tar archive.
+    pub hbn_image: PathBuf,
+    /// NVIDIA's zip archive with `hbn-dpu-setup.sh` and `doca_hbn.yaml`.
+    pub hbn_configs: PathBuf,
+    /// The directory of that archive to use, such as `3.2.2`, if it has several versions.
+    pub hbn_version: Option<String>,
+    /// The Debian package of `dpu-agent` for Arm.
+    pub agent_package: PathBuf,
+    /// The agent's configuration for all DPUs; each gets its own `machine_id`.
+    pub agent_config: PathBuf,
+    /// Public SSH keys that may log in to DPUs as root; nobody can log in if absent.
+    pub authorized_keys: Option<PathBuf>,
+    /// Directory with files that replace the built-in templates of the same name.
+    pub templates: Option<PathBuf>,
+}
+
+/// Settings of the agent that name files which the installation writes: their path, and whether they have a default.
+const INSTALLED_FILES: [(&str, &str, bool); 3] = [
+    ("state_dir", "/var/lib/dpu-agent", true),
+    ("tls.ca", "/etc/dpu-agent/ca.pem", false),
+    ("tls.token_file", "/var/lib/dpu-agent/token", false),
+];
+
+impl DpuInstall {
+    /// Makes its paths relative to `base`.
+    pub(super) fn resolve(&mut self, base: &Path) {
+        let required = [
+            &mut self.bundle,
+            &mut self.hbn_image,
+            &mut self.hbn_configs,
+            &mut self.agent_package,
+            &mut self.agent_config,
+        ];
+        for file in required.into_iter().chain(&mut self.authorized_keys).chain(&mut self.templates) {
+            *file = base.join(&*file);
+        }
+    }
+
+    /// The text of `agent_config` without its `machine_id`.
+    ///
+    /// # Errors
+    /// If it cannot be read, or an agent that is installed with it could not enrol.
+    pub fn read_agent_config(&self) -> Result<String, ConfigError> {
+        let path = &self.agent_config;
+        let text = read_document(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
+        for_any_dpu(&text).map_err(|fault| ConfigError::Wrong { path: path.display().to_string(), fault })
+    }
+}
+
+fn for_any_dpu(text: &str) -> Result<String, String> {
+    let sets_id = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "machine_id");
+    // An empty line keeps the numbers of the others.
+    let text: String = text.lines().flat_map(|line| [if sets_id(line) { "" } else { line }, "\n"]).collect();
+    let settings: toml::Table = syntax::parse(&text)?;
+    if settings.contains_key("machine_id") {
+        return Err("machine_id: leave it out, as each DPU gets its own".to_owned());
+    }
+    let controllers = match settings.get("controller").ok_or("controller: is missing")? {
+        toml::Value::Array(several) => several.as_slice(),
+        one => std::slice::from_ref(one),
+    };
+    let uses_tls = controllers.iter().any(|url| url.as_str().is_some_and(|url| url.starts_with("https:")));
+    for (key, path, has_default) in INSTALLED_FILES {
+        let value = match key.split_once('.') {
+            Some((table, key)) => settings.get(table).and_then(|table| table.get(key)),
+            None => settings.get(key),
+        };
+        if value.map_or(uses_tls && !has_default, |value| value.as_str() != Some(path)) {
+            return Err(format!("{key}: must be \"{path}\", which the installation writes"));
+        }
+    }
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::for_any_dpu;
+
+    const SHIPPED: &str = include_str!("../../../../agent/bluefield/config.toml");
+
+    #[test]
+    fn the_shipped_configuration_loses_only_its_machine_id() {
+        for text in [SHIPPED.to_owned(), SHIPPED.replace('\n', "\r\n")] {
+            let kept = for_any_dpu(&text).unwrap();
+            let lost: Vec<_> = SHIPPED.lines().zip(kept.lines()).filter(|(was, is)| was != is).collect();
+            assert!(matches!(lost[..], [(was, "")] if was.starts_with("machine_id = ")), "{lost:?}");
+        }
+    }
+
+    #[test]
+    fn an_agent_that_could_not_enrol_is_refused() {
+        for (text, fault) in [
+            (String::new(), "controller: is missing"),
+            ("controller = ['https://a:1', 'https://b:1']".to_owned(), "tls.ca: must be \"/etc/dpu-agent/ca.pem\""),
+            (SHIPPED.replace("dpu-agent/token", "token"), "tls.token_file: must be"),
+            (format!("state_dir = '/tmp'\n{SHIPPED}"), "state_dir: must be"),
+            (format!("'machine_id' = 'x'\n{SHIPPED}"), "machine_id: leave it out"),
+            ("controller = ".to_owned(), "line 1"),
+        ] {
+            let error = for_any_dpu(&text).unwrap_err();
+            assert!(error.contains(fault), "{error}");
+        }
+        assert!(for_any_dpu("controller = 'http://a:1'").is_ok());
+    }
+}
