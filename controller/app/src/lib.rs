@@ -12,6 +12,7 @@
 //! site_file, inventory    reads the site file, imports its hosts and networks, selects hosts
 //! bmc_keys                which TLS keys of BMCs are trusted
 //! dpu_install             renders what is appended to a DPU's bundle
+//! management              DHCP for BMCs and DPUs, and which BMCs are being explored
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
 //! ```
@@ -25,6 +26,7 @@ pub mod facts;
 pub mod firmware;
 pub mod inventory;
 pub mod leaf_certificate;
+pub mod management;
 pub mod network;
 pub mod ops;
 pub mod pending;

@@ -8,6 +8,7 @@ use rules::RuleSet;
 use store::{DirtyHosts, Store};
 
 use crate::{
+    management::ManagementNetwork,
     ops::Operations,
     reconcile::{ReconcileSettings, Reconciler},
     rule_packs::{RulePackError, RulePacks, RuleQueries, RuleSettings},
@@ -21,6 +22,7 @@ pub struct Site {
     network: Option<Arc<SiteNetwork>>,
     packs: Arc<RulePacks>,
     dirty: DirtyHosts,
+    management: ManagementNetwork,
 }
 
 impl Site {
@@ -35,7 +37,7 @@ impl Site {
     ) -> Result<Self, RulePackError> {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await?);
-        Ok(Self { store, network, packs, dirty })
+        Ok(Self { store, network, packs, dirty, management: ManagementNetwork::default() })
     }
 
     /// Starts with rules that are loaded already, and neither reads nor writes the store for that.
@@ -48,7 +50,7 @@ impl Site {
     ) -> Self {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, rules));
-        Self { store, network, packs, dirty }
+        Self { store, network, packs, dirty, management: ManagementNetwork::default() }
     }
 
     /// The database, with its cache.
@@ -81,6 +83,12 @@ impl Site {
         &self.dirty
     }
 
+    /// Leases of BMCs and DPUs, and the exploration of BMCs.
+    #[must_use]
+    pub fn management(&self) -> &ManagementNetwork {
+        &self.management
+    }
+
     /// Queries to the active rules.
     #[must_use]
     pub(crate) fn rule_queries(&self) -> RuleQueries {
@@ -91,6 +99,7 @@ impl Site {
     #[must_use]
     pub fn operations(&self) -> Operations {
         Operations::new(self.store.clone(), self.network.clone(), self.rule_queries(), self.dirty.clone())
+            .with_management(self.management.clone())
     }
 
     /// The default settings of a reconciler, with this site's switches.
@@ -102,6 +111,7 @@ impl Site {
     /// A reconciler of this site's hosts. Only one may run at a time.
     #[must_use]
     pub fn reconciler(&self, bmc: Arc<dyn BmcClient>, settings: ReconcileSettings) -> Reconciler {
-        Reconciler::new(self.store.clone(), self.dirty.clone(), Arc::clone(self.packs.rules()), bmc, settings)
+        let rules = Arc::clone(self.packs.rules());
+        Reconciler::sharing(self.store.clone(), self.dirty.clone(), rules, bmc, settings, self.management.clone())
     }
 }

@@ -24,6 +24,7 @@ pub use config::{
     Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
     NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, VirtualFunctions, has_password,
 };
+pub use config::{ManagementDhcp, ManagementSubnet};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use records::{
     Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu,
@@ -35,3 +36,4 @@ pub use records::{
     Transition, TransitionRecord, UpdateSlot, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease,
     WorkOrder, WorkResult, addresses_of, addresses_of_host,
 };
+pub use records::{ClientKind, Lease};

@@ -326,7 +326,7 @@ const ACTIONS: &[ActionSpec] = &[
     service("credentials.rotate_nic_lockdown").stales(&[Credentials::nic_lockdown]),
     service(SUPPRESS_OOB_DHCP),
     service(SUPPRESS_BMC_DHCP),
-    // Only this controller explores BMCs, and only when rules ask for their facts.
+    // Exploration reads their journal lines. The first is done when no BMC of the host is being explored.
     nothing("suppress.site_explorer"),
     nothing("suppress.lift_site_explorer"),
     // The decision to delete does it.

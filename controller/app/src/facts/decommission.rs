@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use fleet::{FindingId, HostRecord};
+use fleet::{ActionStatus, FindingId, HostRecord};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
 use super::{findings::Findings, journal};
-use crate::act;
+use crate::{act, management::exploration_suppression};
 
 /// What was reported about a MAC address since its host's decommissioning began.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,8 +49,7 @@ pub(super) fn decommission(record: &HostRecord, found: &Findings<'_>) -> rules::
     let to_reset = machines.filter(|(_, bmc)| !bmc.url.is_empty()).map(|(id, _)| id.to_string());
     let (oob_macs_unknown, bmc_macs_unknown) = unknown_macs(record);
     rules::Decommission {
-        // In this controller only the reconciler calls BMCs, so nobody else has to confirm it.
-        exploration_suppressed: true,
+        exploration_suppressed: exploration_suppression(record).is_some_and(|line| line.status == ActionStatus::Done),
         oob_macs_pending: pending(&oob_macs, journal::last_begun(record, act::SUPPRESS_OOB_DHCP)),
         bmc_macs_pending: pending(&bmc_macs, journal::last_begun(record, act::SUPPRESS_BMC_DHCP)),
         bmcs_to_reset: to_reset.filter(|id| !reset.contains(id)).collect(),

@@ -10,7 +10,7 @@ use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
 use store::{DirtyHosts, Store, Tx};
 
 use super::{caller::Caller, error::OpError, host_claims::HostClaims};
-use crate::rule_packs::RuleQueries;
+use crate::{management::ManagementNetwork, rule_packs::RuleQueries};
 
 /// The operations of a site. Clones share their state.
 #[derive(Clone)]
@@ -23,6 +23,7 @@ pub struct Operations {
     pub(super) delegated: Arc<BTreeSet<OthersFulfil>>,
     pub(super) virtual_functions: VirtualFunctions,
     pub(super) claims: Arc<HostClaims>,
+    management: ManagementNetwork,
 }
 
 impl Operations {
@@ -38,6 +39,7 @@ impl Operations {
             delegated: Arc::default(),
             virtual_functions: VirtualFunctions::default(),
             claims: Arc::default(),
+            management: ManagementNetwork::default(),
         }
     }
 
@@ -51,6 +53,16 @@ impl Operations {
     #[must_use]
     pub fn with_virtual_functions(self, virtual_functions: VirtualFunctions) -> Self {
         Self { virtual_functions, ..self }
+    }
+
+    pub(crate) fn with_management(self, management: ManagementNetwork) -> Self {
+        Self { management, ..self }
+    }
+
+    /// Leases of BMCs and DPUs, and the exploration of BMCs.
+    #[must_use]
+    pub fn management(&self) -> &ManagementNetwork {
+        &self.management
     }
 
     /// The site in memory, for the lists and views of operators. Whoever serves those checks for that role.

@@ -6,6 +6,7 @@ use types::Timestamp;
 
 use super::{context::Context, counters::ReconcileEvent, permits::Permit};
 use crate::act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, PriorRun, Progress, Remote, Step};
+use crate::management::SUPPRESS_EXPLORATION;
 
 /// Runs the actions of one evaluation.
 pub(super) struct ActionRunner<'a> {
@@ -28,6 +29,7 @@ impl ActionRunner<'_> {
             // Journalled, because rules ask whether it is done.
             Kind::Nothing => match journal.prior_run(Timestamp::now()) {
                 PriorRun::Done => Ok(()),
+                _ if spec.name == SUPPRESS_EXPLORATION => self.end_exploration(&journal, spec).await,
                 _ => Ok(journal.done(journal.begin(&Progress::default()).await?, &Progress::default()).await?),
             },
             Kind::Service => self.hand_over(&journal, spec).await,
@@ -75,6 +77,21 @@ impl ActionRunner<'_> {
         let error = failure.to_string();
         let next = journal.failed(number, status, &error, &progress).await?;
         Err(ActionError::Resting { error, next, may_pass: failure.may_pass() })
+    }
+
+    /// Its journal line keeps new explorations of the host's BMCs from starting. It is done when the others have ended.
+    async fn end_exploration(&self, journal: &Journal<'_>, spec: &ActionSpec) -> Result<(), ActionError> {
+        let progress = Progress::default();
+        let number = match journal.prior_run(Timestamp::now()) {
+            PriorRun::Unclear { number, .. } => number,
+            _ => journal.begin(&progress).await?,
+        };
+        let ended = async {
+            self.context.management.until_unexplored(self.record).await;
+            Ok(())
+        };
+        self.limited(spec, ended).await?;
+        Ok(journal.done(number, &progress).await?)
     }
 
     /// Offers the work to the services of the site. It stays open until one reports it.

@@ -9,7 +9,9 @@ use store::{DirtyHosts, Store};
 use types::Timestamp;
 
 use super::{counters::ReconcileCounters, permits::Permits, settings::ReconcileSettings, update_slots::lacks_slot};
-use crate::{act::NewPasswords, facts, firmware::FirmwareUpdates, rule_packs::ActiveRules};
+use crate::{
+    act::NewPasswords, facts, firmware::FirmwareUpdates, management::ManagementNetwork, rule_packs::ActiveRules,
+};
 
 pub(super) struct Context {
     pub(super) store: Store,
@@ -19,6 +21,7 @@ pub(super) struct Context {
     pub(super) firmware: Arc<FirmwareUpdates>,
     pub(super) settings: ReconcileSettings,
     pub(super) permits: Arc<Permits>,
+    pub(super) management: ManagementNetwork,
     pub(super) counters: Arc<ReconcileCounters>,
 }
 

@@ -16,7 +16,7 @@ use super::{
     settings::ReconcileSettings,
     worker::Worker,
 };
-use crate::{firmware::FirmwareUpdates, rule_packs::ActiveRules};
+use crate::{firmware::FirmwareUpdates, management::ManagementNetwork, rule_packs::ActiveRules};
 
 /// Moves hosts as the rules decide. Clones share their state: only one of them may run at a time.
 #[derive(Clone)]
@@ -35,10 +35,23 @@ impl Reconciler {
         bmc: Arc<dyn BmcClient>,
         settings: ReconcileSettings,
     ) -> Self {
+        Self::sharing(store, dirty, rules, bmc, settings, ManagementNetwork::default())
+    }
+
+    /// The same on a site's management network.
+    pub(crate) fn sharing(
+        store: Store,
+        dirty: DirtyHosts,
+        rules: Arc<ActiveRules>,
+        bmc: Arc<dyn BmcClient>,
+        settings: ReconcileSettings,
+        management: ManagementNetwork,
+    ) -> Self {
         let permits = Arc::new(Permits::new(settings.concurrency, settings.bmc_concurrency));
         let firmware = FirmwareUpdates::new(Arc::clone(&settings.firmware), Arc::clone(&bmc), dirty.clone());
         let firmware = Arc::new(firmware);
-        let context = Context { store, dirty, rules, bmc, firmware, settings, permits, counters: Arc::default() };
+        let context =
+            Context { store, dirty, rules, bmc, firmware, settings, permits, management, counters: Arc::default() };
         Self { worker: Arc::new(Worker::new(context)), swept: Arc::new(|| ()) }
     }
 

@@ -133,6 +133,14 @@ impl SiteCache {
         })
     }
 
+    /// The record of the host that has a MAC or BMC address, itself or on one of its DPUs.
+    pub fn host_with(&self, address: &MachineAddress) -> Option<Arc<HostRecord>> {
+        let record = Arc::clone(self.read().with(address)?);
+        let of_dpus = record.dpus.iter().flat_map(|dpu| dpu.addresses());
+        let has_it = of_dpus.chain(record.host.addresses()).any(|(_, own)| own == *address);
+        has_it.then_some(record)
+    }
+
     /// Whether the BMC of a host or DPU has an address in this prefix.
     pub fn has_bmc_in(&self, prefix: ipnet::IpNet) -> bool {
         self.read().bmcs.has_between(prefix.network(), prefix.broadcast())

@@ -3,6 +3,7 @@
 mod command;
 mod dpu_install;
 mod error;
+mod management_dhcp;
 mod passwords;
 mod replay;
 mod sections;
@@ -24,6 +25,7 @@ use self::error::{MAX_BYTES, read_fault};
 pub use command::{CommandFault, password_from};
 pub use dpu_install::DpuInstall;
 pub use error::ConfigError;
+pub use management_dhcp::{ManagementDhcp, ManagementSubnet};
 pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
 pub use sections::{
@@ -113,6 +115,8 @@ pub struct Config {
     pub bmc: BmcAccess,
     /// What the controller installs on DPUs; they are installed in another way if absent.
     pub dpu_install: Option<DpuInstall>,
+    /// DHCP for BMCs and DPUs, by a Kea server that the controller configures; left to other services if absent.
+    pub management_dhcp: Option<ManagementDhcp>,
     /// Desired firmware.
     #[serde(default)]
     pub firmware: Firmware,
@@ -167,6 +171,7 @@ impl Default for Config {
             log: Log::default(),
             bmc: BmcAccess::default(),
             dpu_install: None,
+            management_dhcp: None,
             firmware: Firmware::default(),
             replay: ReplayLimits::default(),
             instances: Instances::default(),
@@ -204,6 +209,7 @@ impl Config {
         if let Some(install) = &mut config.dpu_install {
             install.resolve(base);
         }
+        config.management_dhcp.iter_mut().for_each(|dhcp| dhcp.resolve_paths(base));
         let bmc = &mut config.bmc;
         for command in
             [&mut bmc.uefi_password_command, &mut bmc.new_password_command, &mut bmc.new_uefi_password_command]
@@ -278,6 +284,9 @@ impl Config {
         }
         if let Some(zone) = &config.time_zone {
             config.site.utc_offsets = time_zone::utc_offsets(zone).map_err(wrong)?.into();
+        }
+        if let Some(dhcp) = &config.management_dhcp {
+            dhcp.check().map_err(|fault| wrong(format!("management_dhcp.{fault}")))?;
         }
         let share = config.rules_changed_share;
         if !(0.0..=1.0).contains(&share) {

@@ -12,6 +12,7 @@ mod host;
 mod host_record;
 mod instance;
 mod labels;
+mod lease;
 mod lifecycle;
 mod machine_address;
 mod observation;
@@ -36,6 +37,7 @@ pub use host::{Host, NewHost, Quarantine};
 pub use host_record::{DpuNumbers, HostRecord};
 pub use instance::{Instance, InstanceInterface, NetworkUpdate, PortFunction, UpdateStage};
 pub use labels::{LabelError, Labels};
+pub use lease::{ClientKind, Lease};
 pub use lifecycle::{
     DpuLifecycleState, FailureRecord, LifecycleState, Outcome, OutcomeKind, Transition, TransitionRecord,
 };

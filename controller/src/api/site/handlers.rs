@@ -337,6 +337,10 @@ impl Site for SiteService {
         respond(self.addresses().await)
     }
 
+    async fn list_leases(&self, request: Request<site::ListLeasesRequest>) -> SiteResult<site::ListLeasesResponse> {
+        respond(self.leases(request.get_ref()).await)
+    }
+
     async fn list_pools(&self, _: Request<site::ListPoolsRequest>) -> SiteResult<site::ListPoolsResponse> {
         respond(self.pools().await)
     }

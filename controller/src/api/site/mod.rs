@@ -13,6 +13,7 @@ mod host_order;
 mod host_watch;
 mod hosts;
 mod instances;
+mod leases;
 mod page;
 mod page_login;
 mod results;

@@ -1,0 +1,86 @@
+//! Lists the DHCP leases of the management networks.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use app::{
+    management::{Leases, suppressed_macs},
+    ops::{OpError, invalid},
+};
+use fleet::{Lease, MachineAddress, SiteCache};
+use proto::site;
+use types::{Address, MacAddress, Timestamp};
+
+use super::service::SiteService;
+
+/// Leases in one answer.
+const PAGE_SIZE: usize = 5_000;
+
+impl SiteService {
+    pub(super) async fn leases(&self, request: &site::ListLeasesRequest) -> Result<site::ListLeasesResponse, OpError> {
+        let management = self.ops.management();
+        if management.dhcp().is_none() {
+            let error = "the controller does not manage DHCP: its configuration has no [management_dhcp]";
+            return Err(OpError::FailedPrecondition(error.to_owned()));
+        }
+        let first: Ipv4Addr = match request.page.as_str() {
+            "" => Ipv4Addr::UNSPECIFIED,
+            page => page.parse().map_err(|_| invalid("page", "is not the `next_page` of an answer"))?,
+        };
+        let (cache, leases, status) = (self.ops.cached().await?, management.leases(), management.status());
+        let mut found: Vec<&Lease> = match request.filter.trim() {
+            "" => leases.iter().skip_while(|lease| lease.address < first).take(PAGE_SIZE + 1).collect(),
+            filter => matching(&cache, &leases, filter)?,
+        };
+        let next_page = found.get(PAGE_SIZE).map(|lease| lease.address.to_string()).unwrap_or_default();
+        found.truncate(PAGE_SIZE);
+        let now = Timestamp::now();
+        Ok(site::ListLeasesResponse {
+            leases: found.into_iter().map(|lease| view(&cache, lease, now)).collect(),
+            next_page,
+            fault: status.fault.unwrap_or_default(),
+            conflicts: status.conflicts,
+        })
+    }
+}
+
+fn matching<'a>(cache: &SiteCache, leases: &'a Leases, filter: &str) -> Result<Vec<&'a Lease>, OpError> {
+    if let Some(record) = cache.find_machine(filter) {
+        let addresses = match record.dpus.iter().find(|dpu| dpu.is_named(filter)) {
+            Some(dpu) => dpu.addresses(),
+            None => record.dpus.iter().flat_map(|dpu| dpu.addresses()).chain(record.host.addresses()).collect(),
+        };
+        let lease_of = |(_, address): (&str, MachineAddress)| match address {
+            MachineAddress::Mac(mac) => leases.of_mac(mac.parse().ok()?),
+            MachineAddress::Bmc(_) => None,
+        };
+        let mut found: Vec<_> = addresses.into_iter().filter_map(lease_of).collect();
+        found.sort_by_key(|lease| lease.address);
+        return Ok(found);
+    }
+    match (filter.parse::<Address>(), filter.parse::<MacAddress>()) {
+        (Ok(Address(IpAddr::V4(address))), _) => Ok(Vec::from_iter(leases.of_address(address))),
+        (_, Ok(mac)) => Ok(Vec::from_iter(leases.of_mac(mac))),
+        _ => Err(OpError::NotFound(format!(
+            "`{:.80}` is not a host, a DPU, a MAC or an IPv4 address",
+            filter.escape_default().to_string()
+        ))),
+    }
+}
+
+fn view(cache: &SiteCache, lease: &Lease, now: Timestamp) -> site::ManagementLease {
+    let mac = MachineAddress::Mac(lease.mac.to_string());
+    let state = match cache.host_with(&mac) {
+        Some(record) if suppressed_macs(&record).contains(&lease.mac) => "suppressed",
+        _ if lease.expires_at <= now => "expired",
+        _ => "active",
+    };
+    site::ManagementLease {
+        address: lease.address.to_string(),
+        mac: lease.mac.to_string(),
+        kind: lease.kind.to_string(),
+        owner: cache.owner_of(&mac, |_| true).unwrap_or_default(),
+        renewed_at: lease.renewed_at.to_string(),
+        expires_at: lease.expires_at.to_string(),
+        state: state.to_owned(),
+    }
+}
