@@ -140,8 +140,7 @@ cases:
       state.path: WaitingForCleanup/HostCleanup
       state.notes: { cleaning_for: ingestion }
       host.cleaned_since_state_change: true
-      bmc.lockdown: disabled
-    expect: { go: HostInit/UefiSetup/SetUefiPassword, does: [] }
+    expect: { go: HostInit/WaitingForDiscovery, does: [] }
   - name: a first wipe that fails is remembered as the first
     facts:
       state.path: WaitingForCleanup/HostCleanup
@@ -149,33 +148,44 @@ cases:
       host.cleaned_since_state_change: true
       host.cleanup_failed: true
     expect: { go: Failed, failure: NVMECleanFailed, notes: { cleaning_for: ingestion } }
-  - name: after its retry, the host is unlocked again
+  - name: it does not lock the host, which has no UEFI password yet
     facts:
-      state.path: WaitingForCleanup/HostCleanup
+      state.path: Failed
       state.notes: { cleaning_for: ingestion }
-      host.cleaned_since_state_change: true
-      bmc.lockdown: enabled
-    expect: { go: HostInit/UefiSetup/UnlockHost }
+      failure.cause: NVMECleanFailed
+      bmc.lockdown: disabled
+    expect: { wait: Restarting the host to recover, does: [redfish.force_restart] }
   - name: a new host with boot storage is not locked before it has its UEFI password
     facts:
       state.path: WaitingForCleanup/CreateBossVolume/LockHost
       state.notes: { cleaning_for: ingestion }
-      bmc.lockdown: disabled
-    expect: { go: HostInit/UefiSetup/SetUefiPassword, does: [] }
+    expect: { go: HostInit/WaitingForDiscovery, does: [] }
   - name: a new host that has missed its wipe gets it before a tenant
     facts: { state.path: Ready, host.is_new: true }
     expect: { go: WaitingForCleanup/Init }
 
   - name: a release does not wait for an image that cannot report
-    facts: { state.path: Assigned/WaitingForDpusToUp, instance.present: true, instance.deletion_requested: true }
-    expect: { go: Assigned/SwitchToAdminNetwork, does: [redfish.force_restart] }
-  - name: it waits for one that can
     facts:
-      state.path: Assigned/WaitingForDpusToUp
+      state.path: Assigned/BootingWithDiscoveryImage
+      instance.present: true
+      instance.deletion_requested: true
+      host.reboot_age: 2
+    expect: { go: Assigned/SwitchToAdminNetwork, does: [] }
+  - name: if the tenant's system can be up again, the host is restarted first
+    facts:
+      state.path: Assigned/BootingWithDiscoveryImage
+      instance.present: true
+      instance.deletion_requested: true
+      host.reboot_age: 60
+    expect: { go: Assigned/SwitchToAdminNetwork, does: [redfish.force_restart] }
+  - name: it waits for an image that can report
+    facts:
+      state.path: Assigned/BootingWithDiscoveryImage
       instance.present: true
       instance.deletion_requested: true
       instance.boot_relay: true
-    expect: { go: Assigned/BootingWithDiscoveryImage, does: [redfish.force_restart] }
+      host.reboot_age: 2
+    expect: { wait: has not asked the boot server, does: [] }
   - name: a restart for the lock needs no report
     facts: { state.path: Assigned/BootingWithDiscoveryImage, state.elapsed: 300, instance.present: true }
     expect: { go: Assigned/WaitingForRebootToReady }
