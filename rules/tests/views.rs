@@ -3,8 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "helpers are called by tests alone")]
 
 use rules::{
-    ChangeKind, HealthAlert, HealthReport, LoadError, LoadOptions, Prevented, RuleSet, Snapshot, TenantState,
-    load_files,
+    BootTarget, ChangeKind, HealthAlert, HealthReport, LoadError, LoadOptions, Prevented, RuleSet, Snapshot,
+    TenantState, load_files,
 };
 
 const PACK: &str = r#"
@@ -115,4 +115,84 @@ fn health_that_depends_on_an_unknown_fact_is_not_good() {
     assert_eq!((alert.id.as_str(), class), ("HealthUnknown", "Stop"));
     host.site.nvlink = false.into();
     assert_eq!(rules.prevented_by(Prevented::Allocation, &host), None);
+}
+
+const BOOTS: &str = r#"
+boots("installer", |h| h.instance.install_pending);
+boots("disk", |h| h.instance.present && h.bmc.lockdown == "enabled");
+boots("discovery", |h| true);
+"#;
+
+fn with_boots(lines: &str) -> Result<RuleSet, LoadError> {
+    let files = [("rules.rhai", PACK), ("boot.rhai", lines)].map(|(name, text)| (name.to_owned(), text.to_owned()));
+    load_files(files, &LoadOptions::default())
+}
+
+#[test]
+fn a_host_boots_the_first_line_that_holds_and_nothing_on_an_unknown_fact() {
+    let (rules, mut host) = (with_boots(BOOTS).unwrap(), host());
+    let boots = |host: &Snapshot| rules.boots(host).map(|choice| (choice.target, choice.at.line));
+    assert_eq!(boots(&host), Some((BootTarget::Discovery, 4)));
+    host.instance.present = true;
+    assert_eq!(boots(&host), None);
+    host.bmc.lockdown = rules::Lockdown::Enabled.into();
+    assert_eq!(boots(&host), Some((BootTarget::Disk, 3)));
+    host.instance.install_pending = true;
+    assert_eq!(boots(&host), Some((BootTarget::Installer, 2)));
+}
+
+#[test]
+fn a_pack_without_boots_is_valid_and_warned_of_only_with_the_boot_service() {
+    let (without, with) = (load(PACK), with_boots(BOOTS).unwrap());
+    let site = |boot_service| rules::Site { boot_service, ..rules::Site::default() };
+    assert_eq!(without.boots(&host()), None);
+    assert!(without.site_warnings(&site(false)).is_empty());
+    assert!(with.site_warnings(&site(true)).is_empty());
+    assert!(without.site_warnings(&site(true)).concat().contains("the rules have no `boots` line"));
+}
+
+#[test]
+fn boots_lines_that_cannot_work_are_refused() {
+    for (lines, message) in [
+        (r#"boots("disc", |h| true);"#, "did you mean `disk`"),
+        (r#"boots("disk", |h, d| d.primary);"#, "takes the host alone"),
+        (r#"boots("disk", |h| false);"#, "holds for no host"),
+        (r#"boots("disk", |h| true); boots("discovery", |h| h.instance.present);"#, "never applies"),
+    ] {
+        let error = with_boots(lines).unwrap_err().to_string();
+        assert!(error.contains(message), "{lines}: {error}");
+    }
+}
+
+#[test]
+fn tests_expect_and_cover_boots_lines() {
+    let cases = "base: { state.path: Ready }\ncases:\n\
+        - { expect: { boots: discovery } }\n\
+        - { facts: { instance.present: true }, expect: { boots: nothing } }\n\
+        - { facts: { instance.present: true }, expect: { boots: disk } }\n\
+        - { facts: { instance.install_pending: true }, expect: { boots: disk } }\n\
+        - { facts: { instance.present: true, bmc.lockdown: enabled }, expect: { wait: ready } }\n";
+    let result = with_boots(BOOTS).unwrap().run_tests([("t.yaml", cases)]);
+    let failures: Vec<_> = result.cases.iter().map(|case| case.failure.as_deref()).collect();
+    assert_eq!(
+        failures,
+        [None, None, Some("the host boots nothing"), Some("the host boots installer (boot.rhai:2)"), None]
+    );
+    let untested: Vec<_> = result.untested.iter().map(|line| format!("{} {}", line.at, line.arm)).collect();
+    assert_eq!(untested, ["boot.rhai:3 boots disk"]);
+}
+
+#[test]
+fn changed_and_reordered_boots_lines_are_differences() {
+    let changes = |lines: &str| {
+        let changes = rules::diff(&with_boots(BOOTS).unwrap(), &with_boots(lines).unwrap());
+        changes.iter().map(ToString::to_string).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        changes(&BOOTS.replace("\"installer\"", "\"disk\"")),
+        ["boot choice of hosts: boots disk instead of installer"]
+    );
+    let mut lines: Vec<_> = BOOTS.lines().collect();
+    lines.swap(1, 2);
+    assert_eq!(changes(&lines.join("\n")), ["boot choice of hosts: the order has changed"]);
 }
