@@ -11,6 +11,7 @@ mod crash;
 mod dead_bmc;
 mod dpu_firmware;
 mod firmware;
+mod first_wipe;
 mod handed_over;
 mod health_reports;
 mod late_dpus;
