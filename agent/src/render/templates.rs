@@ -307,6 +307,10 @@ fn collect(root: &Path, dir: &Path, found: &mut BTreeMap<String, String>, depth:
     };
     for entry in fs::read_dir(dir).map_err(|error| fault(dir, &error))? {
         let path = entry.map_err(|error| fault(dir, &error))?.path();
+        if path == root.join("boot") {
+            // The controller's templates, in a copy of the shipped directory.
+            continue;
+        }
         if path.is_dir() {
             if depth == MAX_DEPTH {
                 return Err(fault(&path, &io::Error::other(format!("it is more than {MAX_DEPTH} directories deep"))));

@@ -104,7 +104,7 @@ impl NetworkConfig {
             return Walls::default();
         }
         let anycast = [true, false].into_iter().flat_map(|v4| self.announced(port, v4)).map(Prefix::net);
-        Walls::from(WallPrefixes {
+        let mut walls = Walls::from(WallPrefixes {
             bridged: self.virtualization == Virtualization::Etv,
             own: nets(&port.vpc_prefixes).collect(),
             peers: nets(&port.peer_prefixes).collect(),
@@ -113,7 +113,12 @@ impl NetworkConfig {
             infrastructure: nets(&self.site.infrastructure).collect(),
             admin_segment: port.subnet.as_ref().filter(|_| self.network.is_admin()).map(Prefix::net),
             other_sources: port.source_check.then(|| anycast.chain(nets(&self.intercept.public_prefixes)).collect()),
-        })
+        });
+        if let Some(own) = port.address.filter(|_| port.own_source_only) {
+            let own = IpNet::V4(own.into());
+            walls.sources = Addresses::all_but(std::iter::once(own).chain(traffic::unrouted_sources()));
+        }
+        walls
     }
 
     /// The prefixes that a host may announce on a port: those that its VPC allows, or the port's own subset. IPv4 falls

@@ -44,6 +44,8 @@ pub(crate) struct Port {
     pub(crate) subnet: Option<Prefix>,
     pub(crate) host_name: Option<String>,
     pub(crate) boot_url: Option<String>,
+    /// The controller's boot service, if the site uses it.
+    pub(crate) boot_service_url: Option<String>,
     pub(crate) mtu: Option<u16>,
     pub(crate) svi: Option<Prefix>,
     pub(crate) vrf_loopback: Option<Ipv4Addr>,
@@ -55,6 +57,8 @@ pub(crate) struct Port {
     /// Index of its security group in the configuration.
     pub(crate) security_group: Option<usize>,
     pub(super) source_check: bool,
+    /// Whether the host may send only from `address`.
+    pub(super) own_source_only: bool,
     /// Filled in once the whole response is read.
     pub(crate) walls: Walls,
 }
@@ -126,6 +130,7 @@ impl Port {
             subnet: v4("prefix", &message.prefix)?,
             host_name: host_name(format_args!("{at}.fqdn"), &message.fqdn)?,
             boot_url: option_text(format_args!("{at}.booturl"), message.booturl.as_deref().unwrap_or_default())?,
+            boot_service_url: option_text(format_args!("{at}.boot_service_url"), &message.boot_service_url)?,
             mtu: mtu.transpose()?,
             svi: v4("svi_ip", message.svi_ip.as_deref().unwrap_or_default())?,
             vrf_loopback: match message.tenant_vrf_loopback_ip.as_deref() {
@@ -151,6 +156,7 @@ impl Port {
                 .transpose()?,
             security_group: None,
             source_check: message.source_check,
+            own_source_only: message.own_source_only,
             walls: Walls::default(),
         })
     }

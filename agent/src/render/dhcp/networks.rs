@@ -35,6 +35,8 @@ pub(super) struct DhcpNetwork {
     pub(super) hosts: Vec<Host>,
     pub(super) gateway: Ipv4Addr,
     pub(super) boot: Vec<Boot>,
+    /// What iPXE loads, which asks for an address again after the firmware has loaded it.
+    pub(super) ipxe_script: Option<String>,
     /// Bytes of option 43 in hex: the host's identity, for its boot loader.
     pub(super) vendor_options: Option<Vec<String>>,
 }
@@ -104,6 +106,7 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
                     // A parsed gateway is always IPv4.
                     gateway: gateway.v4().unwrap_or(Ipv4Addr::UNSPECIFIED),
                     boot: boot(port, environment),
+                    ipxe_script: port.boot_service_url.as_ref().map(|url| format!("{url}/boot")),
                     vendor_options: config.host_interface_id.as_deref().and_then(vendor_options),
                 });
             }
@@ -137,11 +140,12 @@ fn boot(port: &Port, environment: &Environment) -> Vec<Boot> {
     if let Some(url) = &port.boot_url {
         return vec![Boot { architectures: &[], name: "any", url: url.clone() }];
     }
-    let Some(server) = environment.dhcp.provisioning_server else { return Vec::new() };
+    let configured = || environment.dhcp.provisioning_server.map(|server| format!("http://{server}:8080"));
+    let Some(server) = port.boot_service_url.clone().or_else(configured) else { return Vec::new() };
     let loader = |architectures, name| Boot {
         architectures,
         name,
-        url: format!("http://{server}:8080/public/blobs/internal/{name}/ipxe.efi"),
+        url: format!("{server}/public/blobs/internal/{name}/ipxe.efi"),
     };
     vec![loader(&["00007", "00016"], "x86_64"), loader(&["00011", "00019"], "aarch64")]
 }

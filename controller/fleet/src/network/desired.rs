@@ -245,6 +245,8 @@ fn tenant_interface(
         mtu: input.site.mtu,
         network_security_group: group.as_ref().map(PortGroup::on_the_wire),
         source_check: vpc.source_check,
+        boot_service_url: String::new(),
+        own_source_only: false,
         internal_uuid: Some(common::Uuid { value: interface.internal_uuid.to_string() }),
     })
 }
