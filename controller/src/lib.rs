@@ -8,12 +8,14 @@
 //! serve             opens the site, starts tasks, serves, stops
 //! metrics           for Prometheus
 //! ui                the web page
+//! boot              HTTP for hosts that boot from the network
 //! api               gRPC: `forge` for agents and tenants, `site` for operators
 //! access, listen    authentication; connections
 //! ```
 
 mod access;
 mod api;
+mod boot;
 #[cfg(feature = "dev")]
 pub mod dev;
 mod listen;

@@ -10,6 +10,7 @@
 //! facts                   the snapshot that rules read, from records
 //! act                     actions: rows, BMCs, the journal
 //! site_file, inventory    reads the site file, imports its hosts and networks, selects hosts
+//! boot                    the iPXE script that a host gets
 //! bmc_keys                which TLS keys of BMCs are trusted
 //! dpu_install             renders what is appended to a DPU's bundle
 //! management              DHCP for BMCs and DPUs, and which BMCs are being explored
@@ -19,6 +20,7 @@
 
 pub mod act;
 mod bmc_keys;
+pub mod boot;
 pub mod dpu_health;
 pub mod dpu_install;
 pub mod explanation;

@@ -8,6 +8,7 @@ use rules::RuleSet;
 use store::{DirtyHosts, Store};
 
 use crate::{
+    boot::BootService,
     management::ManagementNetwork,
     ops::Operations,
     reconcile::{ReconcileSettings, Reconciler},
@@ -22,6 +23,7 @@ pub struct Site {
     network: Option<Arc<SiteNetwork>>,
     packs: Arc<RulePacks>,
     dirty: DirtyHosts,
+    boot: Option<Arc<BootService>>,
     management: ManagementNetwork,
 }
 
@@ -37,7 +39,7 @@ impl Site {
     ) -> Result<Self, RulePackError> {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await?);
-        Ok(Self { store, network, packs, dirty, management: ManagementNetwork::default() })
+        Ok(Self { store, network, packs, dirty, boot: None, management: ManagementNetwork::default() })
     }
 
     /// Starts with rules that are loaded already, and neither reads nor writes the store for that.
@@ -50,7 +52,13 @@ impl Site {
     ) -> Self {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, rules));
-        Self { store, network, packs, dirty, management: ManagementNetwork::default() }
+        Self { store, network, packs, dirty, boot: None, management: ManagementNetwork::default() }
+    }
+
+    /// Gives the operations that are made from now on a boot service, or none.
+    #[must_use]
+    pub fn with_boot(self, boot: Option<Arc<BootService>>) -> Self {
+        Self { boot, ..self }
     }
 
     /// The database, with its cache.
@@ -99,6 +107,7 @@ impl Site {
     #[must_use]
     pub fn operations(&self) -> Operations {
         Operations::new(self.store.clone(), self.network.clone(), self.rule_queries(), self.dirty.clone())
+            .with_boot(self.boot.clone())
             .with_management(self.management.clone())
     }
 

@@ -21,8 +21,8 @@ pub use cache::{
     used_by,
 };
 pub use config::{
-    Access, BmcAccess, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
-    NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, VirtualFunctions, has_password,
+    Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
+    NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, Timing, Tls, VirtualFunctions, has_password,
 };
 pub use config::{ManagementDhcp, ManagementSubnet};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};

@@ -1,13 +1,15 @@
 //! Authenticates a client by its certificate, and refuses calls that its role does not permit.
 
-use std::sync::Arc;
+use std::{fmt, sync::Arc};
 
-use app::ops::Role;
+use app::ops::{OpError, Operations, Role};
 use tonic::{Status, codegen::http};
 use tracing::info;
 use types::Timestamp;
 
-use super::{clients::Clients, methods::permission_for, refused::RefusedCertificates, share::Shares};
+use super::{
+    clients::Clients, issuer::IMAGE_UNIT, methods::permission_for, refused::RefusedCertificates, share::Shares,
+};
 use crate::listen::{PeerInfo, Rated, is_of_this_machine};
 
 /// The health service, which any client may call, e.g. a load balancer.
@@ -22,6 +24,17 @@ pub(crate) struct Gatekeeper {
     pub(super) shares: Shares,
     refusals: Arc<Rated>,
     pub(super) requires_reasons: bool,
+    /// Without it, no discovery image is admitted.
+    images: Option<Arc<Images>>,
+}
+
+/// Knows which certificates of discovery images are still valid.
+struct Images(Operations);
+
+impl fmt::Debug for Images {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Images").finish_non_exhaustive()
+    }
 }
 
 impl Gatekeeper {
@@ -33,12 +46,18 @@ impl Gatekeeper {
             shares: Shares::default(),
             refusals: Arc::default(),
             requires_reasons: false,
+            images: None,
         }
     }
 
     /// Whether operators have to give a reason for each change.
     pub(crate) fn requiring_reasons(self, requires_reasons: bool) -> Self {
         Self { requires_reasons, ..self }
+    }
+
+    /// Also admits the discovery images that have enrolled at a site.
+    pub(crate) fn admitting_images_of(self, site: Operations) -> Self {
+        Self { images: Some(Arc::new(Images(site))), ..self }
     }
 
     pub(super) fn role<Q>(&self, request: &http::Request<Q>) -> Result<Role, Status> {
@@ -87,7 +106,17 @@ impl Gatekeeper {
         if self.refused.as_ref().is_some_and(|refused| refused.has(names)) {
             return Err(Status::permission_denied("the client's certificate is refused here"));
         }
-        clients.role(names).map_err(|unknown| Status::permission_denied(unknown.to_string()))
+        let role = clients.role(names).map_err(|unknown| Status::permission_denied(unknown.to_string()))?;
+        if let Role::Machine(host) = &role
+            && names.units.iter().any(|unit| unit == IMAGE_UNIT)
+        {
+            let images = self.images.as_ref().ok_or_else(|| Status::permission_denied("this is not for hosts"))?;
+            images.0.check_image_certificate(host, &names.serial).map_err(|refusal| match refusal {
+                OpError::Unavailable(why) => Status::unavailable(why),
+                refusal => Status::permission_denied(refusal.to_string()),
+            })?;
+        }
+        Ok(role)
     }
 
     /// Logs a refused call, with limits for the number and length of lines.

@@ -11,7 +11,7 @@ use std::{
 use app::{leaf_certificate, ops::Role};
 use fleet::IssuerFiles;
 use proto::MachineId;
-use rcgen::{ExtendedKeyUsagePurpose, KeyPair, PublicKeyData, SanType, SubjectPublicKeyInfo};
+use rcgen::{DnType, ExtendedKeyUsagePurpose, KeyPair, PublicKeyData, SanType, SubjectPublicKeyInfo};
 use rustls::{
     RootCertStore,
     crypto::ring,
@@ -35,6 +35,19 @@ const RATE: Duration = Duration::from_secs(600);
 const MIN_RSA_BITS: usize = 2048;
 
 const DAY: Duration = Duration::from_secs(86_400);
+
+/// The organisational unit in the certificates of discovery images, which the gatekeeper checks at each call.
+pub(super) const IMAGE_UNIT: &str = "discovery-image";
+
+/// An image renews nothing, and can run for as long as its host has no tenant.
+const IMAGE_DAYS: u32 = 365;
+
+/// What holds a machine's certificate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Holder {
+    Machine,
+    DiscoveryImage,
+}
 
 /// Why the issuer cannot be set up.
 #[derive(Debug, thiserror::Error)]
@@ -169,8 +182,20 @@ impl Issuer {
 
     /// A certificate with a new key, for a machine that has authenticated itself.
     pub(crate) fn with_new_key(&self, machine: &MachineId, now: Timestamp) -> Result<Issued, RenewalRefusal> {
+        self.issue(machine, Holder::Machine, now)
+    }
+
+    /// A certificate with a new key for a host's discovery image, and its serial number.
+    pub(crate) fn for_image(&self, host: &MachineId, now: Timestamp) -> Result<(Issued, String), RenewalRefusal> {
+        let issued = self.issue(host, Holder::DiscoveryImage, now)?;
+        let der = CertificateDer::from_pem_slice(issued.certificate.as_bytes());
+        let serial = Names::of(&der.map_err(|fault| RenewalRefusal::Signing(fault.to_string()))?).serial;
+        Ok((issued, serial))
+    }
+
+    fn issue(&self, machine: &MachineId, holder: Holder, now: Timestamp) -> Result<Issued, RenewalRefusal> {
         let key = KeyPair::generate().map_err(signing)?;
-        let certificate = self.sign(machine, &key, now)?;
+        let certificate = self.sign(machine, holder, &key, now)?;
         Ok(Issued { certificate, private_key: Some(key.serialize_pem()), issuing_ca: self.pem.clone() })
     }
 
@@ -194,7 +219,7 @@ impl Issuer {
         }
         let key = certificate.subject_public_key_info().to_der().map_err(|fault| unreadable(&fault))?;
         let key = SubjectPublicKeyInfo::from_der(&key).map_err(|fault| unreadable(&fault))?;
-        let certificate = self.sign(&machine, &key, now)?;
+        let certificate = self.sign(&machine, Holder::Machine, &key, now)?;
         Ok((machine, Issued { certificate, private_key: None, issuing_ca: self.pem.clone() }))
     }
 
@@ -226,15 +251,25 @@ impl Issuer {
         }
     }
 
-    fn sign(&self, machine: &MachineId, key: &impl PublicKeyData, now: Timestamp) -> Result<String, RenewalRefusal> {
+    fn sign(
+        &self,
+        machine: &MachineId,
+        holder: Holder,
+        key: &impl PublicKeyData,
+        now: Timestamp,
+    ) -> Result<String, RenewalRefusal> {
         let uri = self.clients.uri(machine).ok_or_else(|| RenewalRefusal::Signing("machines have no URI".into()))?;
         // The serial number is yet to be drawn, and this one is in no list.
         let (uris, common_name, serial) = (vec![uri.clone()], machine.to_string(), "-".to_owned());
         self.check_revocation(machine, &Names { uris, common_name, serial, ..Names::default() })?;
+        let valid = if holder == Holder::DiscoveryImage { DAY * IMAGE_DAYS } else { self.valid };
         // No certificate outlasts the authority, so that warnings about expiring certificates come in time.
-        let end = now.after(self.valid).since_epoch().min(self.end);
+        let end = now.after(valid).since_epoch().min(self.end);
         let end = Timestamp::default().after(end);
         let mut params = leaf_certificate(machine.as_str(), ExtendedKeyUsagePurpose::ClientAuth, now, end);
+        if holder == Holder::DiscoveryImage {
+            params.distinguished_name.push(DnType::OrganizationalUnitName, IMAGE_UNIT);
+        }
         params.subject_alt_names = vec![SanType::URI(uri.try_into().map_err(signing)?)];
         Ok(params.signed_by(key, &self.authority).map_err(signing)?.pem())
     }

@@ -30,7 +30,7 @@ const MAX_PENDING: usize = 256;
 /// File descriptors that are reserved for the database, BMCs, metrics and so on, if there are enough.
 const RESERVED_FILES: usize = 320;
 /// Pause when there are no file descriptors left.
-pub(super) const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(200);
+pub(crate) const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Whether a client may use the connections that are reserved for operators.
 pub(crate) type IsOperator = Arc<dyn Fn(&PeerInfo) -> bool + Send + Sync>;

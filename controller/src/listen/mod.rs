@@ -13,9 +13,7 @@ mod stream;
 mod tls;
 mod truncate;
 
-#[cfg(feature = "dev")]
-pub(crate) use accept::raise_file_limit;
-pub(crate) use accept::{accept, is_of_this_machine};
+pub(crate) use accept::{ACCEPT_RETRY_DELAY, accept, is_of_this_machine, raise_file_limit};
 pub(crate) use browsers::serve_browsers;
 pub(crate) use grpc::serve_grpc;
 pub(crate) use rated::Rated;

@@ -1,5 +1,6 @@
 //! Prometheus metrics. All values are read from memory during the scrape.
 
+mod boot;
 mod calls;
 mod first_release;
 mod task_runs;
@@ -23,6 +24,7 @@ use prometheus_client::{
 use store::{Result, Store};
 use types::Timestamp;
 
+pub(crate) use boot::BootMetrics;
 pub(crate) use calls::Calls;
 pub(crate) use task_runs::{Heartbeat, TaskRuns};
 
@@ -59,6 +61,7 @@ pub(crate) struct Sources {
     pub(crate) rules: Arc<ActiveRules>,
     pub(crate) counters: Arc<ReconcileCounters>,
     pub(crate) calls: Calls,
+    pub(crate) boot: BootMetrics,
     pub(crate) runs: TaskRuns,
     /// Whether the first release's names are served, too.
     pub(crate) unprefixed: bool,
@@ -115,6 +118,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     reconciler(registry, counters);
     database(registry, store);
     calls.register(registry);
+    sources.boot.register(registry);
     runs.register(registry);
     Ok(())
 }

@@ -8,7 +8,7 @@ use rustix::fs::{Access, access};
 use store::{Inspected, LeaderLease, Replica, Store};
 
 use super::{
-    check_logins,
+    boot_service, check_logins,
     checked::Checked,
     error::ServeError,
     first_release, identities, inputs, missing_services,
@@ -69,6 +69,8 @@ pub(super) async fn check_with(
         let warning = format!("{} has no `network`: DPUs get no configuration", shown(config.site_file.as_deref()));
         found.push(("site_file", Checked::Warning(warning)));
     }
+    let network = file.flatten().and_then(|file| file.network.as_ref());
+    found.extend(boot_service::check(config, network).into_iter().map(|checked| ("boot", checked)));
     let inspected = database(config, file.flatten()).await;
     let inspected = keep(&mut found, "database", inspected, |inspected| describe(config, inspected.as_ref()));
     let generation = inspected.iter().flatten().map(|inspected| inspected.login_generation).next();
@@ -155,7 +157,8 @@ fn keep<T>(
 fn addresses(config: &Config) -> impl Iterator<Item = (&'static str, SocketAddr)> {
     let all =
         [("listen", Some(config.listen)), ("metrics_listen", config.metrics_listen), ("ui_listen", config.ui_listen)];
-    all.into_iter().filter_map(|(key, address)| Some((key, address?)))
+    let boot = ("boot.listen", config.boot.as_ref().map(|boot| boot.listen));
+    all.into_iter().chain([boot]).filter_map(|(key, address)| Some((key, address?)))
 }
 
 fn listening(address: SocketAddr) -> Checked {

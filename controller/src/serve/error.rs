@@ -76,6 +76,9 @@ pub enum ServeError {
     /// A file that the configuration names cannot be used.
     #[error(transparent)]
     Config(#[from] ConfigError),
+    /// The boot service cannot be set up.
+    #[error("[boot]: {0}")]
+    Boot(String),
     /// The server cannot listen on an address.
     #[error("cannot listen on {address}: {fault}")]
     Listen {

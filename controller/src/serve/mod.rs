@@ -1,5 +1,6 @@
 //! The daemon: opens the site, serves until it is stopped, and then finishes what it has begun. `main` calls it.
 
+mod boot_service;
 mod check;
 mod check_logins;
 mod checked;
@@ -36,6 +37,7 @@ use tower::ServiceBuilder;
 use tracing::{info, warn};
 
 use self::{
+    boot_service::BootServer,
     only_leader::OnlyLeader,
     open_site::OpenSite,
     sockets::{listen, local},
@@ -51,7 +53,7 @@ use crate::{
         site::SiteService,
     },
     listen::{TlsFiles, accept, serve_grpc},
-    metrics::{Calls, Sources, TaskRuns},
+    metrics::{BootMetrics, Calls, Sources, TaskRuns},
     ui::PageSources,
 };
 
@@ -82,6 +84,7 @@ pub(crate) async fn serve_as(
     development: Option<Development>,
 ) -> Result<(), ServeError> {
     let (gatekeeper, issuer) = identities::open(&config)?;
+    boot_service::check_files(&config)?;
     // With an issuer, clients may connect without a certificate, as theirs may have expired.
     let tls = config.tls.as_ref().map(|tls| TlsFiles::open(tls, issuer.is_some())).transpose()?.map(Arc::new);
     // Hosts are moved all the same, and a new certificate is taken without a restart.
@@ -121,6 +124,9 @@ pub(crate) async fn serve_as(
         warn!("{missing}");
     }
     let address = local(&listener, config.listen)?;
+    let (boot, boot_metrics) = (BootServer::listen(&config, &site, address.port()).await?, BootMetrics::default());
+    let site = site.with_boot(boot.as_ref().map(|boot| Arc::clone(&boot.service)));
+    let gatekeeper = gatekeeper.admitting_images_of(site.operations());
     let page = WebPage::listen(&config, &gatekeeper).await?;
     let lead = site.store().lead().clone();
     let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
@@ -144,6 +150,7 @@ pub(crate) async fn serve_as(
         rules,
         counters,
         calls: calls.clone(),
+        boot: boot_metrics.clone(),
         runs,
         unprefixed,
     });
@@ -171,6 +178,9 @@ pub(crate) async fn serve_as(
     if let Some(page) = page {
         let packs = Arc::clone(site.packs());
         page.start(&mut tasks, PageSources::new(&config, operator.clone(), forge.clone(), store.clone(), packs));
+    }
+    if let Some(boot) = boot {
+        boot.start(&mut tasks, &site, boot_metrics);
     }
     health::set_serving(&health, true).await;
     let routes = Routes::new(health_service)

@@ -43,6 +43,7 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
             EventKind::Seen,
         ]),
         reboot_requested_at: micros(found.at(FindingId::RESTART)),
+        boot_requested_at: micros(found.at(FindingId::BOOT_REQUEST)),
         cleanup_failed,
         monitored_at: micros(monitors.filter_map(|report| report.observed_at).min()),
         ..found.area()

@@ -10,7 +10,7 @@ use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
 use store::{DirtyHosts, Store, Tx};
 
 use super::{caller::Caller, error::OpError, host_claims::HostClaims};
-use crate::{management::ManagementNetwork, rule_packs::RuleQueries};
+use crate::{boot::BootService, management::ManagementNetwork, rule_packs::RuleQueries};
 
 /// The operations of a site. Clones share their state.
 #[derive(Clone)]
@@ -22,6 +22,7 @@ pub struct Operations {
     /// Features of instances that other systems on the site provide.
     pub(super) delegated: Arc<BTreeSet<OthersFulfil>>,
     pub(super) virtual_functions: VirtualFunctions,
+    boot: Option<Arc<BootService>>,
     pub(super) claims: Arc<HostClaims>,
     management: ManagementNetwork,
 }
@@ -38,6 +39,7 @@ impl Operations {
             dirty,
             delegated: Arc::default(),
             virtual_functions: VirtualFunctions::default(),
+            boot: None,
             claims: Arc::default(),
             management: ManagementNetwork::default(),
         }
@@ -63,6 +65,18 @@ impl Operations {
     #[must_use]
     pub fn management(&self) -> &ManagementNetwork {
         &self.management
+    }
+
+    /// Serves a site that has a boot service, or none.
+    #[must_use]
+    pub fn with_boot(self, boot: Option<Arc<BootService>>) -> Self {
+        Self { boot, ..self }
+    }
+
+    /// The boot service, if the site has one.
+    #[must_use]
+    pub fn boot_service(&self) -> Option<&BootService> {
+        self.boot.as_deref()
     }
 
     /// The site in memory, for the lists and views of operators. Whoever serves those checks for that role.

@@ -91,6 +91,9 @@ impl Operations {
         let reads_walls = poll.reads_walls;
         let encode = || {
             let mut config = desired_config(input);
+            if let Some(boot) = self.boot_service() {
+                boot.announce(&mut config);
+            }
             if !reads_walls {
                 close_walls_by_overrides(site, &mut config);
             }

@@ -13,6 +13,7 @@ mod addresses;
 mod allocate;
 mod arguments;
 mod bmcs;
+mod boot;
 mod caller;
 mod context;
 mod dhcp_evidence;

@@ -1,5 +1,6 @@
 //! The daemon's configuration: a TOML file, parsed and checked as a whole before anything starts.
 
+mod boot;
 mod command;
 mod dpu_install;
 mod error;
@@ -22,6 +23,7 @@ use types::read_document;
 
 use self::error::{MAX_BYTES, read_fault};
 
+pub use boot::{Boot, ServerUrl};
 pub use command::{CommandFault, password_from};
 pub use dpu_install::DpuInstall;
 pub use error::ConfigError;
@@ -104,6 +106,8 @@ pub struct Config {
     pub access: Option<Access>,
     /// CA that renews machines' certificates; they are not renewed if absent.
     pub issuer: Option<IssuerFiles>,
+    /// The boot service, which gives hosts their iPXE scripts and images. If absent, the site needs a boot server of its own.
+    pub boot: Option<Boot>,
     /// NICo's own agent, on DPUs that still run it.
     #[serde(default)]
     pub nico_agent: NicoAgent,
@@ -167,6 +171,7 @@ impl Default for Config {
             tls: None,
             access: None,
             issuer: None,
+            boot: None,
             nico_agent: NicoAgent::default(),
             log: Log::default(),
             bmc: BmcAccess::default(),
@@ -228,6 +233,9 @@ impl Config {
                 *file = base.join(&*file);
             }
         }
+        if let Some(boot) = &mut config.boot {
+            boot.resolve_paths(base);
+        }
         if let Some(access) = &mut config.access
             && let Some(file) = &mut access.refused
         {
@@ -287,6 +295,17 @@ impl Config {
         }
         if let Some(dhcp) = &config.management_dhcp {
             dhcp.check().map_err(|fault| wrong(format!("management_dhcp.{fault}")))?;
+        }
+        match &config.boot {
+            Some(boot) => {
+                let has_client_ca = config.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
+                boot.validate(config.tls.is_some(), has_client_ca, config.issuer.is_some()).map_err(wrong)?;
+                config.site.boot_service = true;
+            }
+            None if config.site.boot_service => {
+                return Err(wrong("site.boot_service: is set by the table [boot], which is missing".to_owned()));
+            }
+            None => {}
         }
         let share = config.rules_changed_share;
         if !(0.0..=1.0).contains(&share) {

@@ -79,6 +79,27 @@ impl SiteNetwork {
         self.open_services().any(|service| service.destination.is_some_and(|prefix| prefix.contains(&address)))
     }
 
+    /// A prefix that tenants may announce or send from, and that has addresses of the admin network.
+    #[must_use]
+    pub fn tenant_prefix_on_admin_network(&self) -> Option<IpNet> {
+        let profiles = self.routed.iter().flat_map(|routed| routed.profiles.values().chain([&routed.profile]));
+        let anycast = profiles.flat_map(|profile| &profile.anycast_prefixes).chain(&self.anycast_site_prefixes);
+        let public = self.intercept.iter().flat_map(|intercept| &intercept.public_prefixes);
+        let admin = self.admin.prefix;
+        anycast.chain(public).copied().find(|prefix| prefix.contains(&admin) || admin.contains(prefix))
+    }
+
+    /// A warning if the isolation policy keeps hosts from a boot server.
+    #[must_use]
+    pub fn boot_server_warning(&self, server: IpAddr) -> Option<String> {
+        (self.is_behind_walls(server) && !self.is_service(server)).then(|| {
+            format!(
+                "hosts of tenants cannot reach the boot server {server}, so no release can end: add \
+                 `{{name: boot, address: {server}}}` to `network.services`"
+            )
+        })
+    }
+
     /// Settings that leave something open that should be closed, or the reverse, for people.
     pub fn wall_warnings(&self, hosts: &[HostSpec]) -> Vec<String> {
         let mut warnings = Vec::new();
@@ -95,12 +116,7 @@ impl SiteNetwork {
             ));
         }
         let boot_server = self.boot_url.as_deref().and_then(address_in);
-        if let Some(server) = boot_server.filter(|server| self.is_behind_walls(*server) && !self.is_service(*server)) {
-            warnings.push(format!(
-                "hosts of tenants cannot reach the boot server {server}, so no release can end: add \
-                 `{{name: boot, address: {server}}}` to `network.services`"
-            ));
-        }
+        warnings.extend(boot_server.and_then(|server| self.boot_server_warning(server)));
         for rule in self.policy_overrides.iter().filter(|rule| opens(rule)) {
             let closed = |to: &IpNet| self.is_behind_walls(to.addr()) && !self.is_service(to.addr());
             if let Some(prefix) = rule.destination.filter(closed) {

@@ -40,6 +40,12 @@ impl FindingId {
     pub const DHCP_ACKNOWLEDGED: Self = Self("acknowledged.dhcp");
     /// An operator has asked for a retry of the host's failed actions at BMCs.
     pub const BMC_RETRY: Self = Self("requested.bmc_retry");
+    /// What the boot service last answered a host: a boot target, or why it has none.
+    pub const BOOT_REQUEST: Self = Self("boot.request");
+    /// Hash of the token with which a host's discovery image can enrol.
+    pub const BOOT_TOKEN: Self = Self("boot.token");
+    /// Serial number of the certificate that a host's discovery image has enrolled for.
+    pub const IMAGE_CERTIFICATE: Self = Self("boot.image_certificate");
     /// The site has forgotten a DPU of the host, so the host is not one without DPUs.
     pub const DPU_FORGOTTEN: Self = Self("forgotten.dpu");
     /// The host has left management: no logins are stored for its BMCs.

@@ -20,7 +20,8 @@ use crate::{
 };
 
 impl ForgeService {
-    /// `RenewMachineCertificate` with a token instead of a certificate: a DPU gets its first one, once.
+    /// `RenewMachineCertificate` with a token instead of a certificate: a DPU gets its first one, or a host's
+    /// discovery image its only one.
     pub(super) async fn enrol(
         &self,
         caller: &Caller,
@@ -49,8 +50,13 @@ impl ForgeService {
         // The text is not repeated: it is from anybody, and could be the token.
         let id = String::from_utf8_lossy(&sent(proto::ENROLLING_MACHINE)).parse::<MachineId>();
         let id = id.map_err(|_| invalid(proto::ENROLLING_MACHINE, "is not a machine id"))?;
-        let issue = |now| issuer.with_new_key(&id, now).map_err(renewal_error);
-        let issued = self.ops.enrol_dpu(caller, &id, &token, from, issue).await?;
+        let issued = if id.kind() == proto::MachineKind::Dpu {
+            let issue = |now| issuer.with_new_key(&id, now).map_err(renewal_error);
+            self.ops.enrol_dpu(caller, &id, &token, from, issue).await?
+        } else {
+            let issue = |now| issuer.for_image(&id, now).map_err(renewal_error);
+            self.ops.enrol_image(caller, &id, &token, from, issue).await?
+        };
         Ok(forge::MachineCertificateResult { machine_certificate: Some(certificate_to_proto(issued)) })
     }
 

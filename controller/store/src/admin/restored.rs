@@ -9,6 +9,7 @@ use std::{
     sync::{PoisonError, atomic::Ordering},
 };
 
+use fleet::FindingId;
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
@@ -30,6 +31,8 @@ impl Tx {
     pub(crate) async fn mark_restored(&mut self, now: Timestamp) -> Result<()> {
         let removed = sqlx::query("DELETE FROM enrolment_tokens").execute(&mut *self.inner).await;
         removed.map_err(failed("removing enrolment tokens"))?;
+        let of_hosts = sqlx::query("DELETE FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
+        of_hosts.execute(&mut *self.inner).await.map_err(failed("removing the tokens of discovery images"))?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
         self.put_site_note(RESTORED, &now.micros().to_string()).await

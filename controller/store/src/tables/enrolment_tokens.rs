@@ -33,8 +33,8 @@ impl EnrolmentToken {
         self.0
     }
 
-    /// Nobody can guess a token, so a fast hash without a salt is enough.
-    fn hash(&self) -> String {
+    /// What is stored of it. Nobody can guess a token, so a fast hash without a salt is enough.
+    pub fn hash(&self) -> String {
         HEXLOWER.encode(&Sha256::digest(&self.0))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use fleet::{Finding, Instance, InstanceId, UpdateStage};
+use fleet::{Finding, FindingId, Instance, InstanceId, UpdateStage};
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
@@ -158,6 +158,10 @@ impl Tx {
         self.release_addresses(&id.to_string()).await?;
         let instance = self.instance(id).await?.ok_or_else(|| StoreError::missing("instance", id))?;
         self.put_finding(&instance.host, &Finding::new(rules::Host::cleaning_due, true, Timestamp::now())).await?;
+        // The tenant may have found them in the host's memory.
+        for identity in [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE] {
+            self.remove_finding(&instance.host, identity).await?;
+        }
         // The tenant's requests end with the instance.
         sqlx::query(
             "DELETE FROM requests WHERE kind = 'custom_ipxe' \

@@ -1,0 +1,126 @@
+//! Which script a host gets for what its rules choose. Pure.
+//!
+//! These guards hold whatever the rules say: a tenant's installer goes only through the host's DPU, and an identity only
+//! to the admin address of a host on which no tenant's system can still run.
+
+use fleet::{FindingId, HostRecord, network::unconfirmed_network};
+use proto::forge::instance_operating_system_config::Variant;
+use rules::BootTarget;
+use types::Timestamp;
+
+use super::service::BootService;
+
+/// How a request is known to be a host's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Route {
+    /// It is from the host's admin address.
+    AdminAddress,
+    /// It is from an address of the host's instance, which other hosts of the VPC can use, too.
+    InstanceAddress,
+    /// A DPU of the host has relayed it.
+    Dpu,
+}
+
+/// A host's request for its script.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Request {
+    pub(crate) route: Route,
+    /// What the rules choose.
+    pub(crate) choice: Option<BootTarget>,
+    /// Whether the rules have any `boots` line.
+    pub(crate) declares_boots: bool,
+    /// Whether the site is paused after a restore.
+    pub(crate) paused: bool,
+    pub(crate) now: Timestamp,
+}
+
+/// The kind of script that a host gets. Reasons are for its console, where a tenant may read them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Plan<'a> {
+    /// The discovery image, with the host's identity.
+    Discovery,
+    /// The image without an identity: it asks the DPU for its task.
+    RelayedImage(BootTarget),
+    /// The tenant's own script.
+    TenantScript(&'a str),
+    /// Ask the DPU.
+    AskDpu,
+    /// Boot the disk.
+    Disk,
+    /// Leave iPXE, because the service is not in charge of the host.
+    Leave(&'static str),
+    /// Ask again.
+    Wait(&'static str),
+}
+
+const UNCONFIRMED: &str = "the DPUs have not confirmed the network of this host";
+
+/// What to answer.
+pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: Request) -> Plan<'a> {
+    if !request.declares_boots {
+        return Plan::Leave("the rules of the site do not say what hosts boot");
+    }
+    if record.dpu_positions().is_none() {
+        return Plan::Leave("the boot service cannot identify a host without DPUs");
+    }
+    match request.choice {
+        None => Plan::Wait("the rules choose nothing in the present state"),
+        Some(BootTarget::Disk) => Plan::Disk,
+        // The backup may be from before an installation or an allocation.
+        Some(_) if request.paused => Plan::Wait("the site is paused"),
+        Some(BootTarget::Installer) => installer(record, request.route),
+        Some(BootTarget::Discovery) if record.instance.is_some() => Plan::RelayedImage(BootTarget::Discovery),
+        Some(BootTarget::Discovery) => identity_refusal(service, record, request).map_or(Plan::Discovery, Plan::Wait),
+    }
+}
+
+/// Whether the host has no instance, and is meant to be on the admin network.
+pub(crate) fn has_no_tenant(record: &HostRecord) -> bool {
+    record.instance.is_none() && record.host.use_admin_network
+}
+
+fn installer(record: &HostRecord, route: Route) -> Plan<'_> {
+    let Some(instance) = record.instance.as_ref().filter(|_| !record.host.use_admin_network) else {
+        return Plan::Wait("this host is not on the network of a tenant");
+    };
+    if unconfirmed_network(record).is_some() {
+        return Plan::Wait(UNCONFIRMED);
+    }
+    match (route, instance.config.os.as_ref().and_then(|os| os.variant.as_ref())) {
+        (Route::AdminAddress | Route::InstanceAddress, _) => Plan::AskDpu,
+        (Route::Dpu, Some(Variant::Ipxe(inline))) => Plan::TenantScript(&inline.ipxe_script),
+        (Route::Dpu, _) => Plan::RelayedImage(BootTarget::Installer),
+    }
+}
+
+/// Why whatever runs on the host may not get the identity of its discovery image.
+fn identity_refusal(service: &BootService, record: &HostRecord, request: Request) -> Option<&'static str> {
+    if request.route != Route::AdminAddress || !has_no_tenant(record) {
+        return Some("this host has not asked from its address on the admin network");
+    }
+    if record.lacks_primary_dpu() || unconfirmed_network(record).is_some() {
+        return Some(UNCONFIRMED);
+    }
+    let found = |id: FindingId| record.finding(&record.host.id, id);
+    let has_tenants_disks = found(rules::Host::cleaning_due.into()).is_some_and(|due| due.value == true);
+    if !has_tenants_disks || !service.issues_tokens() {
+        return None;
+    }
+    let at = |id: FindingId| found(id).map(|finding| finding.at);
+    let restarted = at(FindingId::RESTART).max(at(rules::Bmc::last_power_request.into()));
+    // A release removes both, so either shows that the host has booted from the network since.
+    let trusted = at(FindingId::BOOT_TOKEN).max(at(FindingId::IMAGE_CERTIFICATE));
+    let left_tenant = Timestamp::from_micros(record.host.desired_network_version.micros());
+    match restarted {
+        _ if trusted > restarted => None,
+        Some(restarted) if trusted.is_some() || restarted > left_tenant => {
+            if restarted < service.started_at {
+                // Firmware that finds no boot service boots the disk.
+                Some("the boot service was down when this host restarted, so it has to be restarted again")
+            } else {
+                (request.now < restarted.after(service.restart_grace)).then_some("this host is being restarted")
+            }
+        }
+        _ => Some("this host has not been restarted since it left its tenant"),
+    }
+}

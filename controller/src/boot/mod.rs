@@ -1,0 +1,17 @@
+//! The HTTP side of the boot service: scripts, the CA and files, for firmware and iPXE.
+//!
+//! ```text
+//! routes     what each path answers
+//! files      the files of `boot.directory`
+//! server     connections with their limits, on threads of their own
+//! ```
+
+mod files;
+mod routes;
+mod server;
+mod slots;
+mod stream;
+
+pub(crate) use files::BootFiles;
+pub(crate) use routes::{BootState, router};
+pub(crate) use server::serve_boot;

@@ -1,0 +1,160 @@
+//! Sets up the boot service from the configuration, checks it, and starts its task `boot`.
+
+use std::{path::Path, sync::Arc};
+
+use app::{
+    Site,
+    boot::{BootService, GrpcServer},
+};
+use fleet::{Boot, Config, network::SiteNetwork};
+use rustls::pki_types::{CertificateDer, pem::PemObject as _};
+use tokio::{net::TcpListener, runtime::Handle};
+use tracing::{info, warn};
+use x509_cert::{
+    Certificate,
+    der::{Decode as _, EncodePem as _, pem::LineEnding},
+};
+
+use super::{
+    checked::Checked,
+    error::ServeError,
+    sockets::{listen, local},
+    tasks::Tasks,
+};
+use crate::{
+    boot::{BootFiles, BootState, router, serve_boot},
+    metrics::BootMetrics,
+};
+
+/// A boot service that listens, but does not answer yet.
+pub(super) struct BootServer {
+    listener: TcpListener,
+    files: BootFiles,
+    pub(super) service: Arc<BootService>,
+}
+
+impl BootServer {
+    /// `None` if the configuration has no `[boot]`. `grpc_port` is where the gRPC server listens.
+    pub(super) async fn listen(config: &Config, site: &Site, grpc_port: u16) -> Result<Option<Self>, ServeError> {
+        let Some(settings) = &config.boot else { return Ok(None) };
+        let network = site.network().map(Arc::as_ref);
+        let (service, files) = open(config, settings, network, grpc_port)?;
+        for warning in warnings(config, settings, &files, network) {
+            warn!("{warning}");
+        }
+        let listener = listen(settings.listen).await?;
+        info!(address = %local(&listener, settings.listen)?, url = service.url(), "hosts boot from here");
+        Ok(Some(Self { listener, files, service: Arc::new(service) }))
+    }
+
+    /// Answers for a site that has this service.
+    pub(super) fn start(self, tasks: &mut Tasks, site: &Site, metrics: BootMetrics) {
+        let Self { listener, files, service } = self;
+        let router = router(BootState {
+            ops: site.operations(),
+            service,
+            files,
+            lead: site.store().lead().clone(),
+            metrics: metrics.clone(),
+            daemon: Handle::current(),
+            failures: Arc::default(),
+        });
+        tasks.start("boot", |_| async move {
+            serve_boot(listener, router, metrics).await.map_err(|error| ServeError::Boot(error.to_string()))
+        });
+    }
+}
+
+/// Refuses files that the service cannot start with. A standby must not find that out only when it is needed.
+pub(super) fn check_files(config: &Config) -> Result<(), ServeError> {
+    config.boot.as_ref().map(|settings| open(config, settings, None, config.listen.port())).transpose().map(drop)
+}
+
+/// What `check-config` says about `[boot]`.
+pub(super) fn check(config: &Config, network: Option<&SiteNetwork>) -> Vec<Checked> {
+    let Some(settings) = &config.boot else { return Vec::new() };
+    match open(config, settings, network, config.listen.port()) {
+        Ok((service, files)) => {
+            let fine = format!("hosts boot from {}, and images call {}", service.url(), service.controller_url());
+            let warnings = warnings(config, settings, &files, network).into_iter().map(Checked::Warning);
+            std::iter::once(Checked::Fine(fine)).chain(warnings).collect()
+        }
+        Err(error) => vec![Checked::Wrong(error)],
+    }
+}
+
+fn open(
+    config: &Config,
+    settings: &Boot,
+    network: Option<&SiteNetwork>,
+    port: u16,
+) -> Result<(BootService, BootFiles), ServeError> {
+    let files = BootFiles::open(&settings.directory).map_err(|error| file_error(&settings.directory, &error))?;
+    check_no_secrets(config, &settings.directory)?;
+    if let Some(prefix) = network.and_then(SiteNetwork::tenant_prefix_on_admin_network) {
+        return Err(ServeError::Boot(format!(
+            "tenants may announce {prefix}, which overlaps `network.admin.prefix`, so they could get the tokens of hosts"
+        )));
+    }
+    let client_ca = config.tls.as_ref().and_then(|tls| tls.client_ca.as_deref());
+    let ca_pem = settings.ca.as_deref().or(client_ca).map(certificates_in).transpose()?;
+    let server = GrpcServer { port, ca_pem, needs_certificates: client_ca.is_some() };
+    let service = BootService::new(settings, server).map_err(|error| ServeError::Boot(error.to_string()))?;
+    Ok((service, files))
+}
+
+/// Refuses a directory that would publish a key, a password or the database.
+fn check_no_secrets(config: &Config, directory: &Path) -> Result<(), ServeError> {
+    let root = directory.canonicalize().map_err(|error| file_error(directory, &error))?;
+    let secrets = [
+        config.tls.as_ref().map(|tls| tls.key.as_path()),
+        config.issuer.as_ref().map(|issuer| issuer.key.as_path()),
+        config.site_file.as_deref(),
+        config.bmc.login_file.as_deref(),
+        config.bmc.uefi_password_file.as_deref(),
+        config.database.strip_prefix("sqlite:").filter(|path| *path != ":memory:").map(Path::new),
+    ];
+    // The database and the login file may not exist yet.
+    let is_served = |file: &&Path| {
+        let real = file.canonicalize().ok().or_else(|| Path::new(".").join(file).parent()?.canonicalize().ok());
+        real.is_some_and(|real| real.starts_with(&root))
+    };
+    match secrets.into_iter().flatten().find(is_served) {
+        Some(file) => Err(ServeError::Boot(format!(
+            "boot.directory contains {}, which anybody could download: give it a directory of its own",
+            file.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// What keeps hosts from booting, but not the controller from starting.
+fn warnings(config: &Config, settings: &Boot, files: &BootFiles, network: Option<&SiteNetwork>) -> Vec<String> {
+    let mut warnings = files.missing();
+    let server = settings.url.address();
+    if settings.controller_url.is_none()
+        && config.listen.ip().is_loopback()
+        && !server.is_some_and(|server| server.is_loopback())
+    {
+        let listen = config.listen;
+        warnings.push(format!("discovery images cannot reach {listen}: change `listen`, or set `boot.controller_url`"));
+    }
+    warnings.extend(network.zip(server).and_then(|(network, server)| network.boot_server_warning(server)));
+    warnings
+}
+
+/// The certificates of a PEM file without anything else, as it may also contain the key.
+fn certificates_in(path: &Path) -> Result<String, ServeError> {
+    let text = types::read_document(path, 1 << 20).map_err(|error| file_error(path, &error))?;
+    let mut certificates = String::new();
+    for der in CertificateDer::pem_slice_iter(text.as_bytes()) {
+        let der = der.map_err(|error| file_error(path, &error))?;
+        let pem = Certificate::from_der(&der).and_then(|certificate| certificate.to_pem(LineEnding::LF));
+        certificates += &pem.map_err(|error| file_error(path, &error))?;
+    }
+    if certificates.is_empty() { Err(file_error(path, &"it holds no certificate")) } else { Ok(certificates) }
+}
+
+fn file_error(path: &Path, error: &dyn std::fmt::Display) -> ServeError {
+    ServeError::File { path: path.display().to_string(), fault: error.to_string() }
+}
