@@ -3,7 +3,10 @@
 //! [`sandbox`] sets it apart from the machine. Inside, [`play`] builds the [`fabric`], starts the product ([`site`]) and
 //! plays the [`scenario`]. The agents' commands come back to this program ([`hbn`]), which programs each DPU's namespace
 //! with the [`model`] of its configuration. `docs/lab.md` says what that shows, and what not.
+//!
+//! In the same network, [`boot`] takes a virtual machine through its whole lifecycle.
 
+mod boot;
 mod daemon;
 mod fabric;
 mod frr;
@@ -32,6 +35,7 @@ use testbed::{Binaries, workspace};
 use self::options::Options;
 use crate::{
     hbn::Hbn,
+    sandbox::Run,
     scenario::{Kind, Scenario},
     topology::Dpu,
 };
@@ -42,7 +46,7 @@ use crate::{
 #[command(
     args_conflicts_with_subcommands = true,
     disable_help_subcommand = true,
-    after_help = "Exit status: 0 all is as it should be, 1 a row is wrong, 2 the lab could not finish."
+    after_help = "Exit status: 0 all is as it should be, 1 a result is wrong, 2 the lab could not finish."
 )]
 struct Arguments {
     /// The kind of VPC; without it both, or bridged with --keep
@@ -53,12 +57,25 @@ struct Arguments {
     #[arg(long, value_name = "DIR")]
     files: Option<PathBuf>,
     #[command(subcommand)]
-    internal: Option<Internal>,
+    command: Option<Command>,
 }
 
-/// How the lab calls itself in its sandbox.
+/// The hidden ones are how the lab calls itself in its sandbox.
 #[derive(clap::Subcommand)]
-enum Internal {
+enum Command {
+    /// Takes a QEMU machine from a delivery sheet to a tenant's login, and to a wiped disk
+    Boot {
+        #[command(flatten)]
+        walk: boot::Walk,
+        /// Where the transcript, logs and configurations are left [default: target/lab-files]
+        #[arg(long, value_name = "DIR")]
+        files: Option<PathBuf>,
+    },
+    #[command(hide = true)]
+    InsideBoot {
+        #[command(flatten)]
+        walk: boot::Walk,
+    },
     #[command(hide = true)]
     Inside {
         kind: Kind,
@@ -85,10 +102,16 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> Result<ExitCode> {
-    ensure!(arguments.internal.is_none() || sandbox::files().is_some(), "this command is for the lab's own use");
-    let fine = match arguments.internal {
-        Some(Internal::Hbn { dpu, program, words }) => return Hbn(Dpu::named(&dpu)?).serve(&program, &words),
-        Some(Internal::Inside { kind, options, slow }) => {
+    let public = matches!(arguments.command, None | Some(Command::Boot { .. }));
+    ensure!(public || sandbox::files().is_some(), "this command is for the lab's own use");
+    let fine = match arguments.command {
+        Some(Command::Boot { walk, files }) => {
+            let (programs, files) = directories(files)?;
+            sandbox::run(walk.prepare(&programs)?, &programs, &files)?
+        }
+        Some(Command::InsideBoot { walk }) => walk.run()?,
+        Some(Command::Hbn { dpu, program, words }) => return Hbn(Dpu::named(&dpu)?).serve(&program, &words),
+        Some(Command::Inside { kind, options, slow }) => {
             play::play(kind, &options, Duration::from_millis(if slow { 1500 } else { 500 }))?
         }
         None => each_kind(arguments)?,
@@ -101,14 +124,20 @@ fn each_kind(Arguments { kind, options, files, .. }: Arguments) -> Result<bool> 
         let steps: Vec<_> = Scenario::of(Kind::Bridged)?.steps.into_iter().map(|step| step.name).collect();
         ensure!(steps.contains(step), "there is no step `{step}`, only {}", steps.join(", "));
     }
-    ensure!(rustix::process::geteuid().is_root(), "the lab needs root, to create network namespaces");
-    let programs = Binaries::ready(true)?.path("");
-    let programs = programs.canonicalize().with_context(|| format!("find {}", programs.display()))?;
-    let files = files.unwrap_or_else(|| workspace().join("target/lab-files"));
+    let (programs, files) = directories(files)?;
     let kinds = match kind {
         Some(kind) => vec![kind],
         None if options.keep.is_some() => vec![Kind::Bridged],
         None => vec![Kind::Bridged, Kind::Routed],
     };
-    kinds.into_iter().try_fold(true, |fine, kind| Ok(sandbox::run(kind, &options, &programs, &files)? && fine))
+    let play = |kind| sandbox::run(Run::scenario(kind, &options)?, &programs, &files);
+    kinds.into_iter().try_fold(true, |fine, kind| Ok(play(kind)? && fine))
+}
+
+/// The directories of the product's programs, which are built if necessary, and of the lab's files.
+fn directories(files: Option<PathBuf>) -> Result<(PathBuf, PathBuf)> {
+    ensure!(rustix::process::geteuid().is_root(), "the lab needs root, to create network namespaces");
+    let programs = Binaries::ready(true)?.path("");
+    let programs = programs.canonicalize().with_context(|| format!("find {}", programs.display()))?;
+    Ok((programs, files.unwrap_or_else(|| workspace().join("target/lab-files"))))
 }

@@ -29,29 +29,48 @@ pub(crate) fn files() -> Option<PathBuf> {
     env::var_os(FILES).filter(|_| Path::new(netns::STATE).is_dir()).map(PathBuf::from)
 }
 
-/// Plays the scenario for one kind of VPC. True if everything is as it should be.
-pub(crate) fn run(kind: Kind, options: &Options, programs: &Path, files: &Path) -> Result<bool> {
+/// What to run in a sandbox.
+pub(crate) struct Run {
+    /// Names its directory of files.
+    pub(crate) name: &'static str,
+    /// This program's arguments inside.
+    pub(crate) arguments: Vec<String>,
+    /// It runs in user-mode Linux.
+    pub(crate) emulated: bool,
+    /// It reads the terminal.
+    pub(crate) interactive: bool,
+}
+
+impl Run {
+    /// The scenario for one kind of VPC.
+    pub(crate) fn scenario(kind: Kind, options: &Options) -> Result<Self> {
+        let emulated = kind == Kind::Routed && !has_vrfs();
+        let mut arguments = vec!["inside".into(), kind.name().into()];
+        arguments.extend(emulated.then(|| "--slow".into()));
+        arguments.extend(options.keep.iter().map(|step| format!("--keep={step}")));
+        if let Some(templates) = &options.templates {
+            let found = templates.canonicalize().with_context(|| format!("find {}", templates.display()))?;
+            arguments.push(format!("--templates={}", text(&found)?));
+        }
+        Ok(Self { name: kind.name(), arguments, emulated, interactive: options.keep.is_some() })
+    }
+}
+
+/// True if everything is as it should be.
+pub(crate) fn run(Run { name, arguments, emulated, interactive }: Run, programs: &Path, files: &Path) -> Result<bool> {
     fs::create_dir_all(files).with_context(|| format!("create {}", files.display()))?;
-    let lock = File::create(files.join(format!("{}.lock", kind.name())))?;
+    let lock = File::create(files.join(format!("{name}.lock")))?;
     ensure!(lock.try_lock().is_ok(), "another lab uses {}; give this one other --files", files.display());
-    let files = files.canonicalize()?.join(kind.name());
+    let files = files.canonicalize()?.join(name);
     if files.exists() {
         ensure!(files.join("sandbox").exists(), "{} is not from an earlier run; move it away", files.display());
         fs::remove_dir_all(&files)?;
     }
     fs::create_dir(&files)?;
-    let text = |path: &Path| path.to_str().map(str::to_owned).with_context(|| format!("{path:?} is not UTF-8"));
     let environment = [("PATH", PATH.to_owned()), ("SITE_BIN_DIR", text(programs)?), (FILES, text(&files)?)];
     write_script(&files.join("sandbox"), include_str!("sandbox.sh"))?;
-    let emulated = kind == Kind::Routed && !has_vrfs();
     let mut words = vec!["sh".into(), text(&files.join("sandbox"))?, text(&env::current_exe()?)?];
-    words.extend(["inside".into(), kind.name().into()]);
-    words.extend(emulated.then(|| "--slow".into()));
-    words.extend(options.keep.iter().map(|step| format!("--keep={step}")));
-    if let Some(templates) = &options.templates {
-        let found = templates.canonicalize().with_context(|| format!("find {}", templates.display()))?;
-        words.push(format!("--templates={}", text(&found)?));
-    }
+    words.extend(arguments);
     let mut command = Command::new("setpriv");
     command.args(["--pdeathsig", "KILL", "unshare", "--net", "--pid", "--mount-proc", "--kill-child"]);
     command.env_clear().envs(environment.clone());
@@ -61,19 +80,23 @@ pub(crate) fn run(kind: Kind, options: &Options, programs: &Path, files: &Path) 
         let arguments: Vec<_> = words.iter().map(|word| quoted(word)).collect();
         let init = format!("#!/bin/sh\n{exports}set -- {}\n{}", arguments.join(" "), include_str!("guest.sh"));
         write_script(&files.join("init"), &init)?;
-        emulate(command, &text(&files)?, options.keep.is_some())?;
+        emulate(command, &text(&files)?, interactive)?;
     } else {
         command.args(words).status().context("run setpriv; tests/lab/install installs what the lab needs")?;
     }
     match fs::read_to_string(files.join("status")).unwrap_or_default().trim() {
         "0" => Ok(true),
         "1" => {
-            eprintln!("The {} lab has wrong rows; its logs are in {}", kind.name(), files.display());
+            eprintln!("The {name} lab has wrong results; its logs are in {}", files.display());
             Ok(false)
         }
-        "" => bail!("the {} lab did not run to its end; `tests/lab/install --check` says what it lacks", kind.name()),
-        _ => bail!("the {} lab has failed; its logs are in {}", kind.name(), files.display()),
+        "" => bail!("the {name} lab did not run to its end; `tests/lab/install --check` says what it lacks"),
+        _ => bail!("the {name} lab has failed; its logs are in {}", files.display()),
     }
+}
+
+fn text(path: &Path) -> Result<String> {
+    path.to_str().map(str::to_owned).with_context(|| format!("{path:?} is not UTF-8"))
 }
 
 fn has_vrfs() -> bool {

@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result, bail};
 
 /// Environment variable with the directory of this workspace's programs, if they are built already.
 const BIN_DIR: &str = "SITE_BIN_DIR";
-const PACKAGES: [&str; 3] = ["controller", "agent", "testbed"];
+const PACKAGES: [&str; 4] = ["controller", "agent", "host-agent", "testbed"];
 
 /// Directory of this workspace's programs.
 #[derive(Debug, Clone)]
