@@ -36,6 +36,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("relay_boot", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
         .field_attribute("ssh_keys", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("pending_updates", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
+        .field_attribute("site.HostDetail.hardware", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

@@ -4,6 +4,7 @@
 //!
 //! ```text
 //! network    admission, each DPU's desired configuration, convergence, who may reach whom
+//! hardware   a host's inventory, its disks and their wipes, its SKU
 //! cache      the site in memory
 //! records    hosts, DPUs, instances, VPCs, and all that is known of them
 //! config     the configuration file
@@ -12,6 +13,7 @@
 
 mod cache;
 pub mod config;
+pub mod hardware;
 pub mod ids;
 pub mod network;
 mod records;

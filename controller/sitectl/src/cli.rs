@@ -106,9 +106,11 @@ impl Command {
         use crate::rules::RulesCommand::{Check, Graph, Test};
         let (fits, told) = match format {
             Format::Table | Format::Wide | Format::Json | Format::Yaml => return Ok(()),
-            Format::Csv | Format::Name => {
-                (matches!(self, Self::Host(host::HostCommand::List(_))), "csv and name are for `host list`")
-            }
+            Format::Csv if matches!(self, Self::Host(host::HostCommand::Wipes(_))) => return Ok(()),
+            Format::Csv | Format::Name => (
+                matches!(self, Self::Host(host::HostCommand::List(_))),
+                "csv and name are for `host list`, csv also for `host wipes`",
+            ),
             Format::Dot | Format::Svg | Format::Mermaid => {
                 (matches!(self, Self::Rules(Graph(_))), "dot, svg and mermaid are for `rules graph`")
             }

@@ -4,10 +4,12 @@ mod bulk;
 mod columns;
 mod csv_rows;
 mod groups;
+mod hardware;
 mod list;
 mod power;
 mod request;
 mod watch;
+mod wipes;
 
 use std::{path::PathBuf, time::SystemTime};
 
@@ -79,6 +81,12 @@ pub(crate) enum HostCommand {
         #[arg(long)]
         snapshots: bool,
     },
+    /// Lists what became of each disk in each cleaning, newest first
+    Wipes(wipes::WipesArgs),
+    /// Records that a disk has left a host, so that its cleaning no longer fails for that disk
+    ForgetDisk(wipes::ForgetDiskArgs),
+    /// Prints a host's hardware inventory as a SKU for the site file
+    Sku(hardware::SkuArgs),
     /// Requests a change in the host's lifecycle, e.g. `decommission`; the rules decide if and when
     Request(request::RequestArgs),
     /// Turns a host on or off, power-cycles it, or restarts its BMC
@@ -193,6 +201,9 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             format.answer(&site.get_host_history(request).await.map_err(failure)?.into_inner(), history)
         }
         HostCommand::Request(request) => request.run(controller, terms.needs_reason, format).await,
+        HostCommand::Wipes(wipes) => wipes.run(controller, format).await,
+        HostCommand::ForgetDisk(disk) => disk.run(controller, format).await,
+        HostCommand::Sku(sku) => sku.run(controller, format).await,
         HostCommand::Power(power) => power.run(controller, format).await,
         HostCommand::Restore { host } => {
             let text = format!("{host} can be added again, or returns at the next start if the site file has it");
@@ -303,6 +314,7 @@ fn show(host: &HostDetail) -> String {
     ])];
     parts.extend((!waits.is_empty()).then(|| waits.join("\n")));
     parts.push(dpu::status(&host.dpus, now));
+    parts.extend(host.hardware.iter().flat_map(|found| hardware::paragraphs(found, now)));
     if !host.alerts.is_empty() {
         parts.push(explain::alerts(&host.alerts, now));
     }

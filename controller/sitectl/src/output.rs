@@ -48,7 +48,7 @@ pub(crate) enum Format {
     Json,
     /// The same document as YAML.
     Yaml,
-    /// Comma-separated values, for `host list`.
+    /// Comma-separated values, for `host list` and `host wipes`.
     Csv,
     /// One name per line, for `host list`.
     Name,

@@ -18,7 +18,8 @@ pub(super) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/GetNextRemediationForMachine"
         | "/forge.Forge/RemediationApplied" => Permission::RunDpuAgent,
         "/forge.Forge/Version" => Permission::ReadVersion,
-        "/forge.Forge/RenewMachineCertificate" | "/forge.Forge/DiscoverMachine" => Permission::GetCertificate,
+        "/forge.Forge/RenewMachineCertificate" => Permission::GetCertificate,
+        "/forge.Forge/DiscoverMachine" => Permission::DescribeMachine,
         "/forge.Forge/ForgeAgentControl"
         | "/forge.Forge/DiscoveryCompleted"
         | "/forge.Forge/RebootCompleted"
@@ -68,7 +69,7 @@ mod tests {
             ("/forge.Forge/SetManagedHostQuarantineState", [false, false, false, false, true, false, false]),
             ("/forge.Forge/InsertMachineHealthReport", [false, false, false, true, true, false, false]),
             ("/forge.Forge/RenewMachineCertificate", [true, false, false, false, true, true, false]),
-            ("/forge.Forge/DiscoverMachine", [true, false, false, false, true, true, false]),
+            ("/forge.Forge/DiscoverMachine", [true, true, false, false, true, true, false]),
             ("/forge.Forge/FindInterfaces", [true, false, false, false, true, false, false]),
             ("/site.Site/ReportHostEvent", [false, true, false, true, true, false, false]),
             ("/forge.Forge/CleanupMachineCompleted", [false, true, false, false, true, false, false]),

@@ -39,7 +39,9 @@ pub(super) async fn load_site(
         return Err(ServeError::SiteFile(ambiguities));
     }
     let network = file.and_then(|file| file.network.as_ref());
-    let site = Site::open(store.clone(), network.cloned().map(Arc::new), rule_settings(config)).await?;
+    let mut settings = rule_settings(config);
+    settings.switches.skus = Arc::new(file.map(|file| file.skus.clone()).unwrap_or_default());
+    let site = Site::open(store.clone(), network.cloned().map(Arc::new), settings).await?;
     import_site_file(store, network, file.filter(|_| !has_its_hosts), site.packs()).await?;
     if let Some(file) = file {
         file.ambiguities.iter().for_each(|ambiguities| warn!("{ambiguities}"));

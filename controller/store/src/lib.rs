@@ -31,6 +31,6 @@ pub use leader::{LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file
 pub use sql::{CommitFate, DatabaseLoad, Interference};
 pub use tables::{
     Added, AuditEvent, BmcKey, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost, EnrolmentToken,
-    InstanceChange, PackFile, PackUse, RELEASED, StoredCanary, StoredPack,
+    InstanceChange, PackFile, PackUse, RELEASED, StoredCanary, StoredPack, WipeFilter,
 };
 pub use writer::{Author, LeaderLease, Replica, Store, Tx};

@@ -8,6 +8,7 @@
 mod compact;
 mod decommission;
 mod findings;
+mod hardware;
 mod journal;
 mod kinds;
 mod machines;
@@ -24,6 +25,7 @@ use crate::act;
 pub use compact::compact;
 pub(crate) use decommission::{DhcpReport, DhcpReports, pending_macs, unknown_macs};
 pub(crate) use findings::finding_of;
+pub(crate) use hardware::{is_cleaning_due, serial_mismatch, with_hardware_faults};
 pub use kinds::Signature;
 pub(crate) use kinds::{EVENTS, REQUESTS};
 pub use machines::AGENT_SOURCE;
@@ -60,6 +62,8 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
     let (mut requests, instance) = (requests::requests(record), requests::instance(record, &found, site));
     // Without a tenant, nobody has to approve.
     requests.host_reprovision_approved |= requests.host_reprovision && !instance.present;
+    let mut validation = requests::validation(record, &found);
+    let hardware = hardware::hardware(record, site, &mut validation);
     rules::Snapshot {
         id: record.host.id.to_string(),
         now: now.micros(),
@@ -81,7 +85,8 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         instance,
         requests,
         failure: machines::failure(record),
-        validation: requests::validation(record, &found),
+        validation,
+        hardware,
         attestation: found.area(),
         firmware: machines::firmware(record, &found),
         decommission: decommission::decommission(record, &found),

@@ -49,6 +49,8 @@ pub enum Permission {
     ReadVersion,
     /// Get a machine's certificate. The operation checks the proof that a client without a certificate brings.
     GetCertificate,
+    /// Describe a machine's hardware: a DPU to get a certificate, a host to report its inventory.
+    DescribeMachine,
     /// Fetch a DPU's configuration, and report what it runs.
     RunDpuAgent,
     /// Act as the discovery image of a host or a DPU.
@@ -76,6 +78,7 @@ impl Role {
         use Permission::*;
         match self {
             Self::Anybody | Self::Operator => true,
+            Self::Nobody | Self::Machine(_) if permission == DescribeMachine => true,
             Self::Nobody => permission == GetCertificate,
             Self::Machine(id) if id.kind() == MachineKind::Dpu => {
                 matches!(permission, ReadVersion | GetCertificate | RunDpuAgent | RunDiscovery)

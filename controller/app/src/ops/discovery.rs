@@ -17,6 +17,7 @@ use super::{
     context::{Change, Operations},
     error::{OpError, invalid},
     fields::check_description,
+    hardware_report::parse_wipes,
 };
 use crate::act;
 
@@ -82,7 +83,8 @@ impl Operations {
         Ok(())
     }
 
-    /// Ends a host's cleanup. One with a failed step has failed, even if the image reports success.
+    /// Ends a host's cleanup. One with a failed step, or a disk that was not wiped, has failed, even if the image reports
+    /// success.
     pub async fn image_cleaned(
         &self,
         caller: &Caller,
@@ -105,9 +107,12 @@ impl Operations {
                 errors.push(format!("{name}: {}", step.message));
             }
         }
+        let wipes = request.wipe.as_ref().map(parse_wipes).transpose()?;
+        let (mut tx, record) = self.begin_for_machine(caller, id).await?;
+        let order = taken_by_host(&record, id, ScoutTask::Clean)?;
+        errors.extend(self.judge_wipes(&mut tx, &record, wipes.as_deref()).await?);
         let error = (!errors.is_empty() || request.result != ok).then(|| errors.join("; "));
-        let (tx, record) = self.begin_for_machine(caller, id).await?;
-        end_order(tx, taken_by_host(&record, id, ScoutTask::Clean)?, error.as_deref()).await?;
+        end_order(tx, order, error.as_deref()).await?;
         Ok(())
     }
 

@@ -28,6 +28,8 @@ mod event;
 mod extension_service;
 mod fencing;
 mod fields;
+mod hardware;
+mod hardware_report;
 mod health;
 mod health_report;
 mod history;
@@ -53,6 +55,7 @@ mod security_group;
 mod tenant_view;
 mod update;
 mod vpc;
+mod wipes;
 mod work;
 
 pub use caller::{Caller, Permission, Role, WorkScope};

@@ -315,7 +315,8 @@ impl Evaluation<'_> {
     }
 
     fn with_bmc_messages(&self, reason: &str) -> Arc<str> {
-        facts::with_bmc_messages(self.record, reason, self.depends_on_bmcs)
+        let reason = facts::with_bmc_messages(self.record, reason, self.depends_on_bmcs);
+        facts::with_hardware_faults(self.record, self.snapshot, reason)
     }
 
     /// The arm that decided, with its position in the pack and the facts from BMCs that it read; for a failure, all facts that it read.

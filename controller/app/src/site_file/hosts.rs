@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use fleet::hardware::SKU_LABEL;
 use proto::{
     common,
     site::{BmcSpec, DpuSpec, HostSpec, OobMacs},
@@ -105,10 +106,8 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
         "instance_type",
         "rack",
         "labels",
+        "sku",
     ]);
-    let labels = section
-        .section("labels")
-        .map(|all| all.keys().map(|key| (key.to_owned(), all.value(key).unwrap_or_default())).collect());
     HostSpec {
         name: section.value("name").unwrap_or_default(),
         machine_id: machine_id(section),
@@ -117,11 +116,26 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
         initial_state: section.value("initial_state").unwrap_or_default(),
         mac: section.value("mac").unwrap_or_default(),
         oob_macs: section.has("oob_macs").then(|| OobMacs { macs: section.list("oob_macs") }),
-        labels: labels.unwrap_or_default(),
+        labels: labels(section).into_iter().collect(),
         rack: section.value("rack").unwrap_or_default(),
         instance_type: section.value("instance_type").unwrap_or_default(),
         ..HostSpec::default()
     }
+}
+
+/// `sku` is another way to write that label.
+fn labels(section: &Section<'_>) -> Vec<(String, String)> {
+    let pairs = |all: Section<'_>| -> Vec<(String, String)> {
+        all.keys().map(|key| (key.to_owned(), all.value(key).unwrap_or_default())).collect()
+    };
+    let mut labels = section.section("labels").map(pairs).unwrap_or_default();
+    if let Some(sku) = section.value::<String>("sku") {
+        if labels.iter().any(|(key, _)| key == SKU_LABEL) {
+            section.fault("sku", "there is a label `sku`, too: say it once");
+        }
+        labels.push((SKU_LABEL.to_owned(), sku));
+    }
+    labels
 }
 
 fn dpu(section: &Section<'_>, logins: &LoginSources<'_>) -> DpuSpec {

@@ -31,11 +31,12 @@ about: |
 sections:
 - title: Top level
   at: [""]
-  about: All three keys are optional.
+  about: All keys are optional.
   keys:
   - [network, mapping, "", "The site's [networks](#network)."]
   - [hosts, list, "", "The site's [hosts](#hosts)."]
   - [bmc, mapping, "", "[Credentials](#bmc-credentials) for all BMCs that have neither a user nor a password of their own."]
+  - [skus, list, "", "Up to 256 [SKUs](#skus)."]
 - title: network
   at: [network]
   about: "[What the switches must provide](../switches.md) describes the other side of these settings."
@@ -148,6 +149,7 @@ sections:
   - [rack, text, "", "Health reports on the rack count for the host."]
   - [instance_type, text, "", "The kind of machine, as tenants ask for it."]
   - [labels, mapping, "", "[Labels](../find-hosts.md#labels-and-selectors) for selectors and rules."]
+  - [sku, name, "the first that matches", "The host's [SKU](#skus). It is stored as the label `sku`."]
   - [initial_state, state, "the rules' first state", "`Ready` for a host that another system has prepared."]
 - title: hosts.dpus
   at: ["hosts[].dpus[]"]
@@ -176,3 +178,25 @@ sections:
   - [password_file, path, "", "A file with the password, relative to the site file."]
   - [password_env, text, "", "An environment variable with the password."]
   - [password_command, list, "", "A program and its arguments; it prints the password."]
+- title: skus
+  at: ["skus[]"]
+  about: What [hosts should be built of](../hardware.md#check-hosts-against-skus). What a SKU leaves out is not compared.
+  keys:
+  - [name, text, required, "1 to 63 letters, digits, `-`, `_`, `.` or `/`."]
+  - [model, text, "", "Words that the system's model has to contain."]
+  - [memory_gib, integer, "", "Memory in GiB, within 1 %."]
+  - [processors, "[components](#components)", "", "All processors."]
+  - [disks, "[components](#components)", "", "All disks."]
+  - [nics, "[components](#components)", "", "All network ports."]
+  - [gpus, "[components](#components)", "", "All GPUs."]
+- title: Components
+  at: ["skus[].processors[]", "skus[].disks[]", "skus[].nics[]", "skus[].gpus[]"]
+  about: "A count such as `8`, a group such as `{count: 8, model: H100}`, or a list of groups."
+  keys:
+  - [count, integer, required, "Exactly so many."]
+  - [model, text, any, "Whole words that the model has to contain, in this order and in any case."]
+- title: Disks of a SKU
+  at: ["skus[].disks[]"]
+  about: A group of disks has one more key.
+  keys:
+  - [size_gb, integer, any, "Size of each in GB, within 2 %."]

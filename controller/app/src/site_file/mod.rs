@@ -13,6 +13,7 @@ mod new_addresses;
 mod section;
 mod services;
 mod single;
+mod skus;
 mod traffic_rules;
 mod written;
 
@@ -36,6 +37,8 @@ pub struct SiteFile {
     pub network: Option<SiteNetwork>,
     /// Hosts, checked.
     pub hosts: Vec<HostSpec>,
+    /// What hosts should be built of.
+    pub skus: Vec<types::Sku>,
 }
 
 impl SiteFile {
@@ -80,7 +83,7 @@ impl SiteFile {
 
     fn document(file: &str, text: &str) -> Result<Document<Self>, SiteFileError> {
         read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, faults| {
-            root.only(&["network", "hosts", "bmc"]);
+            root.only(&["network", "hosts", "bmc", "skus"]);
             let network = root.section("network").and_then(|section| network::read(&section));
             let specs = hosts::read(root, directory(file));
             if let Err(wrong) = check_hosts(&specs, &StatePath::default()) {
@@ -91,7 +94,7 @@ impl SiteFile {
                     faults.add_at_field(&fault.field, fault.to_string());
                 }
             }
-            Self { network, hosts: specs }
+            Self { network, hosts: specs, skus: skus::read(root) }
         })
     }
 }

@@ -128,6 +128,16 @@ impl<'a> Section<'a> {
         self.get(key).is_some()
     }
 
+    /// Whether a key's value is a single one.
+    pub(super) fn is_single(&self, key: &str) -> bool {
+        self.get(key).and_then(Node::as_scalar).is_some()
+    }
+
+    /// Whether a key's value is a list.
+    pub(super) fn is_list(&self, key: &str) -> bool {
+        self.get(key).and_then(Node::as_list).is_some()
+    }
+
     /// Whether a key's value is a text of nothing but blanks.
     pub(super) fn is_empty_text(&self, key: &str) -> bool {
         self.get(key).and_then(Node::as_scalar).is_some_and(|scalar| scalar.text().trim().is_empty())

@@ -66,6 +66,8 @@ impl FindingId {
     pub const BMC_FIRMWARE: Self = Self("observed.firmware");
     /// MACs of a machine's NICs, as its BMC lists them.
     pub const NIC_MACS: Self = Self("observed.nic_macs");
+    /// The summary of a host's hardware inventory, as JSON text.
+    pub const HARDWARE: Self = Self("inventory.summary");
     /// Secure boot of a host.
     pub const SECURE_BOOT: Self = Self("observed.secure_boot");
     /// Whether a DPU's operating system is running, as its BMC reports it.

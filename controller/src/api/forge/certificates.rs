@@ -61,13 +61,19 @@ impl ForgeService {
     }
 
     /// `DiscoverMachine`: NICo's agent says at each start what hardware it runs on, and gets its machine id and a
-    /// certificate.
+    /// certificate. A host's discovery image reports its inventory, and gets no certificate.
     pub(super) async fn register(
         &self,
         caller: &Caller,
         peer: Option<&PeerInfo>,
         request: &forge::MachineDiscoveryInfo,
     ) -> Result<forge::MachineDiscoveryResult, OpError> {
+        if let Some(host) = reporting_host(caller, request)? {
+            let DiscoveryData::Info(info) =
+                request.discovery_data.as_ref().ok_or_else(|| invalid("info", "is missing"))?;
+            self.ops.report_hardware(caller, &host, info).await?;
+            return Ok(forge::MachineDiscoveryResult { machine_id: Some((&host).into()), machine_certificate: None });
+        }
         let from = peer.map(|peer| peer.address.ip().to_canonical());
         let registered = self.registered(caller, from, request).await;
         if let Err(refusal) = &registered
@@ -140,6 +146,17 @@ impl ForgeService {
         {
             warn!(%machine, times, "a revoked certificate was not renewed");
         }
+    }
+}
+
+/// The host that `DiscoverMachine` is about; `None` if a DPU registers.
+fn reporting_host(caller: &Caller, request: &forge::MachineDiscoveryInfo) -> Result<Option<MachineId>, OpError> {
+    let has_inventory =
+        request.discovery_data.as_ref().is_some_and(|DiscoveryData::Info(info)| info.inventory.is_some());
+    match (&request.machine_id, caller.role()) {
+        (None, Role::Machine(own)) if own.kind() != proto::MachineKind::Dpu => Ok(Some(own.clone())),
+        (None, _) if !has_inventory => Ok(None),
+        (named, _) => app::ops::machine_id("machine_id", named.as_ref()).map(Some),
     }
 }
 

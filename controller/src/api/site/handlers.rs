@@ -25,6 +25,7 @@ use super::{
     service::SiteService,
     summary::time_text,
     vpcs::{segment_to_proto, vpc_to_proto},
+    wipes::wipes_to_proto,
     work::{open_work_to_proto, work_to_proto},
 };
 use crate::{
@@ -76,7 +77,19 @@ impl Site for SiteService {
 
     async fn get_host(&self, request: Request<site::HostRef>) -> SiteResult<site::HostDetail> {
         let (caller, request) = split(request);
-        respond(self.ops.host_details(&caller, &request.host).await.map(|details| self.details_to_proto(details)))
+        let details = self.ops.host_details(&caller, &request.host).await.map_err(site_status)?;
+        let hardware = self.ops.host_hardware(&caller, &details.record).await;
+        respond(hardware.map(|hardware| site::HostDetail { hardware, ..self.details_to_proto(details) }))
+    }
+
+    async fn list_wipes(&self, request: Request<site::ListWipesRequest>) -> SiteResult<site::Wipes> {
+        let (caller, request) = split(request);
+        respond(self.ops.wipe_records(&caller, &request).await.map(wipes_to_proto))
+    }
+
+    async fn forget_disk(&self, request: Request<site::ForgetDiskRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.forget_disk(&caller, &request).await)
     }
 
     async fn get_host_bmcs(&self, request: Request<site::HostBmcsRequest>) -> SiteResult<site::HostBmcs> {

@@ -55,6 +55,7 @@ impl SiteService {
             results,
             acts: audit_events_to_proto(audit_events),
             work: work_of_host(&record),
+            hardware: None,
             quarantine_reason: record.host.quarantine.and_then(|quarantine| quarantine.reason).unwrap_or_default(),
         }
     }

@@ -22,6 +22,7 @@ mod security_groups;
 mod service;
 mod summary;
 mod vpcs;
+mod wipes;
 mod work;
 
 pub(crate) use service::PageEntrance;

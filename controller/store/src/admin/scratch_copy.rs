@@ -16,8 +16,16 @@ use crate::{
 };
 
 /// Tables that a start does not read, and that can be large; and that of migrations, which the copy writes itself.
-const SKIPPED: [&str; 6] =
-    ["_sqlx_migrations", "acts", "change_log", "decision_batches", "history", "instance_history"];
+const SKIPPED: [&str; 8] = [
+    "_sqlx_migrations",
+    "acts",
+    "change_log",
+    "decision_batches",
+    "history",
+    "host_hardware",
+    "instance_history",
+    "wipe_records",
+];
 /// Rows in one statement.
 const BATCH_SIZE: usize = 1_000;
 

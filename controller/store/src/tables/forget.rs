@@ -20,7 +20,8 @@ const OF_A_MACHINE: [&str; 3] = [
     "DELETE FROM findings WHERE machine_id = $1",
 ];
 
-const OF_A_HOST: [&str; 4] = [
+const OF_A_HOST: [&str; 5] = [
+    "DELETE FROM host_hardware WHERE host_id = $1",
     "DELETE FROM requests WHERE host_id = $1",
     "DELETE FROM actions WHERE host_id = $1",
     "DELETE FROM history WHERE host_id = $1",
@@ -56,7 +57,7 @@ impl Tx {
         self.put_site_note(FORGOTTEN, id.as_str()).await
     }
 
-    /// Forgets a host with its DPUs, its instance, its reports and its history, except that of instances. All their
+    /// Forgets a host with its DPUs, its instance, its reports and its history, except that of instances and wipes. All their
     /// addresses stay reserved, as for [`Tx::forget_dpu`]. It stays deleted until [`Tx::restore_host`], even if it is in the
     /// site file.
     ///

@@ -45,6 +45,7 @@ impl Serialize for CompactSnapshot<'_> {
             firmware => firmware.compact(),
             decommission => decommission.compact(),
             credentials => credentials.compact(),
+            hardware => hardware.compact(),
             health => health,
             site => site.compact(),
         }

@@ -31,7 +31,7 @@ area! {
             use_admin_network: bool,
             /// An operator has blocked all traffic of the host.
             quarantined: bool,
-            /// A tenant had the host, and its disks have not been cleaned since.
+            /// A tenant had the host or a disk is new, and its disks have not been cleaned since.
             cleaning_due: bool,
             /// It was not taken over, and has neither been cleaned nor become `Ready` without the boot service.
             is_new: bool,

@@ -12,6 +12,7 @@ mod credentials;
 pub(crate) mod dictionary;
 mod dpu;
 mod field;
+mod hardware;
 mod health;
 mod host;
 mod instance;
@@ -33,6 +34,7 @@ pub use credentials::{Credentials, Rotation};
 pub use dictionary::{Area, Fact, FactId, FactType, Supplier, Value};
 pub(crate) use dictionary::{FieldGetter, NO_DPU, Relation, StoredTimestamp};
 pub use dpu::{DpfPhase, Dpu, InstallTask, SecureBoot, UpdatePhase};
+pub use hardware::Hardware;
 pub use health::{DpuHealth, HostHealth};
 pub use host::{Answer, Host};
 pub use instance::Instance;
@@ -74,6 +76,8 @@ pub struct Snapshot {
     pub decommission: Decommission,
     /// Credentials of the host's devices.
     pub credentials: Credentials,
+    /// The host's hardware inventory.
+    pub hardware: Hardware,
     /// Stored health reports.
     pub health: HostHealth,
     /// Settings of the site.
@@ -86,7 +90,7 @@ pub fn fact_dictionary() -> Vec<&'static Fact> {
     AREAS.iter().flat_map(|facts| facts.iter()).collect()
 }
 
-pub(crate) const AREAS: [&[Fact]; 13] = [
+pub(crate) const AREAS: [&[Fact]; 14] = [
     State::FACTS,
     Host::FACTS,
     Bmc::FACTS,
@@ -99,6 +103,7 @@ pub(crate) const AREAS: [&[Fact]; 13] = [
     Firmware::FACTS,
     Decommission::FACTS,
     Credentials::FACTS,
+    Hardware::FACTS,
     Site::FACTS,
 ];
 

@@ -127,6 +127,9 @@ area! {
         /// When versions of the agent were superseded. Rules read that of each DPU.
         #[serde(skip)]
         superseded_agents: std::sync::Arc<std::collections::BTreeMap<String, Micros>>,
+        /// The SKUs of the site file. Rules read how each host compares with them.
+        #[serde(skip)]
+        skus: std::sync::Arc<Vec<types::Sku>>,
         /// When the site's clocks showed 00:00 today, counted back from now with their present offset from UTC.
         midnight_at: Micros,
         /// When the site's clocks are next put forward or back.

@@ -2,12 +2,16 @@
 
 mod commands;
 mod dpus;
+mod hardware;
 mod timeline;
 mod why;
 
 use app::Trouble;
 use maud::{Markup, html};
-use proto::site::{Alert, Explanation, HostDetail, HostHistoryRequest, HostRef, HostSummary, site_server::Site as _};
+use proto::site::{
+    Alert, Explanation, HostDetail, HostHistoryRequest, HostRef, HostSummary, ListWipesRequest, Wipe,
+    site_server::Site as _,
+};
 use serde::Serialize;
 use tonic::{Request, Status};
 use types::Timestamp;
@@ -41,6 +45,8 @@ pub(super) struct HostPage {
     rule_texts: Vec<String>,
     dpus: Vec<dpus::DpuCard>,
     timeline: Vec<timeline::Entry>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    wipes: Vec<Wipe>,
     #[serde(skip)]
     commands: Vec<commands::Suggestion>,
 }
@@ -57,6 +63,11 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     let (rules, host) = (sources.packs.rules().of(&record), record.host.id.to_string());
     let mut detail = sources.site.get_host(Request::new(HostRef { host: host.clone() })).await?.into_inner();
     let explanation = sources.site.explain_host(Request::new(HostRef { host: host.clone() })).await?.into_inner();
+    let mut wipes = Vec::new();
+    if detail.hardware.is_some() {
+        let request = ListWipesRequest { host: host.clone(), page_size: hardware::MAX_WIPES, ..Default::default() };
+        wipes = sources.site.list_wipes(Request::new(request)).await?.into_inner().wipes;
+    }
     let history =
         sources.site.get_host_history(Request::new(HostHistoryRequest { host, ..Default::default() })).await?;
     let (summary, now) = (detail.summary.take().unwrap_or_default(), Timestamp::now());
@@ -72,6 +83,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         dpus: detail.dpus.drain(..).map(|status| dpus::DpuCard::new(status, &record)).collect(),
         timeline: timeline::entries(&summary, history.into_inner(), actions, &detail.alerts, &rules, now),
         commands: commands::suggestions(&record, &detail, trouble),
+        wipes,
         summary,
         detail,
         explanation,
@@ -120,6 +132,7 @@ impl View for HostPage {
             }
             section { h2 { "Rule evaluation" } (why::html(&self.explanation, &self.rule_texts)) }
             div.columns { @for dpu in &self.dpus { (dpu.html(now)) } }
+            div { @if let Some(found) = &self.detail.hardware { (hardware::html(found, &self.wipes, now)) } }
             section { h2 { "Timeline" } (timeline::html(&self.timeline)) }
         }
     }

@@ -1,0 +1,79 @@
+//! Facts about a host's hardware and its SKU, and what is wrong with either, for operators.
+
+use std::sync::Arc;
+
+use fleet::{
+    EventKind, Host, HostRecord,
+    hardware::{HardwareSummary, SkuVerdict},
+};
+use types::Components;
+
+/// The states in which a host's reason has its differences from its SKU.
+const BOM_STATES: &str = "BomValidating/";
+
+/// Whether a host has to be cleaned before it gets a tenant.
+pub(crate) fn is_cleaning_due(record: &HostRecord) -> bool {
+    record.finding(&record.host.id, rules::Host::cleaning_due).is_some_and(|finding| finding.value == true)
+}
+
+/// How a host's serials contradict the one that it is listed with.
+pub(crate) fn serial_mismatch(host: &Host, hardware: &HardwareSummary) -> Option<String> {
+    let listed = Some(&host.bmc.serial).filter(|listed| hardware.contradicts(listed))?;
+    Some(format!("listed with the serial {listed}, but reports {}", hardware.serials.join(", ")))
+}
+
+/// The area `hardware`. In a site whose file has SKUs, the facts about them replace the reported ones in `validation`.
+pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut rules::Validation) -> rules::Hardware {
+    fn int(number: impl TryInto<i64>) -> i64 {
+        number.try_into().unwrap_or(i64::MAX)
+    }
+    let summary = HardwareSummary::cached(record);
+    let verdict = SkuVerdict::of(&site.skus, &record.host, &summary);
+    if let Some(verdict) = &verdict {
+        let differences = match verdict {
+            SkuVerdict::Compared { differences, .. } => Some(differences.len()),
+            SkuVerdict::Undefined(_) | SkuVerdict::Unmatched(..) => None,
+        };
+        validation.sku_assigned = verdict.sku().is_some().into();
+        validation.sku_exists = differences.is_some().into();
+        validation.sku_match_found = (differences == Some(0)).into();
+        validation.sku_differences = int(differences.unwrap_or_default()).into();
+    }
+    let serial_mismatch = serial_mismatch(&record.host, &summary).is_some();
+    let reported = summary.bill.is_some();
+    let bill = summary.bill.unwrap_or_default();
+    rules::Hardware {
+        reported,
+        processors: int(Components::total(&bill.processors)),
+        cores: int(summary.cores),
+        memory_gib: int(bill.memory_gib),
+        disks: int(Components::total(&bill.disks)),
+        nics: int(Components::total(&bill.nics)),
+        gpus: int(Components::total(&bill.gpus)),
+        model: bill.model,
+        missing_disks: int(summary.missing_disks),
+        new_disks: if summary.new_disks > 0 && is_cleaning_due(record) { int(summary.new_disks) } else { 0 },
+        serial_mismatch,
+        skus_in_site_file: verdict.is_some(),
+        sku: verdict.as_ref().and_then(SkuVerdict::sku).unwrap_or_default().to_owned(),
+    }
+}
+
+/// A host's reason with what is wrong with its hardware: why its cleaning has failed, and how it differs from its SKU.
+pub(crate) fn with_hardware_faults(record: &HostRecord, snapshot: &rules::Snapshot, reason: Arc<str>) -> Arc<str> {
+    let hardware = &snapshot.hardware;
+    let mut faults = Vec::new();
+    if hardware.reported && snapshot.host.cleanup_failed {
+        let mut events = record.events.get(&record.host.id).into_iter().flatten();
+        let error =
+            events.find(|event| event.kind == EventKind::Cleaned).and_then(|event| event.arguments.get("error"));
+        faults.extend(error.map(|error| format!("the last cleaning failed: {error}")));
+    } else if hardware.new_disks > 0 {
+        faults.push(format!("new disks that are not wiped yet: {}", hardware.new_disks));
+    }
+    if hardware.skus_in_site_file && snapshot.state.path.as_str().starts_with(BOM_STATES) {
+        let verdict = SkuVerdict::of(&snapshot.site.skus, &record.host, &HardwareSummary::cached(record));
+        faults.extend(verdict.as_ref().and_then(SkuVerdict::fault));
+    }
+    if faults.is_empty() { reason } else { format!("{reason}; {}", faults.join("; ")).into() }
+}

@@ -1,0 +1,136 @@
+//! Judges and records the wiping of disks, lists the records, and forgets disks that have left their host.
+
+use fleet::{
+    Finding, HostRecord,
+    hardware::{WipeOutcome, WipeRecord, WipeResult, disk_name},
+};
+use proto::{hardware::DiskWipe, site};
+use store::{StoreError, Tx, WipeFilter};
+use types::Timestamp;
+
+use super::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::{OpError, invalid},
+    fields::short_text,
+    hardware::{check_known_disks, stored_hardware},
+};
+
+/// Records in a response at most.
+const MAX_PAGE: u32 = 500;
+/// Disks that are named in one message.
+const MAX_NAMED: usize = 8;
+
+impl Operations {
+    /// Records a cleaning's report on disks, and returns why the cleaning has failed, if it has. Images that report
+    /// neither an inventory nor disks are taken at their word.
+    pub(super) async fn judge_wipes(
+        &self,
+        tx: &mut Tx,
+        record: &HostRecord,
+        report: Option<&[DiskWipe]>,
+    ) -> Result<Vec<String>, OpError> {
+        let (mut hardware, now) = (stored_hardware(tx, record).await?.unwrap_or_default(), Timestamp::now());
+        let faults = match report {
+            Some([]) if hardware.inventory.is_none() && hardware.disks.all().is_empty() => {
+                vec!["no disk was found, and no inventory says that the host has none".to_owned()]
+            }
+            Some(report) => {
+                let outcomes = hardware.disks.judge(report, |disk| self.is_tracked(disk));
+                check_known_disks(&hardware.disks)?;
+                tx.put_hardware(&record.host.id, &hardware, now).await?;
+                tx.add_wipe_records(&record.host, &outcomes, now).await?;
+                outcomes.iter().filter_map(fault).collect()
+            }
+            None => {
+                let known = hardware.disks.all().iter();
+                known.map(|known| format!("the report says nothing of {}", disk_name(&known.disk))).collect()
+            }
+        };
+        // No other way out of the failure may lead to a tenant.
+        if !faults.is_empty() {
+            tx.put_finding(&record.host.id, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
+        }
+        Ok(shortened(faults))
+    }
+
+    /// A page of wipe records, newest first, with the token of the next page. The host may have been deleted.
+    pub async fn wipe_records(
+        &self,
+        caller: &Caller,
+        request: &site::ListWipesRequest,
+    ) -> Result<(Vec<WipeRecord>, String), OpError> {
+        caller.require(Permission::Operate)?;
+        let given = |field: &str, text: &str| {
+            short_text(field, text.trim()).map(|text| Some(text).filter(|text| !text.is_empty()))
+        };
+        let before = given("page_token", &request.page_token)?.map(|token| token.parse::<u64>()).transpose();
+        let mut filter = WipeFilter {
+            serial: given("serial", &request.serial)?,
+            instance: given("instance_id", &request.instance_id)?.map(|id| id.to_lowercase()),
+            before: before.map_err(|_| invalid("page_token", "is not one of this list"))?,
+            ..WipeFilter::default()
+        };
+        let mut tx = self.store.read_for_list().await?;
+        if let Some(host) = given("host", &request.host)? {
+            match tx.find_host(&host).await {
+                Ok(found) => filter.host = Some(found.id),
+                Err(missing @ StoreError::Missing { .. }) => {
+                    filter.host = host.parse().ok();
+                    filter.host_name = filter.host.is_none().then(|| host.to_lowercase());
+                    let of_host = WipeFilter { serial: None, instance: None, before: None, ..filter.clone() };
+                    if tx.wipe_records(&of_host, 1).await?.is_empty() {
+                        return Err(OpError::Store(missing));
+                    }
+                }
+                Err(error) => return Err(OpError::Store(error)),
+            }
+        }
+        let size = if request.page_size == 0 { MAX_PAGE } else { request.page_size.min(MAX_PAGE) };
+        let mut records = tx.wipe_records(&filter, size + 1).await?;
+        let has_more = records.len() > size as usize;
+        records.truncate(size as usize);
+        let next = records.last().filter(|_| has_more).map(|last| last.number.to_string());
+        Ok((records, next.unwrap_or_default()))
+    }
+
+    /// Records that a disk has left its host, so that cleanings no longer fail for it. If it is reported again, it is new.
+    pub async fn forget_disk(&self, caller: &Caller, request: &site::ForgetDiskRequest) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        let name = short_text("disk", request.disk.trim())?;
+        let mut tx = self.begin(caller).await?;
+        let (host, now) = (tx.find_host(&request.host).await?, Timestamp::now());
+        let mut hardware = tx.hardware(&host.id).await?.unwrap_or_default();
+        let Some(disk) = hardware.disks.forget(&name) else {
+            let known = shortened(hardware.disks.all().iter().rev().map(|known| disk_name(&known.disk)).collect());
+            let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+            return Err(OpError::NotFound(format!("{} has no disk `{name}`; known are: {known}", host.name)));
+        };
+        let by = |author: &store::Author| match author.reason.as_str() {
+            "" => format!("by {}", author.name),
+            reason => format!("by {}: {reason}", author.name),
+        };
+        let detail = caller.author().map(by).unwrap_or_default();
+        let outcome = WipeOutcome { detail, ..WipeOutcome::unwiped(&disk, WipeResult::Removed) };
+        tx.put_hardware(&host.id, &hardware, now).await?;
+        tx.add_wipe_records(&host, &[outcome], now).await?;
+        tx.describe(format!("forgot {}", disk_name(&disk)));
+        tx.commit().await
+    }
+}
+
+fn fault(outcome: &WipeOutcome) -> Option<String> {
+    let name = disk_name(&outcome.disk);
+    match outcome.result {
+        WipeResult::Wiped | WipeResult::Removed => None,
+        WipeResult::Failed => Some(format!("{name} was not wiped: {:.200}", outcome.detail)),
+        WipeResult::Missing => Some(format!("{name} is missing")),
+    }
+}
+
+fn shortened(mut texts: Vec<String>) -> Vec<String> {
+    let more = texts.len().saturating_sub(MAX_NAMED);
+    texts.truncate(MAX_NAMED);
+    texts.extend((more > 0).then(|| format!("and {more} more")));
+    texts
+}

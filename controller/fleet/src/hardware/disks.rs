@@ -1,0 +1,154 @@
+//! The disks that a host is known to have. One that disappears stays known until an operator forgets it.
+
+use proto::hardware::{Disk, DiskWipe};
+use serde::{Deserialize, Serialize};
+
+use super::wipe::{WipeOutcome, WipeResult};
+
+/// What is known of a disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DiskStatus {
+    /// The last report had it.
+    Present,
+    /// It has appeared or come back, and has not been wiped since.
+    New,
+    /// The last report lacked it.
+    Missing,
+}
+
+/// A disk that a cleaning has to account for.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct KnownDisk {
+    /// As it was last reported.
+    pub disk: Disk,
+    /// Whether it is there.
+    pub status: DiskStatus,
+}
+
+/// All disks that a cleaning of a host has to account for. Disks that cannot be told apart are counted.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct KnownDisks(Vec<KnownDisk>);
+
+/// A disk in messages.
+#[must_use]
+pub fn disk_name(disk: &Disk) -> String {
+    match disk.serial.as_str() {
+        "" => format!("disk without a serial (model `{}`)", disk.model),
+        serial => format!("disk {serial}"),
+    }
+}
+
+/// Device names change between boots, and a wipe can change the size.
+fn is_same(one: &Disk, other: &Disk) -> bool {
+    one.serial == other.serial && (!one.serial.is_empty() || one.model == other.model)
+}
+
+impl KnownDisks {
+    /// Those of the last report, then the missing ones.
+    #[must_use]
+    pub fn all(&self) -> &[KnownDisk] {
+        &self.0
+    }
+
+    /// The disks with a status.
+    pub fn with(&self, status: DiskStatus) -> impl Iterator<Item = &Disk> {
+        self.0.iter().filter(move |known| known.status == status).map(|known| &known.disk)
+    }
+
+    /// Takes in the disks of a report. Returns whether one has appeared or come back.
+    pub fn observe<'a>(&mut self, found: impl IntoIterator<Item = &'a Disk>) -> bool {
+        let (mut unseen, mut has_appeared) = (std::mem::take(&mut self.0), false);
+        for disk in found {
+            // Missing disks come last, so of equal ones they are matched last.
+            let before = unseen.iter().position(|known| is_same(&known.disk, disk)).map(|place| unseen.remove(place));
+            let kept = before.map(|known| known.status).filter(|status| *status != DiskStatus::Missing);
+            has_appeared |= kept.is_none();
+            self.0.push(KnownDisk { disk: disk.clone(), status: kept.unwrap_or(DiskStatus::New) });
+        }
+        self.0.extend(unseen.into_iter().map(|known| KnownDisk { status: DiskStatus::Missing, ..known }));
+        has_appeared
+    }
+
+    /// New disks no longer count as new.
+    pub fn accept_new(&mut self) {
+        let new = self.0.iter_mut().filter(|known| known.status == DiskStatus::New);
+        new.for_each(|known| known.status = DiskStatus::Present);
+    }
+
+    /// Takes in a wipe report, and gives the outcome for each disk that is reported or missing. Disks that are not
+    /// `tracked` do not become known.
+    pub fn judge(&mut self, report: &[DiskWipe], tracked: impl Fn(&Disk) -> bool) -> Vec<WipeOutcome> {
+        let mut outcomes: Vec<_> = report.iter().map(WipeOutcome::of).collect();
+        self.observe(outcomes.iter().map(|outcome| &outcome.disk).filter(|disk| tracked(disk)));
+        outcomes.extend(self.with(DiskStatus::Missing).map(|disk| WipeOutcome::unwiped(disk, WipeResult::Missing)));
+        if outcomes.iter().all(|outcome| outcome.result == WipeResult::Wiped) {
+            self.accept_new();
+        }
+        outcomes
+    }
+
+    /// Forgets one disk by its serial, or by its model if it has none. Of equal ones, a missing one goes first.
+    pub fn forget(&mut self, name: &str) -> Option<Disk> {
+        let is_named = |disk: &Disk| {
+            disk.serial.eq_ignore_ascii_case(name) || (disk.serial.is_empty() && disk.model.eq_ignore_ascii_case(name))
+        };
+        let place = self.0.iter().rposition(|known| is_named(&known.disk))?;
+        Some(self.0.remove(place).disk)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn disks(serials: &[&str]) -> Vec<Disk> {
+        serials.iter().map(|serial| Disk { serial: (*serial).into(), model: "M".into(), ..Disk::default() }).collect()
+    }
+
+    fn known(serials: &[&str]) -> KnownDisks {
+        let mut known = KnownDisks::default();
+        known.observe(&disks(serials));
+        known.accept_new();
+        known
+    }
+
+    fn wiped(known: &mut KnownDisks, serials: &[&str]) -> Vec<WipeResult> {
+        let wipe =
+            |disk| DiskWipe { disk: Some(disk), method: "overwrite".into(), verified_samples: 1, error: String::new() };
+        let report: Vec<_> = disks(serials).into_iter().map(wipe).collect();
+        known.judge(&report, |_| true).iter().map(|outcome| outcome.result).collect()
+    }
+
+    #[test]
+    fn a_disk_that_disappears_stays_known_and_is_new_when_it_returns() {
+        let mut known = known(&["A", "B"]);
+        for _ in 0..2 {
+            assert!(!known.observe(&disks(&["A"])));
+            assert_eq!(known.with(DiskStatus::Missing).cloned().collect::<Vec<_>>(), disks(&["B"]));
+        }
+        assert!(known.observe(&disks(&["B", "A"])));
+        assert!(!known.observe(&disks(&["B", "A"])));
+        assert_eq!(known.with(DiskStatus::New).cloned().collect::<Vec<_>>(), disks(&["B"]));
+        assert_eq!(wiped(&mut known, &["A", "B"]), [WipeResult::Wiped; 2]);
+        assert_eq!(known.with(DiskStatus::Present).count(), 2);
+    }
+
+    #[test]
+    fn disks_with_empty_or_equal_serials_are_counted() {
+        for serial in ["", "0000"] {
+            let mut known = known(&[serial; 3]);
+            assert_eq!(wiped(&mut known, &[serial; 2]), [WipeResult::Wiped, WipeResult::Wiped, WipeResult::Missing]);
+            assert!(known.forget(if serial.is_empty() { "m" } else { serial }).is_some());
+            assert_eq!(wiped(&mut known, &[serial; 2]), [WipeResult::Wiped; 2]);
+            assert!(known.observe(&disks(&[serial; 3])));
+        }
+    }
+
+    #[test]
+    fn a_disk_without_a_serial_does_not_stand_in_for_one_of_another_model() {
+        let mut known = known(&[""]);
+        assert!(known.observe(&[Disk { model: "N".into(), ..Disk::default() }]));
+        assert_eq!(known.with(DiskStatus::Missing).count(), 1);
+    }
+}

@@ -1,0 +1,17 @@
+//! A host's hardware: its inventory, the disks that a cleaning has to account for, and its SKU.
+//!
+//! The database has [`StoredHardware`]. The cache has only its [`HardwareSummary`], as a finding.
+
+mod disks;
+mod overview;
+mod stored;
+mod summary;
+mod verdict;
+mod wipe;
+
+pub use disks::{DiskStatus, KnownDisk, KnownDisks, disk_name};
+pub use overview::{disk_overview, disk_size, overview};
+pub use stored::{StoredHardware, bill_of_materials};
+pub use summary::HardwareSummary;
+pub use verdict::{SKU_LABEL, SkuVerdict};
+pub use wipe::{WipeOutcome, WipeRecord, WipeResult};

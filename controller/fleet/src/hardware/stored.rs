@@ -1,0 +1,41 @@
+//! All that is stored of a host's hardware.
+
+use proto::{hardware::Inventory, site::SystemInfo};
+use serde::{Deserialize, Serialize};
+use types::{BillOfMaterials, Components};
+
+use super::disks::KnownDisks;
+
+const GIB: u64 = 1 << 30;
+const GB: u64 = 1_000_000_000;
+
+/// All that is stored of a host's hardware.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StoredHardware {
+    /// When the last inventory was reported, in RFC 3339.
+    pub reported_at: String,
+    /// Vendor, model and serials.
+    pub system: SystemInfo,
+    /// The last inventory; `None` if there have only been wipe reports.
+    pub inventory: Option<Inventory>,
+    /// The disks that a cleaning has to account for.
+    pub disks: KnownDisks,
+    /// The SKU that an inventory has matched. It stays, so that a host that loses a part does not match a smaller one.
+    pub matched_sku: Option<String>,
+}
+
+/// An inventory as SKUs are compared with it.
+#[must_use]
+pub fn bill_of_materials(system: &SystemInfo, inventory: &Inventory) -> BillOfMaterials {
+    let rounded = |bytes: u64, unit: u64| bytes.saturating_add(unit / 2) / unit;
+    let disks = inventory.disks.iter().map(|disk| (disk.model.as_str(), Some(rounded(disk.size_bytes, GB))));
+    BillOfMaterials {
+        model: system.model.clone(),
+        memory_gib: rounded(inventory.memory_bytes, GIB),
+        processors: Components::group(inventory.processors.iter().map(|one| (one.model.as_str(), None))),
+        disks: Components::group(disks),
+        nics: Components::group(inventory.nics.iter().map(|one| (one.model.as_str(), None))),
+        gpus: Components::group(inventory.gpus.iter().map(|one| (one.model.as_str(), None))),
+    }
+}

@@ -1,0 +1,40 @@
+//! The host's components, as its discovery image has reported them.
+
+use crate::ir::snapshot::area::area;
+
+area! {
+    /// The host's hardware inventory.
+    Hardware as "hardware" at |s, d| s.hardware;
+    facts {
+        [DiscoveryImage]
+            /// The image has reported an inventory. Without one, the numbers of components are 0.
+            reported: bool,
+            /// The system's model.
+            model: String,
+            /// Processors.
+            processors: i64,
+            /// Cores of all processors.
+            cores: i64,
+            /// Memory in GiB.
+            memory_gib: i64,
+            /// Disks.
+            disks: i64,
+            /// Network ports.
+            nics: i64,
+            /// GPUs.
+            gpus: i64,
+            /// Disks that the host had and no longer reports. Its next cleaning fails.
+            missing_disks: i64,
+            /// Disks that have appeared and have not been wiped since; `host.cleaning_due` is then true.
+            new_disks: i64,
+            /// The host is listed with a serial, and reports only others.
+            serial_mismatch: bool,
+        [Record]
+            /// The site file has SKUs, so the controller supplies `validation.sku_*` instead of a service.
+            skus_in_site_file: bool,
+            /// The host's SKU in such a site, assigned or matched; empty for none.
+            sku: String,
+    }
+    raw {}
+    derived {}
+}
