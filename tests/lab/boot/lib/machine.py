@@ -1,0 +1,87 @@
+"""The QEMU machine, seen from outside: power, console, network port and the file of its disk."""
+
+import mmap
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tomllib
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from .shell import FILES, HERE, run
+
+FACTS: dict[str, str] = tomllib.loads((HERE / "machine.toml").read_text())
+NODE = "h1"
+DIRECTORY = FILES / "host"
+DISK = DIRECTORY / "disk.img"
+CONSOLE = DIRECTORY / "console.log"
+MIB = 1 << 20
+DISK_SIZE = 2048 * MIB
+OLD_DATA = b"data of the machine's previous owner"
+
+
+def create() -> None:
+    """Cables the machine to its DPU, and gives it a disk with old data from the first to the last sector."""
+    DIRECTORY.mkdir()
+    for name in ("serial", "mac"):
+        (DIRECTORY / name).write_text(FACTS[name])
+    shutil.copy("/usr/share/OVMF/OVMF_VARS_4M.fd", DIRECTORY / "uefi.fd")
+    with open(DISK, "wb") as disk:
+        for offset in [*range(0, DISK_SIZE, 31 * MIB), DISK_SIZE - len(OLD_DATA)]:
+            disk.seek(offset)
+            disk.write(OLD_DATA)
+    run(
+        NODE,
+        "sysctl net.ipv6.conf.all.disable_ipv6=1 net.ipv6.conf.default.disable_ipv6=1",
+        "ip link add cable up type bridge",
+        "ip tuntap add tap0 mode tap",
+        "ip link set tap0 master cable mtu 9000 up",
+        "ip link set eth0 master cable",
+    )
+
+
+def power(how: str) -> None:
+    """Switches the machine without its BMC."""
+    subprocess.run([HERE / "power", how], check=True)
+
+
+@contextmanager
+def paused() -> Iterator[None]:
+    """Time stands still for the machine, so that a fault hits it where it is."""
+    pid = int((DIRECTORY / "qemu.pid").read_text())
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def find_on_disk(text: bytes) -> int | None:
+    """The offset of the text in the disk's file."""
+    with open(DISK, "rb") as disk, mmap.mmap(disk.fileno(), 0, prot=mmap.PROT_READ) as content:
+        offset = content.find(text)
+    return None if offset < 0 else offset
+
+
+def disk_has(text: bytes, offset: int) -> bool:
+    with open(DISK, "rb") as disk:
+        return os.pread(disk.fileno(), len(text), offset) == text
+
+
+def disk_used() -> int:
+    """Bytes that the disk's file takes."""
+    return DISK.stat().st_blocks * 512
+
+
+def received() -> int:
+    """Bytes that were sent to the machine."""
+    return int(run(NODE, "cat /sys/class/net/tap0/statistics/tx_bytes"))
+
+
+def console() -> list[str]:
+    """The complete lines of the serial console, without control sequences."""
+    text = CONSOLE.read_bytes().decode(errors="replace") if CONSOLE.exists() else ""
+    lines = re.sub(r"\x1b\[[0-9;=?]*[A-Za-z]|[\x00-\x09\x0b-\x1f]", "", text).split("\n")
+    return [line.strip() for line in lines[:-1] if line.strip()]

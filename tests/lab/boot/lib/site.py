@@ -1,0 +1,115 @@
+"""The product's daemons, and the network that they need besides the lab's fabric."""
+
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from . import images, machine
+from .shell import FILES, HERE, Daemon, attempt, run
+
+DIRECTORY = FILES / "site"
+HOST = "node-1"
+# The controller's node, the DPU's own system beside HBN, and the tenant's place.
+SERVICES, DPU_SYSTEM, OUTSIDE = "services", "d1-os", "outside"
+CONTROLLER_ADDRESS = "10.180.61.2"
+DPU = Path("/run/lab/d1")
+
+CONTROLLER = Daemon("controller", SERVICES)
+AGENT = Daemon("dpu-agent", DPU_SYSTEM)
+IMAGE_SERVER = Daemon("image-server", OUTSIDE)
+
+
+def enter() -> None:
+    """Makes this process that of an operator in the site's directory."""
+    if not DIRECTORY.exists():
+        shutil.copytree(HERE / "site", DIRECTORY)
+    os.chdir(DIRECTORY)
+    programs = [os.environ["SITE_BIN_DIR"], Path(os.environ["LAB_PROGRAM"]).parent, HERE, os.environ["PATH"]]
+    os.environ.update(
+        PATH=":".join(map(str, programs)),
+        SITECTL_CONTROLLER=f"https://{CONTROLLER_ADDRESS}:1079",
+        SITECTL_CA=f"{DIRECTORY}/pki/ca.pem",
+        SITECTL_CERT=f"{DIRECTORY}/pki/operator.pem",
+        SITECTL_KEY=f"{DIRECTORY}/pki/operator.key",
+    )
+
+
+def wire() -> None:
+    """Adds the addresses of the controller and the BMCs, and the DPU's system with its management port."""
+    run(SERVICES, f"ip address add {CONTROLLER_ADDRESS}/32 dev lo")
+    # Not in a node, whose commands have mounts of their own.
+    subprocess.run(["ip", "netns", "add", DPU_SYSTEM], check=True)
+    for address, beside in [(CONTROLLER_ADDRESS, "10.180.61.80"), (machine.FACTS["dpu_bmc_address"], "10.180.61.101")]:
+        gateway = json.loads(run("leaf", f"ip -json route get {beside}"))[0]["gateway"]
+        run("leaf", f"ip route add {address} via {gateway}")
+    run(
+        SERVICES,
+        f"ip link add management up type veth peer name oob_net0 netns {DPU_SYSTEM}",
+        "ip address add 10.180.59.1/24 dev management",
+    )
+    run("d1", f"ip link set pf0dpu1 netns {DPU_SYSTEM}")
+    run(
+        DPU_SYSTEM,
+        "ip link set lo up",
+        "ip link set oob_net0 up",
+        "ip address add 10.180.59.2/24 dev oob_net0",
+        "ip route add default via 10.180.59.1",
+        # As docs/metadata.md says.
+        "ip link set pf0dpu1 up",
+        "ip address add 169.254.169.254/30 dev pf0dpu1",
+        "ip route add default via 169.254.169.253 table 169",
+        "ip rule add from 169.254.169.254 table 169",
+    )
+
+
+def write_secret(file: Path, text: str) -> None:
+    file.touch(0o600)
+    file.write_text(text)
+
+
+def create() -> None:
+    run(
+        SERVICES,
+        "sitectl pki init lab",
+        f"sitectl pki issue controller {CONTROLLER_ADDRESS}",
+        "sitectl pki issue operator operator",
+    )
+    write_secret(DIRECTORY / "uefi-password", os.environ["UEFI_PASSWORD"])
+    shutil.copytree(images.DISCOVERY, DIRECTORY / "images")
+    run(SERVICES, "site-controller init --config controller.toml")
+
+
+def start_controller() -> None:
+    CONTROLLER.start("site-controller --config controller.toml")
+
+
+def start_agent(machine_id: str, token: str) -> None:
+    """What the installation of a DPU does."""
+    (DPU / "etc/cumulus/acl/policy.d").mkdir(parents=True)
+    shutil.copy(DIRECTORY / "pki/ca.pem", DPU)
+    write_secret(DPU / "token", token)
+    (DPU / "agent.toml").write_text(f'machine_id = "{machine_id}"\n' + (DIRECTORY / "agent.toml").read_text())
+    AGENT.start(f"dpu-agent --config {DPU}/agent.toml")
+
+
+def ask(command: str) -> Any:
+    """The answer of `sitectl` as JSON; None if there is none."""
+    ended = attempt(SERVICES, f"sitectl {command} --output json")
+    return json.loads(ended.stdout) if ended.returncode == 0 else None
+
+
+def host() -> dict[str, Any]:
+    """The host's summary; empty if the controller does not answer or does not know it."""
+    hosts = (ask("host list") or {}).get("hosts")
+    return dict(hosts[0]) if hosts else {}
+
+
+def failure() -> str | None:
+    """Why waiting is of no use any more."""
+    for daemon in (CONTROLLER, AGENT, IMAGE_SERVER):
+        if daemon.has_ended():
+            return f"{daemon.name} has ended:\n{daemon.log.read_text()[-2000:]}"
+    return (DPU / "failure").read_text() if (DPU / "failure").exists() else None

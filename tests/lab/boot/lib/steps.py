@@ -1,0 +1,178 @@
+"""What an operator and a tenant do, and what has to come of it. Each step goes on where the one before has ended."""
+
+import hashlib
+import os
+import secrets
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from . import images, machine, site
+from .machine import FACTS, MIB
+from .shell import Wrong, attempt, check, run, say, show
+from .site import HOST, OUTSIDE, SERVICES
+from .watch import Watch
+
+ADDRESS = "10.20.1.11"
+SERVED = Path("www/debian.qcow2")
+MARK = Path("mark")
+
+
+def new_site(watch: Watch) -> None:
+    """a new site without hosts, and a machine with old data on its disk"""
+    site.wire()
+    machine.create()
+    site.create()
+    start_controller(watch)
+    check(machine.find_on_disk(machine.OLD_DATA) is not None, "the disk's file holds old data")
+
+
+def discover(watch: Watch) -> None:
+    """a line of a delivery sheet is found and paired with its DPU"""
+    header = "Name;Serial;BMC MAC;BMC User;BMC Password"
+    sheet = f"{header}\n{HOST};{FACTS['serial']};{FACTS['bmc_mac']};{os.environ['BMC_USER']};"
+    say(f"$ cat sheet.csv\n{sheet}…")
+    site.write_secret(Path("sheet.csv"), f"{sheet}{os.environ['BMC_PASSWORD']}\n")
+    show(SERVICES, "sitectl host add --file sheet.csv")
+    show(SERVICES, "sitectl host discover 10.180.61.100/30 --http")
+    host = site.host()
+    check((host.get("serial"), host.get("dpus")) == (FACTS["serial"], 1), "the site has the host, with one DPU")
+    (dpu,) = site.ask("dpu list")["dpus"]
+    say(f"the lab starts the agent of {dpu['name']} with a token of `sitectl dpu token`")
+    site.start_agent(dpu["machine_id"], run(SERVICES, f"sitectl dpu token {HOST}"))
+
+
+def ready(watch: Watch) -> None:
+    """the host boots the discovery image, is wiped, and becomes Ready"""
+    wait_until_free(watch)
+    shown = show(SERVICES, f"sitectl host show {HOST}")
+    check("NVME0001" in shown, "the site knows the disk by its serial number")
+    check(machine.find_on_disk(machine.OLD_DATA) is None, "the old data is nowhere in the disk's file")
+
+
+def checksum(watch: Watch) -> None:
+    """a tenant asks for Debian, whose server sends a damaged file"""
+    SERVED.parent.mkdir()
+    with open(images.TENANT, "rb") as image:
+        SERVED.write_bytes(image.read(MIB))
+        image.seek(0)
+        sha256 = hashlib.file_digest(image, "sha256").hexdigest()
+    site.IMAGE_SERVER.start(f"python3 -m http.server --bind 198.51.100.1 --directory {SERVED.parent} 80")
+    run(OUTSIDE, "ssh-keygen -q -t ed25519 -N '' -C tenant -f key", "ssh-keygen -q -t ed25519 -N '' -f other-key")
+    used = machine.disk_used()
+    show(SERVICES, "sitectl vpc create blue --tenant acme --prefix 10.20.1.0/24")
+    show(SERVICES, "cat ssh-only.yaml")
+    show(SERVICES, "sitectl security-group put ssh-only --tenant acme --file ssh-only.yaml")
+    show(
+        SERVICES,
+        f"sitectl instance create --host any --name web --interface prefix=10.20.1.0/24,ip={ADDRESS} "
+        f"--security-group ssh-only --image http://198.51.100.1/{SERVED.name} --sha256 {sha256} --ssh-key key.pub",
+    )
+    watch.until("the installation has failed", lambda: instance_state() in ("failed", "ready"))
+    shown = show(SERVICES, "sitectl instance show web")
+    check(instance_state() == "failed" and "checksum" in shown.lower(), "the instance has failed for its checksum")
+    check(machine.disk_used() == used, "nothing was written to the disk")
+
+
+def install(watch: Watch) -> None:
+    """the server is repaired and the tenant tries again; the power fails during the installation"""
+    SERVED.unlink()
+    SERVED.symlink_to(images.TENANT)
+    show(SERVICES, "sitectl instance reboot web --reinstall")
+    watch.until("the image is being written", lambda: machine.disk_used() > 32 * MIB, pause=0.05)
+    machine.power("off")
+    written = machine.disk_used()
+    say(f"FAULT: the power is cut after {written // MIB} MiB were written, and comes back")
+    check(instance_state() == "provisioning", "the instance is not ready")
+    machine.power("cycle")
+    watch.until("the instance is ready", lambda: instance_state() in ("failed", "ready"))
+    show(SERVICES, "sitectl instance wait web")
+    check(written < machine.disk_used() // 2, "the power was cut in the first half of the image")
+
+
+def login(watch: Watch) -> None:
+    """the tenant logs in and writes a mark"""
+    MARK.write_text(f"mark-{secrets.token_hex(16)}")
+    watch.until("SSH answers", lambda: attempt(OUTSIDE, ssh("true")).returncode == 0)
+    show(OUTSIDE, ssh(f"hostname; head -1 /etc/os-release; df -h /; echo {MARK.read_text()} >mark; sync"))
+    check(machine.find_on_disk(MARK.read_bytes()) is not None, "the mark is in the disk's file")
+    check("Permission denied" in attempt(OUTSIDE, ssh("true", key="other-key")).stderr, "another key is refused")
+
+
+def restart(watch: Watch) -> None:
+    """a restart keeps the tenant's system"""
+    boot_id = ssh("cat /proc/sys/kernel/random/boot_id")
+    before = run(OUTSIDE, boot_id)
+    show(SERVICES, "sitectl instance reboot web")
+    watch.until("the system has booted again", lambda: attempt(OUTSIDE, boot_id).stdout not in ("", before))
+    check(show(OUTSIDE, ssh("cat mark")).strip() == MARK.read_text(), "the mark is still there")
+
+
+def release(watch: Watch) -> None:
+    """the host is released; the boot server dies in a download, and the controller in the wipe"""
+    mark = MARK.read_bytes()
+    offset = machine.find_on_disk(mark)
+    if offset is None:
+        raise Wrong("the mark is gone before the release")
+    # Only on the admin network, where the host boots for its wipe.
+    downloads = "-p tcp --sport 8080 -d 10.180.60.0/24 -m connbytes --connbytes-dir reply --connbytes-mode bytes"
+    with dropped("OUTPUT", f"{downloads} --connbytes {4 * MIB}:") as has_dropped:
+        show(SERVICES, "sitectl instance delete web")
+        watch.until("the host downloads the discovery image", has_dropped)
+        site.CONTROLLER.kill()
+        say("FAULT: the boot server is killed 4 MiB into a download, and is started again")
+    start_controller(watch)
+
+    watch.until("the wipe has begun", lambda: not machine.disk_has(mark, offset), pause=0.02)
+    with machine.paused():
+        state = site.host().get("state")
+        site.CONTROLLER.kill()
+    say("FAULT: the controller is killed while the disk is wiped")
+    check(state == "WaitingForCleanup/HostCleanup", "the wipe had not been reported")
+    with dropped("INPUT", "-p tcp --syn --dport 1079 -s 10.180.60.0/24") as has_dropped:
+        watch.until("the host misses the controller", has_dropped)
+    say("the host has called in vain; the controller is started again")
+    start_controller(watch)
+
+    wait_until_free(watch)
+    show(SERVICES, f"sitectl host show {HOST}")
+    check(machine.find_on_disk(mark) is None, "the mark is nowhere in the disk's file")
+    check(machine.find_on_disk(Path("key.pub").read_bytes().split()[1]) is None, "nor is the tenant's key")
+
+
+STEPS: dict[str, Callable[[Watch], None]] = {"site": new_site} | {
+    step.__name__: step for step in (discover, ready, checksum, install, login, restart, release)
+}
+
+
+def start_controller(watch: Watch) -> None:
+    site.start_controller()
+    watch.until("the controller answers", lambda: site.ask("host list") is not None, pause=0.5)
+
+
+def wait_until_free(watch: Watch) -> None:
+    watch.until("the host is Ready", lambda: watch.state in ("Ready", "Failed") and not watch.host.get("withheld"))
+    check(watch.state == "Ready", "the host is Ready and can be allocated")
+
+
+def instance_state() -> str:
+    lines = attempt(SERVICES, "sitectl instance show web").stdout.splitlines()
+    return next((line.split()[1].rstrip(":,") for line in lines if line.startswith("state ")), "")
+
+
+def ssh(command: str, key: str = "key") -> str:
+    return f"ssh -F ssh.conf -i {key} debian@{ADDRESS} '{command}'"
+
+
+@contextmanager
+def dropped(chain: str, match: str) -> Iterator[Callable[[], bool]]:
+    """Drops packets in the controller's node, and gives a test of whether there was one."""
+
+    def has_dropped() -> bool:
+        return int(run(SERVICES, f"iptables-legacy --wait -nvxL {chain} 1").split()[0]) > 0
+
+    run(SERVICES, f"iptables-legacy --wait -I {chain} {match} -j DROP")
+    try:
+        yield has_dropped
+    finally:
+        run(SERVICES, f"iptables-legacy --wait -D {chain} 1")
