@@ -101,6 +101,22 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#worknotdone
       summary: "Hosts wait for {{ $value }} orders of {{ $labels.action }}"
       description: "`sitectl work list` shows whether a service has taken them."
+  - alert: ManagementDhcpDown
+    expr: site_controller_management_dhcp_up == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#managementdhcpdown
+      summary: DHCP for BMCs and DPUs has a fault
+      description: "`sitectl lease list` shows the cause."
+  - alert: ManagementAddressConflict
+    expr: site_controller_management_dhcp_conflicts > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#managementaddressconflict
+      summary: "{{ $value }} management addresses are claimed by two devices"
+      description: "`sitectl lease list` names them."
   - alert: RulesStale
     expr: site_controller_rules_stale == 1
     for: 5m

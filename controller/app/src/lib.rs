@@ -3,6 +3,7 @@
 //! Operations store requests and reports. Only the reconciler moves hosts from state to state, as the rules decide.
 //!
 //! ```text
+//! management_dhcp         drives the DHCP server of BMCs and DPUs
 //! site                    the wiring of all this
 //! ops                     the use cases, which every interface calls
 //! reconcile               for each host: upkeep, decide, schedule
@@ -13,7 +14,7 @@
 //! boot                    the iPXE script that a host gets
 //! bmc_keys                which TLS keys of BMCs are trusted
 //! dpu_install             renders what is appended to a DPU's bundle
-//! management              DHCP for BMCs and DPUs, and which BMCs are being explored
+//! management              the leases of BMCs and DPUs, and which BMCs are being explored
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
 //! ```
@@ -29,6 +30,7 @@ pub mod firmware;
 pub mod inventory;
 pub mod leaf_certificate;
 pub mod management;
+pub mod management_dhcp;
 pub mod network;
 pub mod ops;
 pub mod pending;

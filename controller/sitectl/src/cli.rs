@@ -4,7 +4,7 @@ use clap::{Parser, Subcommand};
 
 use crate::{
     address, backup, bmc_command, connect::ControllerArgs, dpu, events, extension_service, failure::Failure, health,
-    host, instance, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
+    host, instance, lease, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -62,6 +62,9 @@ pub(super) enum Command {
     /// Allocated IP addresses
     #[command(subcommand)]
     Address(address::AddressCommand),
+    /// DHCP leases of BMCs and DPUs
+    #[command(subcommand)]
+    Lease(lease::LeaseCommand),
     /// Audit log: who changed what, and why
     Events(events::EventsArgs),
     /// The controller's web UI
@@ -179,6 +182,7 @@ mod tests {
             "work done 3fa2b1c0 --fact dpu.dpf_phase=ready --fact host-1-dpu1/dpu.dpf_phase=ready",
             "work fail 3fa2b1c0 broken",
             "address list",
+            "lease list host-1",
             "events --host host-1 --who ada --since 24h --limit 5",
             "host request host-1 reset --reason broken",
             "pki init oslo-1 --dir pki",

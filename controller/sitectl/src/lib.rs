@@ -18,6 +18,7 @@ mod health;
 mod host;
 mod init;
 mod instance;
+mod lease;
 mod manual;
 mod output;
 mod pki;
@@ -85,6 +86,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Address(command) => address::run(command, connect().await?, format).await,
         Command::Events(args) => events::run(args, connect().await?, format).await,
         Command::Ui(command) => ui::run(command, connect().await?, format).await,
+        Command::Lease(command) => lease::run(command, connect().await?, format).await,
         Command::Pool(command) => pool::run(command, connect().await?, format).await,
         Command::Rules(command) => rules::run(command, &cli.controller, format).await,
         Command::Backup(args) => backup::run_backup(args, &cli.controller, format).await,

@@ -3,6 +3,7 @@
 mod boot;
 mod calls;
 mod first_release;
+mod management_dhcp;
 mod task_runs;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -63,6 +64,7 @@ pub(crate) struct Sources {
     pub(crate) calls: Calls,
     pub(crate) boot: BootMetrics,
     pub(crate) runs: TaskRuns,
+    pub(crate) management: app::management::ManagementNetwork,
     /// Whether the first release's names are served, too.
     pub(crate) unprefixed: bool,
 }
@@ -117,6 +119,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     active_rules(registry, rules);
     reconciler(registry, counters);
     database(registry, store);
+    management_dhcp::register(registry, &sources.management, now);
     calls.register(registry);
     sources.boot.register(registry);
     runs.register(registry);

@@ -79,6 +79,9 @@ pub enum ServeError {
     /// The boot service cannot be set up.
     #[error("[boot]: {0}")]
     Boot(String),
+    /// The settings of DHCP for BMCs and DPUs cannot be used.
+    #[error("{0}")]
+    ManagementDhcp(String),
     /// The server cannot listen on an address.
     #[error("cannot listen on {address}: {fault}")]
     Listen {

@@ -19,6 +19,7 @@ use types::Timestamp;
 use super::{
     error::ServeError,
     inputs::rule_settings,
+    management_dhcp,
     new_site::{self, without_deleted},
     site_input::SiteInput,
 };
@@ -39,6 +40,8 @@ pub(super) async fn load_site(
         return Err(ServeError::SiteFile(ambiguities));
     }
     let network = file.and_then(|file| file.network.as_ref());
+    management_dhcp::check_settings(config, network)?;
+    management_dhcp::check_vpcs(config, store).await?;
     let mut settings = rule_settings(config);
     settings.switches.skus = Arc::new(file.map(|file| file.skus.clone()).unwrap_or_default());
     let site = Site::open(store.clone(), network.cloned().map(Arc::new), settings).await?;

@@ -11,6 +11,7 @@ mod health;
 mod identities;
 mod import;
 mod inputs;
+mod management_dhcp;
 mod missing_services;
 mod new_site;
 mod only_leader;
@@ -135,6 +136,7 @@ pub(crate) async fn serve_as(
     if let Some(development) = &development {
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
     }
+    management_dhcp::start(&mut tasks, &config, &site).await?;
     let reconciler = reconciler(&config, &site, firmware, redfish.clone(), &runs, log.clone());
     let bmc_query = reconciler.bmc_query();
     start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
@@ -152,6 +154,7 @@ pub(crate) async fn serve_as(
         calls: calls.clone(),
         boot: boot_metrics.clone(),
         runs,
+        management: site.management().clone(),
         unprefixed,
     });
     // Not before the site is open: the controller that this one waited for may have had the address.

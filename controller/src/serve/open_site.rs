@@ -12,6 +12,7 @@ use super::{
     error::ServeError,
     import::load_site,
     inputs::{read_firmware, read_site_file},
+    management_dhcp,
     new_site::{self, without_deleted},
     site_input::SiteInput,
     upgrade,
@@ -77,6 +78,7 @@ async fn read_file_and_database(config: &Config) -> Result<(Option<SiteInput>, (
         return tokio::try_join!(read_site_file(config), async { open_database(config, claim().await?).await });
     }
     let file = read_site_file(config).await?;
+    management_dhcp::check_settings(config, file.as_ref().and_then(|file| file.network.as_ref()))?;
     new_site::refuse_missing(&config.database, file.as_ref(), config.new_site)?;
     if config.standby {
         upgrade::check_standby(config, file.as_ref()).await?;

@@ -18,6 +18,7 @@ mod fuzz;
 mod labels;
 mod lists;
 mod login_file;
+mod management_dhcp;
 mod network;
 mod nico_agent;
 mod operations;

@@ -127,6 +127,9 @@ pub enum ActionError {
         /// It was offered to services just now, not earlier.
         began: bool,
     },
+    /// The management DHCP server has not loaded the suppression yet.
+    #[error("Waiting for Kea to block the MACs; `sitectl lease list` shows whether it has a fault")]
+    AwaitedDhcp,
     /// A machine did not turn off in time, so the power cycle was aborted.
     #[error("the machine did not turn off within {seconds} s")]
     NotOff {

@@ -78,6 +78,15 @@ impl ManagementNetwork {
         self.0.status.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    pub(crate) fn update_status(&self, update: impl FnOnce(&mut DhcpStatus)) {
+        update(&mut self.0.status.lock().unwrap_or_else(PoisonError::into_inner));
+    }
+
+    /// From now on, the controller suppresses DHCP itself, and offers no work orders for that.
+    pub(crate) fn manage_dhcp(&self, settings: ManagementDhcp) {
+        self.0.settings.get_or_init(|| settings);
+    }
+
     /// Asks for permission to explore a BMC, which is known by its URL and, if given, its MAC.
     ///
     /// # Errors

@@ -14,7 +14,7 @@ pub fn suppressed_macs(record: &HostRecord) -> Vec<MacAddress> {
 }
 
 /// The MACs that one of the two suppressions is for.
-pub(super) fn macs_for(record: &HostRecord, action: &str) -> Vec<MacAddress> {
+pub(crate) fn macs_for(record: &HostRecord, action: &str) -> Vec<MacAddress> {
     let (host, dpus) = (&record.host, record.dpus.iter());
     let macs: Vec<&String> = match action {
         SUPPRESS_BMC_DHCP => dpus.map(|dpu| &dpu.bmc.mac).chain([&host.bmc.mac]).collect(),

@@ -72,7 +72,7 @@ fn mac_of(arguments: &BTreeMap<String, String>) -> String {
 }
 
 /// Stores a report about one of the host's MACs. Returns the MAC.
-async fn record_mac(
+pub(super) async fn record_mac(
     tx: &mut Tx,
     record: &HostRecord,
     arguments: &BTreeMap<String, String>,

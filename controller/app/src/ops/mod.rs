@@ -17,6 +17,7 @@ mod boot;
 mod caller;
 mod context;
 mod dhcp_evidence;
+mod dhcp_suppression;
 mod discovery;
 mod dpu_bundle;
 mod dpu_config;

@@ -31,6 +31,7 @@ impl Operations {
             return Err(invalid("prefixes", format!("must be 1 to {MAX_PREFIXES}")));
         }
         let prefixes = parse_prefixes(&request.prefixes)?;
+        self.check_no_management_network_in(&prefixes)?;
         check_no_bmc_in(&prefixes, &*self.store.cached().await?)?;
         let virtualization: Virtualization = match request.virtualization.as_str() {
             "" => site.virtualization,
@@ -54,6 +55,14 @@ impl Operations {
         tx.describe(format!("created VPC {}", vpc.name));
         tx.commit().await?;
         Ok(vpc)
+    }
+
+    /// Refuses prefixes from which an instance would get an address that DHCP gives to BMCs and DPUs.
+    fn check_no_management_network_in(&self, prefixes: &[IpNet]) -> Result<(), OpError> {
+        let overlap = |prefix: &IpNet| Some((*prefix, self.management().dhcp()?.overlapping(*prefix)?));
+        prefixes.iter().find_map(overlap).map_or(Ok(()), |(prefix, own)| {
+            Err(OpError::AlreadyExists(format!("prefix {prefix} overlaps with the management network {own}")))
+        })
     }
 
     /// Begins or ends the peering of two VPCs.
@@ -107,6 +116,7 @@ impl Operations {
         let (site, name) = (self.network()?, &request.name);
         check_network_name(name)?;
         let prefixes = parse_prefixes(&request.prefixes)?;
+        self.check_no_management_network_in(&prefixes)?;
         check_no_bmc_in(&prefixes, &*self.store.cached().await?)?;
         let nets = match prefixes[..] {
             [only] => (only, None),

@@ -6,7 +6,7 @@ use types::Timestamp;
 
 use super::{context::Context, counters::ReconcileEvent, permits::Permit};
 use crate::act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, PriorRun, Progress, Remote, Step};
-use crate::management::SUPPRESS_EXPLORATION;
+use crate::management::{SUPPRESS_EXPLORATION, macs_for};
 
 /// Runs the actions of one evaluation.
 pub(super) struct ActionRunner<'a> {
@@ -32,6 +32,9 @@ impl ActionRunner<'_> {
                 _ if spec.name == SUPPRESS_EXPLORATION => self.end_exploration(&journal, spec).await,
                 _ => Ok(journal.done(journal.begin(&Progress::default()).await?, &Progress::default()).await?),
             },
+            Kind::Service if act::is_suppression(spec.name) && self.context.management.dhcp().is_some() => {
+                self.suppress_dhcp(&journal, spec).await
+            }
             Kind::Service => self.hand_over(&journal, spec).await,
             Kind::Bmc(remote) | Kind::BmcThenRows(remote, _) => self.run_at_bmc(&journal, spec, remote, action).await,
         }
@@ -92,6 +95,20 @@ impl ActionRunner<'_> {
         };
         self.limited(spec, ended).await?;
         Ok(journal.done(number, &progress).await?)
+    }
+
+    /// Its journal line has the management DHCP server block the MACs. It is done when the server has loaded that.
+    async fn suppress_dhcp(&self, journal: &Journal<'_>, spec: &ActionSpec) -> Result<(), ActionError> {
+        let number = match journal.prior_run(Timestamp::now()) {
+            PriorRun::Done => return Ok(()),
+            PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next, may_pass: false }),
+            PriorRun::Unclear { number, .. } => number,
+            PriorRun::Due(progress) => journal.begin(&progress).await?,
+        };
+        if macs_for(self.record, spec.name).is_empty() {
+            return Ok(journal.done(number, &Progress::default()).await?);
+        }
+        Err(ActionError::AwaitedDhcp)
     }
 
     /// Offers the work to the services of the site. It stays open until one reports it.

@@ -140,7 +140,7 @@ impl Evaluation<'_> {
     async fn delete(&self, delete: &Delete) -> Result<Evaluated, StoreError> {
         for action in &delete.actions {
             if let Err(failure) = self.run(action, &Step::host(None)).await {
-                if let ActionError::Awaited { .. } = failure {
+                if let ActionError::Awaited { .. } | ActionError::AwaitedDhcp = failure {
                     return self.wait_for_service(&failure).await;
                 }
                 match &action.on_failure {
@@ -203,7 +203,7 @@ impl Evaluation<'_> {
         'all: for (dpu, step, actions) in of_host.chain(of_dpus) {
             for action in actions {
                 let Err(failure) = self.run(action, &step).await else { continue };
-                if let ActionError::Awaited { .. } = failure {
+                if let ActionError::Awaited { .. } | ActionError::AwaitedDhcp = failure {
                     let Some(dpu) = dpu else { return RunResult::HostAwaits(failure) };
                     waiting.push(WaitingDpu { id: dpu.clone(), began: failure.began() });
                     awaited = Some(failure);

@@ -112,15 +112,10 @@ impl ManagementDhcp {
     /// # Errors
     /// The first overlap.
     pub fn check_pools(&self, site: &SiteNetwork) -> Result<(), String> {
-        let pools = [
-            ("network.loopbacks", Some(site.loopbacks)),
-            ("network.admin.prefix", Some(site.admin.prefix)),
-            ("the VRF loopbacks", site.routed.as_ref().map(|routed| routed.vrf_loopbacks)),
-            ("the VTEPs for traffic interception", site.intercept.as_ref().map(|intercept| intercept.vteps)),
-        ];
-        let overlap = pools.into_iter().find_map(|(name, pool)| Some((name, pool?, self.overlapping(pool?)?)));
+        let mut pools = site.address_pools().into_iter();
+        let overlap = pools.find_map(|(name, pool)| Some((name, pool, self.overlapping(pool)?)));
         overlap.map_or(Ok(()), |(name, pool, own)| {
-            Err(format!("management_dhcp.subnets: {own} overlaps {name} of the site file ({pool})"))
+            Err(format!("management_dhcp.subnets: {own} overlaps network.{name} of the site file ({pool})"))
         })
     }
 

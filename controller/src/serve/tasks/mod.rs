@@ -7,6 +7,7 @@ pub(super) mod decisions;
 pub(super) mod firmware_reload;
 pub(super) mod host_work;
 pub(super) mod login_file;
+pub(super) mod management_dhcp;
 pub(super) mod memory;
 pub(super) mod metrics_page;
 mod registry;

@@ -25,6 +25,7 @@ mod instances;
 mod labels;
 mod lifecycle;
 mod logins;
+mod management_leases;
 mod new_hosts;
 mod observations;
 mod owners;

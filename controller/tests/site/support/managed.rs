@@ -24,7 +24,7 @@ use super::{
 
 /// Each host's two DPUs have reported healthily once.
 pub(crate) struct ManagedSite {
-    app: Site,
+    pub(crate) app: Site,
     site: TestSite,
     pub(crate) operators: SiteService,
     bmcs: Vec<SimBmc>,

@@ -1,0 +1,72 @@
+//! The management ports of all hosts. Only hosts whose records have changed are read again. Pure.
+
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    sync::Arc,
+};
+
+use ahash::HashMap;
+use fleet::{HostRecord, network::address_in};
+use proto::MachineId;
+use types::MacAddress;
+
+use crate::{bmc_keys::machines_of, management::suppressed_macs};
+
+/// A BMC or an out-of-band port.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Port {
+    pub(super) mac: Option<MacAddress>,
+    /// The address at which the controller calls it.
+    pub(super) address: Option<Ipv4Addr>,
+    pub(super) is_suppressed: bool,
+}
+
+impl Port {
+    /// A port with a MAC and a BMC's URL, either of which may be empty.
+    pub(super) fn new(mac: &str, url: &str) -> Self {
+        let address = match address_in(url) {
+            Some(IpAddr::V4(address)) => Some(address),
+            _ => None,
+        };
+        Self { mac: mac.parse().ok(), address, is_suppressed: false }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Machines {
+    hosts: HashMap<MachineId, (Arc<HostRecord>, Vec<Port>)>,
+}
+
+impl Machines {
+    /// Takes the records of all hosts. Returns whether any port has changed.
+    pub(super) fn update(&mut self, records: Vec<Arc<HostRecord>>) -> bool {
+        let mut former = std::mem::take(&mut self.hosts);
+        let mut has_changed = false;
+        self.hosts.reserve(records.len());
+        for record in records {
+            let ports = match former.remove(&record.host.id) {
+                Some((known, ports)) if Arc::ptr_eq(&known, &record) => ports,
+                known => {
+                    let ports = ports_of(&record);
+                    has_changed |= known.is_none_or(|(_, former)| former != ports);
+                    ports
+                }
+            };
+            self.hosts.insert(record.host.id.clone(), (record, ports));
+        }
+        has_changed || !former.is_empty()
+    }
+
+    /// All ports, in any order.
+    pub(super) fn ports(&self) -> impl Iterator<Item = &Port> {
+        self.hosts.values().flat_map(|(_, ports)| ports)
+    }
+}
+
+fn ports_of(record: &HostRecord) -> Vec<Port> {
+    let bmcs = machines_of(record).map(|(_, _, bmc)| Port::new(&bmc.mac, &bmc.url));
+    let oob = record.dpus.iter().map(|dpu| &dpu.oob_mac).chain(record.host.oob_macs.iter().flatten());
+    let suppressed = suppressed_macs(record);
+    let marked = |port: Port| Port { is_suppressed: port.mac.is_some_and(|mac| suppressed.contains(&mac)), ..port };
+    bmcs.chain(oob.map(|mac| Port::new(mac, ""))).map(marked).collect()
+}

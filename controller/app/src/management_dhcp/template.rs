@@ -1,0 +1,168 @@
+//! Renders a plan as Kea's configuration.
+
+use std::{collections::BTreeMap, net::Ipv4Addr, path::Path};
+
+use fleet::{ClientKind, ManagementDhcp, ManagementSubnet};
+use minijinja::{
+    Environment, Error, ErrorKind, Output, State, UndefinedBehavior, Value, syntax::SyntaxConfig, value::Serde,
+};
+use serde::{Deserialize, Serialize};
+
+use super::{lease_time::lease_time, plan::Plan};
+
+const NAME: &str = "kea-dhcp4.json.j2";
+const BUILT_IN: &str = include_str!("../../../../templates/management/kea-dhcp4.json.j2");
+const MAX_BYTES: u64 = 1 << 20;
+
+/// The template of Kea's configuration, with the settings that it is filled with.
+#[derive(Debug)]
+pub struct KeaTemplate {
+    engine: Environment<'static>,
+    pub(super) settings: ManagementDhcp,
+}
+
+#[derive(Serialize)]
+struct Values<'a> {
+    server_tag: &'a str,
+    control_socket: &'a Path,
+    lease_file: &'a Path,
+    log_file: &'a Path,
+    hooks_directory: String,
+    interfaces: &'a [String],
+    dns_servers: Vec<String>,
+    ntp_servers: Vec<String>,
+    boot_url: Option<&'a str>,
+    ipxe_script_url: Option<&'a str>,
+    lease_secs: BTreeMap<&'static str, u64>,
+    suppressed: Vec<String>,
+    subnets: Vec<Subnet>,
+}
+
+#[derive(Serialize)]
+struct Subnet {
+    id: u32,
+    prefix: String,
+    gateway: Option<String>,
+    relays: Vec<String>,
+    pools: Vec<String>,
+    reservations: Vec<Reserved>,
+}
+
+#[derive(Serialize)]
+struct Reserved {
+    mac: String,
+    address: String,
+    suppressed: bool,
+}
+
+/// The parts of a configuration without which the controller would lose track of Kea.
+#[derive(Deserialize)]
+struct Rendered {
+    #[serde(rename = "Dhcp4")]
+    server: Server,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Server {
+    server_tag: String,
+    control_socket: serde_json::Value,
+}
+
+impl KeaTemplate {
+    /// Reads the template that the settings name, or takes the built-in one, and tries it.
+    ///
+    /// # Errors
+    /// If it cannot be read or rendered.
+    pub fn open(settings: &ManagementDhcp) -> Result<Self, String> {
+        let text = match &settings.template {
+            Some(path) => types::read_document(path, MAX_BYTES).map_err(|error| fault(settings, error))?,
+            None => BUILT_IN.to_owned(),
+        };
+        let mut engine = Environment::new();
+        engine.set_undefined_behavior(UndefinedBehavior::Strict);
+        // Without it an error does not say which name is undefined.
+        engine.set_debug(true);
+        let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).build();
+        engine.set_syntax(syntax.map_err(|error| fault(settings, error))?);
+        engine.set_auto_escape_callback(|_| minijinja::AutoEscape::Custom("json".into()));
+        engine.set_formatter(write_json);
+        engine.add_template_owned(NAME, text).map_err(|error| fault(settings, error))?;
+        let template = Self { engine, settings: settings.clone() };
+        template.render(&Plan::default(), "check")?;
+        Ok(template)
+    }
+
+    /// The configuration, as JSON.
+    pub(super) fn render(&self, plan: &Plan, server_tag: &str) -> Result<String, String> {
+        let settings = &self.settings;
+        let values = Value::from(Serde(values(settings, plan, server_tag)));
+        let text = self.engine.get_template(NAME).and_then(|template| template.render(values));
+        let text = text.map_err(|error| fault(settings, error))?;
+        let Rendered { server } =
+            serde_json::from_str(&text).map_err(|error| fault(settings, format!("in the rendered JSON: {error}")))?;
+        let socket = server.control_socket["socket-name"].as_str().map(Path::new);
+        if server.server_tag != server_tag || socket != Some(settings.control_socket.as_path()) {
+            return Err(fault(settings, "`server-tag` and `socket-name` have to be `server_tag` and `control_socket`"));
+        }
+        Ok(text)
+    }
+}
+
+fn fault(settings: &ManagementDhcp, cause: impl std::fmt::Display) -> String {
+    format!("management_dhcp.template: {}: {cause}", settings.template.as_deref().unwrap_or(Path::new(NAME)).display())
+}
+
+fn values<'a>(settings: &'a ManagementDhcp, plan: &Plan, server_tag: &'a str) -> Values<'a> {
+    let debian = || format!("/usr/lib/{}-linux-gnu/kea/hooks", std::env::consts::ARCH);
+    Values {
+        server_tag,
+        control_socket: &settings.control_socket,
+        lease_file: &settings.lease_file,
+        log_file: &settings.log_file,
+        hooks_directory: settings.hooks_directory.as_ref().map_or_else(debian, |path| path.display().to_string()),
+        interfaces: &settings.interfaces,
+        dns_servers: texts(&settings.dns_servers),
+        ntp_servers: texts(&settings.ntp_servers),
+        boot_url: settings.boot_url.as_deref(),
+        ipxe_script_url: settings.ipxe_script_url.as_deref(),
+        lease_secs: ClientKind::ALL.map(|kind| (kind.name(), lease_time(settings.lease_secs, kind))).into(),
+        suppressed: plan.suppressed.iter().map(ToString::to_string).collect(),
+        subnets: settings.subnets.iter().map(|it| subnet(it, plan)).collect(),
+    }
+}
+
+fn subnet(subnet: &ManagementSubnet, plan: &Plan) -> Subnet {
+    let reservations = plan.reservations.range(subnet.prefix.network()..=subnet.prefix.broadcast());
+    let reservations = reservations.map(|(address, it)| Reserved {
+        mac: it.mac.to_string(),
+        address: address.to_string(),
+        suppressed: plan.suppressed.contains(&it.mac),
+    });
+    Subnet {
+        // Leases name their subnet by its id, so that must not depend on the order of the subnets.
+        id: subnet.prefix.network().to_bits(),
+        prefix: subnet.prefix.to_string(),
+        gateway: subnet.gateway.map(|address| address.to_string()),
+        relays: texts(&subnet.relays),
+        pools: plan.pools(subnet).iter().map(|pool| format!("{} - {}", pool.start(), pool.end())).collect(),
+        reservations: reservations.collect(),
+    }
+}
+
+fn texts(addresses: &[Ipv4Addr]) -> Vec<String> {
+    addresses.iter().map(ToString::to_string).collect()
+}
+
+/// Writes the value of `{{ … }}` as JSON, unless it is the output of a macro.
+fn write_json(out: &mut Output<'_>, _: &mut State<'_, '_>, value: &Value) -> Result<(), Error> {
+    if value.is_undefined() {
+        return Err(Error::from(ErrorKind::UndefinedError));
+    }
+    if value.is_safe() {
+        return Ok(write!(out, "{value}")?);
+    }
+    let text =
+        serde_json::to_string(value).map_err(|error| Error::new(ErrorKind::BadSerialization, error.to_string()))?;
+    Ok(out.write_str(&text)?)
+}

@@ -1,0 +1,63 @@
+//! Checks and starts the DHCP service for BMCs and DPUs.
+
+use app::{
+    Site,
+    management_dhcp::{DhcpManager, KeaTemplate, check_with_kea},
+};
+use fleet::{Config, ManagementDhcp, network::SiteNetwork};
+use store::Store;
+
+use super::{
+    checked::Checked,
+    error::ServeError,
+    tasks::{Tasks, management_dhcp},
+};
+
+/// Refuses an invalid template, and prefixes that overlap the site's pools. It needs no database.
+pub(super) fn check_settings(config: &Config, network: Option<&SiteNetwork>) -> Result<(), ServeError> {
+    let Some(settings) = &config.management_dhcp else { return Ok(()) };
+    network.map(|network| settings.check_pools(network)).transpose().map_err(ServeError::ManagementDhcp)?;
+    template(settings).map(drop)
+}
+
+/// Refuses prefixes that overlap a VPC.
+pub(super) async fn check_vpcs(config: &Config, store: &Store) -> Result<(), ServeError> {
+    let Some(settings) = &config.management_dhcp else { return Ok(()) };
+    let site = store.cached().await?;
+    let networks = site.networks();
+    for vpc in networks.vpcs() {
+        if let Some(own) = vpc.prefixes.iter().find_map(|it| settings.overlapping(it.prefix)) {
+            let fault = format!("management_dhcp.subnets: {own} overlaps a prefix of VPC `{}`", vpc.name);
+            return Err(ServeError::ManagementDhcp(fault));
+        }
+    }
+    Ok(())
+}
+
+/// The result for `check-config`, for which a running Kea checks its configuration.
+pub(super) async fn check(config: &Config, network: Option<&SiteNetwork>) -> Option<(&'static str, Checked)> {
+    let settings = config.management_dhcp.as_ref()?;
+    let unreachable = match check_settings(config, network).and_then(|()| template(settings)) {
+        Ok(template) => check_with_kea(&template).await.map_err(ServeError::ManagementDhcp),
+        Err(error) => Err(error),
+    };
+    let checked = match unreachable {
+        Ok(None) => Checked::Fine(format!("Kea accepts the configuration of {} subnets", settings.subnets.len())),
+        Ok(Some(fault)) => Checked::Warning(fault),
+        Err(error) => Checked::Wrong(error),
+    };
+    Some(("management_dhcp", checked))
+}
+
+/// Starts the task, if the controller manages DHCP. It has to come before the reconciler.
+pub(super) async fn start(tasks: &mut Tasks, config: &Config, site: &Site) -> Result<(), ServeError> {
+    let Some(settings) = &config.management_dhcp else { return Ok(()) };
+    let manager = DhcpManager::open(site, template(settings)?).await?;
+    let (lead, interval) = (site.store().lead().clone(), settings.poll_interval());
+    tasks.start("management_dhcp", |heartbeat| management_dhcp::run(manager, lead, interval, heartbeat));
+    Ok(())
+}
+
+fn template(settings: &ManagementDhcp) -> Result<KeaTemplate, ServeError> {
+    KeaTemplate::open(settings).map_err(ServeError::ManagementDhcp)
+}
