@@ -68,8 +68,10 @@ install_agent() {
     dpkg --force-confold --install "$downloads/dpu-agent.deb"
     install -D -m 644 -t /var/lib/hbn/etc/supervisor/conf.d "$shipped/dpu-agent-dhcpd.conf"
     install -D -m 644 -t /etc/systemd/system/dpu-agent.service.d "$shipped/bluefield.conf"
+    install -D -m 644 -t /etc/systemd/system "$shipped/dpu-agent-metadata.service"
     mkdir -p /var/lib/hbn/var/support/dpu-agent
     systemctl daemon-reload
+    systemctl enable --now --no-block dpu-agent-metadata
 }
 
 rm -rf "$downloads"

@@ -2,16 +2,19 @@
 //!
 //! ```text
 //! routes     what each path answers
+//! dpu        the paths from which DPUs are installed
 //! files      the files of `boot.directory`
 //! server     connections with their limits, on threads of their own
 //! ```
 
+mod dpu;
 mod files;
 mod routes;
 mod server;
 mod slots;
 mod stream;
 
+pub(crate) use dpu::dpu_router;
 pub(crate) use files::BootFiles;
 pub(crate) use routes::{BootState, router};
 pub(crate) use server::serve_boot;

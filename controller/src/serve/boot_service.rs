@@ -5,6 +5,7 @@ use std::{path::Path, sync::Arc};
 use app::{
     Site,
     boot::{BootService, GrpcServer},
+    dpu_install::DpuInstaller,
 };
 use fleet::{Boot, Config, network::SiteNetwork};
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
@@ -22,7 +23,7 @@ use super::{
     tasks::Tasks,
 };
 use crate::{
-    boot::{BootFiles, BootState, router, serve_boot},
+    boot::{BootFiles, BootState, dpu_router, router, serve_boot},
     metrics::BootMetrics,
 };
 
@@ -30,6 +31,7 @@ use crate::{
 pub(super) struct BootServer {
     listener: TcpListener,
     files: BootFiles,
+    installer: Option<Arc<DpuInstaller>>,
     pub(super) service: Arc<BootService>,
 }
 
@@ -38,19 +40,19 @@ impl BootServer {
     pub(super) async fn listen(config: &Config, site: &Site, grpc_port: u16) -> Result<Option<Self>, ServeError> {
         let Some(settings) = &config.boot else { return Ok(None) };
         let network = site.network().map(Arc::as_ref);
-        let (service, files) = open(config, settings, network, grpc_port)?;
+        let (service, files, installer) = open(config, settings, network, grpc_port)?;
         for warning in warnings(config, settings, &files, network) {
             warn!("{warning}");
         }
         let listener = listen(settings.listen).await?;
         info!(address = %local(&listener, settings.listen)?, url = service.url(), "hosts boot from here");
-        Ok(Some(Self { listener, files, service: Arc::new(service) }))
+        Ok(Some(Self { listener, files, installer: installer.map(Arc::new), service: Arc::new(service) }))
     }
 
     /// Answers for a site that has this service.
     pub(super) fn start(self, tasks: &mut Tasks, site: &Site, metrics: BootMetrics) {
-        let Self { listener, files, service } = self;
-        let router = router(BootState {
+        let Self { listener, files, installer, service } = self;
+        let state = BootState {
             ops: site.operations(),
             service,
             files,
@@ -58,7 +60,9 @@ impl BootServer {
             metrics: metrics.clone(),
             daemon: Handle::current(),
             failures: Arc::default(),
-        });
+        };
+        let of_dpus = installer.map(|installer| dpu_router(state.clone(), installer));
+        let router = router(state).merge(of_dpus.unwrap_or_default());
         tasks.start("boot", |_| async move {
             serve_boot(listener, router, metrics).await.map_err(|error| ServeError::Boot(error.to_string()))
         });
@@ -74,7 +78,7 @@ pub(super) fn check_files(config: &Config) -> Result<(), ServeError> {
 pub(super) fn check(config: &Config, network: Option<&SiteNetwork>) -> Vec<Checked> {
     let Some(settings) = &config.boot else { return Vec::new() };
     match open(config, settings, network, config.listen.port()) {
-        Ok((service, files)) => {
+        Ok((service, files, _)) => {
             let fine = format!("hosts boot from {}, and images call {}", service.url(), service.controller_url());
             let warnings = warnings(config, settings, &files, network).into_iter().map(Checked::Warning);
             std::iter::once(Checked::Fine(fine)).chain(warnings).collect()
@@ -88,7 +92,7 @@ fn open(
     settings: &Boot,
     network: Option<&SiteNetwork>,
     port: u16,
-) -> Result<(BootService, BootFiles), ServeError> {
+) -> Result<(BootService, BootFiles, Option<DpuInstaller>), ServeError> {
     let files = BootFiles::open(&settings.directory).map_err(|error| file_error(&settings.directory, &error))?;
     check_no_secrets(config, &settings.directory)?;
     if let Some(prefix) = network.and_then(SiteNetwork::tenant_prefix_on_admin_network) {
@@ -100,7 +104,10 @@ fn open(
     let ca_pem = settings.ca.as_deref().or(client_ca).map(certificates_in).transpose()?;
     let server = GrpcServer { port, ca_pem, needs_certificates: client_ca.is_some() };
     let service = BootService::new(settings, server).map_err(|error| ServeError::Boot(error.to_string()))?;
-    Ok((service, files))
+    let (ca, functions) =
+        (service.ca_pem().unwrap_or_default(), config.instances.virtual_functions.unwrap_or_default());
+    let installer = config.dpu_install.as_ref().map(|files| DpuInstaller::open(files, service.url(), ca, functions));
+    Ok((service, files, installer.transpose().map_err(ServeError::Boot)?))
 }
 
 /// Refuses a directory that would publish a key, a password or the database.

@@ -6,6 +6,7 @@ use serde::Deserialize;
 use types::read_document;
 
 use super::{
+    boot::Boot,
     error::{ConfigError, MAX_BYTES, read_fault},
     syntax,
 };
@@ -40,6 +41,9 @@ const INSTALLED_FILES: [(&str, &str, bool); 3] = [
     ("tls.token_file", "/var/lib/dpu-agent/token", false),
 ];
 
+/// Tenants' installations need the metadata service.
+const METADATA: &str = "\n[metadata]\nlisten = [\"169.254.169.254:80\"]\n";
+
 impl DpuInstall {
     /// Makes its paths relative to `base`.
     pub(super) fn resolve(&mut self, base: &Path) {
@@ -55,7 +59,7 @@ impl DpuInstall {
         }
     }
 
-    /// The text of `agent_config` without its `machine_id`.
+    /// The text of `agent_config` without its `machine_id`, and with the metadata service unless it has `[metadata]`.
     ///
     /// # Errors
     /// If it cannot be read, or an agent that is installed with it could not enrol.
@@ -64,6 +68,20 @@ impl DpuInstall {
         let text = read_document(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
         for_any_dpu(&text).map_err(|fault| ConfigError::Wrong { path: path.display().to_string(), fault })
     }
+}
+
+/// Whether the controller installs DPUs. A site with the boot service has to say who does.
+pub(super) fn is_on(site: &rules::Site, boot: Option<&Boot>, install: Option<&DpuInstall>) -> Result<bool, String> {
+    let fault = match (install, boot.map(|boot| boot.external_dpu_install)) {
+        (Some(_), None) => "[dpu_install] needs [boot], from which DPUs download",
+        (Some(_), Some(true)) => "boot.external_dpu_install: contradicts [dpu_install]",
+        (None, Some(false)) => {
+            "[boot] needs [dpu_install], or `external_dpu_install = true` if DPUs are installed in another way"
+        }
+        (None, _) if site.dpu_install => "site.dpu_install: is set by the table [dpu_install], which is missing",
+        _ => return Ok(install.is_some()),
+    };
+    Err(fault.to_owned())
 }
 
 fn for_any_dpu(text: &str) -> Result<String, String> {
@@ -88,7 +106,7 @@ fn for_any_dpu(text: &str) -> Result<String, String> {
             return Err(format!("{key}: must be \"{path}\", which the installation writes"));
         }
     }
-    Ok(text)
+    Ok(if settings.contains_key("metadata") { text } else { text + METADATA })
 }
 
 #[cfg(test)]
@@ -103,6 +121,29 @@ mod tests {
             let kept = for_any_dpu(&text).unwrap();
             let lost: Vec<_> = SHIPPED.lines().zip(kept.lines()).filter(|(was, is)| was != is).collect();
             assert!(matches!(lost[..], [(was, "")] if was.starts_with("machine_id = ")), "{lost:?}");
+            assert_eq!(for_any_dpu(&kept).unwrap().matches("[metadata]").count(), 1);
+        }
+    }
+
+    #[test]
+    fn a_site_with_the_boot_service_says_who_installs_its_dpus() {
+        let boot = "[boot]\nurl = 'http://192.0.2.1:8080'\ndirectory = 'images'\n";
+        let external = format!("{boot}external_dpu_install = true\n");
+        let install = "[dpu_install]\nbundle = 'a'\nhbn_image = 'b'\nhbn_configs = 'c'\nagent_package = 'd'\nagent_config = 'e'\n";
+        for (text, expected) in [
+            (String::new(), Ok(false)),
+            (external.clone(), Ok(false)),
+            (format!("{boot}{install}"), Ok(true)),
+            (boot.to_owned(), Err("[boot] needs [dpu_install]")),
+            (install.to_owned(), Err("[dpu_install] needs [boot]")),
+            (format!("{external}{install}"), Err("contradicts")),
+            ("site.dpu_install = true".to_owned(), Err("is set by the table")),
+        ] {
+            match (crate::config::Config::parse("c", &text), expected) {
+                (Ok(config), Ok(is_on)) => assert_eq!(config.site.dpu_install, is_on, "{text}"),
+                (Err(error), Err(fault)) => assert!(error.to_string().contains(fault), "{error}"),
+                (found, _) => panic!("{text}: {found:?}"),
+            }
         }
     }
 

@@ -296,6 +296,8 @@ impl Config {
         if let Some(dhcp) = &config.management_dhcp {
             dhcp.check().map_err(|fault| wrong(format!("management_dhcp.{fault}")))?;
         }
+        config.site.dpu_install =
+            dpu_install::is_on(&config.site, config.boot.as_ref(), config.dpu_install.as_ref()).map_err(wrong)?;
         match &config.boot {
             Some(boot) => {
                 let has_client_ca = config.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());

@@ -17,7 +17,7 @@ impl Vendor {
         let Some((url, file)) = asked else { return };
         let mut curl = Command::new("curl");
         curl.args(["--fail", "--silent", "--noproxy", "*", "--output"]).arg(file).arg(&url);
-        if url.starts_with("http://127.0.0.1:") && curl.status().is_ok_and(|status| status.success()) {
+        if url.starts_with("http://127.") && curl.status().is_ok_and(|status| status.success()) {
             return;
         }
         self.with(|state| {

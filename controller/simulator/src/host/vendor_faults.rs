@@ -65,7 +65,7 @@ pub struct VendorFaults {
     pub gone: bool,
     /// Resources and actions are at other paths, which only their links show.
     pub moved: bool,
-    /// A DPU's image is really downloaded, from 127.0.0.1 only, into this file.
+    /// A DPU's image is really downloaded, from loopback only, into this file.
     pub keeps_bundle_in: Option<std::path::PathBuf>,
 }
 

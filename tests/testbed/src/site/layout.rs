@@ -49,6 +49,8 @@ pub struct SitePlan {
     pub certificates_over: bool,
     /// URL of a collector of the controller's traces.
     pub otlp: Option<String>,
+    /// Further tables of the controller's configuration, as TOML.
+    pub more_config: String,
 }
 
 /// A host of the plan.
@@ -106,6 +108,7 @@ impl SitePlan {
             tls: false,
             certificates_over: false,
             otlp: None,
+            more_config: String::new(),
         }
     }
 
@@ -253,7 +256,7 @@ impl SiteDir {
             config["tls"] = tls;
             config["issuer"] = self.identity("ca");
         }
-        self.write("controller.toml", &toml::to_string(&config)?)
+        self.write("controller.toml", &(toml::to_string(&config)? + &plan.more_config))
     }
 
     pub(super) fn agent_config(
