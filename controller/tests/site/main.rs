@@ -15,6 +15,7 @@ mod daemon;
 mod discovery_image;
 mod files;
 mod fuzz;
+mod hardware;
 mod labels;
 mod lists;
 mod login_file;

@@ -1,0 +1,198 @@
+//! The controller judges each cleaning by the disks that it knows, and keeps the records.
+
+use proto::{
+    forge::{forge_agent_control_response::LegacyAction, forge_server::Forge as _},
+    hardware::DiskWipe,
+    site::{self, site_server::Site as _},
+};
+use tonic::{Code, Request, Status};
+
+use super::{asking, cleaning, inventory, wiped};
+use crate::support::{Database, ManagedSite, TENANT, allocation, eventually, host, interface, settings};
+
+const CLEANING: &str = "WaitingForCleanup/HostCleanup";
+
+on_each_database!(records_name_the_tenant_and_outlive_the_host);
+
+async fn report(site: &ManagedSite, disks: &[&str]) -> Result<(), Status> {
+    site.forge.discover_machine(Request::new(inventory(1, disks, 8))).await.map(drop)
+}
+
+async fn is_told_to_clean(site: &ManagedSite) -> bool {
+    let answer = site.forge.forge_agent_control(Request::new(asking(1))).await.unwrap();
+    answer.get_ref().legacy_action() == LegacyAction::Reset
+}
+
+/// Has the first host cleaned. Returns why that has failed; empty if it has not.
+async fn clean(site: &ManagedSite, disks: Option<Vec<DiskWipe>>) -> String {
+    site.put_in_state(&host(1), CLEANING).await;
+    site.evaluate(settings()).await;
+    let order = site.offered("scout.clean", "host-1").await;
+    assert!(is_told_to_clean(site).await);
+    site.forge.cleanup_machine_completed(Request::new(cleaning(disks))).await.unwrap();
+    let order = site.order(&order).await;
+    assert_eq!(order.status == "done", order.reason.is_empty(), "{order:?}");
+    order.reason
+}
+
+async fn records(site: &ManagedSite, request: site::ListWipesRequest) -> site::Wipes {
+    site.operators.list_wipes(Request::new(request)).await.unwrap().into_inner()
+}
+
+fn of_first_host() -> site::ListWipesRequest {
+    site::ListWipesRequest { host: "host-1".into(), ..Default::default() }
+}
+
+async fn forget(site: &ManagedSite, disk: &str) -> Result<(), Status> {
+    let request = site::ForgetDiskRequest { host: "host-1".into(), disk: disk.into() };
+    site.operators.forget_disk(Request::new(request)).await.map(drop)
+}
+
+#[tokio::test]
+async fn a_cleaning_has_to_account_for_every_disk() {
+    let failed = DiskWipe { error: "sanitize failed\0".into(), ..wiped("B") };
+    let unverified = DiskWipe { verified_samples: 0, ..wiped("B") };
+    let untouched = DiskWipe { method: String::new(), ..wiped("B") };
+    let two = Some(&["A", "B"][..]);
+    for (known, reported, reason) in [
+        (two, Some(vec![wiped("B"), wiped(" A \0")]), ""),
+        (two, Some(vec![wiped("A"), wiped("B"), wiped("C")]), ""),
+        (two, Some(vec![wiped("A"), failed]), "disk B was not wiped: sanitize failed"),
+        (two, Some(vec![wiped("A"), unverified]), "disk B was not wiped: no sample was read back"),
+        (two, Some(vec![wiped("A"), untouched]), "disk B was not wiped: the report names no method"),
+        (two, Some(vec![wiped("A"), wiped("A")]), "disk B is missing"),
+        (two, Some(vec![]), "disk A is missing; disk B is missing"),
+        (Some(&["A"][..]), None, "the report says nothing of disk A"),
+        (Some(&["", ""][..]), Some(vec![wiped("")]), "disk without a serial (model `PM9A3`) is missing"),
+        (Some(&[][..]), Some(vec![]), ""),
+        (None, Some(vec![]), "no disk was found, and no inventory says that the host has none"),
+        (None, None, ""),
+    ] {
+        let site = ManagedSite::start(1, "Ready").await;
+        if let Some(known) = known {
+            report(&site, known).await.unwrap();
+        }
+        assert_eq!(clean(&site, reported).await, reason, "{known:?}");
+        let is_due = site.record(1).await.finding(&host(1), rules::Host::cleaning_due).is_some();
+        assert_eq!(is_due, !reason.is_empty(), "{reason}");
+    }
+}
+
+#[tokio::test]
+async fn a_replaced_disk_fails_the_cleaning_until_an_operator_forgets_it() {
+    let site = ManagedSite::start(1, CLEANING).await;
+    for disks in [["A", "B"], ["A", "C"], ["A", "C"]] {
+        report(&site, &disks).await.unwrap();
+    }
+    let running = site.reconcile(settings());
+    let wipe = async || {
+        eventually("the order to clean", async || is_told_to_clean(&site).await).await;
+        let report = cleaning(Some(vec![wiped("A"), wiped("C")]));
+        site.forge.cleanup_machine_completed(Request::new(report)).await.unwrap();
+    };
+    wipe().await;
+    site.until_state(1, "Failed").await;
+    wipe().await;
+    let reason = "An operator is needed: repair or forget the disk, then request `retry`; the last cleaning failed: disk B is missing";
+    site.until(1, "an operator to be needed", |record| record.life.outcome.reason == reason).await;
+    assert_eq!(site.explain(1).await.reason, reason);
+    assert!(!is_told_to_clean(&site).await, "the other disks are not wiped again and again");
+
+    let refused = forget(&site, "D").await.unwrap_err();
+    assert_eq!(refused.message(), "host-1 has no disk `D`; known are: disk B, disk C, disk A");
+    forget(&site, "b").await.unwrap();
+    site.request("retry", &[]).await.unwrap();
+    site.until_state(1, CLEANING).await;
+    wipe().await;
+    site.until_state(1, "BomValidating/UpdatingInventory").await;
+    running.stop().await;
+    let of_disk = records(&site, site::ListWipesRequest { serial: "b".into(), ..Default::default() }).await.wipes;
+    assert_eq!(of_disk.iter().map(|wipe| wipe.result.as_str()).collect::<Vec<_>>(), ["removed", "missing", "missing"]);
+}
+
+#[tokio::test]
+async fn a_disk_that_appears_is_wiped_before_a_tenant_gets_it() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let vpc = site.create_vpc().await;
+    let allocate = async || site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await;
+    for _ in 0..2 {
+        report(&site, &["A"]).await.unwrap();
+    }
+    assert_eq!(
+        site.explain(1).await.outcome,
+        "wait",
+        "a host that was taken over is not wiped for its first inventory"
+    );
+
+    report(&site, &["A", "B"]).await.unwrap();
+    assert_eq!(allocate().await.unwrap_err().code(), Code::FailedPrecondition);
+    assert_eq!(site.explain(1).await.next_state, "WaitingForCleanup/Init");
+    assert_eq!(clean(&site, Some(vec![wiped("A"), wiped("B")])).await, "");
+    report(&site, &["B", "A"]).await.unwrap();
+    site.put_in_state(&host(1), "Ready").await;
+    allocate().await.unwrap();
+
+    site.use_admin_network(&host(1), false).await;
+    let refused = report(&site, &["A"]).await.unwrap_err();
+    assert_eq!(refused.message(), "host-1 is on a tenant's network: its inventory is not taken");
+}
+
+#[tokio::test]
+async fn the_volume_of_dells_boot_storage_may_come_and_go() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let with_volume = async |serial: &str| {
+        let mut request = inventory(1, &["A", serial], 0);
+        let proto::forge::machine_discovery_info::DiscoveryData::Info(info) = request.discovery_data.as_mut().unwrap();
+        info.inventory.as_mut().unwrap().disks[1].model = "Dell BOSS-N1".into();
+        site.forge.discover_machine(Request::new(request)).await.unwrap();
+    };
+    with_volume("V1").await;
+    assert_eq!(clean(&site, Some(vec![wiped("A")])).await, "");
+    with_volume("V2").await;
+    assert_eq!(site.record(1).await.finding(&host(1), rules::Host::cleaning_due), None);
+}
+
+#[tokio::test]
+async fn a_report_beyond_the_limits_is_refused_and_changes_nothing() {
+    let site = ManagedSite::start(1, "Ready").await;
+    report(&site, &["A"]).await.unwrap();
+    let long = "x".repeat(257);
+    for (disks, error) in [
+        (vec!["A", long.as_str()], "inventory.disks[1].serial: is longer than 256 bytes"),
+        (vec!["A"; 1_025], "inventory.disks: has more than 1024 entries"),
+    ] {
+        assert_eq!(report(&site, &disks).await.unwrap_err().message(), error);
+    }
+    assert_eq!(clean(&site, Some(vec![wiped("A")])).await, "");
+}
+
+async fn records_name_the_tenant_and_outlive_the_host(database: &Database) {
+    let site = ManagedSite::ready(database).await;
+    report(&site, &["A", "B"]).await.unwrap();
+    let both = || Some(vec![wiped("A"), wiped("B")]);
+    assert_eq!(clean(&site, both()).await, "");
+    site.put_in_state(&host(1), "Ready").await;
+    let id = site.create_instance(1, &site.create_vpc().await).await;
+    let instance = site.record(1).await.instance.unwrap();
+    let now = controller::Timestamp::now();
+    site.write(async |tx| tx.note_instance(&instance, "released", "the rules", now).await.unwrap()).await;
+    site.drop_instance(&id).await;
+    assert_eq!(clean(&site, both()).await, "");
+    site.forget_host(1).await;
+
+    let all = records(&site, of_first_host()).await.wipes;
+    let seen: Vec<_> = all.iter().map(|wipe| (wipe.serial.as_str(), wipe.tenant.as_str())).collect();
+    assert_eq!(seen, [("A", TENANT), ("B", TENANT), ("A", ""), ("B", "")]);
+    let newest = &all[0];
+    assert_eq!((newest.result.as_str(), newest.method.as_str()), ("wiped", "nvme-sanitize-crypto"));
+    assert_eq!((newest.size_bytes, newest.verified_samples, &newest.instance_id), (3_840_755_982_336, 64, &id.value));
+    let of_instance = site::ListWipesRequest { instance_id: id.value, host: host(1).to_string(), ..Default::default() };
+    assert_eq!(records(&site, of_instance).await.wipes, all[..2]);
+
+    let first = records(&site, site::ListWipesRequest { page_size: 3, ..of_first_host() }).await;
+    let rest = records(&site, site::ListWipesRequest { page_token: first.next_page_token, ..of_first_host() }).await;
+    assert_eq!(([first.wipes, rest.wipes].concat(), rest.next_page_token), (all, String::new()));
+    assert_eq!(site.store.read().await.unwrap().hardware(&host(1)).await.unwrap(), None);
+    let unknown = site::ListWipesRequest { host: "host-9".into(), ..Default::default() };
+    assert_eq!(site.operators.list_wipes(Request::new(unknown)).await.unwrap_err().code(), Code::NotFound);
+}
