@@ -133,6 +133,16 @@ pub enum BmcError {
         /// What is wrong with it.
         why: String,
     },
+    /// A request was accepted, but nothing shows its result.
+    #[error("BMC {bmc} accepted a request while {doing}, but its task cannot be read: {why}")]
+    Unconfirmed {
+        /// Scheme, host and port.
+        bmc: String,
+        /// What was attempted.
+        doing: &'static str,
+        /// Why the task cannot be read.
+        why: String,
+    },
 }
 
 impl BmcError {
@@ -169,7 +179,7 @@ impl BmcError {
     #[must_use]
     pub fn retryable(&self) -> bool {
         match self {
-            Self::Unreachable { .. } | Self::Late { .. } | Self::NotReady { .. } => true,
+            Self::Unreachable { .. } | Self::Late { .. } | Self::NotReady { .. } | Self::Unconfirmed { .. } => true,
             Self::Refused { status, .. } => *status >= 500 || *status == 429,
             Self::NoAddress
             | Self::NotConfigured { .. }

@@ -429,6 +429,10 @@ impl Call<'_> {
         BmcError::Unexpected { bmc: self.name.clone(), doing: self.doing, why }
     }
 
+    pub(crate) fn unconfirmed(&self, why: String) -> BmcError {
+        BmcError::Unconfirmed { bmc: self.name.clone(), doing: self.doing, why }
+    }
+
     pub(crate) fn not_ready(&self, why: String) -> BmcError {
         BmcError::NotReady { bmc: self.name.clone(), doing: self.doing, why }
     }

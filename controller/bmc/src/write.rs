@@ -31,14 +31,27 @@ enum Effect {
 }
 
 impl Machine<'_> {
-    /// Changes a resource. The answer has a task only if that waits for the next boot, or the BMC no longer knows it.
+    /// Changes a resource. The answer has a task only if that waits for the next boot. If the task cannot be
+    /// read, the resource has to show the change.
     pub(crate) async fn patch(&self, path: &str, body: &Value) -> Result<Answer, BmcError> {
         let answer = self.write(Method::PATCH, path, body).await?;
         // An iDRAC applies settings by a job at the next boot, which the caller follows.
         if answer.task(&self.call).is_some_and(|task| task.contains("/JID_")) {
             return Ok(answer);
         }
-        self.follow(answer, if body["Password"].is_string() { Effect::NewPassword } else { Effect::Setting }).await
+        let effect = if body["Password"].is_string() { Effect::NewPassword } else { Effect::Setting };
+        match self.follow(answer, effect).await {
+            Err(BmcError::Unconfirmed { .. }) if effect == Effect::Setting && self.shows(path, body).await => {
+                Ok(Answer(ModificationResponse::Empty))
+            }
+            followed => followed,
+        }
+    }
+
+    /// Whether a resource has these values now.
+    async fn shows(&self, path: &str, values: &Value) -> bool {
+        self.call.forget_resources();
+        self.call.get(path).await.is_ok_and(|resource| contains(&resource.body, values))
     }
 
     /// Runs an action, or creates a member of a collection, and waits for its task.
@@ -61,23 +74,27 @@ impl Machine<'_> {
 
     /// Sends a power command. Where the response leaves open whether it had its effect, the power state decides.
     pub(crate) async fn post_power(&self, path: &str, body: &Value, reset: ResetType) -> Result<(), BmcError> {
+        let has_state = matches!(reset, ResetType::On | ResetType::ForceOff);
         match self.post(path, body).await {
             // iDRACs respond with this if the machine is in that state already, but also for other causes.
             Err(conflict @ BmcError::Refused { status: 409, .. }) => match self.has_reached(reset).await {
                 Ok(true) => Ok(()),
                 _ => Err(conflict),
             },
-            Ok(answer) if answer.task(&self.call).is_some() && matches!(reset, ResetType::On | ResetType::ForceOff) => {
-                let mut polls = Polls::within(self.call.timeout());
-                while !self.has_reached(reset).await? {
-                    if !polls.wait().await {
-                        return Err(self.call.late("waiting for the power state to change"));
-                    }
-                }
-                Ok(())
-            }
+            Ok(answer) if has_state && answer.task(&self.call).is_some() => self.until_reached(reset).await,
+            Err(BmcError::Unconfirmed { .. }) if has_state => self.until_reached(reset).await,
             done => done.map(drop),
         }
+    }
+
+    async fn until_reached(&self, reset: ResetType) -> Result<(), BmcError> {
+        let mut polls = Polls::within(self.call.timeout());
+        while !self.has_reached(reset).await? {
+            if !polls.wait().await {
+                return Err(self.call.late("waiting for the power state to change"));
+            }
+        }
+        Ok(())
     }
 
     async fn has_reached(&self, reset: ResetType) -> Result<bool, BmcError> {
@@ -112,7 +129,7 @@ impl Machine<'_> {
     }
 
     /// Waits for the task of an accepted request, as long as for a response. If it has not ended by then, the result
-    /// is unknown, as for a lost response. A task that the BMC will not show stays in the answer.
+    /// is unknown, as for a lost response. So is that of a task that the BMC will not show.
     async fn follow(&self, answer: Answer, effect: Effect) -> Result<Answer, BmcError> {
         let Some(path) = answer.task(&self.call) else { return Ok(answer) };
         let done = Answer(ModificationResponse::Empty);
@@ -123,14 +140,17 @@ impl Machine<'_> {
                 Ok((task, resource)) => match task.state {
                     TaskState::Completed => return Ok(done),
                     TaskState::Exception | TaskState::Interrupted => return Err(self.task_failed(&path, &task.message)),
-                    TaskState::Scheduled | TaskState::Missing => return Ok(answer),
+                    TaskState::Scheduled => return Ok(answer),
+                    // A BMC that has restarted knows no tasks. An iDRAC's job is followed by the caller.
+                    TaskState::Missing if effect == Effect::BmcReset || path.contains("/JID_") => return Ok(answer),
+                    TaskState::Missing => return Err(self.call.unconfirmed(format!("{path} does not exist"))),
                     _ if effect == Effect::Setting && resource["TaskState"] == "Pending" => return Ok(answer),
                     _ => {}
                 },
                 Err(_) if effect == Effect::BmcReset => return Ok(done),
                 Err(error) if effect == Effect::NewPassword && error.is_about_login() => return Ok(done),
                 Err(error) if error.retryable() => {}
-                Err(_) => return Ok(answer),
+                Err(error) => return Err(self.call.unconfirmed(error.to_string())),
             }
             if !polls.wait().await {
                 return match effect {
@@ -152,6 +172,14 @@ impl Machine<'_> {
     fn task_failed(&self, path: &str, message: &str) -> BmcError {
         let reason = if message.is_empty() { "no reason is given" } else { message };
         self.call.refused(400, format!("the request was accepted, but its task {path} failed: {reason}"))
+    }
+}
+
+/// Whether `resource` has all of `values`, at any depth.
+fn contains(resource: &Value, values: &Value) -> bool {
+    match values.as_object() {
+        Some(values) => values.iter().all(|(key, value)| contains(&resource[key], value)),
+        None => resource == values,
     }
 }
 

@@ -183,6 +183,7 @@ impl ActionError {
     pub(crate) fn is_unclear(&self) -> bool {
         match self {
             Self::Late { .. } | Self::Bmc(BmcError::Late { .. } | BmcError::Unreachable { .. }) => true,
+            Self::Bmc(BmcError::Unconfirmed { .. }) => true,
             // Of a server's errors, only these two say that it has not begun the work.
             Self::Bmc(BmcError::Refused { status, .. }) => *status >= 500 && !matches!(status, 501 | 503),
             _ => false,

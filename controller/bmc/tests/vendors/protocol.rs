@@ -154,6 +154,28 @@ async fn the_result_of_a_task_that_runs_on_or_vanishes_is_unknown() {
 }
 
 #[tokio::test]
+async fn a_write_whose_task_cannot_be_read_counts_only_if_its_effect_shows() {
+    let ends: [End; 3] = [|| error(403, "No."), || error(404, ""), || StatusCode::NO_CONTENT.into_response()];
+    for end in ends {
+        let bmc = StandIn::start(move |sent| match sent.path.as_str() {
+            _ if sent.method != Method::GET && sent.path != SESSIONS => Some(accepted(TASK)),
+            TASK => Some(end()),
+            SECURE_BOOT => Some(Json(json!({ "SecureBootEnable": false })).into_response()),
+            _ => None,
+        })
+        .await;
+        let restart = client().reset(&bmc.access, ResetType::ForceRestart).await.unwrap_err();
+        let setting = client().set_secure_boot(&bmc.access, true).await.unwrap_err();
+        for error in [restart, setting] {
+            assert!(matches!(error, BmcError::Unconfirmed { .. }), "{error}");
+        }
+        assert_eq!((bmc.count(&format!("POST {RESET}")), bmc.count("PATCH")), (1, 1));
+        client().reset(&bmc.access, ResetType::On).await.unwrap();
+        client().set_secure_boot(&bmc.access, false).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn an_image_is_followed_by_a_bare_monitor() {
     let bmc = with_task(MONITOR, || error(400, "The image is not signed.")).await;
     let path = client().simple_update(&bmc.access, "http://images/dpu.bfb").await.unwrap();
