@@ -364,8 +364,9 @@ mod tests {
     #[test]
     fn what_is_wrong_is_named() {
         for (text, fault) in [
-            ("lisen = 'x'", "c: lisen: unknown key, did you mean `listen`?"),
-            ("[tls]\ncert='a'\nkey='b'\nca='c'", "c: tls.ca: unknown key; known are cert, key, client_ca"),
+            ("lisen = 'x'", "c: line 1: lisen: unknown key, did you mean `listen`?"),
+            ("[tls]\ncert='a'\nkey='b'\nca='c'", "c: line 4: tls.ca: unknown key; known are cert, key, client_ca"),
+            ("open = true\n\n[timng]\nsweep_secs = 1", "c: line 3: timng: unknown key, did you mean `timing`?"),
             ("[timing]\nsweep_secs = 0", "c: timing.sweep_secs: 0 is not within 0.01 and 86400 seconds"),
             (
                 "[nico_agent]\nregister_from = ['10.0.0.0/8']",

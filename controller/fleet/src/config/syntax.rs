@@ -14,10 +14,8 @@ pub(super) fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     })?;
     serde_path_to_error::deserialize(file).map_err(|error| {
         let (key, message) = (error.path().to_string(), error.inner().message());
-        match unknown_key(message) {
-            Some(cause) => format!("{key}: {cause}"),
-            None => at_line(error.inner(), text, &format!("{key}: {message}")),
-        }
+        let cause = unknown_key(message).unwrap_or_else(|| message.to_owned());
+        at_line(error.inner(), text, &format!("{key}: {cause}"))
     })
 }
 
