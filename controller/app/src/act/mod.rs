@@ -42,7 +42,7 @@ pub use registry::{is_for_service, service_action_names, spec};
 pub use remote::Progress;
 pub(crate) use remote::{BmcContext, NewPasswords, Remote, relock_due_since};
 pub(crate) use target::is_of_dpu;
-pub(crate) use work::{WorkFault, end_work_of, expire_work, work_has_failed, work_is_done};
+pub(crate) use work::{WorkFault, end_work_of, expire_work, withdraw_work, work_has_failed, work_is_done};
 pub use work::{check_report, lease, origin_of};
 
 /// Why an action failed.

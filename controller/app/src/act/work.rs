@@ -140,6 +140,25 @@ pub(crate) async fn work_has_failed(tx: &mut Tx, order: &WorkOrder, reason: &str
     end(tx, order, WorkResult::Failed, reason, now).await
 }
 
+/// Takes back an action of the host's present state, whether it is open or done, so that rules ask for it again.
+pub(crate) async fn withdraw_work(
+    tx: &mut Tx,
+    record: &HostRecord,
+    action: &str,
+    reason: &str,
+    now: Timestamp,
+) -> Stored<()> {
+    let of_state = record.actions.iter().filter(|line| line.name == action && line.state_version == record.life.version);
+    let numbers: Vec<u32> = of_state.filter(|line| line.status != ActionStatus::Failed).map(|line| line.number).collect();
+    for number in numbers {
+        match record.work.iter().find(|order| order.line.number == number) {
+            Some(order) => end(tx, order, WorkResult::Withdrawn, reason, now).await?,
+            None => tx.finish_action(&record.host.id, number, ActionStatus::Failed, reason, now).await?,
+        }
+    }
+    Ok(())
+}
+
 /// Fails the expired orders of a host.
 pub(crate) async fn expire_work(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Stored<()> {
     for order in tx.open_work_of(host).await? {

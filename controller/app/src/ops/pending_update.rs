@@ -12,6 +12,7 @@ use store::{StoreError, Tx};
 use types::Timestamp;
 
 use super::error::OpError;
+use crate::act::{PREPARE_SEGMENTS, REMOVE_SEGMENTS, withdraw_work};
 
 /// Most interfaces that an instance may keep addresses for, before a replacement can only reuse them.
 const MAX_KEPT: usize = 256;
@@ -35,17 +36,34 @@ pub(super) fn check_replacement(
     }
     // The service prepares segments before an update is promoted, and removes the former ones once it is confirmed.
     let is_promoted = instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Promoted);
-    let is_ending = is_promoted && unconfirmed_network(record).is_none();
-    let prepared = if is_promoted && !is_ending { &kept } else { &instance.interfaces };
+    let is_ending = unconfirmed_network(record).is_none() || has_begun_removal(record);
+    let are_all_prepared = is_promoted && !is_ending && !awaits_preparation(record);
+    let prepared = if are_all_prepared { &kept } else { &instance.interfaces };
     if generated_links(interfaces).any(|link| generated_links(prepared).all(|known| known != link)) {
         return refuse("and these interfaces need new segments: take it back, or wait for its end");
     }
     Ok(())
 }
 
-/// Gives a host's network its next version. A DPU that loses its last interface has no other version to acknowledge.
+/// Whether the service was asked to remove the segments that the update has left.
+fn has_begun_removal(record: &HostRecord) -> bool {
+    record.actions.iter().any(|line| line.name == REMOVE_SEGMENTS && line.state_version == record.life.version)
+}
+
+/// Whether the segments of an update that was replaced early may never have been prepared.
+fn awaits_preparation(record: &HostRecord) -> bool {
+    let state = record.life.state.as_str();
+    state == "Assigned/Ready"
+        || state.ends_with("/WaitingForNetworkSegmentToBeReady")
+        || record.work.iter().any(|order| order.line.name == PREPARE_SEGMENTS)
+}
+
+/// Gives a host's network its next version, after its update was replaced. A DPU that loses its last interface has no
+/// other version to acknowledge. Segments have to be removed again: there may be more that the update leaves.
 pub(super) async fn renew_host_network(tx: &mut Tx, host: &MachineId, now: Timestamp) -> Result<(), StoreError> {
-    let host = tx.host_record(host).await?.host;
+    let record = tx.host_record(host).await?;
+    withdraw_work(tx, &record, REMOVE_SEGMENTS, "the network update was replaced", now).await?;
+    let host = record.host;
     let (version, quarantine) = (host.desired_network_version, host.quarantine.as_ref());
     tx.set_host_network(&host.id, version, host.use_admin_network, quarantine, now).await.map(drop)
 }
@@ -56,7 +74,7 @@ pub(super) async fn take_back_update(tx: &mut Tx, host: &MachineId, now: Timesta
     let record = tx.host_record(host).await?;
     let Some(instance) = record.instance.clone() else { return Ok(()) };
     let interfaces = match &instance.network_update {
-        Some(_) if unconfirmed_network(&record).is_some() => boot_interface(&instance),
+        Some(_) if unconfirmed_network(&record).is_some() => boot_interface(&record, &instance),
         Some(update) if update.stage == UpdateStage::Requested => instance.interfaces.clone(),
         _ => return Ok(()),
     };
@@ -71,15 +89,15 @@ pub(super) async fn reduce_refused_network(tx: &mut Tx, record: &HostRecord, now
         && record.observations.values().any(|seen| seen.network_error.is_some());
     match record.instance.clone().filter(|instance| is_refused && instance.interfaces.len() > 1) {
         Some(instance) => {
-            let interfaces = boot_interface(&instance);
+            let interfaces = boot_interface(record, &instance);
             replace_network(tx, instance, interfaces, "its refused network is reduced to the boot interface", now).await
         }
         None => Ok(()),
     }
 }
 
-fn boot_interface(instance: &Instance) -> Vec<InstanceInterface> {
-    let known = instance.interfaces_by_age();
+fn boot_interface(record: &HostRecord, instance: &Instance) -> Vec<InstanceInterface> {
+    let known = if has_begun_removal(record) { instance.interfaces.clone() } else { instance.interfaces_by_age() };
     let boots = |one: &&InstanceInterface| (one.dpu_position, one.function) == (0, PortFunction::Physical);
     known.iter().find(boots).or(known.first()).into_iter().cloned().collect()
 }

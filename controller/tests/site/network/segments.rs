@@ -231,3 +231,63 @@ async fn a_service_prepares_and_removes_generated_segments() {
     assert_eq!(site.instance_addresses().await, ["10.2.0.1"]);
     running.stop().await;
 }
+
+#[tokio::test]
+async fn a_replaced_update_uses_no_missing_segment_and_leaves_none() {
+    let database = Database::sqlite();
+    let site = ManagedSite::ready(&database).await;
+    let (mut settings, mut rule_settings) = (crate::support::settings(), crate::support::rule_settings());
+    (settings.site.segment_service, rule_settings.switches.segment_service) = (true, true);
+    let (network, rules) = (Some(site.network.clone()), site.packs.rules().current());
+    let tenant = crate::support::TestSite::of(&controller::Site::resume(site.store.clone(), network, rule_settings, rules));
+    let running = site.reconcile(settings);
+    let links_of = async |action: &str| {
+        site.until(1, action, |record| record.work.iter().any(|order| order.line.name == action)).await;
+        let orders = site.operators.list_work(Request::new(Default::default())).await.unwrap().into_inner().orders;
+        orders.into_iter().find(|order| order.action == action).unwrap().segments
+    };
+    let serve = async |action: &str| {
+        let links = links_of(action).await;
+        site.event("work_done", &[("action", action)]).await.unwrap();
+        links
+    };
+    let vpc = site.vpc_of(Fnn, "blue", &["10.1.0.0/24", "10.2.0.0/24", "10.3.0.0/24"]).await;
+    let id = site.create_instance(1, &vpc).await;
+    let [first, second, third] = [0, 1, 2].map(|n| interface(&vpc.prefixes[n]));
+    let update = async |interfaces: Vec<forge::InstanceInterfaceConfig>| {
+        let updated = tenant.update(&id, instance_config(interfaces)).await;
+        site.dirty.mark(host(1));
+        updated.map(drop).map_err(|status| status.message().contains("these interfaces need new segments"))
+    };
+    let confirm = async || {
+        site.until_state(1, "Assigned/NetworkConfigUpdate/WaitingForConfigSynced").await;
+        site.acknowledge_all(1).await;
+    };
+    serve("segments.prepare").await;
+    site.until_state(1, "Assigned/WaitingForNetworkConfig").await;
+    site.acknowledge_all(1).await;
+    site.until_state(1, "Assigned/Ready").await;
+
+    // An update that is taken back before its segment is prepared cannot come back at once.
+    update(vec![second.clone()]).await.unwrap();
+    links_of("segments.prepare").await;
+    update(vec![first.clone()]).await.unwrap();
+    assert_eq!(update(vec![second.clone()]).await, Err(true));
+    serve("segments.prepare").await;
+    confirm().await;
+    serve("segments.remove").await;
+    site.until_state(1, "Assigned/Ready").await;
+
+    update(vec![second.clone(), for_virtual(0, third)]).await.unwrap();
+    let prepared = serve("segments.prepare").await;
+    confirm().await;
+    assert_eq!(links_of("segments.remove").await, ["10.1.0.0/31"]);
+    // The service is removing the first link, and knows nothing of the one that is dropped now.
+    update(vec![second]).await.unwrap();
+    assert!(site.record(1).await.work.is_empty());
+    assert_eq!(update(vec![first]).await, Err(true));
+    site.acknowledge_all(1).await;
+    assert_eq!(serve("segments.remove").await, ["10.1.0.0/31", prepared[1].as_str()]);
+    site.until_state(1, "Assigned/Ready").await;
+    running.stop().await;
+}
