@@ -3,11 +3,13 @@
 use std::{fs, path::Path, process::Command};
 
 use proto::forge::{self, forge_client::ForgeClient};
-use testbed::Process;
+use testbed::{BMC_USER, Process, TlsFront, VendorBmc};
 use tonic::{Code, Status, transport::Channel};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 
-use crate::support::{Database, change_pack, config, copy_pack, dpu, eventually, refused, site_text};
+use crate::support::{
+    Database, SITE_FILE_PASSWORD, change_pack, config, copy_pack, dpu, eventually, refused, site_text,
+};
 
 /// A controller with an address that is known before it starts.
 struct Controller {
@@ -84,11 +86,18 @@ async fn lists_hosts(controllers: [&Controller; 2]) -> Option<i32> {
 
 /// An active controller and its standby.
 async fn both(dir: &Path, database: &Database) -> (Controller, Controller) {
+    both_of(dir, database, &site_text(1)).await
+}
+
+/// The same with this site file.
+async fn both_of(dir: &Path, database: &Database, site_file: &str) -> (Controller, Controller) {
     let mut active = Controller::new(&dir.join("a"), database);
+    fs::write(dir.join("a/site.yaml"), site_file).unwrap();
     active.process.add_once("--new-site");
     active.process.start().unwrap();
     active.serves().await;
     let mut standby = Controller::new(&dir.join("b"), database);
+    fs::write(dir.join("b/site.yaml"), site_file).unwrap();
     standby.process.start().unwrap();
     let refusal = standby.wants().await.unwrap_err();
     assert_eq!(refusal.code(), Code::Unavailable);
@@ -175,6 +184,39 @@ async fn needs_postgres_a_standby_goes_on_with_a_canary() {
         let text = standby.sitectl(line).await;
         assert!(text.contains(words), "{line}: {text}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_standby_trusts_only_the_bmc_keys_of_its_predecessor() {
+    const CHANGED: &str = "its TLS key has changed";
+    let (database, dir) = (Database::postgres().await, testbed::test_dir());
+    let bmc = VendorBmc::start("hpe").await.unwrap();
+    bmc.set_login(BMC_USER, SITE_FILE_PASSWORD);
+    let front = TlsFront::start(bmc.url(), false).await.unwrap();
+    let site_file = site_text(1)
+        .replace("'http://127.0.0.1:1', username: root", &format!("'{}', username: {BMC_USER}", front.url()));
+    let (mut active, standby) = both_of(dir.path(), &database, &site_file).await;
+    let read_bmc = async |controller: &Controller| {
+        let mut client = proto::site::site_client::SiteClient::new(controller.channel().await);
+        let request = proto::site::HostBmcsRequest { host: "host-1".into(), ask: true };
+        let fault = client.get_host_bmcs(request).await.unwrap().into_inner().bmcs.remove(0).fault;
+        let keys = client.list_bmc_keys(proto::site::ListBmcKeysRequest::default()).await;
+        (fault, keys.unwrap().into_inner().keys.remove(0))
+    };
+    let (fault, first) = read_bmc(&active).await;
+    assert!(!fault.contains(CHANGED), "{fault}");
+
+    // The standby has never seen the first key.
+    active.process.kill();
+    front.change_key().unwrap();
+    standby.serves().await;
+    let (fault, key) = read_bmc(&standby).await;
+    assert!(fault.contains(CHANGED), "{fault}");
+    assert_eq!((key.trusted, front.handshakes()), (first.trusted, 0));
+    standby.sitectl(&format!("bmc accept-key host-1 --fingerprint {}", key.presented)).await;
+    eventually("the BMC to be read", async || !read_bmc(&standby).await.0.contains(CHANGED)).await;
+    assert!(front.handshakes() > 0);
 }
 
 #[tokio::test]

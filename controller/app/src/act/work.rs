@@ -148,8 +148,10 @@ pub(crate) async fn withdraw_work(
     reason: &str,
     now: Timestamp,
 ) -> Stored<()> {
-    let of_state = record.actions.iter().filter(|line| line.name == action && line.state_version == record.life.version);
-    let numbers: Vec<u32> = of_state.filter(|line| line.status != ActionStatus::Failed).map(|line| line.number).collect();
+    let of_state =
+        record.actions.iter().filter(|line| line.name == action && line.state_version == record.life.version);
+    let numbers: Vec<u32> =
+        of_state.filter(|line| line.status != ActionStatus::Failed).map(|line| line.number).collect();
     for number in numbers {
         match record.work.iter().find(|order| order.line.number == number) {
             Some(order) => end(tx, order, WorkResult::Withdrawn, reason, now).await?,

@@ -239,7 +239,8 @@ async fn a_replaced_update_uses_no_missing_segment_and_leaves_none() {
     let (mut settings, mut rule_settings) = (crate::support::settings(), crate::support::rule_settings());
     (settings.site.segment_service, rule_settings.switches.segment_service) = (true, true);
     let (network, rules) = (Some(site.network.clone()), site.packs.rules().current());
-    let tenant = crate::support::TestSite::of(&controller::Site::resume(site.store.clone(), network, rule_settings, rules));
+    let tenant =
+        crate::support::TestSite::of(&controller::Site::resume(site.store.clone(), network, rule_settings, rules));
     let running = site.reconcile(settings);
     let links_of = async |action: &str| {
         site.until(1, action, |record| record.work.iter().any(|order| order.line.name == action)).await;
