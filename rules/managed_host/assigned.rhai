@@ -86,9 +86,15 @@ state("Assigned/Ready")
         .when(|h| h.instance.network_update_pending)
     .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| h.instance.deletion_requested)
     .steps("tenant_power")
+    .go("Assigned/Ready").when(|h| h.instance.reboot_requested)
+        .does("redfish.force_restart")
+        .does("instance.clear_reboot_request")
     .steps("update_slot").unless(|h| h.instance.custom_ipxe_requested)
     .go("Assigned/HostPlatformConfiguration/UnlockHost/DisableLockdown")
         .when(|h| h.instance.custom_ipxe_requested || reprovisioning_approved(h))
+    .wait("The installation has failed: the tenant can reinstall or release the instance")
+        .when(|h| h.instance.install_failed)
+    .steps("installation").when(|h| h.instance.installing)
     .wait("Waiting for the tenant's operating system to call home").unless(|h| h.instance.phone_home_seen)
     .wait("The tenant owns the host");
 
@@ -144,6 +150,17 @@ state("Assigned/Failed")
     .wait("An operator is needed: a retry lets the release go on").when(|h| h.instance.deletion_requested)
     .wait("An operator is needed: a restart of the DPU reprovisioning, or a release of the instance and a retry");
 
+// An installer that has lost power or hangs starts anew after a restart, which also turns the host on.
+steps("installation")
+    .wait("Waiting for the primary DPU's agent to relay boot requests: it needs `metadata.listen` and this release")
+        .unless(|h| h.instance.boot_relay)
+    .wait("Restarting the host: its installer is silent")
+        .when(|h| installer_is_silent(h) && h.counter("installer_restarts") < limit("max_installer_restarts"))
+        .does("redfish.force_restart").count("installer_restarts")
+    .wait("Waiting for the host, which has not asked the boot server since its restart")
+        .unless(|h| h.host.boot_requested_since_restart)
+    .wait("Installing the tenant's operating system");
+
 steps("prepare_segments")
     .wait("Preparing the instance's network segments")
         .when(|h| h.site.segment_service && h.instance.generated_segments > 0 && !h.done("segments.prepare"))
@@ -164,6 +181,13 @@ steps("lock_for_tenant")
         .does("redfish.enable_lockdown")
         .does("redfish.force_restart").count("locks")
     .wait("Waiting for the BMC to confirm the lockdown");
+
+// A host that an operator has turned off stays off.
+fn installer_is_silent(h) {
+    h.bmc.last_power_request != "off"
+        && h.instance.installer_age.or(0) >= timeout("installer_silence")
+        && h.bmc.power_request_age.or(0) >= timeout("installer_silence")
+}
 
 fn update_is_waiting(h) {
     h.instance.network_update_pending && h.counter("updates_promoted") == 0

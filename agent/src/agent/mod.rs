@@ -113,6 +113,7 @@ impl Agent {
         let fetched = self.site.fetch(self.dpu.marker()).await;
         // Before the network changes, which takes time and may fail.
         self.metadata.follow(&fetched.instruction);
+        self.metadata.connect(&mut self.site);
         self.metadata.serve(self.dpu.verified_versions());
         self.follow(fetched.instruction).await;
         self.install_policy().await;

@@ -8,6 +8,7 @@ mod dial;
 mod enrolment;
 mod extension_services;
 mod fetch;
+mod relay;
 mod renewal;
 mod report;
 mod retry;
@@ -15,6 +16,7 @@ mod site;
 mod trial;
 
 pub(crate) use fetch::Instruction;
+pub(crate) use relay::BootRelay;
 pub(crate) use report::Report;
 pub(crate) use retry::Retry;
 pub(crate) use site::Site;

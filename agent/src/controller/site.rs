@@ -8,6 +8,7 @@ use proto::MachineId;
 use super::{
     connection::Controller,
     fetch::{Instruction, Isolation, Response},
+    relay::BootRelay,
     renewal::Renewal,
     report::Report,
 };
@@ -95,6 +96,11 @@ impl Site {
     /// Reports that an instance's operating system is up.
     pub(crate) async fn phone_home(&mut self, instance: &str) -> Result<(), String> {
         self.controller.phone_home(instance).await
+    }
+
+    /// A client for the host's boot requests, on the current connection.
+    pub(crate) fn boot_relay(&mut self) -> Option<BootRelay> {
+        Some(BootRelay { client: self.controller.client().ok()?, dpu: self.id.clone() })
     }
 
     /// Alerts people before this DPU's certificate expires.

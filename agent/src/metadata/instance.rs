@@ -13,7 +13,10 @@ pub(super) struct Instance {
     pub(super) id: String,
     /// The addresses that may ask. Other hosts can have a route to this DPU's service too.
     pub(super) addresses: Vec<IpAddr>,
+    /// Whether the controller decides what the host boots.
+    pub(super) relays_boots: bool,
     documents: Vec<(&'static str, Bytes)>,
+    ssh_keys: Vec<String>,
 }
 
 impl Instance {
@@ -34,6 +37,9 @@ impl Instance {
         let hostname = config.and_then(|config| config.tenant.as_ref()?.hostname.as_deref());
         let hostname = hostname.filter(|name| !name.is_empty()).unwrap_or(&physical.fqdn);
         let asn = response.asn.to_string();
+        let ssh_keys = os.and_then(|os| os.ssh_keys.as_ref()).map(|keys| keys.items.clone()).unwrap_or_default();
+        let key_names: Vec<String> = (0..ssh_keys.len()).map(|index| format!("{index}=key-{index}")).collect();
+        let key_names = key_names.join("\n");
         let texts = [
             ("ipxe", script),
             ("user-data", os.map_or("", |os| os.user_data())),
@@ -46,20 +52,30 @@ impl Instance {
             ("meta-data/machine-id", instance.machine_id.as_ref().map_or("", |machine| &machine.id)),
             ("meta-data/public-ipv4", &physical.ip),
             ("meta-data/public-ipv6", physical.ipv6_interface_config.as_ref().map_or("", |ipv6| &ipv6.ip)),
+            // The slash tells cloud-init that it is a directory.
+            ("meta-data/public-keys/", &key_names),
             ("meta-data/sitename", site_name),
         ];
         let given = || texts.iter().filter(|(_, text)| !text.is_empty());
         // cloud-init gives up if a name in the index is not found.
         let index: Vec<&str> = given().filter_map(|(path, _)| path.strip_prefix("meta-data/")).collect();
         let mut documents = vec![("meta-data", index.join("\n").into())];
-        documents.extend(given().map(|(path, text)| (*path, Bytes::copy_from_slice(text.as_bytes()))));
+        documents.extend(given().map(|(path, text)| (path.trim_end_matches('/'), Bytes::copy_from_slice(text.as_bytes()))));
         // The service is in the VPC of the physical function, where addresses of other VPCs may be other hosts'.
         let in_vpc = ports.iter().filter(|port| port.vpc_vni == physical.vpc_vni);
-        Some(Self { id, addresses: in_vpc.filter_map(|port| port.ip.parse().ok()).collect(), documents })
+        let addresses = in_vpc.filter_map(|port| port.ip.parse().ok()).collect();
+        Some(Self { id, addresses, relays_boots: response.relay_boot, documents, ssh_keys })
     }
 
     /// The document at a path without its version, such as `user-data`.
     pub(super) fn document(&self, path: &str) -> Option<Bytes> {
+        if let Some(key) = path.strip_prefix("meta-data/public-keys/") {
+            let key_at = |index: &str| self.ssh_keys.get(index.parse::<usize>().ok()?);
+            return match key.strip_suffix("/openssh-key") {
+                Some(index) => key_at(index).map(|key| format!("{key}\n").into()),
+                None => key_at(key).map(|_| Bytes::from_static(b"openssh-key")),
+            };
+        }
         self.documents.iter().find(|(name, _)| *name == path).map(|(_, text)| text.clone())
     }
 }

@@ -1,13 +1,16 @@
 //! The metadata service: tells a tenant's host about its instance, and takes its call home. `agent` says what the
-//! controller wants and what runs; the host is answered beside the loop, from memory.
+//! controller wants and what runs; the host is answered beside the loop, from memory. Only its boot requests go to
+//! the controller.
 
 mod instance;
 mod phone_home;
+mod relay;
 mod server;
 
 use std::{net::SocketAddrV4, sync::Arc};
 
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
+use types::installer::RELAY_TARGET;
 
 use crate::{
     Settings,
@@ -17,6 +20,7 @@ use crate::{
 };
 use instance::Instance;
 use phone_home::PhoneHome;
+use relay::Relay;
 
 /// The loop's side of the service. Dropping it closes all ports and connections.
 pub(crate) struct MetadataService {
@@ -27,6 +31,7 @@ pub(crate) struct MetadataService {
     desired: Option<Arc<Instance>>,
     served: watch::Sender<Option<Arc<Instance>>>,
     phone_home: Arc<PhoneHome>,
+    boots: Arc<Relay>,
     servers: JoinSet<()>,
 }
 
@@ -38,6 +43,7 @@ impl MetadataService {
             desired: None,
             served: watch::Sender::new(None),
             phone_home: Arc::new(PhoneHome::open(&settings.state_dir)),
+            boots: Arc::default(),
             servers: JoinSet::new(),
         }
     }
@@ -53,6 +59,12 @@ impl MetadataService {
         }
     }
 
+    /// Relays boot requests over the connection that the last fetch has left.
+    pub(crate) fn connect(&self, site: &mut Site) {
+        let relays = self.desired.as_ref().is_some_and(|instance| instance.relays_boots);
+        self.boots.connect(relays.then(|| site.boot_relay()).flatten());
+    }
+
     /// Serves the desired instance if its network is the one that runs, and otherwise nothing.
     pub(crate) fn serve(&self, runs: Option<&Versions>) {
         let runs = runs.filter(|runs| runs.instance_network.is_some()).and_then(|runs| runs.instance_id.as_ref());
@@ -66,7 +78,8 @@ impl MetadataService {
             if !*listens {
                 match TcpListener::bind(*address).await {
                     Ok(listener) => {
-                        self.servers.spawn(server::accept(listener, self.served.subscribe(), self.phone_home.clone()));
+                        let (phone_home, boots) = (self.phone_home.clone(), self.boots.clone());
+                        self.servers.spawn(server::accept(listener, self.served.subscribe(), phone_home, boots));
                         *listens = true;
                     }
                     Err(error) => {
@@ -77,6 +90,7 @@ impl MetadataService {
                 }
             }
             findings.success(Probe::MetadataService, None);
+            findings.success(Probe::MetadataService, Some(RELAY_TARGET));
         }
     }
 

@@ -12,14 +12,16 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::TokioIo;
+use proto::forge::relayed_boot_request::Resource;
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::watch,
     task::JoinSet,
     time::sleep,
 };
+use types::installer::{REPORT_PATH, SCRIPT_PATH, TASK_PATH};
 
-use super::{Instance, PhoneHome};
+use super::{Instance, PhoneHome, Relay};
 
 /// Most open connections on a port; further ones are closed.
 const MAX_CONNECTIONS: usize = 16;
@@ -31,11 +33,17 @@ const LIFETIME: Duration = Duration::from_secs(10);
 const MAX_BYTES: usize = 16 * 1024;
 /// Versions of EC2's interface; cloud-init needs the dated one.
 const VERSIONS: [&str; 2] = ["/latest/", "/2009-04-04/"];
+/// What the controller answers, on a site with a boot service.
+static RELAYED: [(&str, Method, Resource); 3] = [
+    (SCRIPT_PATH, Method::GET, Resource::Script),
+    (TASK_PATH, Method::GET, Resource::Task),
+    (REPORT_PATH, Method::POST, Resource::Report),
+];
 
 type Served = watch::Receiver<Option<Arc<Instance>>>;
 
 /// Answers the host of the served instance. Connections of anybody else are closed unread.
-pub(super) async fn accept(listener: TcpListener, mut served: Served, phone_home: Arc<PhoneHome>) {
+pub(super) async fn accept(listener: TcpListener, mut served: Served, phone_home: Arc<PhoneHome>, relay: Arc<Relay>) {
     let mut connections = JoinSet::new();
     loop {
         if let Ok((stream, peer)) = listener.accept().await {
@@ -45,7 +53,7 @@ pub(super) async fn accept(listener: TcpListener, mut served: Served, phone_home
                 && instance.addresses.contains(&peer.ip())
                 && connections.len() < MAX_CONNECTIONS
             {
-                connections.spawn(converse(stream, instance, served.clone(), phone_home.clone()));
+                connections.spawn(converse(stream, instance, served.clone(), phone_home.clone(), relay.clone()));
             }
         }
         sleep(PAUSE).await;
@@ -53,10 +61,10 @@ pub(super) async fn accept(listener: TcpListener, mut served: Served, phone_home
 }
 
 /// Answers one request, unless the instance changes first.
-async fn converse(stream: TcpStream, instance: Arc<Instance>, mut served: Served, phone_home: Arc<PhoneHome>) {
-    let (instance, phone_home) = (&*instance, &*phone_home);
+async fn converse(stream: TcpStream, instance: Arc<Instance>, mut served: Served, phone_home: Arc<PhoneHome>, relay: Arc<Relay>) {
+    let (instance, phone_home, relay) = (&*instance, &*phone_home, &*relay);
     let service = service_fn(|request| async move {
-        let (status, body) = match answer(request, instance, phone_home).await {
+        let (status, body) = match answer(request, instance, phone_home, relay).await {
             Ok(body) => (StatusCode::OK, body),
             Err(status) => (status, Bytes::new()),
         };
@@ -66,7 +74,8 @@ async fn converse(stream: TcpStream, instance: Arc<Instance>, mut served: Served
         Ok::<_, Infallible>(response)
     });
     let mut http = http1::Builder::new();
-    http.keep_alive(false).half_close(true).max_buf_size(MAX_BYTES).auto_date_header(false);
+    // The site's image sets its clock by the header `Date`.
+    http.keep_alive(false).half_close(true).max_buf_size(MAX_BYTES).auto_date_header(true);
     tokio::select! {
         biased;
         _ = served.changed() => (),
@@ -75,20 +84,40 @@ async fn converse(stream: TcpStream, instance: Arc<Instance>, mut served: Served
     }
 }
 
-async fn answer(request: Request<Incoming>, instance: &Instance, phone_home: &PhoneHome) -> Result<Bytes, StatusCode> {
+async fn answer(
+    request: Request<Incoming>,
+    instance: &Instance,
+    phone_home: &PhoneHome,
+    relay: &Relay,
+) -> Result<Bytes, StatusCode> {
     let (head, body) = request.into_parts();
+    let relayed = RELAYED.iter().find(|(path, ..)| instance.relays_boots && *path == head.uri.path());
+    if let Some((_, method, resource)) = relayed {
+        // Asking for the script has an effect, so `HEAD` must not.
+        if head.method != method {
+            return Err(StatusCode::METHOD_NOT_ALLOWED);
+        }
+        return relay.pass_on(&instance.id, *resource, read(body).await?).await;
+    }
     let path = VERSIONS.iter().find_map(|version| head.uri.path().strip_prefix(version));
     match (head.method, path.ok_or(StatusCode::NOT_FOUND)?.trim_end_matches('/')) {
         (Method::GET | Method::HEAD, path) => instance.document(path).ok_or(StatusCode::NOT_FOUND),
         (Method::POST, "meta-data/phone_home") => {
             // Closing with unread data would reset the connection before the host has the response.
-            let mut body = Limited::new(body, MAX_BYTES);
-            while let Some(frame) = body.frame().await {
-                frame.map_err(|_| StatusCode::PAYLOAD_TOO_LARGE)?;
-            }
+            read(body).await?;
             phone_home.called(&instance.id);
             Ok(Bytes::new())
         }
         _ => Err(StatusCode::METHOD_NOT_ALLOWED),
     }
+}
+
+async fn read(body: Incoming) -> Result<Vec<u8>, StatusCode> {
+    let (mut body, mut bytes) = (Limited::new(body, MAX_BYTES), Vec::new());
+    while let Some(frame) = body.frame().await {
+        if let Some(data) = frame.map_err(|_| StatusCode::PAYLOAD_TOO_LARGE)?.data_ref() {
+            bytes.extend_from_slice(data);
+        }
+    }
+    Ok(bytes)
 }

@@ -38,6 +38,7 @@ pub mod reconcile;
 pub mod rule_packs;
 pub mod site;
 pub mod site_file;
+pub mod ssh_key;
 pub mod state_map;
 pub mod trouble;
 

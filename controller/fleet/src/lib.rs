@@ -39,3 +39,4 @@ pub use records::{
     WorkOrder, WorkResult, addresses_of, addresses_of_host,
 };
 pub use records::{ClientKind, Lease};
+pub use records::{ImageUrl, InstallSource, InstallStage, Installation};

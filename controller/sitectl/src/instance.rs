@@ -1,8 +1,10 @@
 //! `sitectl instance`.
 
+mod checksum;
 mod interface;
 mod lookup;
 mod network;
+mod os;
 mod reach;
 mod view;
 
@@ -20,6 +22,7 @@ use proto::{
 use self::{
     lookup::{all, by_id, find},
     network::NetworkArgs,
+    os::OsArgs,
     view::View,
 };
 use crate::{
@@ -35,7 +38,8 @@ use crate::{
 pub(crate) enum InstanceCommand {
     /// Allocates a host to a tenant
     Create(Box<Create>),
-    /// Changes the network of a running instance
+    /// Changes the network, security group or operating system of a running instance; its disk stays as it is
+    #[command(mut_group("network", |group| group.required(false)))]
     Update {
         /// Id or name of the instance, or the name of its host
         instance: String,
@@ -44,6 +48,21 @@ pub(crate) enum InstanceCommand {
         /// The instance's own security group, or `none`; unchanged if left out
         #[arg(long)]
         security_group: Option<String>,
+        #[command(flatten)]
+        os: Box<OsArgs>,
+    },
+    /// Restarts an instance's host at once, as its reset button would
+    Reboot {
+        /// Id or name of the instance, or the name of its host
+        instance: String,
+        /// Installs its image again, or runs its iPXE script again, which overwrites the disk
+        #[arg(long)]
+        reinstall: bool,
+        /// Consents to the pending updates of the host and its DPUs, which `instance show` lists
+        #[arg(long)]
+        apply_updates: bool,
+        #[command(flatten)]
+        os: Box<OsArgs>,
     },
     /// Replaces the extension services of an instance
     Services {
@@ -100,6 +119,7 @@ pub(crate) enum InstanceCommand {
 const EXAMPLES: &str = "\
 Examples:
   sitectl instance create --host any --type gpu-8 --vpc blue --name web
+  sitectl instance create --host any --vpc blue --image https://example.com/os.qcow2 --sha256 SHA256SUMS --ssh-key id.pub
   sitectl instance create --host host-1 --interface prefix=10.0.0.0/24 --interface dpu=1,prefix=10.0.1.0/24,ip=10.0.1.9";
 
 #[derive(clap::Args)]
@@ -131,6 +151,8 @@ pub(crate) struct Create {
     /// Allocates a host even if an alert prevents that
     #[arg(long)]
     allow_unhealthy: bool,
+    #[command(flatten)]
+    os: OsArgs,
 }
 
 pub(crate) async fn run(
@@ -143,15 +165,36 @@ pub(crate) async fn run(
             let instance = create.run(&mut controller).await?;
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
-        InstanceCommand::Update { instance, network, security_group } => {
+        InstanceCommand::Update { instance, network, security_group, os } => {
+            if !network.is_given()? && security_group.is_none() && !os.is_given() {
+                let options = "--vpc, --vpc-prefix, --interface, --auto, --security-group, --image, --ipxe, …";
+                return Err(Failure::Usage(format!("nothing to change: give one of {options}")));
+            }
             let instance = find(&mut controller, &instance).await?;
-            let (network, _) = network.resolve(&mut controller).await?;
             let mut config = instance.config.clone().unwrap_or_default();
-            config.network = Some(network);
+            if network.is_given()? {
+                config.network = Some(network.resolve(&mut controller).await?.0);
+            }
+            os.apply(&mut controller, &mut config).await?;
             if let Some(group) = security_group {
                 config.network_security_group_id = Some(group).filter(|group| group != "none");
             }
             format.answer(&update(&mut controller, instance, config).await?, View::text)
+        }
+        InstanceCommand::Reboot { instance, reinstall, apply_updates, os } => {
+            if os.names_source() && !reinstall {
+                return Err(Failure::Usage("--image, --sha256 and --ipxe need --reinstall".to_owned()));
+            }
+            let instance = find(&mut controller, &instance).await?;
+            let id = instance.id.clone().unwrap_or_default();
+            if os.is_given() {
+                let mut config = instance.config.clone().unwrap_or_default();
+                os.apply(&mut controller, &mut config).await?;
+                update(&mut controller, instance, config).await?;
+            }
+            reboot(&mut controller, &id, reinstall, apply_updates).await?;
+            let said = if reinstall { "is being reinstalled" } else { "is being restarted" };
+            format.answer(&serde_json::json!({"id": id.value}), |_| format!("instance {} {said}", id.value))
         }
         InstanceCommand::Services { instance, services } => {
             let instance = find(&mut controller, &instance).await?;
@@ -212,7 +255,7 @@ impl Create {
         let (network, owner) = self.network.resolve(controller).await?;
         let unknown = || Failure::Usage("without a VPC, --tenant has to name the organization".to_owned());
         let tenant = self.tenant.clone().or(owner).ok_or_else(unknown)?;
-        let config = forge::InstanceConfig {
+        let mut config = forge::InstanceConfig {
             tenant: Some(forge::TenantConfig {
                 tenant_organization_id: tenant,
                 hostname: self.hostname.clone(),
@@ -223,6 +266,7 @@ impl Create {
             dpu_extension_services: extension_service::resolve(controller, &self.services).await?,
             ..Default::default()
         };
+        self.os.apply(controller, &mut config).await?;
         let host = match self.host.as_str() {
             proto::ANY_HOST => self.host,
             name => controller.machine(name).await?.to_string(),
@@ -256,6 +300,25 @@ async fn update(
     view(controller, updated).await
 }
 
+async fn reboot(
+    controller: &mut Controller,
+    id: &common::InstanceId,
+    reinstall: bool,
+    apply_updates: bool,
+) -> Result<(), Failure> {
+    let failure = controller.failure();
+    let request = forge::InstancePowerRequest {
+        instance_id: Some(id.clone()),
+        boot_with_custom_ipxe: reinstall,
+        apply_updates_on_reboot: apply_updates,
+        ..Default::default()
+    };
+    controller.forge.invoke_instance_power(request).await.map(drop).map_err(|status| match status.code() {
+        tonic::Code::Unimplemented => Failure::Refused("the controller is too old to restart instances".to_owned()),
+        _ => failure(status),
+    })
+}
+
 async fn wait(
     controller: &mut Controller,
     instance: forge::Instance,
@@ -285,7 +348,13 @@ async fn until(
             match found.as_ref().map_or(TenantState::Terminated, view::state_of) {
                 state if state == wanted => return Ok(found),
                 TenantState::Terminated => return Err(Failure::NotFound(format!("instance {} is gone", id.value))),
-                _ => news = view(controller, found.unwrap_or_default()).await?.progress(),
+                _ => {
+                    let view = view(controller, found.unwrap_or_default()).await?;
+                    if let Some(failure) = view.failed_installation().filter(|_| wanted == TenantState::Ready) {
+                        return Err(Failure::Refused(failure));
+                    }
+                    news = view.progress();
+                }
             }
             line.set(&span(began.elapsed()), &news);
             tokio::time::sleep(PAUSE).await;

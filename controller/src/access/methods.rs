@@ -10,6 +10,7 @@ pub(super) fn permission_for(path: &str) -> Permission {
         "/forge.Forge/GetManagedHostNetworkConfig"
         | "/forge.Forge/RecordDpuNetworkStatus"
         | "/forge.Forge/UpdateInstancePhoneHomeLastContact"
+        | "/forge.Forge/RelayBootRequest"
         | UPGRADE_CHECK
         | "/forge.Forge/FindInterfaces"
         | "/forge.Forge/FindInstanceByMachineID"
@@ -31,6 +32,7 @@ pub(super) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/AllocateInstances"
         | "/forge.Forge/ReleaseInstance"
         | "/forge.Forge/UpdateInstanceConfig"
+        | "/forge.Forge/InvokeInstancePower"
         | "/forge.Forge/FindInstanceIds"
         | "/forge.Forge/FindInstancesByIds" => Permission::ManageInstances,
         "/site.Site/ReportHostEvent" => Permission::ReportEvents,
@@ -64,6 +66,8 @@ mod tests {
             ("/forge.Forge/GetManagedHostNetworkConfig", [true, false, false, false, true, false, false]),
             ("/forge.Forge/RecordDpuNetworkStatus", [true, false, false, false, true, false, false]),
             ("/forge.Forge/AllocateInstance", [false, false, true, false, true, false, false]),
+            ("/forge.Forge/InvokeInstancePower", [false, false, true, false, true, false, false]),
+            ("/forge.Forge/RelayBootRequest", [true, false, false, false, true, false, false]),
             ("/forge.Forge/AllocateInstances", [false, false, true, false, true, false, false]),
             ("/forge.Forge/GetAllManagedHostNetworkStatus", [false, false, false, false, true, false, false]),
             ("/forge.Forge/SetManagedHostQuarantineState", [false, false, false, false, true, false, false]),

@@ -284,6 +284,7 @@ impl<'r> World<'r> {
                 self.power(PowerRequest::Restart, PowerState::On);
             }
             "instance.clear_custom_ipxe" => host.instance.custom_ipxe_requested = false,
+            "instance.clear_reboot_request" => host.instance.reboot_requested = false,
             "network.use_tenant" | "network.use_admin" | "network.promote_update" => {
                 for dpu in &mut host.dpus {
                     dpu.desired_network_version = dpu.desired_network_version.map(|version| version.next(host.now));

@@ -342,6 +342,7 @@ const ACTIONS: &[ActionSpec] = &[
     .seen_by(Evidence::LastReset)
     .stales(TENANCY),
     rows("instance.clear_custom_ipxe", Rows::BeginReinstallation),
+    rows("instance.clear_reboot_request", Rows::ClearRequest(RequestKind::InstanceReboot)),
     rows("health.put_report", Rows::PutReport).takes(ALERT),
     rows("health.scout_heartbeat_report", Rows::PutOrRemoveReport).takes(ALERT),
     rows("health.write_heartbeat_timeout", Rows::PutReport).takes(ALERT),

@@ -1,6 +1,6 @@
 //! Rows that change in the transaction that commits a decision. Called by `reconcile/commit` alone.
 
-use fleet::{AppliedReport, ApplyMode, Finding, FindingId, HostRecord, Instance, Origin, RequestKind, UpdateStage};
+use fleet::{AppliedReport, ApplyMode, Finding, FindingId, HostRecord, Installation, Instance, Origin, Request, RequestKind, UpdateStage};
 use rules::{Action, FactId};
 use store::{RELEASED, Store, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
@@ -129,7 +129,14 @@ impl Rows {
             Self::ClearRequest(kind) => drop(tx.remove_request(&host.id, kind).await?),
             Self::BeginReinstallation => {
                 tx.remove_request(&host.id, RequestKind::CustomIpxe).await?;
-                if let Some(instance) = record.instance.as_ref().filter(|instance| instance.phone_home_at.is_some()) {
+                let request = record.request(RequestKind::CustomIpxe);
+                let installs = request.is_some_and(|request| request.argument(Request::FOR_BOOT_SERVICE).is_some());
+                // The tenant may have changed the image while the BMC restarted the host.
+                let record = &tx.host_record(&host.id).await?;
+                let instance = record.instance.as_ref();
+                if let Some(next) = instance.filter(|_| installs).and_then(|one| Installation::requested(one, now)) {
+                    tx.begin_or_end_installation(record, &next, now).await?;
+                } else if let Some(instance) = instance.filter(|instance| instance.phone_home_at.is_some()) {
                     let instance = Instance { phone_home_at: None, ..instance.clone() };
                     tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
                 }

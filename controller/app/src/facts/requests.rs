@@ -6,7 +6,7 @@ use fleet::{
 };
 use types::Timestamp;
 
-use super::{findings::Findings, journal};
+use super::{findings::Findings, installation::with_installation, journal};
 use crate::act;
 
 pub(super) fn requests(record: &HostRecord) -> rules::Requests {
@@ -54,9 +54,10 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
     };
     let waits_for_home = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
     // A request from before the instance was a former tenant's.
-    let custom_ipxe_requested =
-        record.request(RequestKind::CustomIpxe).is_some_and(|request| request.at >= instance.created_at);
-    rules::Instance {
+    let is_requested = |kind| record.request(kind).is_some_and(|request| request.at >= instance.created_at);
+    let custom_ipxe_requested = is_requested(RequestKind::CustomIpxe);
+    let facts = rules::Instance {
+        reboot_requested: is_requested(RequestKind::InstanceReboot),
         present: true,
         tenant: instance.tenant.clone(),
         deletion_requested: instance.deletion_requested_at.is_some(),
@@ -74,7 +75,8 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
         extension_services_ready: confirmed(false).into(),
         extension_services_terminated: confirmed(true).into(),
         ..facts
-    }
+    };
+    if site.boot_service { with_installation(facts, record, instance) } else { facts }
 }
 
 pub(super) fn validation(record: &HostRecord, found: &Findings<'_>) -> rules::Validation {

@@ -17,7 +17,8 @@ use super::{
     error::{OpError, invalid},
     fields::{instance_id, machine_id, short_text},
     instance_config::{check_config, check_group, check_metadata},
-    instance_features::{check_features, check_interfaces_serve},
+    instance_features::check_interfaces_serve,
+    instance_os::normalize_os,
     instance_services::{change_services, wanted_services},
     limits::check_size,
     tenant_view::tenant_view,
@@ -119,9 +120,10 @@ impl Operations {
         if host.kind() != MachineKind::Host {
             return Err(invalid("machine_id", format_args!("`{host}` is not a host")));
         }
-        let config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
         let tenant = check_config(&config)?;
-        check_features(&config, None, &self.delegated)?;
+        normalize_os(&mut config)?;
+        self.check_fulfilled(&config, None)?;
         let network = config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
         let metadata = check_metadata(request.metadata.unwrap_or_default())?;
         let id = request.instance_id.as_ref().map(|id| instance_id("instance_id", Some(id))).transpose()?;
@@ -210,9 +212,13 @@ impl Operations {
             phone_home_at: None,
         };
         check_interfaces_serve(&instance.config, &instance, None)?;
+        let installation = self.first_installation(&record, &instance)?;
         check_size(tx, site, &instance, None).await?;
         change_services(&mut instance, services, now);
         tx.add_instance(&instance).await?;
+        if let Some(installation) = installation {
+            tx.put_finding(&instance.host, &installation.finding(now)).await?;
+        }
         tx.note_instance(&instance, "created", &caller.to_string(), now).await?;
         let record = HostRecord { instance: Some(instance.clone()), ..record };
         Ok(Allocated { instance, record, vpcs })

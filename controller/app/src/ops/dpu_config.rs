@@ -1,6 +1,6 @@
 //! Answers a DPU's poll for its desired configuration.
 
-use fleet::network::{DesiredInput, close_walls_by_overrides, desired_config};
+use fleet::network::{DesiredInput, boot_rules, close_walls_by_overrides, desired_config, relay_boots};
 use prost::{Message as _, bytes::Bytes};
 use proto::MachineId;
 use store::StoreError;
@@ -93,6 +93,7 @@ impl Operations {
             let mut config = desired_config(input);
             if let Some(boot) = self.boot_service() {
                 boot.announce(&mut config);
+                relay_boots(&mut config, &boot_rules(site, record, boot.url()));
             }
             if !reads_walls {
                 close_walls_by_overrides(site, &mut config);

@@ -58,7 +58,8 @@ fn unserved(config: &forge::InstanceConfig, instance: &Instance) -> Vec<(Feature
     }
     let mut unmet = requested(config);
     unmet.retain(|feature| {
-        matches!(feature.by, Some(OthersFulfil::Ipxe | OthersFulfil::PhoneHome | OthersFulfil::UserData))
+        use OthersFulfil::{Ipxe, PhoneHome, SshKeys, UserData};
+        matches!(feature.by, Some(Ipxe | PhoneHome | SshKeys | UserData))
     });
     if !interfaces.is_empty() {
         return unmet.into_iter().map(|feature| (feature, "a physical interface with IPv4")).collect();

@@ -7,7 +7,7 @@ use std::{
 
 use fleet::{
     HostRecord, InstanceId, SiteCache,
-    network::{Destination, HostPort, Verdict, reach, reach_back},
+    network::{Destination, HostPort, Verdict, boot_rules, reach, reach_back},
 };
 use proto::site;
 use traffic::{Packet, Protocol};
@@ -50,7 +50,9 @@ impl Operations {
                 return Vec::new();
             };
             let (vpcs, groups) = networks.of(instance);
-            HostPort::all_of(settings, record, &vpcs, &groups)
+            let opened = self.boot_service().map(|boot| boot_rules(settings, record, boot.url())).unwrap_or_default();
+            let ports = HostPort::all_of(settings, record, &vpcs, &groups);
+            ports.into_iter().map(|port| port.with_boot_rules(&opened)).collect()
         });
         let lacks = |record: &HostRecord| {
             let family = if ipv6 { "IPv6" } else { "IPv4" };

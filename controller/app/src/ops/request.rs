@@ -1,6 +1,6 @@
 //! Operators' requests for a host, which the rules carry out.
 
-use fleet::{HostRecord, Request, UpdateSlot};
+use fleet::{HostRecord, Request, RequestKind, UpdateSlot};
 use proto::site;
 use types::Timestamp;
 
@@ -39,6 +39,9 @@ impl Operations {
             let mut asked = Request { kind: wanted.kind, at: Timestamp::now(), author: caller.name(), arguments };
             if let Some(why) = refusal(&self.queries, &record, &asked) {
                 return Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
+            }
+            if asked.kind == RequestKind::CustomIpxe {
+                asked = self.reinstallation(&record, asked)?;
             }
             // An update that is requested again keeps its slot.
             if let Some(slot) = record.request(asked.kind).and_then(UpdateSlot::of) {

@@ -25,7 +25,7 @@ fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Optio
         |fact: &str| !rules.is_ending(&record.life.state) && rules.states().any(|state| rules.state_reads(state, fact));
     match asked.kind {
         RequestKind::Retry => retry(queries, record, asked),
-        RequestKind::CustomIpxe => match &record.instance {
+        RequestKind::CustomIpxe | RequestKind::InstanceReboot => match &record.instance {
             None => Some("has no instance that could boot into an iPXE script".to_owned()),
             Some(instance) => {
                 instance.deletion_requested_at.map(|_| "has an instance that is being released".to_owned())

@@ -1,14 +1,15 @@
 //! An instance as its tenant sees it, from stored rows and the rules. Pure.
 
 use fleet::{
-    HostRecord, Instance, Vpc,
+    HostRecord, ImageUrl, Instance, Request, RequestKind, Vpc,
     network::{desired_services, runs_instance, unconfirmed_network},
 };
-use proto::forge;
+use proto::forge::{self, instance_operating_system_config::Variant};
 use rules::{Prevented, TenantState};
 use store::InstanceChange;
+use types::Timestamp;
 
-use super::interface_view::interface_statuses;
+use super::{install_view::installation_details, interface_view::interface_statuses};
 use crate::rule_packs::RuleQueries;
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied, and nothing while it
@@ -33,16 +34,30 @@ pub(super) fn tenant_view(
             tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
             configs_synced: sync(pending.is_none()),
-            pending_updates: Vec::new(),
+            pending_updates: unapproved_updates(record).map(|(_, what)| what.to_owned()).collect(),
         }),
         network_config_version: instance.desired_instance_version.to_string(),
         config_version: instance.config_version.to_string(),
         dpu_extension_service_version: instance.extension_service_version().to_string(),
         metadata: Some(instance.metadata),
         instance_type_id: instance.instance_type_id,
-        config: Some(instance.config),
+        config: Some(without_credentials(instance.config)),
         ..Default::default()
     }
+}
+
+fn without_credentials(mut config: forge::InstanceConfig) -> forge::InstanceConfig {
+    if let Some(Variant::Image(image)) = config.os.as_mut().and_then(|os| os.variant.as_mut()) {
+        image.url = ImageUrl::masked(&image.url);
+    }
+    config
+}
+
+/// The updates that wait for the tenant's consent, each with its name for the tenant.
+pub(super) fn unapproved_updates(record: &HostRecord) -> impl Iterator<Item = (&Request, &'static str)> {
+    let updates = [(RequestKind::HostReprovision, "host firmware"), (RequestKind::DpuReprovision, "DPU software")];
+    let requested = updates.into_iter().filter_map(|(kind, what)| Some((record.request(kind)?, what)));
+    requested.filter(|(request, _)| !request.is_approved())
 }
 
 /// A released instance, from the last entry of its history.
@@ -62,7 +77,16 @@ pub(super) fn terminated(last: InstanceChange) -> forge::Instance {
 /// State of an instance as its tenant sees it, with details if needed. It is never ready while a config is pending,
 /// whatever the rules say.
 fn tenant_state(record: &HostRecord, queries: &RuleQueries, pending: Option<&str>) -> (forge::TenantState, String) {
-    let (state, detail) = queries.tenant_sees(record);
+    let (state, mut detail) = queries.tenant_sees(record);
+    if record.installation().is_some() {
+        let facts = queries.snapshot(record, Timestamp::now()).instance;
+        let is_its_cause = match state {
+            TenantState::Provisioning => facts.installing,
+            TenantState::Failed => facts.install_failed && record.life.failure.is_none(),
+            _ => false,
+        };
+        detail = installation_details(record).filter(|_| is_its_cause).unwrap_or(detail);
+    }
     let state = match state {
         TenantState::Ready | TenantState::Repairing if pending.is_some() => forge::TenantState::Configuring,
         TenantState::Ready => forge::TenantState::Ready,

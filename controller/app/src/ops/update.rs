@@ -10,7 +10,8 @@ use super::{
     error::{OpError, invalid},
     fields::{instance_id, optional_version},
     instance_config::{check_config, check_group, check_metadata},
-    instance_features::{check_features, check_interfaces_serve},
+    instance_features::check_interfaces_serve,
+    instance_os::{follow_update, keep_unsent_os, normalize_os},
     instance_services::{change_services, wanted_services},
     instances::known_instance,
     limits::check_size,
@@ -31,9 +32,9 @@ impl Operations {
         caller.require(Permission::ManageInstances)?;
         let id = instance_id("instance_id", request.instance_id.as_ref())?;
         let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
-        let config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
         let tenant = check_config(&config)?;
-        let network = config.network.as_ref().ok_or_else(|| invalid("config.network", "is missing"))?;
+        let network = &config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
         let metadata = request.metadata.map(check_metadata).transpose()?;
         let site = self.network()?;
         let now = Timestamp::now();
@@ -49,7 +50,9 @@ impl Operations {
         if tenant != instance.tenant {
             return Err(invalid("config.tenant.tenant_organization_id", "must stay as it is"));
         }
-        check_features(&config, Some(&instance.config), &self.delegated)?;
+        keep_unsent_os(&mut config, &instance);
+        normalize_os(&mut config)?;
+        self.check_fulfilled(&config, Some(&instance.config))?;
         check_group(&mut tx, &config, &tenant).await?;
         let mut prefixes = requested_prefixes(network);
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
@@ -91,6 +94,9 @@ impl Operations {
             tx.store_instance(&instance, read_config_version, read_instance_version).await?;
             if replaces_update {
                 renew_host_network(&mut tx, &instance.host, now).await?;
+            }
+            if before.config.os != instance.config.os {
+                follow_update(&mut tx, &before, now).await?;
             }
             tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
         }

@@ -2,6 +2,7 @@
 //! whether the DPUs run it, and who may reach whom.
 
 mod admission;
+mod boot_access;
 mod convergence;
 mod desired;
 mod extension_services;
@@ -21,6 +22,7 @@ mod walls;
 pub use admission::{
     DesiredInterface, InterfaceFault, desired_interfaces, missing_functions, requested_addresses, requested_prefixes,
 };
+pub use boot_access::{boot_rules, relay_boots};
 pub use convergence::{
     NetworkVersions, Unconfirmed, runs_instance, runs_instance_network, runs_its_part, unconfirmed_network, unconverged,
 };

@@ -101,6 +101,15 @@ impl<'a> HostPort<'a> {
         instance.interfaces.iter().filter_map(|interface| port(instance, interface)).collect()
     }
 
+    /// The port on a site with a boot service, whose rules precede those of a security group.
+    #[must_use]
+    pub fn with_boot_rules(mut self, rules: &[SecurityRule]) -> Self {
+        if let Some(group) = &mut self.group {
+            group.for_site_image.extend_from_slice(rules);
+        }
+        self
+    }
+
     /// Its address of a family.
     #[must_use]
     pub fn address(&self, ipv6: bool) -> Option<IpAddr> {

@@ -2,6 +2,7 @@
 
 mod action;
 mod address;
+mod disk_image;
 mod dpu;
 mod event;
 mod extension_service;
@@ -10,6 +11,7 @@ mod health;
 mod held;
 mod host;
 mod host_record;
+mod installation;
 mod instance;
 mod labels;
 mod lease;
@@ -27,6 +29,7 @@ mod work_order;
 
 pub use action::{Action, ActionStatus};
 pub use address::{Address, AddressPool};
+pub use disk_image::ImageUrl;
 pub use dpu::{Dpu, NewDpu};
 pub use event::{Event, EventKind};
 pub use extension_service::{ExtensionService, InstanceServices};
@@ -35,6 +38,7 @@ pub use health::{AppliedReport, ApplyMode};
 pub use held::{HELD_SOURCE, HeldVersions};
 pub use host::{Host, NewHost, Quarantine};
 pub use host_record::{DpuNumbers, HostRecord};
+pub use installation::{InstallSource, InstallStage, Installation};
 pub use instance::{Instance, InstanceInterface, NetworkUpdate, PortFunction, UpdateStage};
 pub use labels::{LabelError, Labels};
 pub use lease::{ClientKind, Lease};

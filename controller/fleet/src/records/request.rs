@@ -48,6 +48,8 @@ pub enum RequestKind {
     ManualUpgradeDone,
     /// Boot once into the tenant's iPXE script.
     CustomIpxe,
+    /// Restart the host for its tenant.
+    InstanceReboot,
 }
 
 /// As it is sent and stored.
@@ -66,6 +68,9 @@ impl FromStr for RequestKind {
 }
 
 impl Request {
+    /// The argument of a request `custom_ipxe` that the boot service has to fulfil. Callers cannot send it.
+    pub const FOR_BOOT_SERVICE: &str = "boot_service";
+
     /// The value of an argument.
     #[must_use]
     pub fn argument(&self, name: &str) -> Option<&str> {

@@ -46,6 +46,16 @@ pub(crate) struct NetworkArgs {
 }
 
 impl NetworkArgs {
+    /// Whether the options describe a network; an error if they describe only a part of one.
+    pub(crate) fn is_given(&self) -> Result<bool, Failure> {
+        let is_whole = self.vpc.is_some() || self.vpc_prefix.is_some() || self.auto || !self.interfaces.is_empty();
+        let has_address = self.ip.is_some() || self.ipv6.is_some() || self.ipv6_prefix.is_some();
+        if !is_whole && (has_address || !self.virtual_functions.is_empty()) {
+            return Err(Failure::Usage("--vf, --ip, --ipv6 and --ipv6-prefix need --vpc or --vpc-prefix".to_owned()));
+        }
+        Ok(is_whole)
+    }
+
     /// The interfaces, and the organization that owns their VPC, if they have one.
     pub(crate) async fn resolve(
         &self,

@@ -1,7 +1,7 @@
 //! Formats instances.
 
 use proto::{
-    forge::{Instance, InstanceInterfaceStatus, InterfaceState, SyncState, TenantState},
+    forge::{Instance, InstanceInterfaceStatus, InterfaceState, SyncState, TenantState, instance_operating_system_config::Variant},
     site::{HostSummary, InstanceChange},
 };
 use serde::Serialize;
@@ -29,6 +29,14 @@ pub(crate) struct View {
     config_version: String,
     network_config_version: String,
     interfaces: Vec<InterfaceView>,
+    /// URL of its disk image, without credentials.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    image: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    image_sha256: String,
+    /// Updates that wait for the tenant's consent.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pending_updates: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -81,7 +89,14 @@ impl View {
         let status = instance.status.unwrap_or_default();
         let network = status.network.clone().unwrap_or_default();
         let services = config.dpu_extension_services.unwrap_or_default().service_configs;
+        let image = match config.os.and_then(|os| os.variant) {
+            Some(Variant::Image(image)) => image,
+            _ => Default::default(),
+        };
         Self {
+            image: image.url,
+            image_sha256: image.sha256,
+            pending_updates: status.pending_updates.clone(),
             id: instance.id.unwrap_or_default().value,
             name: instance.metadata.unwrap_or_default().name,
             host: host.map(|host| host.name.clone()).unwrap_or_default(),
@@ -108,7 +123,24 @@ impl View {
 
     /// How far it is, in one line.
     pub(crate) fn progress(&self) -> String {
-        format!("{}; {} is in {}", self.state, self.host, self.host_state)
+        if self.state_details.is_empty() || self.image.is_empty() {
+            format!("{}; {} is in {}", self.state, self.host, self.host_state)
+        } else {
+            format!("{}: {}; {} is in {}", self.state, self.state_details, self.host, self.host_state)
+        }
+    }
+
+    /// Why its installation has failed, and what helps. Unlike a failure of its host, this never passes by itself.
+    pub(crate) fn failed_installation(&self) -> Option<String> {
+        let name = if self.name.is_empty() { &self.id } else { &self.name };
+        let is_host_ready = self.host_state.starts_with("Assigned/Ready");
+        (self.state == state_name(TenantState::Failed) && is_host_ready).then(|| {
+            format!(
+                "instance {name} has failed: {}\nRetry with `sitectl instance reboot {name} --reinstall`, which also \
+                 takes --image and --sha256, or delete the instance.",
+                self.state_details
+            )
+        })
     }
 
     pub(crate) fn text(&self) -> String {
@@ -125,6 +157,9 @@ impl View {
             ("host state", self.host_state.clone()),
             ("network", format!("{}  {synced}", self.network_config_version)),
             ("services", self.services.join(" ")),
+            ("image", self.image.clone()),
+            ("sha256", self.image_sha256.clone()),
+            ("pending updates", self.pending_updates.join(", ")),
         ]);
         let rows = self.interfaces.iter().map(|interface| {
             [

@@ -100,6 +100,23 @@ impl Forge for ForgeService {
         respond(self.ops.update_instance(&caller, request).await)
     }
 
+    async fn invoke_instance_power(
+        &self,
+        request: Request<forge::InstancePowerRequest>,
+    ) -> ForgeResult<forge::InstancePowerResult> {
+        let (caller, request) = split(request);
+        respond(self.ops.restart_instance(&caller, request).await.map(|()| forge::InstancePowerResult {}))
+    }
+
+    async fn relay_boot_request(
+        &self,
+        request: Request<forge::RelayedBootRequest>,
+    ) -> ForgeResult<forge::RelayedBootResponse> {
+        let (caller, request) = split(request);
+        let content = self.ops.relay_boot_request(&caller, request).await;
+        respond(content.map(|content| forge::RelayedBootResponse { content }))
+    }
+
     async fn find_instance_ids(
         &self,
         request: Request<forge::InstanceSearchFilter>,

@@ -33,6 +33,7 @@ impl Tx {
         removed.map_err(failed("removing enrolment tokens"))?;
         let of_hosts = sqlx::query("DELETE FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
         of_hosts.execute(&mut *self.inner).await.map_err(failed("removing the tokens of discovery images"))?;
+        self.fail_restored_installations(now).await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
         self.put_site_note(RESTORED, &now.micros().to_string()).await

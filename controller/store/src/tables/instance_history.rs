@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 
-use fleet::{Instance, InstanceId, InstanceInterface};
+use fleet::{ImageUrl, Instance, InstanceId, InstanceInterface};
 use proto::{
     ConfigVersion, MachineId,
     forge::{self, instance_operating_system_config::Variant},
@@ -42,7 +42,7 @@ pub struct InstanceChange {
     pub config_version: ConfigVersion,
     /// Instance network version from then on.
     pub desired_instance_version: ConfigVersion,
-    /// The config from then on, with an empty iPXE script and user data: they can contain the tenant's secrets.
+    /// The config from then on, without the tenant's secrets: iPXE script, user data, credentials of the image's URL.
     pub config: forge::InstanceConfig,
     /// The addresses of its interfaces in this network version.
     pub addresses: Vec<IpAddr>,
@@ -94,8 +94,10 @@ fn entry(
     let mut config = instance.config.clone();
     if let Some(os) = &mut config.os {
         os.user_data.iter_mut().for_each(String::clear);
-        if let Some(Variant::Ipxe(inline)) = &mut os.variant {
-            inline.ipxe_script.clear();
+        match &mut os.variant {
+            Some(Variant::Ipxe(inline)) => inline.ipxe_script.clear(),
+            Some(Variant::Image(image)) => image.url = ImageUrl::masked(&image.url),
+            _ => {}
         }
     }
     let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);

@@ -162,9 +162,10 @@ impl Tx {
         for identity in [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE] {
             self.remove_finding(&instance.host, identity).await?;
         }
+        self.remove_finding(&instance.host, FindingId::INSTALLATION).await?;
         // The tenant's requests end with the instance.
         sqlx::query(
-            "DELETE FROM requests WHERE kind = 'custom_ipxe' \
+            "DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot') \
              AND host_id = (SELECT host_id FROM instances WHERE id = $1)",
         )
         .bind(id.to_string())

@@ -19,6 +19,7 @@ mod hardware;
 mod health;
 mod held;
 mod hosts;
+mod installations;
 mod instance_history;
 mod instance_users;
 mod instances;

@@ -2,7 +2,7 @@
 
 use types::ConfigVersion;
 
-use crate::ir::snapshot::{area::area, host::Answer, reported::Reported};
+use crate::ir::snapshot::{area::area, host::Answer, reported::Reported, values::{Micros, age}};
 
 area! {
     /// The tenant's instance and its requests.
@@ -53,6 +53,13 @@ area! {
             /// All removed services are confirmed gone.
             extension_services_terminated: Reported<bool>,
     }
-    raw {}
-    derived {}
+    raw {
+        /// When an unfinished installation began, or its installer last reported.
+        installer_heard_at: Option<Micros>,
+    }
+    derived {
+        [Record]
+            /// Time since an unfinished installation began, or its installer last reported.
+            installer_age: Age(optional) = age(s.now, s.instance.installer_heard_at) => Age of installer_heard_at,
+    }
 }

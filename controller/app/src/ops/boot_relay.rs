@@ -1,0 +1,251 @@
+//! What a host on a tenant's network asks of the boot service, relayed by its DPU.
+//!
+//! The DPU vouches for the host, but not for what runs there: any request can come from the tenant's own system. So the
+//! rules decide what counts, and a request that changes nothing is answered from the cache.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use fleet::{
+    Event, EventKind, HostRecord, ImageUrl, InstallSource, InstallStage, Installation, InstanceId,
+    network::NetworkVersions,
+};
+use proto::{
+    MachineId,
+    forge::{self, relayed_boot_request::Resource},
+};
+use rules::BootTarget;
+use types::{
+    Timestamp,
+    installer::{Install, Report, Task},
+};
+
+use super::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::{OpError, invalid},
+    fields::{dpu_id, instance_id},
+    install_view::failure,
+};
+
+/// Progress is stored at most this often, unless its step changes.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(4);
+/// Characters that are kept of the installer's words about a failure.
+const MAX_DETAIL: usize = 300;
+/// The installer as the author in an instance's history.
+const INSTALLER: &str = "the installer";
+
+impl Operations {
+    /// Answers a request of the DPU's own host: with its iPXE script, its image's task as JSON, or nothing for a report.
+    ///
+    /// # Errors
+    /// [`OpError::Conflict`] for a report that does not belong to the host's current task.
+    pub async fn relay_boot_request(
+        &self,
+        caller: &Caller,
+        request: forge::RelayedBootRequest,
+    ) -> Result<String, OpError> {
+        caller.require(Permission::RunDpuAgent)?;
+        let dpu = dpu_id("dpu_machine_id", request.dpu_machine_id.as_ref())?;
+        caller.authorize_for(&dpu)?;
+        let instance = instance_id("instance_id", request.instance_id.as_ref())?;
+        if !self.has_boot_service() {
+            return Err(OpError::FailedPrecondition("the site has no boot service".to_owned()));
+        }
+        let record = self.store.cached().await?.current(&dpu).filter(|record| has_instance(record, instance));
+        let record =
+            record.ok_or_else(|| OpError::FailedPrecondition(format!("DPU {dpu} carries no instance {instance}")))?;
+        // A restored database may know less than the host has done.
+        if self.target(&record) != Some(BootTarget::Disk) {
+            self.store.check_pause()?;
+        }
+        match request.resource() {
+            Resource::Script => self.relayed_script(caller, &dpu, &record).await,
+            Resource::Task => {
+                let task = self.relayed_task(caller, &dpu, &record).await?;
+                serde_json::to_string(&task).map_err(|error| OpError::Internal(error.to_string()))
+            }
+            Resource::Report => {
+                // The parser's error would quote the host's bytes.
+                let report = serde_json::from_slice(&request.content).map_err(|_| invalid("content", "is no report"))?;
+                self.relayed_report(caller, &record, report).await.map(|()| String::new())
+            }
+            Resource::Unspecified => Err(invalid("resource", "is missing")),
+        }
+    }
+
+    fn target(&self, record: &HostRecord) -> Option<BootTarget> {
+        self.queries.boots(record).map(|choice| choice.target)
+    }
+
+    /// Handing out a tenant's own script ends its installation: nothing would report before its next boot.
+    async fn relayed_script(&self, caller: &Caller, dpu: &MachineId, record: &HostRecord) -> Result<String, OpError> {
+        let script = self.boot_script_by_dpu(caller, dpu).await?;
+        if script.target != Some(BootTarget::Installer) {
+            return Ok(script.text);
+        }
+        // What the script was chosen by can be newer than `record`.
+        let current = self.store.cached().await?.current(dpu);
+        let record = current.as_ref().unwrap_or(record);
+        match record.installation().filter(Installation::is_unfinished) {
+            Some(pending) if pending.source == InstallSource::Script => {
+                let done = Installation { stage: InstallStage::Done, ..pending };
+                self.replace_installation(caller, record, &done, "the host has got its iPXE script").await?;
+            }
+            // The host has restarted in the middle of it.
+            Some(running) if running.stage != InstallStage::Pending => {
+                self.store_progress(caller, record, Installation { stage: InstallStage::Pending, ..running }).await?;
+            }
+            _ => {}
+        }
+        // iPXE runs only what begins like this, and clients of the deployed protocol can leave it out.
+        Ok(if script.text.starts_with("#!ipxe") { script.text } else { format!("#!ipxe\n{}", script.text) })
+    }
+
+    async fn relayed_task(&self, caller: &Caller, dpu: &MachineId, record: &HostRecord) -> Result<Task, OpError> {
+        let (Some(instance), Some(target)) = (&record.instance, self.target(record)) else { return Ok(Task::Wait) };
+        if target == BootTarget::Discovery {
+            let host = self.queries.snapshot(record, Timestamp::now()).host;
+            return Ok(match (self.awaits_boot_report(record), host.rebooted_at > host.boot_requested_at) {
+                (true, false) => Task::ReportBoot,
+                _ => Task::Wait,
+            });
+        }
+        // The installer needs its way to the image open, and the installed system must find it closed.
+        if !runs_host_network(record, dpu) {
+            return Ok(Task::Wait);
+        }
+        let installation = record.installation();
+        let Some(image) = instance.image().filter(|_| target == BootTarget::Installer) else {
+            let has_failed = installation.is_some_and(|last| matches!(last.stage, InstallStage::Failed { .. }));
+            return Ok(if has_failed { Task::Wait } else { Task::Reboot });
+        };
+        let attempt = match installation.filter(Installation::is_unfinished) {
+            Some(unfinished) => unfinished.attempt,
+            None => {
+                let Some(next) = Installation::requested(instance, Timestamp::now()) else { return Ok(Task::Wait) };
+                let next = Installation { requested: false, ..next };
+                self.replace_installation(caller, record, &next, "the image is installed again at this boot").await?;
+                next.attempt
+            }
+        };
+        Ok(Task::Install(Install { attempt, url: image.url.clone(), sha256: image.sha256.clone() }))
+    }
+
+    async fn relayed_report(&self, caller: &Caller, record: &HostRecord, report: Report) -> Result<(), OpError> {
+        let (attempt, stage) = match report {
+            Report::Booted => return self.record_boot(caller, record).await,
+            Report::Progress { attempt, step, done_bytes, total_bytes } => {
+                (attempt, InstallStage::Running { step, done_bytes, total_bytes })
+            }
+            Report::Installed { attempt } => (attempt, InstallStage::Done),
+            Report::Failed { attempt, cause, detail } => {
+                (attempt, InstallStage::Failed { cause, detail: safe_detail(record, &detail) })
+            }
+        };
+        let is_meant = |last: &Installation| last.attempt == attempt && last.source == InstallSource::Image;
+        let last = record.installation().filter(is_meant).ok_or_else(not_expected)?;
+        if !last.is_unfinished() {
+            return if last.stage == stage { Ok(()) } else { Err(not_expected()) };
+        }
+        if self.target(record) != Some(BootTarget::Installer) {
+            return Err(not_expected());
+        }
+        let is_recent = record.installation_changed_at().is_some_and(|at| Timestamp::now().since(at) < PROGRESS_INTERVAL);
+        let cause = match (&last.stage, &stage) {
+            (InstallStage::Running { step: before, .. }, InstallStage::Running { step, .. })
+                if is_recent && before == step =>
+            {
+                return Ok(());
+            }
+            (_, InstallStage::Done) => "the image is installed".to_owned(),
+            (_, InstallStage::Failed { cause, detail }) => failure(*cause, detail),
+            _ => return self.store_progress(caller, record, Installation { stage, ..last }).await,
+        };
+        self.replace_installation(caller, record, &Installation { stage, ..last }, &cause).await
+    }
+
+    /// Whether the discovery image is what runs on the host: the rules want it, the controller has restarted the host,
+    /// and the host has asked for its script since.
+    fn awaits_boot_report(&self, record: &HostRecord) -> bool {
+        let host = self.queries.snapshot(record, Timestamp::now()).host;
+        let released_at = record.instance.as_ref().and_then(|instance| instance.deletion_requested_at);
+        self.target(record) == Some(BootTarget::Discovery)
+            && host.reboot_requested_at > released_at.map(Timestamp::micros)
+            && host.boot_requested_at > host.reboot_requested_at
+    }
+
+    async fn record_boot(&self, caller: &Caller, seen: &HostRecord) -> Result<(), OpError> {
+        if !self.awaits_boot_report(seen) {
+            return Err(not_expected());
+        }
+        let host = self.queries.snapshot(seen, Timestamp::now()).host;
+        if host.rebooted_at > host.boot_requested_at {
+            return Ok(());
+        }
+        let mut tx = self.begin(caller).await?;
+        if !self.awaits_boot_report(&tx.host_record(&seen.host.id).await?) {
+            return Err(not_expected());
+        }
+        let event = Event { kind: EventKind::Rebooted, at: Timestamp::now(), arguments: BTreeMap::new() };
+        tx.put_event(&seen.host.id, &event).await?;
+        tx.commit().await
+    }
+
+    async fn store_progress(&self, caller: &Caller, seen: &HostRecord, next: Installation) -> Result<(), OpError> {
+        let mut tx = self.begin(caller).await?;
+        check_unchanged(seen, &tx.host_record(&seen.host.id).await?)?;
+        tx.put_finding(&seen.host.id, &next.finding(Timestamp::now())).await?;
+        tx.commit().await
+    }
+
+    /// Begins or ends an installation, with an entry in the instance's history.
+    async fn replace_installation(
+        &self,
+        caller: &Caller,
+        seen: &HostRecord,
+        next: &Installation,
+        cause: &str,
+    ) -> Result<(), OpError> {
+        let now = Timestamp::now();
+        let mut tx = self.begin(caller).await?;
+        let record = tx.host_record(&seen.host.id).await?;
+        check_unchanged(seen, &record)?;
+        tx.begin_or_end_installation(&record, next, now).await?;
+        // Those that repeat at each boot would push the tenant's requests out of the history.
+        if let Some(instance) = record.instance.as_ref().filter(|_| next.requested) {
+            tx.note_instance(instance, cause, INSTALLER, now).await?;
+        }
+        tx.commit().await
+    }
+}
+
+fn not_expected() -> OpError {
+    OpError::Conflict("this does not belong to the host's current task".to_owned())
+}
+
+fn has_instance(record: &HostRecord, id: InstanceId) -> bool {
+    record.instance.as_ref().is_some_and(|instance| instance.id == id)
+}
+
+/// Refuses a change that was decided for another instance or attempt than the host has now.
+fn check_unchanged(seen: &HostRecord, stored: &HostRecord) -> Result<(), OpError> {
+    let identity = |record: &HostRecord| {
+        let installation = record.installation().map(|one| (one.attempt, one.is_unfinished()));
+        (record.instance.as_ref().map(|instance| instance.id), installation)
+    };
+    if identity(seen) == identity(stored) { Ok(()) } else { Err(not_expected()) }
+}
+
+/// Whether a DPU has confirmed its host's current network version.
+fn runs_host_network(record: &HostRecord, dpu: &MachineId) -> bool {
+    let observed = record.observations.get(dpu).and_then(|seen| seen.observed_network_version);
+    record.dpu(dpu).is_some_and(|dpu| NetworkVersions::desired(record, dpu).host == observed)
+}
+
+/// The host's words as one short line, without the credentials of the image's URL.
+fn safe_detail(record: &HostRecord, detail: &str) -> String {
+    let image = record.instance.as_ref().and_then(|instance| instance.image());
+    let url = image.and_then(|image| ImageUrl::parse(&image.url).ok());
+    let detail = url.map_or_else(|| detail.to_owned(), |url| url.redact(detail));
+    types::one_line(&detail).chars().take(MAX_DETAIL).collect()
+}

@@ -1,0 +1,148 @@
+//! An instance's operating system in allocations and updates: what is valid, and which hosts can install it.
+
+use std::collections::BTreeSet;
+
+use fleet::{FindingId, HostRecord, ImageUrl, InstallSource, Installation, Instance, OthersFulfil};
+use proto::forge::{self, instance_operating_system_config::Variant};
+use store::Tx;
+use types::Timestamp;
+
+use super::{
+    context::Operations,
+    error::{OpError, invalid},
+    instance_features::check_features,
+};
+use crate::{facts, ssh_key};
+
+/// SSH keys that an instance may have.
+const MAX_KEYS: usize = 100;
+
+/// What a site with a boot service fulfils itself, on hosts with DPUs.
+const WITH_BOOT_SERVICE: [OthersFulfil; 6] = [
+    OthersFulfil::Image,
+    OthersFulfil::Ipxe,
+    OthersFulfil::EveryBoot,
+    OthersFulfil::UserData,
+    OthersFulfil::SshKeys,
+    OthersFulfil::PhoneHome,
+];
+
+/// Why nothing can be installed behind a DPU, for tenants.
+pub(super) const NO_RELAY: &str = "the host's DPU does not relay boot requests: the site's operators have to upgrade \
+                                   its agent or turn on its metadata service";
+
+/// Checks the image and the SSH keys of a config, and writes them in their usual form.
+pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpError> {
+    let Some(os) = &mut config.os else { return Ok(()) };
+    if let Some(Variant::Image(image)) = &mut os.variant {
+        let url = ImageUrl::parse(&image.url).map_err(|error| invalid("config.os.image.url", error))?;
+        url.expose().clone_into(&mut image.url);
+        if image.sha256.len() != 64 || !image.sha256.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+            return Err(invalid("config.os.image.sha256", "must be 64 hex digits"));
+        }
+        image.sha256.make_ascii_lowercase();
+    }
+    if let Some(keys) = &mut os.ssh_keys {
+        if keys.items.len() > MAX_KEYS {
+            return Err(invalid("config.os.ssh_keys", format_args!("more than {MAX_KEYS} keys")));
+        }
+        for (index, key) in keys.items.iter_mut().enumerate() {
+            *key = ssh_key::check_key(key).map_err(|error| invalid(&format!("config.os.ssh_keys[{index}]"), error))?;
+        }
+    }
+    os.ssh_keys.take_if(|keys| keys.items.is_empty());
+    Ok(())
+}
+
+/// Completes an update with what its sender cannot repeat: the masked parts of the image's URL, and the fields that
+/// clients of the deployed protocol do not know.
+pub(super) fn keep_unsent_os(config: &mut forge::InstanceConfig, stored: &Instance) {
+    let keys = stored.config.os.as_ref().and_then(|os| os.ssh_keys.as_ref());
+    if keys.is_none() && stored.image().is_none() {
+        return;
+    }
+    let os = config.os.get_or_insert_default();
+    os.ssh_keys = os.ssh_keys.take().or_else(|| keys.cloned());
+    match (&mut os.variant, stored.image()) {
+        (variant @ None, Some(image)) => *variant = Some(Variant::Image(image.clone())),
+        (Some(Variant::Image(sent)), Some(image)) if sent.url == ImageUrl::masked(&image.url) => {
+            sent.url.clone_from(&image.url);
+        }
+        _ => {}
+    }
+}
+
+impl Operations {
+    /// Whether the controller decides what hosts boot.
+    pub(super) fn has_boot_service(&self) -> bool {
+        self.queries.switches().boot_service
+    }
+
+    /// Refuses a config with a feature that neither the controller nor another system on the site fulfils.
+    pub(super) fn check_fulfilled(
+        &self,
+        config: &forge::InstanceConfig,
+        before: Option<&forge::InstanceConfig>,
+    ) -> Result<(), OpError> {
+        let has_dpus = config.network.as_ref().is_none_or(|network| !network.auto);
+        let own = WITH_BOOT_SERVICE.into_iter().filter(|_| self.has_boot_service() && has_dpus);
+        let fulfilled: BTreeSet<_> = self.delegated.iter().copied().chain(own).collect();
+        check_features(config, before, &fulfilled)
+    }
+
+    /// Whether the boot service installs this instance's operating system.
+    pub(super) fn installs(&self, instance: &Instance) -> bool {
+        self.has_boot_service() && !instance.interfaces.is_empty() && InstallSource::of(&instance.config).is_some()
+    }
+
+    /// Refuses a host on which the boot service could not install the instance.
+    pub(super) fn check_installable(&self, record: &HostRecord, instance: &Instance) -> Result<(), OpError> {
+        let field = if instance.image().is_some() { "config.os.image" } else { "config.os.ipxe" };
+        let why = if !instance.target_interfaces().iter().any(facts::is_boot_interface) {
+            return Err(invalid(field, "needs IPv4 on the physical function of the primary DPU"));
+        } else if !self.queries.declares_boots(record) {
+            "the site's rules do not say what hosts boot: its operators have to run `sitectl rules upgrade`"
+        } else if !facts::agent_relays_boots(record) {
+            NO_RELAY
+        } else {
+            return Ok(());
+        };
+        Err(OpError::FailedPrecondition(format!("{field}: {why}")))
+    }
+
+    /// The installation that a new instance begins with, if any.
+    pub(super) fn first_installation(
+        &self,
+        record: &HostRecord,
+        instance: &Instance,
+    ) -> Result<Option<Installation>, OpError> {
+        if self.installs(instance) {
+            self.check_installable(record, instance)?;
+            return Ok(Installation::requested(instance, instance.created_at));
+        }
+        let has_keys = instance.config.os.as_ref().is_some_and(|os| os.ssh_keys.is_some());
+        if has_keys && !self.delegated.contains(&OthersFulfil::SshKeys) && !facts::agent_relays_boots(record) {
+            return Err(OpError::FailedPrecondition(format!("config.os.ssh_keys: {NO_RELAY}")));
+        }
+        Ok(None)
+    }
+}
+
+/// After an update of an instance: an unfinished installation starts over with the new image or script. A finished one
+/// stays, because only a request to reinstall may overwrite the disk.
+pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp) -> Result<(), OpError> {
+    let record = tx.host_record(&before.host).await?;
+    let (Some(instance), Some(installation)) = (&record.instance, record.installation()) else { return Ok(()) };
+    let variant = |instance: &Instance| instance.config.os.as_ref().and_then(|os| os.variant.clone());
+    if !installation.is_unfinished() || variant(instance) == variant(before) {
+        return Ok(());
+    }
+    match Installation::requested(instance, now) {
+        Some(next) => tx.begin_or_end_installation(&record, &next, now).await?,
+        None => {
+            tx.remove_finding(&before.host, FindingId::INSTALLATION).await?;
+            super::pending_update::renew_host_network(tx, &before.host, now).await?;
+        }
+    }
+    Ok(())
+}

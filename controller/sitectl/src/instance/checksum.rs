@@ -1,0 +1,57 @@
+//! Reads the SHA-256 of an image in the forms that tools print and distributions publish. Pure.
+
+/// The checksum in a text: bare, as `sha256:HEX`, or in the output of `sha256sum` and its relatives. Of several, the one
+/// in the line that names the image's file counts.
+pub(super) fn sha256_in(text: &str, file_name: &str) -> Result<String, String> {
+    let lines: Vec<(&str, &str)> = text.lines().filter_map(|line| Some((line, hex_in(line, 64)?))).collect();
+    let names_file = |line: &str| line.split([' ', '\t', '*', '(', ')', '/', '\\']).any(|word| word == file_name);
+    let named: Vec<_> = lines.iter().copied().filter(|(line, _)| !file_name.is_empty() && names_file(line)).collect();
+    match (lines.as_slice(), named.as_slice()) {
+        ([(_, hex)], _) | (_, [(_, hex)]) => Ok(hex.to_ascii_lowercase()),
+        ([], _) => {
+            let others = [(128, "SHA-512"), (40, "SHA-1"), (32, "MD5")];
+            Err(match others.iter().find(|(digits, _)| hex_in(text, *digits).is_some()) {
+                Some((_, other)) => format!("has a checksum of {other}: `sha256sum IMAGE` prints the right one"),
+                None => "has no checksum of 64 hex digits: `sha256sum IMAGE` prints it".to_owned(),
+            })
+        }
+        _ => Err(format!("has {} checksums, and not exactly one for `{}`", lines.len(), file_name.escape_debug())),
+    }
+}
+
+/// The word of so many hex digits. The tagged form has it last, after a file's name that may look like one.
+fn hex_in(text: &str, digits: usize) -> Option<&str> {
+    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric());
+    let mut found = words.filter(|word| word.len() == digits && word.bytes().all(|digit| digit.is_ascii_hexdigit()));
+    if text.contains(") =") || text.contains(")=") { found.next_back() } else { found.next() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checksum_is_read_in_each_usual_form() {
+        let (right, other) = ("ab".repeat(32), "cd".repeat(32));
+        for text in [
+            format!(" {right}\n"),
+            right.to_uppercase(),
+            format!("sha256:{right}"),
+            format!("{right}  -"),
+            format!("\\{right} *dir\\\\renamed.img"),
+            format!("SHA256 ({other}.img) = {right}"),
+            format!("SHA2-256(os.img)= {right}"),
+            format!("SHA256 hash of os.img:\n{right}\nCertUtil: -hashfile command completed successfully."),
+            format!("{other}  os.img.xz\n{right} *./os.img\n{other}  big-os.img\n"),
+        ] {
+            assert_eq!(sha256_in(&text, "os.img").as_ref(), Ok(&right), "{text}");
+        }
+        for (text, error) in [
+            (format!("{right}{right}  os.img"), "has a checksum of SHA-512"),
+            (right[1..].to_owned(), "has no checksum"),
+            (format!("{right}  a.img\n{other}  b.img"), "has 2 checksums, and not exactly one for `os.img`"),
+        ] {
+            assert!(sha256_in(&text, "os.img").unwrap_err().starts_with(error), "{text}");
+        }
+    }
+}

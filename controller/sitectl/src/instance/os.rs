@@ -1,0 +1,192 @@
+//! Converts command-line options to an instance's operating system. No error quotes a URL or a file's content.
+
+use std::{fs::File, io::Read as _, path::Path};
+
+use app::ssh_key::read_keys;
+use fleet::ImageUrl;
+use proto::{
+    common::StringList,
+    forge::{self, instance_operating_system_config::Variant},
+};
+
+use super::checksum::sha256_in;
+use crate::{connect::Controller, failure::Failure};
+
+/// Limit for each file, in bytes: that of an instance's whole configuration.
+const MAX_BYTES: u64 = 128 << 10;
+
+#[derive(clap::Args, Default, PartialEq)]
+pub(crate) struct OsArgs {
+    /// Disk image (raw or qcow2) that the host downloads and writes to its disk
+    #[arg(long, value_name = "URL", conflicts_with = "ipxe")]
+    image: Option<String>,
+    /// SHA-256 of the image's file: hex digits, a line of `sha256sum`, or a file of such lines
+    #[arg(long, value_name = "HEX|FILE", conflicts_with = "ipxe")]
+    sha256: Option<String>,
+    /// iPXE script that the host boots once, instead of an image
+    #[arg(long, value_name = "FILE")]
+    ipxe: Option<String>,
+    /// User data for cloud-init
+    #[arg(long, value_name = "FILE")]
+    user_data: Option<String>,
+    /// File of public SSH keys; may be repeated
+    #[arg(long = "ssh-key", value_name = "FILE", allow_hyphen_values = true)]
+    ssh_keys: Vec<String>,
+    /// The instance is ready only when its system has called home; with an image it always is
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    phone_home: Option<bool>,
+    /// Runs the iPXE script, or installs the image, at every boot
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    every_boot: Option<bool>,
+}
+
+impl OsArgs {
+    /// Whether any of the options is given.
+    pub(super) fn is_given(&self) -> bool {
+        *self != Self::default()
+    }
+
+    /// Whether the options name what is to be installed.
+    pub(super) fn names_source(&self) -> bool {
+        self.image.is_some() || self.sha256.is_some() || self.ipxe.is_some()
+    }
+
+    /// Changes what the options name in a config, and leaves the rest.
+    pub(super) async fn apply(
+        &self,
+        controller: &mut Controller,
+        config: &mut forge::InstanceConfig,
+    ) -> Result<(), Failure> {
+        if !self.is_given() {
+            return Ok(());
+        }
+        self.change(config.os.get_or_insert_default()).map_err(Failure::Usage)?;
+        if self.image.is_some() || !self.ssh_keys.is_empty() {
+            let failure = controller.failure();
+            let build = controller.forge.version(forge::VersionRequest::default()).await.map_err(failure)?;
+            if !build.into_inner().reads_os_images {
+                return Err(Failure::Refused("the controller is too old for --image and --ssh-key".to_owned()));
+            }
+        }
+        Ok(())
+    }
+
+    fn change(&self, os: &mut forge::InstanceOperatingSystemConfig) -> Result<(), String> {
+        if let Some(path) = &self.ipxe {
+            let script = read("--ipxe", path)?.trim_start().to_owned();
+            if !script.starts_with("#!ipxe") {
+                return Err(format!("--ipxe {path}: an iPXE script begins with the line `#!ipxe`"));
+            }
+            os.variant = Some(Variant::Ipxe(forge::InlineIpxe { ipxe_script: script }));
+        } else if self.names_source() {
+            os.variant = Some(Variant::Image(self.disk_image(os.variant.as_ref())?));
+        }
+        if let Some(path) = &self.user_data {
+            // cloud-init tells the format by the first characters.
+            os.user_data = Some(read("--user-data", path)?.trim_start_matches('\n').to_owned());
+        }
+        if !self.ssh_keys.is_empty() {
+            let mut items = Vec::new();
+            for given in &self.ssh_keys {
+                let keys = keys_of(given)?;
+                items.extend(keys.into_iter().filter(|key| !items.contains(key)).collect::<Vec<_>>());
+            }
+            os.ssh_keys = Some(StringList { items });
+        }
+        os.phone_home_enabled = self.phone_home.unwrap_or(os.phone_home_enabled);
+        os.run_provisioning_instructions_on_every_boot =
+            self.every_boot.unwrap_or(os.run_provisioning_instructions_on_every_boot);
+        Ok(())
+    }
+
+    /// The image; an instance that has one keeps its URL or checksum if the options lack it.
+    fn disk_image(&self, former: Option<&Variant>) -> Result<forge::DiskImage, String> {
+        let former = match former {
+            Some(Variant::Image(image)) => Some(image),
+            _ => None,
+        };
+        let url = match (&self.image, former) {
+            (Some(url), _) => ImageUrl::parse(url).map_err(|error| format!("--image {error}"))?.expose().to_owned(),
+            (None, Some(former)) => former.url.clone(),
+            (None, None) => return Err("--sha256 needs --image".to_owned()),
+        };
+        let sha256 = match (&self.sha256, former) {
+            (Some(given), _) => {
+                let text = if Path::new(given).exists() { read("--sha256", given)? } else { given.clone() };
+                let path = url.split(['?', '#']).next().unwrap_or_default();
+                sha256_in(&text, path.rsplit('/').next().unwrap_or_default()).map_err(|why| format!("--sha256 {why}"))?
+            }
+            (None, Some(former)) => former.sha256.clone(),
+            (None, None) => return Err("--image needs --sha256: `sha256sum IMAGE` prints it".to_owned()),
+        };
+        Ok(forge::DiskImage { url, sha256 })
+    }
+}
+
+/// The keys in a file, or in the option's value itself, as with `"$(cat FILE)"`.
+fn keys_of(given: &str) -> Result<Vec<String>, String> {
+    if !Path::new(given).exists() && (given.contains('\n') || given.contains(" AAAA") || given.starts_with("---")) {
+        return read_keys(given).map_err(|error| format!("--ssh-key: the value {error}"));
+    }
+    read_keys(&read("--ssh-key", given)?).map_err(|error| format!("--ssh-key {given}: {error}"))
+}
+
+/// The text of a file or a pipe.
+fn read(option: &str, path: &str) -> Result<String, String> {
+    if path.contains('\n') {
+        return Err(format!("{option} takes the name of a file, not its content"));
+    }
+    let refusal = |why: &dyn std::fmt::Display| format!("{option} {path}: {why}");
+    let mut bytes = Vec::new();
+    File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes)).map_err(|why| refusal(&why))?;
+    if bytes.len() as u64 > MAX_BYTES {
+        return Err(refusal(&format_args!("it has more than {} KiB", MAX_BYTES >> 10)));
+    }
+    types::decode_text(&bytes).map_err(|why| refusal(&why))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB me";
+
+    #[test]
+    fn files_of_an_operating_system_are_read_as_windows_saves_them() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = |name: &str, text: &str| {
+            let path = directory.path().join(name);
+            std::fs::write(&path, format!("\u{feff}{}", text.replace('\n', "\r\n"))).unwrap();
+            path.display().to_string()
+        };
+        let args = OsArgs {
+            ipxe: Some(file("boot", "\n#!ipxe\nexit\n")),
+            user_data: Some(file("data", "#cloud-config\nhostname: a\n")),
+            ssh_keys: vec![file("key", &format!("{KEY}\n")), KEY.to_owned()],
+            ..OsArgs::default()
+        };
+        let mut os = forge::InstanceOperatingSystemConfig::default();
+        args.change(&mut os).unwrap();
+        assert_eq!(os.variant, Some(Variant::Ipxe(forge::InlineIpxe { ipxe_script: "#!ipxe\nexit\n".into() })));
+        assert_eq!(os.user_data(), "#cloud-config\nhostname: a\n");
+        assert_eq!(os.ssh_keys.unwrap().items, [KEY]);
+
+        let private = "-----BEGIN OPENSSH PRIVATE KEY-----\ns3cret\n";
+        for given in [file("id", private), private.to_owned()] {
+            let refusal = keys_of(&given).unwrap_err();
+            assert!(refusal.contains("is a private key") && !refusal.contains("s3cret"), "{refusal}");
+        }
+    }
+
+    #[test]
+    fn an_image_keeps_what_the_options_do_not_correct() {
+        let image = |url: &str, digit: &str| forge::DiskImage { url: url.into(), sha256: digit.repeat(64) };
+        let former = Variant::Image(image("http://***@a.example/os", "1"));
+        let checksum = OsArgs { sha256: Some("2".repeat(64)), ..OsArgs::default() };
+        let url = OsArgs { image: Some(" http://b.example/os ".into()), ..OsArgs::default() };
+        assert_eq!(checksum.disk_image(Some(&former)), Ok(image("http://***@a.example/os", "2")));
+        assert_eq!(url.disk_image(Some(&former)), Ok(image("http://b.example/os", "1")));
+        assert_eq!(checksum.disk_image(None).unwrap_err(), "--sha256 needs --image");
+        assert!(url.disk_image(None).unwrap_err().starts_with("--image needs --sha256"));
+    }
+}

@@ -1,0 +1,55 @@
+//! Installations of instances' operating systems.
+
+use fleet::{FindingId, HostRecord, InstallSource, InstallStage, Installation, Instance};
+use types::{Timestamp, installer::FailureCause};
+
+use super::findings::read_finding;
+use crate::{
+    error::{Result, failed},
+    sql::Row,
+    writer::Tx,
+};
+
+impl Tx {
+    /// Stores an installation that begins or ends. Earlier calls home were not those of the new system, and what the
+    /// installer of an image may reach changes, which is a new network version.
+    pub async fn begin_or_end_installation(
+        &mut self,
+        record: &HostRecord,
+        installation: &Installation,
+        now: Timestamp,
+    ) -> Result<()> {
+        let host = &record.host;
+        self.put_finding(&host.id, &installation.finding(now)).await?;
+        if let Some(instance) = record.instance.as_ref().filter(|instance| instance.phone_home_at.is_some()) {
+            let instance = Instance { phone_home_at: None, ..instance.clone() };
+            self.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+        }
+        let is_of_image = |one: &Installation| one.requested && one.source == InstallSource::Image;
+        if is_of_image(installation) || record.installation().is_some_and(|one| is_of_image(&one) && one.is_unfinished())
+        {
+            let (version, quarantine) = (host.desired_network_version, host.quarantine.as_ref());
+            self.set_host_network(&host.id, version, host.use_admin_network, quarantine, now).await?;
+        }
+        Ok(())
+    }
+
+    /// Fails the installations that a backup has as unfinished: they may have ended since, and repeating one would
+    /// destroy its tenant's data.
+    pub(crate) async fn fail_restored_installations(&mut self, now: Timestamp) -> Result<()> {
+        let rows = sqlx::query("SELECT machine_id, name, value, at FROM findings WHERE name = $1")
+            .bind(FindingId::INSTALLATION.name())
+            .fetch_all(&mut *self.inner)
+            .await
+            .map_err(failed("reading installations"))?;
+        let stored = rows.iter().map(Row).map(|row| Ok((row.parsed("machine_id")?, read_finding(&row)?)));
+        for (host, finding) in stored.collect::<Result<Vec<(proto::MachineId, _)>>>()? {
+            if let Some(installation) = Installation::read(&finding).filter(Installation::is_unfinished) {
+                let detail = "the site was restored from a backup that does not have its result".to_owned();
+                let stage = InstallStage::Failed { cause: FailureCause::Other, detail };
+                self.put_finding(&host, &Installation { stage, ..installation }.finding(now)).await?;
+            }
+        }
+        Ok(())
+    }
+}
