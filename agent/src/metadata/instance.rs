@@ -60,7 +60,8 @@ impl Instance {
         // cloud-init gives up if a name in the index is not found.
         let index: Vec<&str> = given().filter_map(|(path, _)| path.strip_prefix("meta-data/")).collect();
         let mut documents = vec![("meta-data", index.join("\n").into())];
-        documents.extend(given().map(|(path, text)| (path.trim_end_matches('/'), Bytes::copy_from_slice(text.as_bytes()))));
+        documents
+            .extend(given().map(|(path, text)| (path.trim_end_matches('/'), Bytes::copy_from_slice(text.as_bytes()))));
         // The service is in the VPC of the physical function, where addresses of other VPCs may be other hosts'.
         let in_vpc = ports.iter().filter(|port| port.vpc_vni == physical.vpc_vni);
         let addresses = in_vpc.filter_map(|port| port.ip.parse().ok()).collect();

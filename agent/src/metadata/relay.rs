@@ -65,3 +65,18 @@ impl State {
         self.client.clone().ok_or(StatusCode::SERVICE_UNAVAILABLE)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_gets_a_burst_of_boot_requests_and_then_one_a_second() {
+        let (mut state, start) = (State::default(), Instant::now());
+        let mut admitted = |seconds: u32| {
+            let tries = (0..100).map(|_| state.admit(start + INTERVAL * seconds).err());
+            tries.filter(|refusal| *refusal != Some(StatusCode::TOO_MANY_REQUESTS)).count()
+        };
+        assert_eq!([0, 0, 1, 4, 1000].map(&mut admitted), [30, 0, 1, 3, 30]);
+    }
+}

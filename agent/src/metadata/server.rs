@@ -61,7 +61,13 @@ pub(super) async fn accept(listener: TcpListener, mut served: Served, phone_home
 }
 
 /// Answers one request, unless the instance changes first.
-async fn converse(stream: TcpStream, instance: Arc<Instance>, mut served: Served, phone_home: Arc<PhoneHome>, relay: Arc<Relay>) {
+async fn converse(
+    stream: TcpStream,
+    instance: Arc<Instance>,
+    mut served: Served,
+    phone_home: Arc<PhoneHome>,
+    relay: Arc<Relay>,
+) {
     let (instance, phone_home, relay) = (&*instance, &*phone_home, &*relay);
     let service = service_fn(|request| async move {
         let (status, body) = match answer(request, instance, phone_home, relay).await {

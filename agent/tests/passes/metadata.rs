@@ -121,6 +121,47 @@ async fn a_call_home_arrives_once_and_only_for_its_instance() {
 }
 
 #[tokio::test]
+async fn ssh_keys_are_where_cloud_init_reads_them() {
+    let (controller, _dpu, mut agent, host) = serving().await;
+    let mut config = tenant(1);
+    let os = config.instance.as_mut().unwrap().config.as_mut().unwrap().os.as_mut().unwrap();
+    os.ssh_keys = Some(proto::common::StringList { items: vec!["ssh-rsa A".into(), "ssh-rsa B b".into()] });
+    controller.wants(config);
+    agent.pass().await;
+    for (path, response) in [
+        ("", "200 asn\nhostname\ninstance-id\nlocal-hostname\npublic-ipv4\npublic-keys/\nsitename"),
+        ("public-keys/", "200 0=key-0\n1=key-1"),
+        ("public-keys/0/", "200 openssh-key"),
+        ("public-keys/1/openssh-key", "200 ssh-rsa B b\n"),
+        ("public-keys/2/openssh-key", "404"),
+    ] {
+        assert_eq!(host.ask(&format!("GET /2009-04-04/meta-data/{path}")).await, response, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn boot_requests_are_relayed_for_a_site_with_a_boot_service() {
+    let (controller, _dpu, mut agent, host) = serving().await;
+    assert_eq!(host.ask("GET /latest/boot/task").await, "404");
+    let successes = controller.last_report().dpu_health.unwrap().successes;
+    assert!(successes.iter().any(|success| success.target() == types::installer::RELAY_TARGET));
+    controller.wants(ManagedHostNetworkConfigResponse { relay_boot: true, ..tenant(1) });
+    agent.pass().await;
+    let report = "POST /latest/boot/report HTTP/1.1\r\ncontent-length: 2\r\n\r\n{}";
+    assert_eq!(MetadataClient::send(host.connect().await.unwrap(), report).await, "200 RESOURCE_REPORT");
+    assert_eq!(host.ask("GET /latest/ipxe?a=b").await, "200 RESOURCE_SCRIPT");
+    assert_eq!(host.ask("HEAD /latest/ipxe").await, "405");
+    assert_eq!(host.ask("GET /latest/boot/task").await, "200 RESOURCE_TASK");
+    let relayed = controller.script().relayed.clone();
+    assert_eq!((relayed.len(), relayed[0].content.as_slice()), (3, b"{}".as_slice()));
+    assert_eq!(relayed[0].instance_id.as_ref().unwrap().value, "i-1");
+    for (code, status) in [(Code::Aborted, "409"), (Code::Internal, "503")] {
+        controller.fails(code);
+        assert_eq!(host.ask("GET /latest/ipxe").await, status);
+    }
+}
+
+#[tokio::test]
 async fn a_hostile_host_blocks_only_itself() {
     let (controller, _dpu, mut agent, host) = serving().await;
     let long = "x".repeat(40_000);

@@ -1,6 +1,9 @@
 //! Rows that change in the transaction that commits a decision. Called by `reconcile/commit` alone.
 
-use fleet::{AppliedReport, ApplyMode, Finding, FindingId, HostRecord, Installation, Instance, Origin, Request, RequestKind, UpdateStage};
+use fleet::{
+    AppliedReport, ApplyMode, Finding, FindingId, HostRecord, Installation, Instance, Origin, Request, RequestKind,
+    UpdateStage,
+};
 use rules::{Action, FactId};
 use store::{RELEASED, Store, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};

@@ -66,7 +66,8 @@ impl Operations {
             }
             Resource::Report => {
                 // The parser's error would quote the host's bytes.
-                let report = serde_json::from_slice(&request.content).map_err(|_| invalid("content", "is no report"))?;
+                let report =
+                    serde_json::from_slice(&request.content).map_err(|_| invalid("content", "is no report"))?;
                 self.relayed_report(caller, &record, report).await.map(|()| String::new())
             }
             Resource::Unspecified => Err(invalid("resource", "is missing")),
@@ -150,7 +151,8 @@ impl Operations {
         if self.target(record) != Some(BootTarget::Installer) {
             return Err(not_expected());
         }
-        let is_recent = record.installation_changed_at().is_some_and(|at| Timestamp::now().since(at) < PROGRESS_INTERVAL);
+        let is_recent =
+            record.installation_changed_at().is_some_and(|at| Timestamp::now().since(at) < PROGRESS_INTERVAL);
         let cause = match (&last.stage, &stage) {
             (InstallStage::Running { step: before, .. }, InstallStage::Running { step, .. })
                 if is_recent && before == step =>

@@ -114,7 +114,8 @@ impl OsArgs {
             (Some(given), _) => {
                 let text = if Path::new(given).exists() { read("--sha256", given)? } else { given.clone() };
                 let path = url.split(['?', '#']).next().unwrap_or_default();
-                sha256_in(&text, path.rsplit('/').next().unwrap_or_default()).map_err(|why| format!("--sha256 {why}"))?
+                sha256_in(&text, path.rsplit('/').next().unwrap_or_default())
+                    .map_err(|why| format!("--sha256 {why}"))?
             }
             (None, Some(former)) => former.sha256.clone(),
             (None, None) => return Err("--image needs --sha256: `sha256sum IMAGE` prints it".to_owned()),

@@ -1,7 +1,10 @@
 //! Formats instances.
 
 use proto::{
-    forge::{Instance, InstanceInterfaceStatus, InterfaceState, SyncState, TenantState, instance_operating_system_config::Variant},
+    forge::{
+        Instance, InstanceInterfaceStatus, InterfaceState, SyncState, TenantState,
+        instance_operating_system_config::Variant,
+    },
     site::{HostSummary, InstanceChange},
 };
 use serde::Serialize;

@@ -26,7 +26,8 @@ impl Tx {
             self.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
         }
         let is_of_image = |one: &Installation| one.requested && one.source == InstallSource::Image;
-        if is_of_image(installation) || record.installation().is_some_and(|one| is_of_image(&one) && one.is_unfinished())
+        if is_of_image(installation)
+            || record.installation().is_some_and(|one| is_of_image(&one) && one.is_unfinished())
         {
             let (version, quarantine) = (host.desired_network_version, host.quarantine.as_ref());
             self.set_host_network(&host.id, version, host.use_admin_network, quarantine, now).await?;

@@ -14,6 +14,7 @@ mod firmware;
 mod first_wipe;
 mod handed_over;
 mod health_reports;
+mod installing;
 mod late_dpus;
 mod leaving;
 mod life;

@@ -194,6 +194,20 @@ impl ManagedSite {
         Self { app, site, operators, bmcs, dpu_bmcs: Vec::new(), vendors: Vec::new(), packs, database, drain }
     }
 
+    /// The same site with a boot service, whose address nobody calls.
+    pub(crate) fn with_boot_service(self) -> Self {
+        let boot: fleet::Boot =
+            serde_json::from_value(serde_json::json!({ "url": "http://100.64.0.1:8080", "directory": "boot" }))
+                .unwrap();
+        let server = app::boot::GrpcServer { port: 1079, ca_pem: None, needs_certificates: false };
+        let boot = Arc::new(app::boot::BootService::new(&boot, server).unwrap());
+        let settings = RuleSettings { switches: rules::Site { boot_service: true, ..bare_site() }, ..rule_settings() };
+        let rules = self.packs.rules().current();
+        let app = Site::resume(self.store.clone(), Some(site_network()), settings, rules).with_boot(Some(boot));
+        let (site, operators, packs) = (TestSite::of(&app), SiteService::of(&app), Arc::clone(app.packs()));
+        Self { app, site, operators, packs, ..self }
+    }
+
     /// Evaluates the first host once.
     pub(crate) async fn evaluate(&self, settings: ReconcileSettings) {
         self.reconciler(settings).evaluate(&host(1)).await.unwrap();

@@ -2,7 +2,12 @@
 
 use types::ConfigVersion;
 
-use crate::ir::snapshot::{area::area, host::Answer, reported::Reported, values::{Micros, age}};
+use crate::ir::snapshot::{
+    area::area,
+    host::Answer,
+    reported::Reported,
+    values::{Micros, age},
+};
 
 area! {
     /// The tenant's instance and its requests.

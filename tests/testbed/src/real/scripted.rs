@@ -48,6 +48,8 @@ pub struct Script {
     pub reports: Vec<DpuNetworkStatus>,
     /// The instance of each call home. These calls fail while `answer` is an error.
     pub phoned_home: Vec<String>,
+    /// The boot requests that were relayed. Each gets the name of its resource, and fails while `answer` is an error.
+    pub relayed: Vec<proto::forge::RelayedBootRequest>,
     /// Response to requests for a new certificate; without it, they are refused.
     pub renewed: Option<MachineCertificate>,
     /// Requests for one: the certificate in each, in DER, if there was one.
@@ -62,6 +64,7 @@ impl Default for Script {
             asked: 0,
             reports: Vec::new(),
             phoned_home: Vec::new(),
+            relayed: Vec::new(),
             renewed: None,
             renewals: Vec::new(),
         }
@@ -247,6 +250,17 @@ impl Forge for SharedScript {
         script.answer.as_ref().map_err(|code| Status::new(*code, "says the test"))?;
         script.phoned_home.push(request.into_inner().instance_id.unwrap_or_default().value);
         Ok(Response::new(InstancePhoneHomeLastContactResponse::default()))
+    }
+
+    async fn relay_boot_request(
+        &self,
+        request: Request<proto::forge::RelayedBootRequest>,
+    ) -> Result<Response<proto::forge::RelayedBootResponse>, Status> {
+        let mut script = self.script();
+        script.answer.as_ref().map_err(|code| Status::new(*code, "says the test"))?;
+        let content = request.get_ref().resource().as_str_name().to_owned();
+        script.relayed.push(request.into_inner());
+        Ok(Response::new(proto::forge::RelayedBootResponse { content }))
     }
 
     async fn renew_machine_certificate(
