@@ -27,7 +27,10 @@ use tokio::{
 };
 use tonic::{Code, transport::Channel};
 
-use crate::hbn::{CommandEffect, Hbn};
+use crate::{
+    boot_relay::announce_boot_relay,
+    hbn::{CommandEffect, Hbn},
+};
 
 /// Passes that run at the same time on one thread. With more, calls would time out while they wait for the thread.
 const PASSES_AT_ONCE: usize = 8;
@@ -160,7 +163,10 @@ impl Environment {
                 self.is_unknown = answer.as_ref().is_err_and(|status| status.code() == Code::NotFound);
                 let _ = to.send(answer);
             }
-            Call::Report(report, to) => drop(to.send(self.forge.record_dpu_network_status(*report).await)),
+            Call::Report(mut report, to) => {
+                announce_boot_relay(&mut report);
+                let _ = to.send(self.forge.record_dpu_network_status(*report).await);
+            }
             Call::Version(to) => drop(to.send(self.forge.version(VersionRequest::default()).await)),
             Call::Sleep(time, to) => {
                 sleep(time).await;

@@ -4,6 +4,7 @@
 //! rack of hosts and their BMCs. [`Hbn`] answers an agent's commands from memory; with the feature `agents`, `run_dpus`
 //! runs the real agent on it.
 
+mod boot_relay;
 #[cfg(feature = "agents")]
 mod dpu;
 mod hbn;
@@ -12,12 +13,13 @@ mod mutation;
 mod names;
 pub mod passwords;
 
+pub use boot_relay::announce_boot_relay;
 #[cfg(feature = "agents")]
 pub use dpu::{SimDpu, run_dpus};
 pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
 pub use host::{
     BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
-    controller_address, serve_bmcs,
+    controller_address, inventory_report, serve_bmcs, wipe_report,
 };
 pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_name, host_name};

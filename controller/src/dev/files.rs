@@ -34,7 +34,7 @@ pub(super) fn write(path: &Path, text: &str) -> Result<()> {
 
 /// Writes the files of a site with these machines, and returns its configuration.
 pub(super) fn write_site(directory: &Path, machines: &Machines) -> Result<Config> {
-    for name in ["firmware", UPLINK_DOWN] {
+    for name in ["boot", "firmware", UPLINK_DOWN] {
         fs::create_dir(directory.join(name)).with_context(|| format!("cannot write to {}", directory.display()))?;
     }
     let network = include_str!("files/network.yaml").replace("ROUTE_SERVER", simulator::ROUTE_SERVER);

@@ -120,6 +120,11 @@ impl Host {
         })
     }
 
+    /// The MAC of the port that it boots over.
+    pub(super) fn boot_mac(&self) -> String {
+        mac(Port::Host, self.machine.number)
+    }
+
     /// While this file exists, the first uplink of its DPU is down.
     pub(super) fn uplink_down(&self, directory: &Path) -> PathBuf {
         directory.join(UPLINK_DOWN).join(&self.dpu.name)

@@ -99,6 +99,10 @@ fn configure(mut config: fleet::Config, listen: Listen, rules: Option<PathBuf>) 
             config.rule_timeouts.insert(name.to_owned(), seconds);
         }
     }
+    // Rules of an older release do not say what hosts boot.
+    if !declared.iter().any(|file| file.text.contains("boots(\"")) {
+        (config.boot, config.site.boot_service) = (None, false);
+    }
     Ok(fleet::Config {
         listen: listen.grpc,
         ui_listen: Some(listen.page),
@@ -129,6 +133,7 @@ impl Site<'_> {
         self.start_agents(&url);
         let controller = Channel::from_shared(url)?.connect_lazy();
         seed::report_passwords(&controller, &self.machines).await?;
+        seed::report_inventories(&controller, &self.machines).await?;
         let prefix = seed::create_vpc(&controller).await?;
         let (channel, machines) = (controller.clone(), Arc::clone(&self.machines));
         // As a task, it goes on after the deadline.

@@ -37,6 +37,15 @@ pub(super) async fn report_passwords(controller: &Channel, machines: &Machines) 
     Ok(())
 }
 
+/// Reports the hardware of the first hosts, as their discovery images would have. The others do at their next boot.
+pub(super) async fn report_inventories(controller: &Channel, machines: &Machines) -> Result<()> {
+    for host in machines.prepared() {
+        let report = simulator::inventory_report(&(&host.machine.id).into(), "", &host.boot_mac());
+        ForgeClient::new(controller.clone()).discover_machine(report).await.context("cannot report an inventory")?;
+    }
+    Ok(())
+}
+
 /// Creates the VPC, and returns the id of its prefix.
 pub(super) async fn create_vpc(controller: &Channel) -> Result<String> {
     let request = CreateVpcRequest {

@@ -1,5 +1,5 @@
 //! A booted host: its discovery image gets its task from the controller and reports it as done. The BMC's service
-//! starts it.
+//! starts it. On a site with the boot service, it boots what the rules say, and reports its hardware and its wipes.
 
 use std::{
     fs,
@@ -15,7 +15,7 @@ use proto::{
         ForgeAgentControlRequest, MachineCleanupInfo, MachineDiscoveryCompletedRequest, MachineRebootCompletedRequest,
         MachineValidationCompletedRequest, forge_agent_control_response::Action, forge_client::ForgeClient,
     },
-    site::{HostRef, site_client::SiteClient},
+    site::{HostDetail, HostRef, site_client::SiteClient},
 };
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
@@ -23,6 +23,8 @@ use tracing::{info, warn};
 
 use super::{
     bmc::{Bmc, BootedAs},
+    hardware::{inventory_report, wipe_report},
+    relayed::{Relay, RelayedImage},
     vendor_bmc::VendorBmc,
 };
 
@@ -39,7 +41,7 @@ pub(super) async fn boot(bmc: Arc<Bmc>, generation: u64) {
     }
     let Some(booted) = bmc.host.clone() else { return };
     let mut failures = 0;
-    let mut host = BootedHost { booted, announced: false };
+    let mut host = BootedHost { booted, system: System::Firmware };
     while failures < ATTEMPTS && bmc.with(|state| state.generation) == generation {
         if !bmc.faults().silent {
             match host.look().await {
@@ -73,7 +75,7 @@ pub(super) async fn boot_of_vendor(bmc: VendorBmc, booted: BootedAs, time: Durat
         }
         boots = bmc.boots();
         sleep(time).await;
-        let mut host = BootedHost { booted: booted.clone(), announced: false };
+        let mut host = BootedHost { booted: booted.clone(), system: System::Firmware };
         while boots == bmc.boots() {
             match host.look().await {
                 Ok(Next::Again) => {}
@@ -91,47 +93,88 @@ enum Next {
     TenantRuns,
 }
 
-/// A booted host, and whether it has reported that it is up.
+/// What runs on a host.
+enum System {
+    /// It has yet to learn what to boot.
+    Firmware,
+    /// The discovery image, which has reported that it is up.
+    Discovery { reports_hardware: bool },
+    /// The site's image without an identity, on a host with an instance.
+    Relayed(RelayedImage),
+}
+
+/// A booted host.
 struct BootedHost {
     booted: BootedAs,
-    announced: bool,
+    system: System,
 }
 
 impl BootedHost {
-    /// One request to the controller: reports that the host is up, then does the image's task.
+    /// One turn of whatever runs on the host.
     async fn look(&mut self) -> Result<Next> {
         let address = controller_address(&self.booted.controller_file)?;
-        let channel = timeout(CALL_TIMEOUT, Channel::from_shared(format!("http://{address}"))?.connect()).await??;
-        let mut site = SiteClient::new(channel.clone());
-        let host =
-            timeout(CALL_TIMEOUT, site.get_host(HostRef { host: self.booted.host.clone() })).await??.into_inner();
-        let summary = host.summary.unwrap_or_default();
-        let machine_id = Some(MachineId { id: summary.machine_id });
-        let mut forge = ForgeClient::new(channel);
-        if !self.announced {
-            let up = MachineRebootCompletedRequest { machine_id: machine_id.clone() };
-            timeout(CALL_TIMEOUT, forge.reboot_completed(up)).await??;
-            self.says("rebooted");
-            self.announced = true;
-            if boots_tenant(&summary.state) {
-                return Ok(Next::TenantRuns);
-            }
-            self.discover(&mut forge, machine_id.clone()).await?;
+        let endpoint = Channel::from_shared(format!("http://{address}"))?.timeout(CALL_TIMEOUT);
+        let channel = timeout(CALL_TIMEOUT, endpoint.connect()).await??;
+        let name = HostRef { host: self.booted.host.clone() };
+        let host = SiteClient::new(channel.clone()).get_host(name.clone()).await?.into_inner();
+        if let System::Discovery { reports_hardware } = self.system {
+            return self.do_task(&host, channel, reports_hardware).await;
         }
+        let choice = SiteClient::new(channel.clone()).explain_host(name).await?.into_inner().boots;
+        let (target, relay) = (choice.as_ref().map(|choice| choice.target.as_str()), Relay::of(&host, channel.clone()));
+        if let System::Relayed(image) = &mut self.system {
+            if let Some(mut relay) = relay
+                && image.work(&mut relay, target == Some("discovery")).await?
+            {
+                self.system = System::Firmware;
+            }
+            return Ok(Next::Again);
+        }
+        let state = host.summary.as_ref().map_or("", |summary| summary.state.as_str());
+        match (target, relay) {
+            (Some("disk"), None) => Ok(Next::TenantRuns),
+            (Some("disk"), Some(mut relay)) => relay.phone_home().await.map(|()| Next::TenantRuns),
+            (Some("discovery" | "installer"), Some(mut relay)) => {
+                if relay.boots_image().await? {
+                    self.system = System::Relayed(RelayedImage::default());
+                }
+                Ok(Next::Again)
+            }
+            (Some("nothing"), Some(_)) if awaits_restart_for_tenant(state) => Ok(Next::Again),
+            // Without the boot service, or without `boots` in the rules, the site's own boot server goes by the state.
+            _ => {
+                let up = MachineRebootCompletedRequest { machine_id: Some(machine_id(&host)) };
+                ForgeClient::new(channel.clone()).reboot_completed(up).await?;
+                self.says("rebooted");
+                if boots_tenant(state) {
+                    return Ok(Next::TenantRuns);
+                }
+                let reports_hardware = target == Some("discovery");
+                self.system = System::Discovery { reports_hardware };
+                self.discover(&host, channel.clone(), reports_hardware).await?;
+                self.do_task(&host, channel, reports_hardware).await
+            }
+        }
+    }
+
+    /// The discovery image asks for its task, and does it.
+    async fn do_task(&self, host: &HostDetail, channel: Channel, reports_hardware: bool) -> Result<Next> {
+        let (mut forge, id) = (ForgeClient::new(channel.clone()), machine_id(host));
+        let machine_id = Some(id.clone());
         let asks = ForgeAgentControlRequest { machine_id: machine_id.clone() };
-        let told = timeout(CALL_TIMEOUT, forge.forge_agent_control(asks)).await??.into_inner();
-        match told.action {
-            Some(Action::Discovery(_)) => self.discover(&mut forge, machine_id).await?,
+        match forge.forge_agent_control(asks).await?.into_inner().action {
+            Some(Action::Discovery(_)) => self.discover(host, channel, reports_hardware).await?,
             Some(Action::Reset(_)) => {
-                let clean = MachineCleanupInfo { machine_id, ..Default::default() };
-                timeout(CALL_TIMEOUT, forge.cleanup_machine_completed(clean)).await??;
+                // A site that knows the disks accepts no report without them.
+                let wipe = (reports_hardware || host.hardware.is_some()).then(|| wipe_report(&id));
+                forge.cleanup_machine_completed(MachineCleanupInfo { machine_id, wipe, ..Default::default() }).await?;
                 self.says("cleaned");
             }
             Some(Action::MachineValidation(run)) => {
                 let validation_id = run.validation_id;
                 let passed =
                     MachineValidationCompletedRequest { machine_id, validation_id, machine_validation_error: None };
-                timeout(CALL_TIMEOUT, forge.machine_validation_completed(passed)).await??;
+                forge.machine_validation_completed(passed).await?;
                 self.says("validated");
             }
             _ => {}
@@ -139,8 +182,13 @@ impl BootedHost {
         Ok(Next::Again)
     }
 
-    async fn discover(&self, forge: &mut ForgeClient<Channel>, machine_id: Option<MachineId>) -> Result<()> {
-        timeout(CALL_TIMEOUT, forge.discovery_completed(MachineDiscoveryCompletedRequest { machine_id })).await??;
+    async fn discover(&self, host: &HostDetail, channel: Channel, reports_hardware: bool) -> Result<()> {
+        let (mut forge, id) = (ForgeClient::new(channel), machine_id(host));
+        if reports_hardware {
+            let serial = host.summary.as_ref().map_or("", |summary| summary.serial.as_str());
+            forge.discover_machine(inventory_report(&id, serial, &host.mac)).await?;
+        }
+        forge.discovery_completed(MachineDiscoveryCompletedRequest { machine_id: Some(id) }).await?;
         self.says("discovered");
         Ok(())
     }
@@ -148,6 +196,16 @@ impl BootedHost {
     fn says(&self, what: &str) {
         info!("{}: reported {what}", self.booted.host);
     }
+}
+
+fn machine_id(host: &HostDetail) -> MachineId {
+    MachineId { id: host.summary.as_ref().map(|summary| summary.machine_id.clone()).unwrap_or_default() }
+}
+
+/// Whether the shipped rules let a host with an instance wait in its firmware in this state.
+fn awaits_restart_for_tenant(state: &str) -> bool {
+    matches!(state, "Assigned/WaitingForRebootToReady" | "DPUReprovision/RebootHost")
+        || state.starts_with("HostReprovision/CheckingFirmware")
 }
 
 /// Whether a host in this state boots its tenant's system instead of the discovery image.
