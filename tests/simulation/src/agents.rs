@@ -235,7 +235,10 @@ impl Site {
         Ok(())
     }
 
-    async fn report(&mut self, at: usize, report: DpuNetworkStatus) -> Result<Option<RpcResult<()>>> {
+    async fn report(&mut self, at: usize, mut report: DpuNetworkStatus) -> Result<Option<RpcResult<()>>> {
+        if self.relays(at) {
+            simulator::announce_boot_relay(&mut report);
+        }
         self.check_report(at, &report)?;
         self.keep_echo(at, &report);
         if self.fails(8) {

@@ -84,6 +84,11 @@ impl Machine {
         self.reset(ResetType::ForceRestart);
     }
 
+    /// Its own system restarts it, which its BMC does not record as a reset.
+    pub(crate) fn restart_itself(&mut self) {
+        self.boots += 1;
+    }
+
     fn reset(&mut self, reset: ResetType) {
         let was_on = self.on;
         self.on = !matches!(reset, ResetType::ForceOff | ResetType::GracefulShutdown);

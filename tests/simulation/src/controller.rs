@@ -3,7 +3,10 @@
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
-use app::{Scheduler, Site};
+use app::{
+    Scheduler, Site,
+    boot::{BootService, GrpcServer},
+};
 use controller::{
     ActiveRules, ForgeService, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteFile, SiteService,
     network::SiteNetwork, store::Store,
@@ -31,8 +34,9 @@ pub(crate) struct Controller {
 }
 
 /// A site that has nothing of what only some sites have.
-fn switches() -> rules::Site {
+fn switches(boot_service: bool) -> rules::Site {
     rules::Site {
+        boot_service,
         attestation: false.into(),
         bom_validation: false.into(),
         dpf: false.into(),
@@ -45,6 +49,13 @@ fn switches() -> rules::Site {
     }
 }
 
+/// A boot service that issues tokens, and so has all its guards.
+fn boot_service() -> Result<Arc<BootService>> {
+    let settings = serde_json::json!({ "url": "http://10.180.61.80:8080", "directory": "boot" });
+    let server = GrpcServer { port: 1079, ca_pem: None, needs_certificates: true };
+    Ok(Arc::new(BootService::new(&serde_json::from_value(settings)?, server)?))
+}
+
 impl Controller {
     /// Starts on a database, as after a crash if there is one already.
     pub(crate) async fn start(
@@ -52,12 +63,15 @@ impl Controller {
         network: &Arc<SiteNetwork>,
         machines: &Machines,
         database: Arc<Database>,
+        has_boot_service: bool,
     ) -> Result<Self> {
         let store = Store::open_with(&storage.url(), Some(storage.dir().join("logins"))).await?;
         let pack = Pack::last_active(&store).await?;
         let options = rules::LoadOptions::default();
-        let settings = RuleSettings { switches: switches(), options, dir: None, changed_share: 0.2, replace: false };
+        let switches = switches(has_boot_service);
+        let settings = RuleSettings { switches, options, dir: None, changed_share: 0.2, replace: false };
         let site = Site::resume(store.clone(), Some(Arc::clone(network)), settings, Arc::clone(&pack.rules));
+        let site = site.with_boot(has_boot_service.then(boot_service).transpose()?);
         let packs = Arc::clone(site.packs());
         packs.resume_canary(&Pack::all()?.each_ref().map(|pack| Arc::clone(&pack.rules))).await?;
         // As the daemon does when it opens its database.

@@ -1,8 +1,8 @@
-//! What boots on hosts: the discovery image, which works for the controller, or the tenant's system.
+//! What runs on hosts: the discovery image, which works for the controller, or the tenant's system.
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use proto::{
     common::MachineId,
     forge::{
@@ -30,14 +30,23 @@ impl Site {
         self.late_cleanup(at).await?;
         let looked = match self.hosts[at].system {
             System::None => self.boot(at).await,
+            _ => self.run_system(at).await,
+        };
+        self.busy.remove(&name);
+        looked
+    }
+
+    /// A turn of the system that a host has booted.
+    pub(crate) async fn run_system(&mut self, at: usize) -> Result<()> {
+        match self.hosts[at].system {
+            System::None => Ok(()),
             System::Discovery => self.discovery_image(at).await,
+            System::Relayed => self.relayed_image(at).await,
             System::Tenant => {
                 self.hosts[at].next_look += Duration::from_secs(3_600);
                 Ok(())
             }
-        };
-        self.busy.remove(&name);
-        looked
+        }
     }
 
     /// The report of an earlier cleaning arrives. The protocol cannot tell it from a new one once the image has the next
@@ -53,25 +62,6 @@ impl Site {
         let (what, forge) = (format!("an old report that {} is cleaned", host.name), self.controller.forge.clone());
         let clean = MachineCleanupInfo { machine_id: Some((&host.id).into()), ..Default::default() };
         self.request(&what, async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await
-    }
-
-    /// The site's boot service lets a host boot what its state asks for.
-    async fn boot(&mut self, at: usize) -> Result<()> {
-        self.read_truth().await?;
-        let id = &self.hosts[at].id;
-        let Some(record) = self.truth.host(id) else { return Ok(()) };
-        let tenants = ["Assigned/Ready", "Assigned/WaitingForRebootToReady"].contains(&record.life.state.as_str());
-        let tenant = record.instance.as_ref().filter(|_| tenants).map(|instance| instance.tenant.clone());
-        let name = self.hosts[at].name.clone();
-        let Some(tenant) = tenant else {
-            self.hosts[at].system = System::Discovery;
-            self.say(&format!("{name} boots the discovery image"), "");
-            return self.discovery_image(at).await;
-        };
-        self.hosts[at].disk = Some(tenant.clone());
-        self.hosts[at].system = System::Tenant;
-        self.say(&format!("{name} boots for {tenant}"), "");
-        Ok(())
     }
 
     async fn discovery_image(&mut self, at: usize) -> Result<()> {
@@ -91,27 +81,51 @@ impl Site {
         let forge = self.controller.forge.clone();
         match answer.into_inner().action {
             // Restarted meanwhile: that image is gone.
-            _ if self.hosts[at].boots != self.machines.with(&self.hosts[at].bmc, |machine| machine.boots) => {}
-            _ if self.hosts[at].boots != boots => {}
+            _ if !self.is_same_boot(at, boots) => {}
             Some(Action::Discovery(_)) => {
+                if self.has_boot_service {
+                    let (forge, inventory) = (forge.clone(), simulator::inventory_report(&id, "", &self.specs[at].mac));
+                    if self.call(async move { forge.discover_machine(Request::new(inventory)).await }).await?.is_err() {
+                        return Ok(());
+                    }
+                }
                 let found = MachineDiscoveryCompletedRequest { machine_id: machine_id() };
                 let done = self.call(async move { forge.discovery_completed(Request::new(found)).await }).await?;
                 self.say(&format!("{name} reports its inventory"), &format!("{:?}", done.map(drop)));
             }
             Some(Action::Reset(_)) => {
-                let mut clean = MachineCleanupInfo { machine_id: machine_id(), ..Default::default() };
-                if self.fails(15) {
-                    clean.set_result(CleanupResult::Error);
-                } else {
-                    self.hosts[at].disk = None;
-                    self.hosts[at].late_cleanup = self.fails(80);
-                }
-                let what = format!("{name} is cleaned: {:?}", clean.result());
+                let clean = self.wipe(at, &id).await?;
+                let what = format!(
+                    "{name} is cleaned: {}",
+                    if self.hosts[at].disk.is_none() { "no data is left" } else { "in vain" }
+                );
                 let done = self.call(async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await?;
                 self.say(&what, &format!("{:?}", done.map(drop)));
             }
             _ => {}
         }
         Ok(())
+    }
+
+    /// Wipes a host's disks, or fails to. It never hits a tenant, nor a host that was taken over and has had none.
+    async fn wipe(&mut self, at: usize, id: &MachineId) -> Result<MachineCleanupInfo> {
+        self.read_truth().await?;
+        let host = &self.hosts[at];
+        let has_tenant = self.truth.host(&host.id).is_some_and(|record| record.instance.is_some());
+        ensure!(!has_tenant, "{} is wiped while it has a tenant", host.name);
+        ensure!(host.is_new || host.rented.is_some(), "{} was taken over, and is wiped", host.name);
+        let wipe = self.has_boot_service.then(|| simulator::wipe_report(id));
+        let mut report = MachineCleanupInfo { machine_id: Some(id.clone()), wipe, ..Default::default() };
+        if !self.fails(15) {
+            (self.hosts[at].disk, self.hosts[at].installed) = (None, None);
+            self.hosts[at].late_cleanup = self.fails(80);
+            self.count("hosts wiped");
+        } else if let Some(wipe) = &mut report.wipe {
+            // The image overlooks a disk, and reports success.
+            wipe.disks.pop();
+        } else {
+            report.set_result(CleanupResult::Error);
+        }
+        Ok(report)
     }
 }

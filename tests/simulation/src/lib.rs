@@ -7,7 +7,7 @@
 //! ```text
 //! search                                      runs plans, and shortens those that break a rule
 //! steps, faults, moments, settle              who acts next, what fails, and the end without faults
-//! agents, images, tenants                     what each of them does
+//! agents, boots, images, installer, tenants   what each of them does
 //! scheduling                                  the event loop of the real scheduler
 //! operators, racks, rule_swaps, canaries      what operators do to networks, machines and rules
 //! safety, records, logs                       what must hold at any time
@@ -19,6 +19,7 @@
 
 mod agents;
 mod bmc;
+mod boots;
 mod canaries;
 mod clock;
 mod config;
@@ -27,6 +28,7 @@ mod database;
 mod faults;
 mod hbn;
 mod images;
+mod installer;
 mod logs;
 mod machines;
 mod moments;

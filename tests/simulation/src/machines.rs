@@ -69,6 +69,8 @@ pub(crate) enum System {
     /// It is off, or boots.
     None,
     Discovery,
+    /// The site's image without an identity, which asks the DPU.
+    Relayed,
     Tenant,
 }
 
@@ -81,8 +83,13 @@ pub(crate) struct Host {
     pub(crate) system: System,
     /// The image has said that it is up.
     pub(crate) announced: bool,
-    /// Tenant whose data is on its disks.
+    /// The tenant or previous owner whose data is on its disks.
     pub(crate) disk: Option<String>,
+    /// It was added as a new machine, not taken over.
+    pub(crate) is_new: bool,
+    /// The instance whose image was last written to its disk, and the last one whose system has run.
+    pub(crate) installed: Option<String>,
+    pub(crate) has_run: Option<String>,
     pub(crate) boots: u32,
     /// How often it had booted when the truth was last read, and at least before it entered its state.
     pub(crate) boots_at_look: u32,

@@ -3,7 +3,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Result, anyhow, ensure};
 use controller::{
     Timestamp,
     store::{PackFile, Store, StoredPack},
@@ -49,12 +49,29 @@ impl Pack {
         Ok(PACKS.get_or_init(|| packs))
     }
 
+    /// The shipped pack with a mistake: it takes a new host for clean. No operator chooses it.
+    pub(crate) fn without_first_wipe() -> Result<&'static Self> {
+        static PACK: OnceLock<Pack> = OnceLock::new();
+        if let Some(pack) = PACK.get() {
+            return Ok(pack);
+        }
+        let [shipped, ..] = Self::all()?;
+        let mut files = shipped.files.clone();
+        for file in &mut files {
+            file.text = file.text.replace("h.host.is_new", "h.host.is_new && h.host.astra_nics_enabled.known");
+        }
+        let pack = Self::of("unwiping", files)?;
+        Ok(PACK.get_or_init(|| pack))
+    }
+
     /// The one that a controller starts with. A new site gets the shipped one.
     pub(crate) async fn last_active(store: &Store) -> Result<&'static Self> {
         let last = store.read().await?.pack_uses(1).await?.pop();
         if let Some(last) = last {
             let found = Self::all()?.iter().find(|pack| pack.rules.hash() == last.hash);
-            return found.context("the database names rules that nobody applied");
+            let pack = found.map_or_else(Self::without_first_wipe, Ok)?;
+            ensure!(pack.rules.hash() == last.hash, "the database names rules that nobody applied");
+            return Ok(pack);
         }
         let ([shipped, ..], now, mut tx) = (Self::all()?, Timestamp::now(), store.write().await?);
         let hash = shipped.rules.hash();

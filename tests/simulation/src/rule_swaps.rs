@@ -14,6 +14,14 @@ impl Site {
         Ok([packs[self.rng.usize(..2)], packs[2]])
     }
 
+    /// Applies rules with a mistake that the simulation has to find.
+    pub(crate) async fn drop_first_wipe(&self) -> Result<()> {
+        let request = Request::new(Pack::without_first_wipe()?.request());
+        let answer = self.watch(self.controller.operators.apply_rules(request)).await?.into_inner();
+        ensure!(answer.applied, "the rules without a first wipe are refused: {answer:?}");
+        Ok(())
+    }
+
     /// An operator applies another pack, and the former one again if that fails.
     pub(crate) async fn swap_rules(&mut self) -> Result<()> {
         // A second operator would wait for the first.

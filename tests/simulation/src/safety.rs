@@ -25,7 +25,7 @@ impl<'a, T: Ord + Display + Copy> Holders<'a, T> {
 }
 
 impl Site {
-    /// A host that is given to a tenant has been cleaned since the last one.
+    /// A host that is given to a tenant has been wiped since its last tenant, or its previous owner.
     pub(crate) fn follow_instances(&mut self) -> Result<()> {
         for host in &mut self.hosts {
             let Some(instance) = self.truth.host(&host.id).and_then(|record| record.instance.as_ref()) else {

@@ -23,7 +23,7 @@ const SHRINK_TIMEOUT: Duration = Duration::from_secs(60);
 /// out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan {
-    /// Start of all random numbers.
+    /// Start of all random numbers. With an even one, the site has the boot service.
     pub seed: u64,
     /// Numbers of the steps.
     pub steps: Vec<u32>,
@@ -71,21 +71,27 @@ impl Plan {
     /// Simulates it in a thread of its own, which has its own clock.
     #[must_use]
     pub fn simulate(&self) -> Outcome {
-        self.simulate_with(Trace::new(false))
+        self.simulate_with(Trace::new(false), false)
     }
 
     /// The same, and prints the story while it happens.
     #[must_use]
     pub fn simulate_aloud(&self) -> Outcome {
-        self.simulate_with(Trace::new(true))
+        self.simulate_with(Trace::new(true), false)
     }
 
-    fn simulate_with(&self, trace: Trace) -> Outcome {
+    /// Simulates it with rules that wipe no new host, to show that this would be found.
+    #[must_use]
+    pub fn simulate_without_first_wipe(&self) -> Outcome {
+        self.simulate_with(Trace::new(false), true)
+    }
+
+    fn simulate_with(&self, trace: Trace, skips_first_wipe: bool) -> Outcome {
         let plan = self.clone();
         let shared = trace.clone();
         let simulated = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
             let mut step = None;
-            let done = plan.run(&shared, &mut step);
+            let done = plan.run(&shared, &mut step, skips_first_wipe);
             done.err().map(|error| (step, format!("{error:#}")))
         });
         let joined =
@@ -98,12 +104,16 @@ impl Plan {
         Outcome { hash: trace.hash(), broken, story: trace.story(), counts: trace.counts() }
     }
 
-    fn run(&self, trace: &Trace, step: &mut Option<u32>) -> Result<()> {
+    fn run(&self, trace: &Trace, step: &mut Option<u32>, skips_first_wipe: bool) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let storage = Rc::new(runtime.block_on(Storage::new(self.on_postgres))?);
         let done = runtime.block_on(async {
-            let site = Site::start(Rc::clone(&storage), trace.clone(), Rng::with_seed(self.seed)).await;
+            let (rng, has_boot_service) = (Rng::with_seed(self.seed), self.seed.is_multiple_of(2));
+            let site = Site::start(Rc::clone(&storage), trace.clone(), rng, has_boot_service).await;
             let mut site = site.context("starting the site")?;
+            if skips_first_wipe {
+                site.drop_first_wipe().await?;
+            }
             for number in &self.steps {
                 *step = Some(*number);
                 trace.begin_step(*number);

@@ -58,6 +58,7 @@ impl Site {
                     state == "Assigned/Ready"
                         && instance.deletion_requested_at.is_none()
                         && instance.network_update.is_none()
+                        && record.installation().is_none_or(|installation| !installation.is_unfinished())
                 }
             };
             if !arrived {

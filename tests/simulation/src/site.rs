@@ -37,6 +37,8 @@ use crate::{
 const HOSTS: usize = 3;
 /// DPUs of each.
 const DPUS: usize = 2;
+/// The state in which a new host is added. Its DPUs and its BIOS are set up already.
+const NEW_HOST: &str = "HostInit/WaitingForDiscovery";
 /// Operations that can be begun within one another.
 const MAX_DEPTH: usize = 2;
 
@@ -51,6 +53,8 @@ pub(crate) struct Site {
     pub(crate) down_until: Duration,
     /// Until when the controller's disk is full.
     pub(crate) full_until: Duration,
+    /// The controller has its boot service, and the last host is new and has a previous owner's data.
+    pub(crate) has_boot_service: bool,
     pub(crate) controller: Controller,
     pub(crate) machines: Machines,
     pub(crate) hosts: Vec<Host>,
@@ -83,22 +87,34 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    pub(crate) async fn start(storage: Rc<Storage>, trace: Trace, mut rng: Rng) -> Result<Self> {
+    pub(crate) async fn start(
+        storage: Rc<Storage>,
+        trace: Trace,
+        mut rng: Rng,
+        has_boot_service: bool,
+    ) -> Result<Self> {
         logs::listen();
         let clock = Clock::start();
-        let described = site_file(HOSTS, DPUS)?;
+        let mut described = site_file(HOSTS, DPUS)?;
+        let is_new = |n: usize| has_boot_service && n == HOSTS;
+        if has_boot_service {
+            NEW_HOST.clone_into(&mut described.hosts[HOSTS - 1].initial_state);
+        }
         let network = Arc::new(described.network.context("the site has a network")?);
         let machines = Machines::default();
         let (sender, pauses) = mpsc::unbounded_channel();
         let database = Arc::new(Database::new(sender.clone()));
-        let controller = Controller::start(&storage, &network, &machines, database).await?;
+        let controller = Controller::start(&storage, &network, &machines, database, has_boot_service).await?;
         let hosts = (1..=HOSTS).map(|n| Host {
             id: testbed::host_id(n),
             name: testbed::host_name(n),
             bmc: format!("http://host-{n}"),
             system: System::Discovery,
             announced: false,
-            disk: None,
+            disk: is_new(n).then(|| "a previous owner".to_owned()),
+            is_new: is_new(n),
+            installed: None,
+            has_run: None,
             boots: 0,
             boots_at_look: 0,
             boots_before_state: 0,
@@ -144,6 +160,7 @@ impl Site {
             trace,
             down_until: Duration::ZERO,
             full_until: Duration::ZERO,
+            has_boot_service,
             controller,
             machines,
             hosts: hosts.collect(),
@@ -270,7 +287,8 @@ impl Site {
         self.count("controllers killed");
         self.controller.store.close().await;
         let database = Arc::new(Database::new(self.sender.clone()));
-        self.controller = Controller::start(&self.storage, &self.network, &self.machines, database).await?;
+        self.controller =
+            Controller::start(&self.storage, &self.network, &self.machines, database, self.has_boot_service).await?;
         (self.read_at, self.queued_since) = (None, None);
         self.hosts.iter_mut().for_each(|host| host.lost_events = None);
         Ok(())

@@ -5,10 +5,10 @@ use controller::store::HostRecord;
 use proto::{
     common::InstanceId,
     forge::{
-        InstanceAllocationRequest, InstanceConfig, InstanceConfigUpdateRequest, InstanceInterfaceConfig,
+        DiskImage, InstanceAllocationRequest, InstanceConfig, InstanceConfigUpdateRequest, InstanceInterfaceConfig,
         InstanceNetworkConfig, InstanceOperatingSystemConfig, InstanceReleaseRequest, InstancesByIdsRequest,
         InterfaceFunctionType, SyncState, TenantConfig, TenantState, forge_server::Forge as _,
-        instance_interface_config::NetworkDetails,
+        instance_interface_config::NetworkDetails, instance_operating_system_config::Variant,
     },
 };
 use tonic::Request;
@@ -86,7 +86,11 @@ impl Site {
         let tenant = TENANTS[self.rng.usize(..TENANTS.len())];
         let host = &self.hosts[self.rng.usize(..self.hosts.len())];
         let (name, machine) = (host.name.clone(), (&host.id).into());
-        let Some((config, what)) = self.some_config(tenant) else { return Ok(()) };
+        let Some((mut config, what)) = self.some_config(tenant) else { return Ok(()) };
+        if self.has_boot_service && self.chance(60) {
+            let image = DiskImage { url: format!("http://user:{SECRET}@192.0.2.1/disk.qcow2"), sha256: "a".repeat(64) };
+            config.os.get_or_insert_default().variant = Some(Variant::Image(image));
+        }
         self.instances += 1;
         let id = InstanceId { value: uuid::Uuid::from_u128(self.instances.into()).to_string() };
         let request = InstanceAllocationRequest {

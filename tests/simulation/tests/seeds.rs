@@ -9,7 +9,9 @@ fn breaks_nothing(plan: &Plan) {
         format!("{}\n{}", shorter.simulate(), shorter.command())
     };
     assert!(outcome.broken.is_none(), "{}", shortened());
-    for what in ["transitions", "versions acknowledged"] {
+    // With the boot service, a new host has to become ready.
+    let wiped = plan.seed.is_multiple_of(2).then_some("hosts wiped");
+    for what in ["transitions", "versions acknowledged"].into_iter().chain(wiped) {
         assert!(outcome.counts.contains_key(what), "no {what}: {:?}", outcome.counts);
     }
 }
@@ -26,4 +28,11 @@ fn a_seed_always_tells_the_same_story() {
     assert_eq!(one.story.len(), other.story.len());
     assert_eq!(one.hash, other.hash);
     assert_ne!(one.hash, Plan::new(8, 150).simulate().hash);
+}
+
+#[test]
+fn rules_that_wipe_no_new_host_are_found_out() {
+    let broken = |seed: u64| Plan { settles: false, ..Plan::new(2 * seed, 1_000) }.simulate_without_first_wipe().broken;
+    let (_, rule) = (1..=10).find_map(broken).expect("no seed gives the new host to a tenant");
+    assert!(rule.contains("with data of a previous owner"), "{rule}");
 }

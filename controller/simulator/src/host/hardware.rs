@@ -36,7 +36,11 @@ pub fn inventory_report(machine: &MachineId, serial: &str, mac: &str) -> Machine
         processors: vec![Processor { model: "Simulated CPU".to_owned(), cores: 48, threads: 96 }; 2],
         memory_bytes: 1 << 40,
         disks: disks(machine),
-        nics: vec![Nic { mac: mac.to_owned(), model: "Simulated DPU".to_owned(), pci_address: "0000:3b:00.0".to_owned() }],
+        nics: vec![Nic {
+            mac: mac.to_owned(),
+            model: "Simulated DPU".to_owned(),
+            pci_address: "0000:3b:00.0".to_owned(),
+        }],
         gpus: (0..8).map(gpu).collect(),
     };
     let dmi = DmiData {
@@ -61,7 +65,11 @@ pub fn inventory_report(machine: &MachineId, serial: &str, mac: &str) -> Machine
 /// The report that all disks of that inventory are wiped.
 #[must_use]
 pub fn wipe_report(machine: &MachineId) -> WipeReport {
-    let wiped =
-        |disk| DiskWipe { disk: Some(disk), method: "simulated".to_owned(), verified_samples: 16, error: String::new() };
+    let wiped = |disk| DiskWipe {
+        disk: Some(disk),
+        method: "simulated".to_owned(),
+        verified_samples: 16,
+        error: String::new(),
+    };
     WipeReport { disks: disks(machine).into_iter().map(wiped).collect() }
 }

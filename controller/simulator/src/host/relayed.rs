@@ -37,7 +37,11 @@ impl Relay {
     pub(super) fn of(host: &HostDetail, channel: Channel) -> Option<Self> {
         let instance = host.summary.as_ref().map(|summary| summary.instance_id.clone()).filter(|id| !id.is_empty())?;
         let dpu = host.dpus.iter().find(|dpu| dpu.primary)?.machine_id.clone();
-        Some(Self { forge: ForgeClient::new(channel), dpu: MachineId { id: dpu }, instance: InstanceId { value: instance } })
+        Some(Self {
+            forge: ForgeClient::new(channel),
+            dpu: MachineId { id: dpu },
+            instance: InstanceId { value: instance },
+        })
     }
 
     /// Asks for the host's script, and tells whether that boots the site's image.
@@ -101,7 +105,9 @@ impl RelayedImage {
             return Report::Failed { attempt, cause: FailureCause::Download, detail: "HTTP status 404".to_owned() };
         }
         match [Step::Downloading, Step::Writing].get(self.steps) {
-            Some(&step) => Report::Progress { attempt, step, done_bytes: IMAGE_BYTES / 2, total_bytes: Some(IMAGE_BYTES) },
+            Some(&step) => {
+                Report::Progress { attempt, step, done_bytes: IMAGE_BYTES / 2, total_bytes: Some(IMAGE_BYTES) }
+            }
             None => Report::Installed { attempt },
         }
     }
