@@ -62,7 +62,7 @@ impl Reinstalled {
         let [_, a, b, c] = std::process::id().to_be_bytes();
         let address = format!("127.{}.{b}.{c}:{port}", a | 0x80);
         site.plan.more_config = operators_files(site, &address)?;
-        let bmc = VendorBmc::start("bluefield", &site.host(0)?.mac).await?;
+        let bmc = VendorBmc::start("bluefield").await?;
         let download = site.directory().join("downloaded.bfb");
         bmc.set_faults(|faults| faults.keeps_bundle_in = Some(download.clone()));
         site.start_hosts().await?;
@@ -148,7 +148,7 @@ async fn needs_root_a_dpu_is_installed_only_when_its_new_agent_says_so() -> Resu
         }
         assert_eq!(read("etc/kubelet.d/doca_hbn.yaml")?, "version: 3.2.2\n");
         assert_eq!(read("etc/dpu-agent/ca.pem")?.trim(), fs::read_to_string(site.directory().join("ca.pem"))?.trim());
-        let settings = agent::Settings::parse(&read("etc/dpu-agent/config.toml")?)?;
+        let settings = agent::Settings::parse(&read("etc/dpu-agent/config.toml")?).map_err(anyhow::Error::msg)?;
         assert_eq!(settings.machine_id, host.primary()?.id);
         ensure!(read("root/var/lib/hbn/etc/supervisor/conf.d/dpu-agent-dhcpd.conf").is_ok());
 
