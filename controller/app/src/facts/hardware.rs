@@ -18,7 +18,7 @@ pub(crate) fn is_cleaning_due(record: &HostRecord) -> bool {
 
 /// How a host's serials contradict the one that it is listed with.
 pub(crate) fn serial_mismatch(host: &Host, hardware: &HardwareSummary) -> Option<String> {
-    let listed = Some(&host.bmc.serial).filter(|listed| hardware.contradicts(listed))?;
+    let listed = host.serial().filter(|listed| hardware.contradicts(listed))?;
     Some(format!("listed with the serial {listed}, but reports {}", hardware.serials.join(", ")))
 }
 
