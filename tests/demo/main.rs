@@ -32,6 +32,14 @@ struct Args {
 
 const HOSTS: usize = 4;
 const DPUS: usize = 2;
+/// No simulated host connects to it: they follow the rules, and download nothing.
+const BOOT_SERVICE: &str = r#"
+[boot]
+listen = "127.0.0.1:0"
+url = "http://127.0.0.1:8080"
+directory = "boot"
+external_dpu_install = true
+"#;
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -61,6 +69,11 @@ async fn run(args: &Args) -> anyhow::Result<()> {
         plan.loop_secs, plan.post_config_check_secs, plan.sweep_secs, plan.boot_secs
     );
     let mut site = Site::prepare(plan, binaries)?;
+    // Other rules may not say what hosts boot.
+    if args.rules.is_none() {
+        std::fs::create_dir(site.directory().join("boot"))?;
+        BOOT_SERVICE.clone_into(&mut site.plan.more_config);
+    }
     let mut timeline = Timeline::new(&site, args.verbose);
     let told = tokio::select! {
         told = story::tell(&mut site, &mut timeline) => told,

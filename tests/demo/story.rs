@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use proto::{
     forge::{Instance, TenantState},
-    site::Explanation,
+    site::{Explanation, ListWipesRequest},
 };
 use testbed::{DpuPlan, HostPlan, HostSide, Scenario, Services, Site, is_acknowledged, is_current, until};
 
@@ -64,6 +64,15 @@ async fn hosts_are_set_up(site: &Site, timeline: &mut Timeline, new: [&HostPlan;
     }
     timeline.show(site, &["host", "list"], |_| true).await?;
     timeline.proves("new hosts are set up", "BIOS, boot order, UEFI password and lockdown, as their BMCs confirm");
+    if site.host_detail(new[0]).await?.hardware.is_some() {
+        timeline.show(site, &["host", "wipes", &new[0].name], |_| true).await?;
+        for host in new {
+            let request = ListWipesRequest { host: host.name.clone(), ..Default::default() };
+            let wipes = site.operator()?.list_wipes(request).await?.into_inner().wipes;
+            ensure!(wipes.iter().any(|wipe| wipe.result == "wiped"), "{} was not wiped", host.name);
+        }
+        timeline.proves("new hosts are wiped", "each disk of the inventory, before the first tenant");
+    }
     Ok(())
 }
 

@@ -123,9 +123,12 @@ impl BootedHost {
         let choice = SiteClient::new(channel.clone()).explain_host(name).await?.into_inner().boots;
         let (target, relay) = (choice.as_ref().map(|choice| choice.target.as_str()), Relay::of(&host, channel.clone()));
         if let System::Relayed(image) = &mut self.system {
-            if let Some(mut relay) = relay
-                && image.work(&mut relay, target == Some("discovery")).await?
-            {
+            // A simulated host can boot before the release that restarted it is stored.
+            let restarts = match relay {
+                Some(mut relay) => image.work(&mut relay, target == Some("discovery")).await?,
+                None => true,
+            };
+            if restarts {
                 self.system = System::Firmware;
             }
             return Ok(Next::Again);
