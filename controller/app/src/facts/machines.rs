@@ -102,7 +102,7 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         None => true,
     });
     let restart = record.request(RequestKind::DpuReprovisionRestart);
-    let installation: Option<String> = found.value(FindingId::INSTALLATION);
+    let installation: Option<String> = found.value(FindingId::DPU_INSTALLATION);
     let actions = journal::of_dpu(record, dpu, since);
     let restart_failed = actions.get(act::RESTART_DPU).is_some_and(|last| last.status == rules::ActionStatus::Failed);
     rules::Dpu {

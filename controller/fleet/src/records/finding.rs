@@ -33,7 +33,7 @@ impl FindingId {
     /// Version of the installed image before another one was requested; null if the BMC does not report it.
     pub const IMAGE_BEFORE: Self = Self("requested.image_before");
     /// Id of the last installation of a DPU that the controller has begun.
-    pub const INSTALLATION: Self = Self("requested.installation");
+    pub const DPU_INSTALLATION: Self = Self("requested.installation");
     /// Id of the installation whose bundle a DPU's BMC has last requested.
     pub const BUNDLE_REQUEST: Self = Self("observed.bundle_request");
     /// Ids of machines whose BMCs are at factory settings.

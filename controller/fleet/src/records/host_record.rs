@@ -119,7 +119,7 @@ impl HostRecord {
     /// The installation of a DPU that the controller has begun, until its agent reports that id.
     pub fn pending_installation(&self, dpu: &MachineId) -> Option<&Finding> {
         let reported = self.observations.get(dpu).and_then(|seen| seen.details.installation_id.as_deref());
-        self.finding(dpu, FindingId::INSTALLATION).filter(|begun| begun.value.as_str() != reported)
+        self.finding(dpu, FindingId::DPU_INSTALLATION).filter(|begun| begun.value.as_str() != reported)
     }
 
     /// The last finding with this id about the host or one of its DPUs.

@@ -23,7 +23,7 @@ pub(super) async fn install(
     let id = Uuid::new_v4().simple().to_string();
     // The BMC can ask for the bundle before it has answered.
     let mut tx = store.write().await?;
-    tx.put_finding(dpu.id, &Finding::new(FindingId::INSTALLATION, id.as_str(), Timestamp::now())).await?;
+    tx.put_finding(dpu.id, &Finding::new(FindingId::DPU_INSTALLATION, id.as_str(), Timestamp::now())).await?;
     tx.commit().await?;
     storage::install(bmc, dpu, &format!("{boot_url}/dpu/{}/{id}.bfb", dpu.id)).await
 }
