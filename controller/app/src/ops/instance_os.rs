@@ -140,7 +140,7 @@ pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp
     match Installation::requested(instance, now) {
         Some(next) => tx.begin_or_end_installation(&record, &next, now).await?,
         None => {
-            tx.remove_finding(&before.host, FindingId::INSTALLATION).await?;
+            tx.remove_finding(&before.host, FindingId::OS_INSTALLATION).await?;
             super::pending_update::renew_host_network(tx, &before.host, now).await?;
         }
     }

@@ -27,7 +27,7 @@ impl FindingId {
     /// A machine was reset for new firmware of a component.
     pub const COMPONENT_RESET: Self = Self("requested.component_reset");
     /// How far the boot service has come with the instance's operating system.
-    pub const INSTALLATION: Self = Self("requested.os_installation");
+    pub const OS_INSTALLATION: Self = Self("requested.os_installation");
     /// Path of the BMC's task that installs an image.
     pub const INSTALL_TASK: Self = Self("requested.install_task");
     /// Version of the installed image before another one was requested; null if the BMC does not report it.

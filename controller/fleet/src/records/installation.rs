@@ -95,7 +95,7 @@ impl Installation {
     #[must_use]
     pub fn finding(&self, now: Timestamp) -> Finding {
         // All its keys are texts, so this cannot fail.
-        Finding::new(FindingId::INSTALLATION, serde_json::to_value(self).unwrap_or_default(), now)
+        Finding::new(FindingId::OS_INSTALLATION, serde_json::to_value(self).unwrap_or_default(), now)
     }
 
     /// Whether it has neither succeeded nor failed.
@@ -121,13 +121,13 @@ impl HostRecord {
     #[must_use]
     pub fn installation(&self) -> Option<Installation> {
         let instance = self.instance.as_ref()?;
-        let installation = Installation::read(self.finding(&self.host.id, FindingId::INSTALLATION)?)?;
+        let installation = Installation::read(self.finding(&self.host.id, FindingId::OS_INSTALLATION)?)?;
         (installation.attempt >= instance.created_at.micros()).then_some(installation)
     }
 
     /// When that installation began or last changed.
     #[must_use]
     pub fn installation_changed_at(&self) -> Option<Timestamp> {
-        self.finding(&self.host.id, FindingId::INSTALLATION).map(|finding| finding.at)
+        self.finding(&self.host.id, FindingId::OS_INSTALLATION).map(|finding| finding.at)
     }
 }

@@ -39,7 +39,7 @@ impl Tx {
     /// destroy its tenant's data.
     pub(crate) async fn fail_restored_installations(&mut self, now: Timestamp) -> Result<()> {
         let rows = sqlx::query("SELECT machine_id, name, value, at FROM findings WHERE name = $1")
-            .bind(FindingId::INSTALLATION.name())
+            .bind(FindingId::OS_INSTALLATION.name())
             .fetch_all(&mut *self.inner)
             .await
             .map_err(failed("reading installations"))?;

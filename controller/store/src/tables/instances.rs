@@ -162,7 +162,7 @@ impl Tx {
         for identity in [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE] {
             self.remove_finding(&instance.host, identity).await?;
         }
-        self.remove_finding(&instance.host, FindingId::INSTALLATION).await?;
+        self.remove_finding(&instance.host, FindingId::OS_INSTALLATION).await?;
         // The tenant's requests end with the instance.
         sqlx::query(
             "DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot') \
