@@ -102,6 +102,13 @@ impl SiteNetwork {
         faults
     }
 
+    /// A prefix that hosts may announce, and that has addresses of the admin network. Stored settings can have one.
+    #[must_use]
+    pub fn tenant_prefix_on_admin_network(&self) -> Option<IpNet> {
+        let mut prefixes = self.announced_prefixes().into_iter().map(|(_, prefix)| prefix);
+        prefixes.find(|prefix| overlap(&self.admin.prefix, prefix))
+    }
+
     /// What hosts may announce into the routing table that DPUs use themselves.
     fn announced_prefixes(&self) -> Vec<(String, IpNet)> {
         let of = |field: &str, prefixes: &[IpNet]| prefixes.iter().map(|one| (field.to_owned(), *one)).collect();

@@ -79,16 +79,6 @@ impl SiteNetwork {
         self.open_services().any(|service| service.destination.is_some_and(|prefix| prefix.contains(&address)))
     }
 
-    /// A prefix that tenants may announce or send from, and that has addresses of the admin network.
-    #[must_use]
-    pub fn tenant_prefix_on_admin_network(&self) -> Option<IpNet> {
-        let profiles = self.routed.iter().flat_map(|routed| routed.profiles.values().chain([&routed.profile]));
-        let anycast = profiles.flat_map(|profile| &profile.anycast_prefixes).chain(&self.anycast_site_prefixes);
-        let public = self.intercept.iter().flat_map(|intercept| &intercept.public_prefixes);
-        let admin = self.admin.prefix;
-        anycast.chain(public).copied().find(|prefix| prefix.contains(&admin) || admin.contains(prefix))
-    }
-
     /// A warning if the isolation policy keeps hosts from a boot server.
     #[must_use]
     pub fn boot_server_warning(&self, server: IpAddr) -> Option<String> {
