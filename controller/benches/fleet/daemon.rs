@@ -28,6 +28,8 @@ pub(crate) struct Daemon {
     address_file: PathBuf,
     /// Address of its metrics.
     metrics: SocketAddr,
+    /// Address of its boot service, which it has if its directory has boot files.
+    boot: SocketAddr,
 }
 
 /// What the controller has used since its start, or between two moments.
@@ -89,12 +91,22 @@ impl Daemon {
         if dir.join("pki").exists() {
             config += "[tls]\ncert = 'pki/controller.pem'\nkey = 'pki/controller.key'\nclient_ca = 'pki/clients.pem'\n";
         }
+        let boot = testbed::reserved_address()?;
+        if dir.join("boot").exists() {
+            config += &format!(
+                "[boot]\nlisten = '{boot}'\nurl = 'http://{boot}'\ndirectory = 'boot'\nexternal_dpu_install = true\n"
+            );
+        }
         let file = |ending| dir.join(name).with_extension(ending);
         fs::write(file("toml"), config)?;
         let mut command = Command::new(program);
         command.arg("--config").arg(file("toml"));
         let process = Process::new("site-controller", command, file("log"));
-        Ok(Self { process, dir: dir.to_owned(), address_file: file("address"), metrics })
+        Ok(Self { process, dir: dir.to_owned(), address_file: file("address"), metrics, boot })
+    }
+
+    pub(crate) fn boot_address(&self) -> SocketAddr {
+        self.boot
     }
 
     pub(crate) async fn start(&mut self, new_site: bool) -> Result<()> {

@@ -5,6 +5,7 @@
 
 mod agents;
 mod daemon;
+mod downloads;
 mod operators;
 mod site;
 mod table;
@@ -73,6 +74,12 @@ struct Arguments {
     /// Use a PostgreSQL server that does not wait for its disk, and measure how fast a standby takes over.
     #[arg(long)]
     postgres: bool,
+    /// Measure only polls and memory, before and while so many hosts fetch their boot image at once.
+    #[arg(long, conflicts_with_all = ["tls", "brief"])]
+    downloads: Option<u32>,
+    /// Size of that image.
+    #[arg(long, default_value_t = 300)]
+    image_mb: usize,
     /// What cargo passes to every bench.
     #[arg(long, hide = true)]
     bench: bool,
@@ -101,7 +108,9 @@ async fn main() -> Result<()> {
         run.fleet.confirm(100).await?;
         run.daemon.quiet().await?;
     }
-    single_calls(&arguments, &mut runs).await?;
+    if arguments.downloads.is_none() {
+        single_calls(&arguments, &mut runs).await?;
+    }
     if arguments.brief {
         allocations(&arguments, &mut runs).await?;
     }
@@ -193,6 +202,9 @@ async fn set_up<'a>(
     if arguments.tls {
         daemon::make_certificates(dir)?;
     }
+    if arguments.downloads.is_some() {
+        downloads::write_image(dir, arguments.image_mb)?;
+    }
 
     let began = Instant::now();
     let mut daemon = Daemon::new(program, dir, "active", &database)?;
@@ -243,7 +255,11 @@ struct Run<'a> {
 
 impl Run<'_> {
     async fn finish(mut self) -> Result<Figures> {
-        if !self.arguments.brief {
+        if let Some(clients) = self.arguments.downloads {
+            let [every, baseline] = [self.arguments.every, self.arguments.seconds].map(Duration::from_secs_f64);
+            let load = downloads::Load { clients, megabytes: self.arguments.image_mb, every, baseline };
+            downloads::measure(&self.daemon, &self.fleet, load, &mut self.figures).await?;
+        } else if !self.arguments.brief {
             self.the_rest().await?;
         }
         self.daemon.stop().await?;
