@@ -286,6 +286,32 @@ fn ports_on_one_vlan_have_an_address_each(kind: ServerKind) {
     assert_eq!(given, wanted);
 }
 
+/// Firmware loads iPXE, and iPXE its script instead of itself. Without the boot service, iPXE gets no file name.
+fn ipxe_is_sent_to_the_boot_service(kind: ServerKind) {
+    const SERVICE: &str = "http://192.168.126.30:8090";
+    let mut site = Site::up(kind);
+    let ipxe_gets = |site: &Site| {
+        let ipxe = site.client("eth2").with_vendor_class("PXEClient:Arch:00007:UNDI:003010").with_user_class("iPXE");
+        ipxe.ask().expect("an answer for iPXE").get("bootfile").to_owned()
+    };
+    site.controller.wants(admin(1));
+    site.agent.start();
+    site.run(admin(1));
+    assert_eq!(ipxe_gets(&site), "");
+
+    let of_service = format!("{SERVICE}/public/blobs/internal/x86_64/ipxe.efi");
+    for (version, own_loader, loader) in [(2, None, of_service.as_str()), (3, Some(BOOT_URL.into()), BOOT_URL)] {
+        let mut response = admin(version);
+        let port = response.admin_interface.as_mut().unwrap();
+        (port.boot_service_url, port.booturl) = (SERVICE.into(), own_loader);
+        site.run(response);
+        let firmware = site.client("eth2").with_vendor_class(HTTP_BOOT_X86).ask().expect("an answer for the firmware");
+        told(&firmware, &[("bootfile", loader)]);
+        assert_eq!(ipxe_gets(&site), format!("{SERVICE}/boot"));
+        told(&site.lease("eth2"), &[("ip", "192.168.97.49"), ("bootfile", "")]);
+    }
+}
+
 /// Runs each test with each server.
 macro_rules! with_each_server {
     ($($test:ident),* $(,)?) => {
@@ -309,6 +335,7 @@ macro_rules! with_each_server {
 }
 
 with_each_server! {
+    ipxe_is_sent_to_the_boot_service,
     ports_on_one_vlan_have_an_address_each,
     whoever_asks_on_a_port_gets_its_address,
     a_host_is_told_what_the_controller_says,

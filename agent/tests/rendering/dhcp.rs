@@ -211,6 +211,21 @@ fn a_boot_url_and_an_mtu_of_the_port_win() {
 }
 
 #[test]
+fn with_a_boot_service_firmware_loads_ipxe_there_and_ipxe_its_script() {
+    let mut response = response("docs_example_etv");
+    response.tenant_interfaces[0].boot_service_url = "http://boot.example:81".into();
+    let (script, loader) =
+        ("http://boot.example:81/boot", "http://boot.example:81/public/blobs/internal/x86_64/ipxe.efi");
+    let classes = &kea(&response)["Dhcp4"]["client-classes"];
+    assert_eq!(classes[1]["test"], "member('port-vlan120') and option[77].hex == 'iPXE'");
+    assert_eq!(classes[1]["option-data"], json!([{ "name": "boot-file-name", "data": script }]));
+    assert_eq!(classes[2]["option-data"][1]["data"], loader);
+    let text = served(&response, DhcpServer::Dhcpd).config;
+    assert!(text.contains(&format!("user-class = \"iPXE\" {{\n    option bootfile-name \"{script}\";")), "{text}");
+    assert!(text.contains(loader), "{text}");
+}
+
+#[test]
 fn dhcpd_is_told_the_same() {
     let text = served(&response("docs_example_etv"), DhcpServer::Dhcpd).config;
     let expected = r#"

@@ -212,3 +212,17 @@ fn icmp_of_ipv6_has_the_name_that_nvue_knows() {
     let list = "p0004_security_policy_override_ipv6_host_egress";
     assert_eq!(settings(&response)["acl"][list]["rule"]["2000"]["match"]["ip"]["protocol"], "icmpv6");
 }
+
+#[test]
+fn a_host_that_is_known_by_its_address_can_send_from_no_other() {
+    let mut response = response("etv_admin");
+    for own_source_only in [false, true] {
+        let port = response.admin_interface.as_mut().unwrap();
+        (port.source_check, port.own_source_only) = (true, own_source_only);
+        let own: std::net::Ipv4Addr = port.ip.parse().unwrap();
+        let neighbor = std::net::Ipv4Addr::from_bits(own.to_bits() ^ 1);
+        let lists = AccessLists::of(&files(&response).nvue);
+        let sends = |source: String| lists.sends("pf0hpf_if", Probe::tcp(&source, "203.0.113.80", 8080));
+        assert_eq!([own, neighbor].map(|source| sends(source.to_string())), [true, !own_source_only]);
+    }
+}

@@ -9,6 +9,7 @@ mod access;
 mod agents;
 mod backup;
 mod bmc_keys;
+mod boot;
 mod costs;
 mod costs_of_changes;
 mod daemon;

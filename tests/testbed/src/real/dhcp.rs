@@ -157,6 +157,7 @@ pub struct HostClient<'lab> {
     node: &'lab str,
     interface: &'lab str,
     vendor_class: Option<&'lab str>,
+    user_class: Option<&'lab str>,
     client_id: Option<&'lab str>,
 }
 
@@ -177,13 +178,19 @@ impl<'lab> HostClient<'lab> {
     /// A client on an interface of a node.
     #[must_use]
     pub fn new(lab: &'lab Lab, node: &'lab str, interface: &'lab str) -> Self {
-        Self { lab, node, interface, vendor_class: None, client_id: None }
+        Self { lab, node, interface, vendor_class: None, user_class: None, client_id: None }
     }
 
     /// The same client as booting firmware, with this vendor class.
     #[must_use]
     pub fn with_vendor_class(self, class: &'lab str) -> Self {
         Self { vendor_class: Some(class), ..self }
+    }
+
+    /// The same client as a boot loader, with this text in option 77.
+    #[must_use]
+    pub fn with_user_class(self, class: &'lab str) -> Self {
+        Self { user_class: Some(class), ..self }
     }
 
     /// The same client with this client id, in hex; firmware and operating system of one host have different ones.
@@ -261,6 +268,10 @@ impl<'lab> HostClient<'lab> {
         }
         if let Some(class) = self.vendor_class {
             command.args(["-V", class]);
+        }
+        if let Some(class) = self.user_class {
+            let hex: Vec<_> = class.bytes().map(|byte| format!("{byte:02x}")).collect();
+            command.args(["-x", &format!("0x4d:{}", hex.concat())]);
         }
         if let Some(id) = self.client_id {
             command.arg("-C").args(["-x", &format!("0x3d:{id}")]);

@@ -1,0 +1,87 @@
+//! What is refused in `[boot]`, and what `check-config` warns of.
+
+use std::{fs, path::Path};
+
+use controller::{Checked, Config, check_config};
+
+use super::{boot_table, write_files};
+use crate::support::{config, refused};
+
+#[test]
+fn invalid_settings_are_named() {
+    const TLS: &str = "[tls]\ncert = 'a'\nkey = 'b'\n";
+    let with_url = |url: &str| format!("[boot]\nurl = '{url}'\ndirectory = 'boot'\nexternal_dpu_install = true");
+    for (text, error) in [
+        (with_url("10.0.0.1:8080"), "expected a URL like"),
+        (with_url("tftp://boot"), "neither http nor https"),
+        (with_url("https://boot"), "boot.url: has to begin with http://"),
+        (with_url("http://boot/path"), "more than a host and a port"),
+        (with_url("http://user@boot"), "more than a host and a port"),
+        (with_url("http://0.0.0.0:8080"), "no client can connect"),
+        (with_url("http://a$b"), "no client can connect"),
+        (boot_table("restart_grace_secs = 4000"), "boot.restart_grace_secs: 4000 is not within"),
+        (boot_table(TLS), "boot.ca: is missing"),
+        (boot_table(&format!("{TLS}client_ca = 'c'")), "[boot] needs [issuer]"),
+        (boot_table(&format!("ca = 'c'\ncontroller_url = 'http://c'\n{TLS}")), "boot.controller_url: has to begin"),
+        ("site.boot_service = true".to_owned(), "is set by the table [boot], which is missing"),
+    ] {
+        let message = Config::parse("c", &text).unwrap_err().to_string();
+        assert!(message.contains(error), "{text}: {message}");
+    }
+    let config = Config::parse("c", &with_url("HTTP://[2001:DB8::1]:8080/")).unwrap();
+    assert!(config.site.boot_service && !Config::default().site.boot_service);
+    assert_eq!(config.boot.unwrap().url.to_string(), "http://[2001:db8::1]:8080");
+}
+
+/// What the check says about `[boot]`.
+async fn checked(dir: &Path, settings: &str) -> String {
+    let config = config(dir, &boot_table(&format!("listen = '127.0.0.1:0'\n{settings}")));
+    let of_boot = check_config(&config).await.into_iter().filter(|(part, _)| *part == "boot");
+    let lines = of_boot.map(|(_, checked)| match checked {
+        Checked::Wrong(error) => format!("error: {error}\n"),
+        Checked::Warning(warning) => format!("warning: {warning}\n"),
+        Checked::Fine(_) | Checked::Skipped(_) => String::new(),
+    });
+    lines.collect::<String>().replace(&format!("{}/", dir.display()), "")
+}
+
+#[tokio::test]
+async fn the_check_names_missing_files_and_invalid_templates() {
+    let home = testbed::test_dir();
+    let dir = home.path();
+    assert!(checked(dir, "").await.starts_with("error: cannot use boot: "));
+
+    write_files(dir);
+    fs::remove_file(dir.join("boot/x86_64/initrd.img")).unwrap();
+    fs::create_dir(dir.join("boot/aarch64")).unwrap();
+    let text = checked(dir, "").await;
+    for warning in [
+        "hosts cannot boot without boot/x86_64/initrd.img: ",
+        "hosts cannot boot without boot/aarch64/vmlinuz: ",
+        "discovery images cannot reach 127.0.0.1:0",
+        "hosts of tenants cannot reach the boot server 10.180.61.80",
+    ] {
+        assert!(text.contains(&format!("warning: {warning}")), "{text}");
+    }
+    assert!(!text.contains("x86_64/vmlinuz") && !text.contains("error: "), "{text}");
+
+    fs::create_dir(dir.join("templates")).unwrap();
+    for (name, template, error) in [
+        ("imgae.ipxe.j2", "", "did you mean `image.ipxe.j2`?"),
+        ("image.ipxe.j2", "#!ipxe\n{% if token %}{{ tokn }}{% endif %}", "undefined"),
+        ("disk.ipxe.j2", "exit", "does not begin with `#!ipxe`"),
+        ("wait.ipxe.j2", "{% if", "syntax error"),
+    ] {
+        fs::write(dir.join("templates").join(name), template).unwrap();
+        let text = checked(dir, "templates = 'templates'").await;
+        assert!(text.starts_with(&format!("error: [boot]: template {name}: ")) && text.contains(error), "{text}");
+        fs::remove_file(dir.join("templates").join(name)).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_directory_with_the_sites_secrets_is_not_served() {
+    let dir = testbed::test_dir();
+    let error = refused(config(dir.path(), &boot_table("listen = '127.0.0.1:0'").replace("'boot'", "'.'"))).await;
+    assert!(error.contains("site.yaml, which anybody could download"), "{error}");
+}
