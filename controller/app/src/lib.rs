@@ -5,6 +5,7 @@
 //! ```text
 //! management_dhcp         drives the DHCP server of BMCs and DPUs
 //! site                    the wiring of all this
+//! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
 //! ops                     the use cases, which every interface calls
 //! reconcile               for each host: upkeep, decide, schedule
 //! rule_packs              the active rules, canaries, replays, and queries to them
@@ -25,12 +26,14 @@ pub mod boot;
 pub mod dpu_health;
 pub mod dpu_install;
 pub mod explanation;
+pub mod explore;
 pub mod facts;
 pub mod firmware;
 pub mod inventory;
 pub mod leaf_certificate;
 pub mod management;
 pub mod management_dhcp;
+mod machine_ids;
 pub mod network;
 pub mod ops;
 pub mod pending;

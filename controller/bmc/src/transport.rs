@@ -366,15 +366,21 @@ impl Call<'_> {
         if let Some(known) = self.read().get(ROOT) {
             return Ok(known.body.clone());
         }
+        match self.anonymous_root().await? {
+            Some(root) => Ok(root),
+            None => self.get(ROOT).await.map(|root| root.body),
+        }
+    }
+
+    /// The service root, requested without credentials; `None` if the BMC wants some.
+    pub(crate) async fn anonymous_root(&self) -> Result<Option<Value>, BmcError> {
         let url = self.base.join(ROOT).map_err(|error| self.unexpected(error.to_string()))?;
         match self.wire.get(url, &BmcCredentials::Anonymous, None, &HeaderMap::new(), &NoRepair).await {
-            Err(WireError::Refused { status: StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, .. }) => {
-                self.get(ROOT).await.map(|root| root.body)
-            }
+            Err(WireError::Refused { status: StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, .. }) => Ok(None),
             root => {
                 let body: Value = root.map_err(|error| self.failed(error))?;
                 self.read().insert(ROOT.to_owned(), Resource { path: ROOT.to_owned(), body: body.clone(), etag: None });
-                Ok(body)
+                Ok(Some(body))
             }
         }
     }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use app::{
-    RulePacks, Site, SpecFault, add_hosts, check_hosts,
-    inventory::{check_dpus_in_time, give_missing_addresses, state_hint},
+    RulePacks, Site, SpecFault, add_hosts,
+    inventory::{ExpectedEntries, check_dpus_in_time, complete_known, expect_hosts, give_missing_addresses, state_hint},
     network::adopt_settings,
-    site_file::check_new_addresses,
+    site_file::{check_entries, check_new_addresses},
 };
 use fleet::{
     Config, Networks, Virtualization,
@@ -76,7 +76,9 @@ pub(super) async fn import_site_file(
         let refuse = |faults: Vec<SpecFault>| {
             ServeError::Hosts(faults.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
         };
-        let hosts = check_hosts(&file.hosts, rules.initial()).map_err(refuse)?;
+        let specs = complete_known(&file.hosts, &*store.cached().await?);
+        let hosts = check_entries(&specs, rules.initial()).map_err(refuse)?;
+        let expected = ExpectedEntries::of(&specs, &hosts);
         let unknown_states = hosts.iter().enumerate().filter(|(_, host)| !rules.has_state(&host.state));
         let unknown_states: Vec<SpecFault> = unknown_states
             .map(|(place, host)| SpecFault {
@@ -89,7 +91,7 @@ pub(super) async fn import_site_file(
             return Err(refuse(unknown_states));
         }
         let mut unusable = check_new_addresses(&hosts, site, &*store.cached().await?).err().unwrap_or_default();
-        let (mut hosts, known) = (without_deleted(store, hosts).await?, store.cached().await?);
+        let (hosts, known) = (without_deleted(store, hosts).await?, store.cached().await?);
         // The entry of a deleted host does not enter the site.
         let enters = |place: usize| {
             file.hosts.get(place).is_some_and(|spec| hosts.iter().any(|one| one.name.eq_ignore_ascii_case(&spec.name)))
@@ -98,12 +100,14 @@ pub(super) async fn import_site_file(
         if !unusable.is_empty() {
             return Err(refuse(unusable));
         }
+        let (mut hosts, expected) = expected.split(hosts, &known)?;
         // One such host must not keep the whole site from starting.
         hosts.retain(|host| {
             let checked = check_dpus_in_time(&|record| packs.rules().of(record), &known, host);
             checked.inspect_err(|error| warn!(%error, "the site file's entry of this host is ignored")).is_ok()
         });
-        let counts = add_hosts(store, site, &hosts, now).await?;
+        let mut counts = add_hosts(store, site, &hosts, now).await?;
+        expect_hosts(store, None, &expected).await?.into_iter().for_each(|one| counts.count(one));
         info!(added = counts.added, changed = counts.changed, unchanged = counts.unchanged, "site file was read");
     }
     if let Some(site) = site {

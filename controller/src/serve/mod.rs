@@ -131,12 +131,14 @@ pub(crate) async fn serve_as(
     let page = WebPage::listen(&config, &gatekeeper).await?;
     let lead = site.store().lead().clone();
     let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
-    let mut redfish =
-        inputs::redfish(&config, lead.clone())?.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
+    let mut redfish = inputs::redfish(&config, lead.clone())?;
     if let Some(development) = &development {
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
     }
     management_dhcp::start(&mut tasks, &config, &site).await?;
+    let explorer = app::explore::Explorer::new(&site, redfish.clone());
+    tasks.start("discovery", |heartbeat| tasks::discovery::run(explorer.clone(), heartbeat));
+    let redfish = redfish.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
     let reconciler = reconciler(&config, &site, firmware, redfish.clone(), &runs, log.clone());
     let bmc_query = reconciler.bmc_query();
     start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
@@ -173,6 +175,7 @@ pub(crate) async fn serve_as(
         .with_virtual_functions(virtual_functions);
     let operator = SiteService::of(&site)
         .asking(bmc_query)
+        .discovering(explorer.clone())
         .enrolling(config.issuer.is_some())
         .with_page(page.as_ref().map(|page| page.entrance.clone()))
         .replaying(log.clone())

@@ -96,6 +96,7 @@ async fn open_database(config: &Config, claim: LeadClaim) -> Result<(Store, Lead
 
 /// Whether the site has all hosts as the file describes them.
 async fn has_all_of(store: &Store, file: Option<&SiteInput>) -> Result<bool, ServeError> {
+    let file = file.filter(|file| !file.hosts.iter().any(app::site_file::is_expected));
     let Some(Ok(hosts)) = file.map(|file| check_hosts(&file.hosts, &Default::default())) else { return Ok(false) };
     let hosts = without_deleted(store, hosts).await?;
     let (site, tx) = (store.cached().await?, store.read().await?);

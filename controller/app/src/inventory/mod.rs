@@ -1,5 +1,7 @@
 //! Adds machines to the site, with the addresses that their DPUs need, and selects among them.
 
+mod completion;
+mod expected;
 mod known;
 mod selector;
 mod shared_addresses;
@@ -19,6 +21,9 @@ use self::{
 };
 use crate::network::give_dpu_addresses;
 
+pub use completion::complete_known;
+pub(crate) use completion::{bmc_address, is_same_bmc};
+pub use expected::{ExpectedEntries, expect_hosts, plan_expected};
 pub use selector::Selector;
 
 /// Numbers of hosts that were added, changed and left unchanged.
@@ -30,6 +35,17 @@ pub struct AddedHosts {
     pub changed: u32,
     /// Known hosts that already match their description.
     pub unchanged: u32,
+}
+
+impl AddedHosts {
+    /// Counts one more host.
+    pub fn count(&mut self, added: Added) {
+        match added {
+            Added::New => self.added += 1,
+            Added::Changed => self.changed += 1,
+            Added::Unchanged => self.unchanged += 1,
+        }
+    }
 }
 
 /// Gives the rules that decide a host.
@@ -86,11 +102,7 @@ pub async fn add_hosts_under(
             ToDo::Add => new.push(host),
             ToDo::Compare => {
                 others.push(host);
-                match tx.add_host(host, now).await.map_err(|error| known.explain(host, error))? {
-                    Added::New => counts.added += 1,
-                    Added::Changed => counts.changed += 1,
-                    Added::Unchanged => counts.unchanged += 1,
-                }
+                counts.count(tx.add_host(host, now).await.map_err(|error| known.explain(host, error))?);
             }
         }
     }
@@ -118,6 +130,27 @@ pub async fn add_hosts_under(
     }
     tx.commit().await?;
     Ok(counts)
+}
+
+/// What [`add_hosts_under`] would do with each host. Its transaction is rolled back.
+///
+/// # Errors
+/// The same.
+pub async fn plan_hosts(rules: RulesOf<'_>, store: &Store, hosts: &[NewHost]) -> Result<Vec<Added>, StoreError> {
+    let (mut tx, site) = store.write_alone().await?;
+    hosts.iter().try_for_each(|new| check_dpus_in_time(rules, &site, new))?;
+    let differing: Vec<&NewHost> = hosts.iter().filter(|new| !tx.is_described(new, &site)).collect();
+    refuse_shared(&site, &differing)?;
+    let mut known = KnownMachines::new(Arc::clone(&site), &mut tx).await?;
+    let mut plan = Vec::with_capacity(hosts.len());
+    for host in hosts {
+        plan.push(match known.compare(host) {
+            ToDo::Add => Added::New,
+            ToDo::Compare if tx.is_described(host, &site) => Added::Unchanged,
+            ToDo::Compare => tx.add_host(host, Timestamp::now()).await.map_err(|error| known.explain(host, error))?,
+        });
+    }
+    Ok(plan)
 }
 
 /// Refuses new DPUs of a host whose lifecycle is ending: the rules do not make up for steps that a DPU has missed.

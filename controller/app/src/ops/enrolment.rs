@@ -3,11 +3,10 @@
 
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
-use data_encoding::{BASE32_DNSSEC, BASE64};
+use data_encoding::BASE64;
 use fleet::Dpu;
 use ipnet::IpNet;
 use proto::{MachineId, machine_discovery::DiscoveryInfo, site};
-use sha2::{Digest as _, Sha256};
 use store::{Author, EnrolmentToken, Tx};
 use tracing::info;
 use types::Timestamp;
@@ -210,8 +209,7 @@ fn dpu_of(info: &DiscoveryInfo) -> Result<MachineId, OpError> {
     if identity.is_empty() {
         return Err(invalid("info", "has neither a certificate of a TPM nor serial numbers"));
     }
-    let id = format!("fm100d{source}{}", BASE32_DNSSEC.encode(&Sha256::digest(identity)));
-    id.parse().map_err(|error| invalid("info", error))
+    crate::machine_ids::hashed_id('d', source, &identity).map_err(|error| invalid("info", error))
 }
 
 #[cfg(test)]

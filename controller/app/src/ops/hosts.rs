@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
-use fleet::{Host, HostRecord, Labels};
+use fleet::{Host, HostRecord, Labels, NewHost};
 use proto::site;
+use store::{Added, ExpectedHost};
 use types::Timestamp;
 
 use super::{
@@ -12,23 +13,68 @@ use super::{
     error::{OpError, invalid, invalid_fields},
 };
 use crate::{
-    inventory::{AddedHosts, add_hosts_under, state_hint},
-    site_file::{check_hosts, check_new_addresses},
+    inventory::{AddedHosts, ExpectedEntries, add_hosts_under, complete_known, expect_hosts, plan_expected, plan_hosts, state_hint},
+    site_file::{check_entries, check_new_addresses},
 };
 
 /// Limit for hosts in one request.
 const MAX_HOSTS: usize = 10_000;
 
 impl Operations {
-    /// Adds hosts, or updates known ones.
+    /// Adds hosts, or updates known ones. Unknown ones without a machine id become expected hosts.
     pub async fn add_hosts(&self, caller: &Caller, specs: &[site::HostSpec]) -> Result<AddedHosts, OpError> {
         caller.require(Permission::Operate)?;
+        let (hosts, expected) = self.check_descriptions(specs).await?;
+        // Nothing is written if these are refused.
+        plan_expected(&self.store, &expected).await?;
+        let rules_of = |record: &HostRecord| self.queries.rules().of(record);
+        let mut counts = add_hosts_under(
+            Some(&rules_of),
+            caller.author(),
+            &self.store,
+            self.network.as_deref(),
+            &hosts,
+            Timestamp::now(),
+        )
+        .await?;
+        // Many hosts take several transactions, which the inventory commits itself.
+        self.dirty.mark_many(hosts.into_iter().map(|host| host.id));
+        if !expected.is_empty() {
+            expect_hosts(&self.store, caller.author(), &expected).await?.into_iter().for_each(|one| counts.count(one));
+        }
+        Ok(counts)
+    }
+
+    /// What [`Self::add_hosts`] would do: first with the hosts, then with the expected ones.
+    pub async fn plan_hosts(&self, caller: &Caller, specs: &[site::HostSpec]) -> Result<Vec<site::HostPlan>, OpError> {
+        caller.require(Permission::Operate)?;
+        let (hosts, expected) = self.check_descriptions(specs).await?;
+        let rules_of = |record: &HostRecord| self.queries.rules().of(record);
+        let of_hosts = plan_hosts(&rules_of, &self.store, &hosts).await?;
+        let of_expected = plan_expected(&self.store, &expected).await?;
+        let line = |name, serial, change, expected| {
+            let change = match change {
+                Added::New => "add",
+                Added::Changed => "change",
+                Added::Unchanged => "none",
+            };
+            site::HostPlan { name, serial, change: change.to_owned(), expected }
+        };
+        let hosts = hosts.into_iter().zip(of_hosts).map(|(host, change)| line(host.name, host.bmc.serial, change, false));
+        let expected = expected.into_iter().zip(of_expected).map(|(spec, change)| line(spec.name, spec.serial, change, true));
+        Ok(hosts.chain(expected).collect())
+    }
+
+    /// The hosts and the expected hosts of descriptions that the site can take.
+    async fn check_descriptions(&self, specs: &[site::HostSpec]) -> Result<(Vec<NewHost>, Vec<site::HostSpec>), OpError> {
         if specs.len() > MAX_HOSTS {
             return Err(OpError::InvalidArgument(format!("hosts: more than {MAX_HOSTS} at once")));
         }
         let rules = self.queries.rules().current();
-        let hosts = check_hosts(specs, rules.initial()).map_err(|errors| invalid_fields(&errors))?;
-        check_new_addresses(&hosts, self.network.as_deref(), &*self.store.cached().await?)
+        let known = self.store.cached().await?;
+        let specs = complete_known(specs, &known);
+        let hosts = check_entries(&specs, rules.initial()).map_err(|errors| invalid_fields(&errors))?;
+        check_new_addresses(&hosts, self.network.as_deref(), &known)
             .map_err(|errors| invalid_fields(&errors))?;
         if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
             let hint = state_hint(&rules, host.state.as_str());
@@ -42,6 +88,7 @@ impl Operations {
                 host.name, host.id, host.at, host.name
             )));
         }
+        let (hosts, expected) = ExpectedEntries::of(&specs, &hosts).split(hosts, &known)?;
         let mut tx = self.store.read().await?;
         for host in hosts.iter().filter(|host| host.has_logins()) {
             if tx.logins_are_deleted(&host.id).await? {
@@ -52,20 +99,26 @@ impl Operations {
                 )));
             }
         }
-        drop(tx);
-        let rules_of = |record: &HostRecord| self.queries.rules().of(record);
-        let counts = add_hosts_under(
-            Some(&rules_of),
-            caller.author(),
-            &self.store,
-            self.network.as_deref(),
-            &hosts,
-            Timestamp::now(),
-        )
-        .await?;
-        // Many hosts take several transactions, which the inventory commits itself.
-        self.dirty.mark_many(hosts.into_iter().map(|host| host.id));
-        Ok(counts)
+        Ok((hosts, expected))
+    }
+
+    /// The hosts that are listed, but not found yet.
+    pub async fn expected_hosts(&self, caller: &Caller) -> Result<Vec<site::ExpectedHost>, OpError> {
+        caller.require(Permission::Operate)?;
+        Ok(self.store.read().await?.expected_hosts().await?.into_iter().map(without_credentials).collect())
+    }
+
+    /// Removes an expected host, given its name or serial number.
+    pub async fn remove_expected_host(&self, caller: &Caller, name: &str) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let all = tx.expected_hosts().await?;
+        let is = |text: &str| !text.is_empty() && text.eq_ignore_ascii_case(name);
+        let host = all.iter().find(|host| is(&host.spec.name)).or_else(|| all.iter().find(|host| is(&host.spec.serial)));
+        let host = host.ok_or_else(|| OpError::NotFound(format!("no expected host `{}`", name.escape_default())))?;
+        tx.remove_expected_host(host).await?;
+        tx.describe(format!("removed the expected host {}", host.spec.name));
+        tx.commit().await
     }
 
     /// Allows a deleted host to be added again.
@@ -115,6 +168,20 @@ impl Operations {
         tx.set_operator_labels(&host.id, &host.operator_labels).await?;
         tx.commit().await?;
         Ok(host)
+    }
+}
+
+fn without_credentials(ExpectedHost { spec, changed_at, reason }: ExpectedHost) -> site::ExpectedHost {
+    let bmc = spec.bmc.unwrap_or_default();
+    site::ExpectedHost {
+        name: spec.name,
+        serial: spec.serial,
+        bmc_url: bmc.url,
+        bmc_mac: bmc.mac,
+        rack: spec.rack,
+        instance_type: spec.instance_type,
+        reason,
+        since: changed_at.to_string(),
     }
 }
 

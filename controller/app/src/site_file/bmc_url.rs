@@ -6,7 +6,8 @@ use types::Address;
 
 /// The URL that is meant: with `https://` if only a host is given, and with an IPv4 address without padding zeros, which
 /// URL parsers read as octal. What is no address at all is returned as it is.
-pub(super) fn canonical(written: &str) -> String {
+#[must_use]
+pub fn canonical(written: &str) -> String {
     let text = written.trim().trim_end_matches('/');
     let (scheme, rest) = match text.split_once("://") {
         Some((scheme, rest)) => (scheme.to_ascii_lowercase(), rest),

@@ -9,6 +9,7 @@ use rules::StatePath;
 use types::{HostName, MacAddress};
 
 use super::bmc_url;
+use crate::machine_ids::{dpu_id, host_id};
 
 /// What is wrong with one field of a host's description.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,19 +33,62 @@ impl fmt::Display for SpecFault {
 const MAX_DPUS: usize = 16;
 
 /// Checks host descriptions together: ids and names must be valid and unique. A host without a state starts in
-/// `initial`.
+/// `initial`. Expected hosts are checked, too, but not returned.
 ///
 /// # Errors
 /// All errors.
 pub fn check_hosts(specs: &[site::HostSpec], initial: &StatePath) -> Result<Vec<NewHost>, Vec<SpecFault>> {
+    let entries = check_entries(specs, initial)?.into_iter().zip(specs);
+    Ok(entries.filter(|(_, spec)| !is_expected(spec)).map(|(host, _)| host).collect())
+}
+
+/// Whether a description lacks a machine id, so that its host has to be found before it is added.
+#[must_use]
+pub fn is_expected(spec: &site::HostSpec) -> bool {
+    is_missing(spec.machine_id.as_ref())
+}
+
+fn is_missing(id: Option<&common::MachineId>) -> bool {
+    id.is_none_or(|id| id.id.is_empty())
+}
+
+/// What a machine can be found by: its serial number, or else an address of its BMC.
+fn clue<'a>(serial: &'a str, bmc: Option<&'a site::BmcSpec>) -> Option<&'a str> {
+    let addresses = bmc.into_iter().flat_map(|bmc| [bmc.mac.as_str(), bmc.url.as_str()]);
+    std::iter::once(serial).chain(addresses).map(str::trim).find(|text| !text.is_empty())
+}
+
+/// The name of an expected host that was given none.
+fn default_name(spec: &site::HostSpec) -> String {
+    let bmc = spec.bmc.clone().unwrap_or_default();
+    let text = match (spec.serial.trim(), bmc.mac.parse::<MacAddress>()) {
+        ("", Ok(mac)) => format!("host-{}", mac.to_string().replace(':', "")),
+        // A URL with a user is refused, and must not show in the name either.
+        ("", Err(_)) => format!("host-{}", bmc_url::canonical(&bmc.url).rsplit(['/', '@']).next().unwrap_or_default()),
+        (serial, _) => serial.to_owned(),
+    };
+    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    words.collect::<Vec<_>>().join("-")
+}
+
+/// [`check_hosts`] with one result for each description. Expected hosts and their DPUs get provisional ids.
+///
+/// # Errors
+/// All errors.
+pub fn check_entries(specs: &[site::HostSpec], initial: &StatePath) -> Result<Vec<NewHost>, Vec<SpecFault>> {
     let mut check = Check::default();
     let mut hosts = Vec::with_capacity(specs.len());
     for (place, spec) in specs.iter().enumerate() {
         let at = format!("hosts[{place}]");
-        let name = check.name(&at, &spec.name);
-        let id = check.machine_id(&at, spec.machine_id.as_ref(), MachineKind::Host);
+        let found_by = clue(&spec.serial, spec.bmc.as_ref()).filter(|_| is_expected(spec));
+        let name = if spec.name.is_empty() && found_by.is_some() { default_name(spec) } else { spec.name.clone() };
+        let name = check.name(&at, &name);
+        let id = match found_by {
+            Some(clue) => host_id(clue).ok(),
+            None => check.machine_id(&at, spec.machine_id.as_ref(), MachineKind::Host),
+        };
         let mac = check.mac(&format!("{at}.mac"), &spec.mac);
-        let bmc = check.bmc(&format!("{at}.bmc"), spec.bmc.as_ref());
+        let bmc = Bmc { serial: check.serial(&at, &spec.serial), ..check.bmc(&format!("{at}.bmc"), spec.bmc.as_ref()) };
         let oob_macs = spec.oob_macs.as_ref().map(|oob| {
             let field = format!("{at}.{OOB_MACS}");
             oob.macs.iter().map(|mac| check.mac(&field, mac)).collect::<Vec<_>>()
@@ -59,8 +103,13 @@ pub fn check_hosts(specs: &[site::HostSpec], initial: &StatePath) -> Result<Vec<
             let at = format!("{at}.dpus[{place}]");
             let default = format!("{name}-dpu{place}");
             let name = check.name(&at, if dpu.name.is_empty() { &default } else { &dpu.name });
-            let id = check.machine_id(&at, dpu.machine_id.as_ref(), MachineKind::Dpu);
-            let bmc = check.bmc(&format!("{at}.bmc"), dpu.bmc.as_ref());
+            let derived_from = clue(&dpu.serial, dpu.bmc.as_ref().filter(|_| found_by.is_some()));
+            let id = match derived_from.filter(|_| is_missing(dpu.machine_id.as_ref())) {
+                Some(clue) => dpu_id(clue).ok(),
+                None => check.machine_id(&at, dpu.machine_id.as_ref(), MachineKind::Dpu),
+            };
+            let serial = check.serial(&at, &dpu.serial);
+            let bmc = Bmc { serial, ..check.bmc(&format!("{at}.bmc"), dpu.bmc.as_ref()) };
             let oob_mac = check.mac(&format!("{at}.oob_mac"), &dpu.oob_mac);
             check.addresses(&at, [(DPU_MAC, oob_mac.as_str())], &bmc);
             if let Some(id) = id {
@@ -85,6 +134,8 @@ struct Check {
     faults: Vec<SpecFault>,
     /// Names and ids, with their field.
     seen: HashMap<String, String>,
+    /// Serial numbers, with their field.
+    serials: HashMap<String, String>,
     /// Addresses, with their machine and field.
     addresses: HashMap<MachineAddress, (String, String)>,
 }
@@ -137,6 +188,20 @@ impl Check {
         name.to_owned()
     }
 
+    /// In upper case; empty if not given.
+    fn serial(&mut self, at: &str, text: &str) -> String {
+        let (field, serial) = (format!("{at}.serial"), text.trim().to_ascii_uppercase());
+        if serial.len() > 64 || !serial.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic()) {
+            self.fault(field, "must have at most 64 ASCII letters, digits and signs");
+        } else if let Some(first) = self.serials.get(&serial) {
+            let fault = format!("`{serial}` is used by {first}, too");
+            self.fault(field, fault);
+        } else if !serial.is_empty() {
+            self.serials.insert(serial.clone(), field);
+        }
+        serial
+    }
+
     /// A name that hosts can share; `None` if not given.
     fn label(&mut self, at: &str, key: &str, text: &str) -> Option<String> {
         if text.len() > 63 || text.chars().any(char::is_control) {
@@ -148,7 +213,7 @@ impl Check {
     fn machine_id(&mut self, at: &str, id: Option<&common::MachineId>, kind: MachineKind) -> Option<MachineId> {
         let field = format!("{at}.machine_id");
         let Some(id) = id.filter(|id| !id.id.is_empty()) else {
-            self.fault(field, "is missing");
+            self.fault(field, "is missing: give it, or `serial`");
             return None;
         };
         match MachineId::try_from(id) {

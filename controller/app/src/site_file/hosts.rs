@@ -21,10 +21,7 @@ const PASSWORD_KEYS: [&str; 4] = ["password", "password_file", "password_env", C
 /// Reads `hosts`, with the structure of `HostSpec` in the operator API. Paths of password files are relative to `base`.
 pub(super) fn read(root: &Section<'_>, base: &Path) -> Vec<HostSpec> {
     let sources = PasswordSources { written: Written::by_all(root, base), base };
-    let common = root.section("bmc").map(|section| {
-        section.only(&[&["username"], PASSWORD_KEYS.as_slice()].concat());
-        GivenLogin::read(&section, &sources)
-    });
+    let common = root.section("bmc").map(|section| GivenLogin::alone(&section, &sources));
     let logins = LoginSources { common: common.unwrap_or_default(), sources };
     root.sections("hosts").iter().map(|section| host(section, &logins)).collect()
 }
@@ -49,6 +46,12 @@ struct PasswordSources<'a> {
 }
 
 impl GivenLogin {
+    /// Reads a mapping that has nothing but a login.
+    fn alone(section: &Section<'_>, sources: &PasswordSources<'_>) -> Self {
+        section.only(&[&["username"], PASSWORD_KEYS.as_slice()].concat());
+        Self::read(section, sources)
+    }
+
     fn read(section: &Section<'_>, sources: &PasswordSources<'_>) -> Self {
         Self {
             username: section.value("username").unwrap_or_default(),
@@ -98,7 +101,9 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
     section.only(&[
         "name",
         "machine_id",
+        "serial",
         "bmc",
+        "dpu_bmc",
         "dpus",
         "initial_state",
         "mac",
@@ -108,10 +113,16 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
         "labels",
         "sku",
     ]);
+    let is_expected = !section.has("machine_id");
+    // An expected host may have no `bmc` yet, but it needs the default login to be found.
+    let default_bmc = is_expected.then(|| {
+        let GivenLogin { username, password } = logins.common.clone();
+        BmcSpec { username, password, ..BmcSpec::default() }
+    });
     HostSpec {
         name: section.value("name").unwrap_or_default(),
         machine_id: machine_id(section),
-        bmc: section.section("bmc").map(|section| bmc(&section, logins)),
+        bmc: section.section("bmc").map(|section| bmc(&section, logins)).or(default_bmc),
         dpus: section.sections("dpus").iter().map(|section| dpu(section, logins)).collect(),
         initial_state: section.value("initial_state").unwrap_or_default(),
         mac: section.value("mac").unwrap_or_default(),
@@ -119,7 +130,12 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
         labels: labels(section).into_iter().collect(),
         rack: section.value("rack").unwrap_or_default(),
         instance_type: section.value("instance_type").unwrap_or_default(),
-        ..HostSpec::default()
+        serial: section.value("serial").unwrap_or_default(),
+        dpu_bmc: section.section("dpu_bmc").map(|section| {
+            let GivenLogin { username, password } = GivenLogin::alone(&section, &logins.sources);
+            BmcSpec { username, password, ..BmcSpec::default() }
+        }),
+        without_dpus: is_expected && section.has("dpus") && section.sections("dpus").is_empty(),
     }
 }
 
@@ -139,13 +155,13 @@ fn labels(section: &Section<'_>) -> Vec<(String, String)> {
 }
 
 fn dpu(section: &Section<'_>, logins: &LoginSources<'_>) -> DpuSpec {
-    section.only(&["name", "machine_id", "bmc", "oob_mac"]);
+    section.only(&["name", "machine_id", "serial", "bmc", "oob_mac"]);
     DpuSpec {
         machine_id: machine_id(section),
         name: section.value("name").unwrap_or_default(),
         bmc: section.section("bmc").map(|section| bmc(&section, logins)),
         oob_mac: section.value("oob_mac").unwrap_or_default(),
-        ..DpuSpec::default()
+        serial: section.value("serial").unwrap_or_default(),
     }
 }
 

@@ -140,12 +140,14 @@ sections:
   at: ["hosts[]"]
   about: Every name, machine id, MAC address and BMC belongs to one machine only. Another port or scheme does not make another BMC.
   keys:
-  - [name, DNS label, required, "The host's name in commands and in the web UI."]
-  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", required, "Its sixth character is `h`."]
+  - [name, DNS label, "required with `machine_id`, else the serial", "The host's name in commands and in the web UI."]
+  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", derived, "Its sixth character is `h`. Without it, the host is [expected](../add-a-server.md): it is added once its BMCs are found, and needs only `serial`, `bmc.mac` or `bmc.url`."]
+  - [serial, text, "", "Serial number or service tag."]
+  - [dpu_bmc, mapping, "", "For an expected host: the [credentials](#bmc-credentials) of its DPUs' BMCs."]
   - [mac, MAC address, "", "The port that the host boots from."]
   - [oob_macs, list of MAC addresses, "", "The host's own out-of-band ports, without BMCs. [Decommissioning](../decommission.md) needs it, if only as `[]`."]
   - [bmc, mapping, "", "The host's [BMC](#bmcs)."]
-  - [dpus, list, "", "Up to 16 [DPUs](#hostsdpus), the primary one first."]
+  - [dpus, list, "", "Up to 16 [DPUs](#hostsdpus), the primary one first. Those of an expected host are found; `[]` says that it has none."]
   - [rack, text, "", "Health reports on the rack count for the host."]
   - [instance_type, text, "", "The kind of machine, as tenants ask for it."]
   - [labels, mapping, "", "[Labels](../find-hosts.md#labels-and-selectors) for selectors and rules."]
@@ -156,7 +158,8 @@ sections:
   about: The host boots over the first one, its primary DPU.
   keys:
   - [name, DNS label, "`HOST-dpu0`, …", "The DPU's name in commands and in the web UI."]
-  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", required, "Its sixth character is `d`. The agent's `machine_id` has to be the same."]
+  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", "from `serial`", "Its sixth character is `d`. The agent's `machine_id` has to be the same."]
+  - [serial, text, "", "Serial number."]
   - [bmc, mapping, "", "The DPU's [BMC](#bmcs)."]
   - [oob_mac, MAC address, "", "The DPU's out-of-band port. Decommissioning needs it."]
 - title: BMCs
@@ -170,7 +173,7 @@ sections:
   - [maker, vendor, "", "Another name for `vendor`."]
   - [never_lock, boolean, "`false`", "The host is never locked down."]
 - title: BMC credentials
-  at: [bmc, "hosts[].bmc", "hosts[].dpus[].bmc"]
+  at: [bmc, "hosts[].bmc", "hosts[].dpu_bmc", "hosts[].dpus[].bmc"]
   about: Give the password in one way only. [BMC credentials](../bmc-credentials.md) has the details.
   keys:
   - [username, text, "", "The BMC's user."]

@@ -25,9 +25,10 @@ use rules::StatePath;
 
 use self::document::{Document, directory, read_document, read_file};
 
+pub use bmc_url::canonical as canonical_bmc_url;
 pub use document::SiteFileError;
 pub use group::read_security_group;
-pub use host_spec::{SpecFault, check_hosts};
+pub use host_spec::{SpecFault, check_entries, check_hosts, is_expected};
 pub use new_addresses::check_new_addresses;
 
 /// Content of a site file.

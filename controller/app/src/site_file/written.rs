@@ -29,7 +29,8 @@ impl Written {
     pub(super) fn by_all(root: &Section<'_>, base: &Path) -> Self {
         let hosts = root.sections("hosts");
         let dpus = hosts.iter().flat_map(|host| host.sections("dpus")).filter_map(|dpu| dpu.section("bmc"));
-        let bmcs = hosts.iter().filter_map(|host| host.section("bmc")).chain(dpus).chain(root.section("bmc"));
+        let own = hosts.iter().flat_map(|host| [host.section("bmc"), host.section("dpu_bmc")]).flatten();
+        let bmcs = own.chain(dpus).chain(root.section("bmc"));
         let waiting: BTreeSet<Command> =
             bmcs.map(|bmc| bmc.list(COMMAND)).filter(|command: &Command| !command.is_empty()).collect();
         let written = Mutex::new(BTreeMap::new());

@@ -15,6 +15,7 @@ use tonic::{Request, Response, Status, async_trait};
 use super::{
     addresses::parse_address,
     canary::canary_to_proto,
+    discover::DiscoveryStream,
     extension_services::service_to_proto,
     follow::WorkStream,
     host_watch::HostStream,
@@ -49,11 +50,35 @@ impl Site for SiteService {
     async fn add_hosts(&self, request: Request<site::AddHostsRequest>) -> SiteResult<site::AddHostsResponse> {
         let (caller, request) = split(request);
         let counts = self.ops.add_hosts(&caller, &request.hosts).await;
+        if let Some(explorer) = &self.explorer {
+            explorer.wake();
+        }
         respond(counts.map(|AddedHosts { added, changed, unchanged }| site::AddHostsResponse {
             added,
             changed,
             unchanged,
         }))
+    }
+
+    async fn plan_hosts(&self, request: Request<site::AddHostsRequest>) -> SiteResult<site::HostsPlan> {
+        let (caller, request) = split(request);
+        respond(self.ops.plan_hosts(&caller, &request.hosts).await.map(|hosts| site::HostsPlan { hosts }))
+    }
+
+    async fn list_expected_hosts(&self, request: Request<()>) -> SiteResult<site::ExpectedHosts> {
+        let caller = caller_of(&request);
+        respond(self.ops.expected_hosts(&caller).await.map(|hosts| site::ExpectedHosts { hosts }))
+    }
+
+    async fn remove_expected_host(&self, request: Request<site::HostRef>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.remove_expected_host(&caller, &request.host).await)
+    }
+
+    async fn discover_hosts(&self, request: Request<site::DiscoverHostsRequest>) -> SiteResult<DiscoveryStream> {
+        let admission = Admission::of(&request);
+        let (caller, request) = split(request);
+        respond(self.discover(caller, admission, request))
     }
 
     async fn list_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<site::ListHostsResponse> {

@@ -3,6 +3,7 @@
 mod addresses;
 mod bmcs;
 mod canary;
+mod discover;
 mod dpus;
 mod explain;
 mod extension_services;

@@ -4,6 +4,7 @@ use std::{net::SocketAddr, sync::Arc};
 
 use app::{
     RulePacks,
+    explore::Explorer,
     ops::Operations,
     reconcile::BmcQuery,
     rule_packs::{DecisionLog, RuleQueries},
@@ -40,6 +41,8 @@ pub struct SiteService {
     pub(super) watchers: Arc<Semaphore>,
     /// `None` if this controller does not call BMCs.
     pub(super) bmc_query: Option<BmcQuery>,
+    /// `None` if this controller does not call BMCs.
+    pub(super) explorer: Option<Explorer>,
     /// Whether DPUs can get certificates from this controller.
     pub(super) signs_certificates: bool,
     /// `None` if this controller serves no web page.
@@ -82,6 +85,7 @@ impl SiteService {
             followers,
             watchers,
             bmc_query: None,
+            explorer: None,
             signs_certificates: false,
             page: None,
             decisions: None,
@@ -94,6 +98,12 @@ impl SiteService {
     #[must_use]
     pub fn asking(self, bmc_query: BmcQuery) -> Self {
         Self { bmc_query: Some(bmc_query), ..self }
+    }
+
+    /// Also discovers hosts when operators request it.
+    #[must_use]
+    pub fn discovering(self, explorer: Explorer) -> Self {
+        Self { explorer: Some(explorer), ..self }
     }
 
     /// Also creates tokens for DPUs, if the controller signs their certificates.

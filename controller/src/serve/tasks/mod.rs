@@ -4,6 +4,7 @@ pub(super) mod canary;
 pub(super) mod checkpoint;
 pub(super) mod database_health;
 pub(super) mod decisions;
+pub(super) mod discovery;
 pub(super) mod firmware_reload;
 pub(super) mod host_work;
 pub(super) mod login_file;

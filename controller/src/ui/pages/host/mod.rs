@@ -188,6 +188,9 @@ impl HostPage {
                         @for label in &labels { a href=(link("/hosts", &[("selector", label)])) { (label) } " " }
                     }
                 }
+                @if let Some(serial) = detail.summary.as_ref().map(|host| &host.serial).filter(|it| !it.is_empty()) {
+                    dt { "Serial" } dd { code { (serial) } }
+                }
                 @if !detail.bmc_url.is_empty() { dt { "BMC" } dd { code { (detail.bmc_url) } } }
                 dt { "Machine id" } dd { code { (host.machine_id) } }
                 dt { "Rules" } dd {
