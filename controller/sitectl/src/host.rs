@@ -1,8 +1,11 @@
 //! `sitectl host`.
 
+mod add;
 mod bulk;
 mod columns;
 mod csv_rows;
+mod discover;
+mod expected;
 mod groups;
 mod hardware;
 mod list;
@@ -11,14 +14,10 @@ mod request;
 mod watch;
 mod wipes;
 
-use std::{path::PathBuf, time::SystemTime};
+use std::time::SystemTime;
 
-use proto::{
-    MachineId,
-    site::{
-        Act, AddHostsRequest, AddHostsResponse, BmcSpec, DpuSpec, HostBmcsRequest, HostDetail, HostEvent, HostHistory,
-        HostHistoryRequest, HostRef, HostSpec, LabelHostRequest, OobMacs,
-    },
+use proto::site::{
+    Act, HostBmcsRequest, HostDetail, HostEvent, HostHistory, HostHistoryRequest, HostRef, LabelHostRequest,
 };
 
 use self::columns::labels;
@@ -39,8 +38,12 @@ pub(crate) use watch::Watch;
 
 #[derive(clap::Subcommand)]
 pub(crate) enum HostCommand {
-    /// Adds the hosts of a site file, or one host given by options
-    Add(Box<Add>),
+    /// Adds the hosts of a delivery sheet or a site file, or one host given by options
+    Add(Box<add::Add>),
+    /// Finds the BMCs of expected hosts, pairs their DPUs, and adds them to the site
+    Discover(discover::Discover),
+    /// Lists the hosts that are not found yet, and why
+    Expected(expected::Expected),
     /// Lists hosts with their state and what they wait for
     List(list::List),
     /// Sets or removes labels of a host, which selectors and rules can read
@@ -108,55 +111,6 @@ pub(crate) enum HostCommand {
     },
 }
 
-#[derive(clap::Args)]
-pub(crate) struct Add {
-    /// YAML file with a list `hosts`, as in a site file
-    #[arg(long, conflicts_with_all = ["name", "machine_id", "bmc_url", "dpus"])]
-    file: Option<PathBuf>,
-    /// Name of the host, unique in the site
-    #[arg(required_unless_present = "file")]
-    name: Option<String>,
-    /// Machine id of the host
-    #[arg(long, required_unless_present = "file")]
-    machine_id: Option<MachineId>,
-    /// Redfish address of the host's BMC
-    #[arg(long, required_unless_present = "file")]
-    bmc_url: Option<String>,
-    /// User of the BMC
-    #[arg(long, default_value = "root")]
-    bmc_user: String,
-    /// File with the BMC's password
-    #[arg(long, value_name = "FILE")]
-    bmc_password_file: Option<PathBuf>,
-    /// MAC address of the BMC
-    #[arg(long, default_value = "")]
-    bmc_mac: String,
-    /// Vendor of the BMC, e.g. `dell`, if it is not detected; `generic` if you manage its settings yourself
-    #[arg(long, default_value = "")]
-    bmc_vendor: String,
-    /// DPU of the host, the primary first
-    #[arg(long = "dpu", value_name = "NAME=MACHINE_ID", value_parser = pair)]
-    dpus: Vec<(String, String)>,
-    /// MAC address of the host's first port
-    #[arg(long, default_value = "")]
-    mac: String,
-    /// MAC address of the host's out-of-band port, or `none`; needed for decommissioning
-    #[arg(long = "oob-mac", value_name = "MAC")]
-    oob_macs: Vec<String>,
-    /// Instance type, by which tenants request a host
-    #[arg(long = "type", default_value = "")]
-    instance_type: String,
-    /// Rack of the host; its health reports apply to the host
-    #[arg(long, default_value = "")]
-    rack: String,
-    /// Label of the host
-    #[arg(long = "label", value_name = "KEY=VALUE", value_parser = pair, conflicts_with = "file")]
-    labels: Vec<(String, String)>,
-    /// Initial state, for a host imported from another system
-    #[arg(long, default_value = "")]
-    state: String,
-}
-
 pub(crate) async fn run(command: HostCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
     use HostCommand::{Explain, List, Power, Request, Show};
     let failure = controller.failure();
@@ -169,13 +123,9 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
     }
     let site = &mut controller.site;
     match command {
-        HostCommand::Add(add) => {
-            let request = AddHostsRequest { hosts: add.hosts()? };
-            let answer = site.add_hosts(request).await.map_err(failure)?.into_inner();
-            format.answer(&answer, |AddHostsResponse { added, changed, unchanged }| {
-                format!("{added} added, {changed} changed, {unchanged} unchanged")
-            })
-        }
+        HostCommand::Add(add) => add.run(controller, format).await,
+        HostCommand::Discover(discover) => discover.run(controller, format).await,
+        HostCommand::Expected(expected) => expected.run(controller, format).await,
         HostCommand::List(list) => list.run(controller, format).await,
         HostCommand::Label { host, set, remove } => {
             let request = LabelHostRequest { host: host.clone(), set: set.into_iter().collect(), remove };
@@ -189,11 +139,15 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             let answer = site.get_host_bmcs(HostBmcsRequest { host, ask }).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| bmc::text(answer, SystemTime::now()))
         }
-        HostCommand::Show { host, .. } => {
-            format.answer(&site.get_host(HostRef { host }).await.map_err(failure)?.into_inner(), show)
-        }
+        HostCommand::Show { host, .. } => match site.get_host(HostRef { host: host.clone() }).await {
+            Ok(answer) => format.answer(&answer.into_inner(), show),
+            Err(status) => Err(expected::instead_of(failure(status), &host, &mut controller).await),
+        },
         HostCommand::Explain { host } => {
-            let answer = site.explain_host(HostRef { host }).await.map_err(failure)?.into_inner();
+            let answer = match site.explain_host(HostRef { host: host.clone() }).await {
+                Ok(answer) => answer.into_inner(),
+                Err(status) => return Err(expected::instead_of(failure(status), &host, &mut controller).await),
+            };
             format.answer(&answer, |answer| explain::text(answer, SystemTime::now()))
         }
         HostCommand::History { host, limit, snapshots } => {
@@ -235,53 +189,6 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
     }
 }
 
-impl Add {
-    fn hosts(&self) -> Result<Vec<HostSpec>, Failure> {
-        if let Some(path) = &self.file {
-            return app::SiteFile::read_hosts(path).map_err(|error| Failure::Usage(error.to_string()));
-        }
-        let password = match &self.bmc_password_file {
-            Some(path) => types::read_secret(path, 1 << 20)
-                .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", path.display())))?,
-            None => String::new(),
-        };
-        if let Some(path) = self.bmc_password_file.as_ref().map(|path| path.display()) {
-            if password.is_empty() || password.contains(['\r', '\n']) {
-                return Err(Failure::Usage(format!("{path}: the password is empty, or has more than one line")));
-            }
-            if password.trim() != password {
-                terminal::warn(&format!("{path}: the white space around the password is taken as a part of it"));
-            }
-        }
-        let dpu = |(name, id): &(String, String)| {
-            let id: MachineId = id.parse().map_err(|error| Failure::Usage(format!("--dpu {name}: {error}")))?;
-            Ok(DpuSpec { machine_id: Some((&id).into()), name: name.clone(), ..DpuSpec::default() })
-        };
-        Ok(vec![HostSpec {
-            name: self.name.clone().unwrap_or_default(),
-            machine_id: self.machine_id.as_ref().map(Into::into),
-            bmc: Some(BmcSpec {
-                url: self.bmc_url.clone().unwrap_or_default(),
-                username: self.bmc_user.clone(),
-                password,
-                mac: self.bmc_mac.clone(),
-                vendor: self.bmc_vendor.clone(),
-                ..BmcSpec::default()
-            }),
-            dpus: self.dpus.iter().map(dpu).collect::<Result<_, Failure>>()?,
-            initial_state: self.state.clone(),
-            mac: self.mac.clone(),
-            rack: self.rack.clone(),
-            labels: self.labels.iter().cloned().collect(),
-            instance_type: self.instance_type.clone(),
-            oob_macs: (!self.oob_macs.is_empty()).then(|| OobMacs {
-                macs: self.oob_macs.iter().filter(|mac| !mac.eq_ignore_ascii_case("none")).cloned().collect(),
-            }),
-            ..HostSpec::default()
-        }])
-    }
-}
-
 fn show(host: &HostDetail) -> String {
     let now = SystemTime::now();
     let summary = host.summary.clone().unwrap_or_default();
@@ -302,6 +209,7 @@ fn show(host: &HostDetail) -> String {
         ("reason", summary.reason),
         ("unallocatable", summary.withheld),
         ("requests", requests),
+        ("serial", summary.serial),
         ("type", summary.instance_type),
         ("rack", summary.rack),
         ("labels", labels(&summary.labels)),

@@ -26,6 +26,7 @@ mod pool;
 mod rules;
 mod security_group;
 mod segment;
+mod sheet;
 mod terminal;
 mod token;
 mod top;

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use app::{
     RulePacks, Site, SpecFault, add_hosts,
-    inventory::{ExpectedEntries, check_dpus_in_time, complete_known, expect_hosts, give_missing_addresses, state_hint},
+    inventory::{
+        ExpectedEntries, check_dpus_in_time, complete_known, expect_hosts, give_missing_addresses, state_hint,
+    },
     network::adopt_settings,
     site_file::{check_entries, check_new_addresses},
 };

@@ -156,14 +156,19 @@ impl Keyring {
     pub(super) fn resolve(&self, stored: Vec<LoginAttempt>) -> HashMap<String, Vec<Attempt>> {
         let mut attempts: HashMap<String, Vec<Attempt>> = HashMap::new();
         for LoginAttempt { bmc, source, at, outcome } in stored {
-            attempts.entry(bmc).or_default().push(Attempt { credentials: self.by_source.get(&source).cloned(), at, outcome });
+            attempts.entry(bmc).or_default().push(Attempt {
+                credentials: self.by_source.get(&source).cloned(),
+                at,
+                outcome,
+            });
         }
         attempts
     }
 
     /// To how many more BMCs each of the credentials may be sent as a guess. One that accepts them does not count.
     pub(super) fn guesses_left(&self, attempts: &HashMap<String, Vec<Attempt>>) -> HashMap<Credentials, usize> {
-        let limits = self.sources.iter().map(|(credentials, (_, hosts))| (credentials.clone(), REFUSALS_PER_HOST * (hosts + 1)));
+        let limits =
+            self.sources.iter().map(|(credentials, (_, hosts))| (credentials.clone(), REFUSALS_PER_HOST * (hosts + 1)));
         let mut left: HashMap<Credentials, usize> = limits.collect();
         for at_bmc in attempts.values() {
             let failed = at_bmc.iter().filter(|attempt| attempt.outcome != LoginOutcome::Accepted);
@@ -202,7 +207,8 @@ mod tests {
 
     /// The minutes at which a BMC that refuses everything is tried, if discovery runs each minute for 100 minutes.
     fn failures(bases: &[Basis], is_requested: bool) -> Vec<(u64, usize)> {
-        let candidates: Vec<_> = bases.iter().enumerate().map(|(n, basis)| (credentials(&n.to_string()), *basis)).collect();
+        let candidates: Vec<_> =
+            bases.iter().enumerate().map(|(n, basis)| (credentials(&n.to_string()), *basis)).collect();
         let (mut attempts, mut tried) = (Vec::new(), Vec::new());
         for now in 0..100 {
             while let Ok(place) = next(&candidates, &attempts, is_requested, minute(now)) {

@@ -62,7 +62,8 @@ pub(super) fn guessed_offers(hosts: &[ExpectedHost], all: &[Explored]) -> Vec<(u
     let answered = Index::new(all.iter().filter(|bmc| bmc.root.is_some()).map(|bmc| (bmc.keys(), ())));
     let has_address = |spec: &HostSpec| spec.bmc.as_ref().is_some_and(|bmc| !bmc.url.is_empty());
     let specs = hosts.iter().map(|host| &host.spec);
-    let open: Vec<&HostSpec> = specs.filter(|spec| !has_address(spec) && answered.find(&keys_of(spec)).is_none()).collect();
+    let open: Vec<&HostSpec> =
+        specs.filter(|spec| !has_address(spec) && answered.find(&keys_of(spec)).is_none()).collect();
     let others = unvisited(all).filter(|(_, _, root)| root.class != Class::BlueField && !root.is_closed);
     let offers = others.filter_map(|(place, bmc, root)| {
         // A serial number or MAC address that is known on both sides would have matched.
@@ -72,7 +73,8 @@ pub(super) fn guessed_offers(hosts: &[ExpectedHost], all: &[Explored]) -> Vec<(u
             let is_other = (has_mac && knows_mac) || (root.serial.is_some() && !spec.serial.is_empty());
             !is_other
         };
-        let possible: Vec<_> = open.iter().copied().filter(may_be).map(|spec| Credentials::of(spec.bmc.as_ref())).collect();
+        let possible: Vec<_> =
+            open.iter().copied().filter(may_be).map(|spec| Credentials::of(spec.bmc.as_ref())).collect();
         if possible.is_empty() {
             return None;
         }
@@ -110,8 +112,9 @@ pub(super) fn dpu_offers(hosts: &[ExpectedHost], all: &[Explored]) -> Vec<(usize
         if entry.is_none() && root.class != Class::BlueField {
             return None;
         }
-        let own = entry
-            .and_then(|(host, dpu)| Credentials::of(dpu.bmc.as_ref()).or_else(|| Credentials::of(host.dpu_bmc.as_ref())));
+        let own = entry.and_then(|(host, dpu)| {
+            Credentials::of(dpu.bmc.as_ref()).or_else(|| Credentials::of(host.dpu_bmc.as_ref()))
+        });
         let mut candidates = Vec::from_iter(own.clone().map(|own| (own, Basis::Listed)));
         if let Some((host, _)) = entry {
             candidates.extend(usual.iter().filter(|(_, basis)| *basis == Basis::Factory).cloned());

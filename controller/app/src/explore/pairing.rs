@@ -66,7 +66,8 @@ impl Explored {
         }
         if let Ok(Found { credentials, .. }) = &self.found {
             let factory = self.root.as_ref().and_then(|root| Credentials::of_factory(root.class));
-            let wanted = wanted.filter(|it| it.username == credentials.username && factory.as_ref() == Some(credentials));
+            let wanted =
+                wanted.filter(|it| it.username == credentials.username && factory.as_ref() == Some(credentials));
             let Credentials { username, password } = wanted.unwrap_or_else(|| credentials.clone());
             (spec.username, spec.password) = (username, password);
         }
@@ -174,8 +175,13 @@ impl<'a> Findings<'a> {
         let (mut serials, mut missing) = (host.dpus.clone(), BTreeSet::new());
         for (number, dpu) in (1..).zip(&spec.dpus) {
             match (self.listed_card(dpu), dpu.bmc.as_ref().filter(|bmc| !bmc.url.is_empty())) {
-                (Some((_, _, card)), _) if dpu.serial.is_empty() && !host.dpus.is_empty() && !host.dpus.contains(&card.serial) => {
-                    return Err(format!("its listed DPU {number} has serial {}, which its BMC does not list", card.serial));
+                (Some((_, _, card)), _)
+                    if dpu.serial.is_empty() && !host.dpus.is_empty() && !host.dpus.contains(&card.serial) =>
+                {
+                    return Err(format!(
+                        "its listed DPU {number} has serial {}, which its BMC does not list",
+                        card.serial
+                    ));
                 }
                 (Some((_, _, card)), _) => serials.insert(card.serial.clone()),
                 (None, _) if !dpu.serial.is_empty() => serials.insert(dpu.serial.clone()),
@@ -192,7 +198,11 @@ impl<'a> Findings<'a> {
         }
         bmcs.extend(cards.iter().map(|(place, ..)| *place));
         if !missing.is_empty() {
-            return Err(format!("the BMC of its DPU {} is not found: {}", Vec::from_iter(missing).join(", "), self.dpu_hint()));
+            return Err(format!(
+                "the BMC of its DPU {} is not found: {}",
+                Vec::from_iter(missing).join(", "),
+                self.dpu_hint()
+            ));
         }
         if cards.is_empty() {
             let cause = if host.hides_dpu_serials { "no serial numbers of its DPUs" } else { "no DPU" };

@@ -86,7 +86,9 @@ impl Round<'_> {
             match result {
                 Ok(added) => {
                     taken.extend(added.dpus.iter().map(|dpu| dpu.bmc_url.clone()).chain([added.bmc_url.clone()]));
-                    claimed.extend(bmcs.into_iter().map(|bmc| (bmc, format!("it is in NIC mode, in host {}", added.name))));
+                    claimed.extend(
+                        bmcs.into_iter().map(|bmc| (bmc, format!("it is in NIC mode, in host {}", added.name))),
+                    );
                     report.added.push(added);
                 }
                 Err(reason) => {
@@ -98,20 +100,26 @@ impl Round<'_> {
         }
         self.settle(&reasons).await?;
         let others = all.iter().enumerate().filter(|(_, bmc)| !taken.contains(&bmc.url));
-        report.left_over = others.filter_map(|(place, bmc)| left_over(bmc, claimed.remove(&place), &report.added)).collect();
+        report.left_over =
+            others.filter_map(|(place, bmc)| left_over(bmc, claimed.remove(&place), &report.added)).collect();
         report.expected = self.ops.expected_hosts(self.caller).await?;
         Ok(report)
     }
 
     /// Removes the expected hosts that the site has, records the reasons of the others, and returns those.
     async fn settle(&self, reasons: &HashMap<(String, u64), String>) -> Result<Vec<ExpectedHost>, OpError> {
-        let site = self.store.cached().await?;
-        let mut tx = self.store.write().await?;
-        let hosts = tx.expected_hosts().await?;
-        let specs: Vec<HostSpec> = hosts.iter().map(|host| host.spec.clone()).collect();
-        let (completed, mut waiting) = (complete_known(&specs, &site), Vec::new());
-        for (host, spec) in hosts.into_iter().zip(completed.iter()) {
-            if !is_expected(spec) {
+        let listed = self.store.read().await?.expected_hosts().await?;
+        let specs: Vec<HostSpec> = listed.iter().map(|host| host.spec.clone()).collect();
+        let completed = complete_known(&specs, &*self.store.cached().await?);
+        let known: HashSet<(String, u64)> = listed
+            .iter()
+            .zip(completed.iter())
+            .filter(|(_, spec)| !is_expected(spec))
+            .map(|(host, _)| version_of(host))
+            .collect();
+        let (mut tx, mut waiting) = (self.store.write().await?, Vec::new());
+        for host in tx.expected_hosts().await? {
+            if known.contains(&version_of(&host)) {
                 tx.remove_expected_host(&host).await?;
                 continue;
             }
@@ -172,7 +180,8 @@ impl Round<'_> {
         offers: Vec<(usize, Offer)>,
         all: &mut [Explored],
     ) -> Result<(), OpError> {
-        let jobs: Vec<_> = offers.into_iter().map(|(place, offer)| (place, visit(Arc::clone(visitor), offer))).collect();
+        let jobs: Vec<_> =
+            offers.into_iter().map(|(place, offer)| (place, visit(Arc::clone(visitor), offer))).collect();
         for (place, found) in in_parallel(step, jobs, self.progress).await? {
             if let Some(bmc) = all.get_mut(place) {
                 bmc.found = found;
@@ -237,7 +246,8 @@ async fn probe(redfish: Redfish, url: String) -> Result<RootInfo, (String, bool)
     match tokio::time::timeout(PROBE_LIMIT, redfish.probe(&url)).await {
         Ok(Ok(root)) => Ok(root),
         Ok(Err(error)) => {
-            let is_silent = matches!(error, BmcError::Unreachable { .. } | BmcError::Late { .. } | BmcError::BadAddress { .. });
+            let is_silent =
+                matches!(error, BmcError::Unreachable { .. } | BmcError::Late { .. } | BmcError::BadAddress { .. });
             Err((error.to_string(), !is_silent))
         }
         Err(_) => Err((format!("BMC {url} did not answer within {} s", PROBE_LIMIT.as_secs()), false)),

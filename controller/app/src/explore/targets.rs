@@ -40,7 +40,8 @@ pub(super) fn urls_of(request: &DiscoverHostsRequest) -> Result<Vec<String>, OpE
         }
         if target.contains("://") || target.parse::<SocketAddr>().is_ok() {
             let whole = if target.contains("://") { target.clone() } else { format!("{scheme}://{target}") };
-            let parsed = Url::parse(&canonical_bmc_url(&whole)).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+            let parsed =
+                Url::parse(&canonical_bmc_url(&whole)).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
             urls.push(parsed.ok_or_else(|| refuse("is not the URL of a BMC"))?.origin().ascii_serialization());
         } else {
             let prefix = match target.parse::<Address>() {

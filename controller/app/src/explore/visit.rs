@@ -67,7 +67,9 @@ impl Visitor {
             let attempts = locked(&self.attempts).get(&bmc).cloned().unwrap_or_default();
             let place = next(&offer.candidates, &attempts, self.is_requested, Timestamp::now());
             let place = place.map_err(|stop| if is_rationed { RATIONED.to_owned() } else { explained(stop) })?;
-            let Some((credentials, basis)) = offer.candidates.get(place).cloned() else { return Err(RATIONED.to_owned()) };
+            let Some((credentials, basis)) = offer.candidates.get(place).cloned() else {
+                return Err(RATIONED.to_owned());
+            };
             let last = last_outcome(&attempts, &credentials);
             let is_new_guess = basis == Basis::Guess && last.is_none();
             if is_new_guess && !self.take_guess(&credentials) {
@@ -161,9 +163,14 @@ impl Visitor {
         let Some(new) = new else { return Err(WANTS_PASSWORD.to_owned()) };
         // First, so that the new password is tried if the response is lost.
         let unrecorded = |error: StoreError| format!("its login cannot be recorded: {error}");
-        self.record(bmc, new, Timestamp::now(), Some(LoginOutcome::Accepted)).await.map_err(unrecorded)?;
-        let access = with(&offer.access, current);
-        self.redfish.change_password(&access, &new.password).await.map_err(|error| error.to_string())?;
+        let (at, access) = (Timestamp::now(), with(&offer.access, current));
+        self.record(bmc, new, at, Some(LoginOutcome::Accepted)).await.map_err(unrecorded)?;
+        if let Err(error) = self.redfish.change_password(&access, &new.password).await {
+            if !error.retryable() {
+                self.record(bmc, new, at, None).await.map_err(unrecorded)?;
+            }
+            return Err(error.to_string());
+        }
         tracing::info!(bmc, "replaced the factory password of a BMC by the listed one");
         Ok(new.clone())
     }

@@ -64,7 +64,8 @@ fn described_by<'a>(spec: &HostSpec, known: &HashMap<String, &'a HostRecord>) ->
     let named = get(Some(name.clone())).filter(|record| is_same_bmc(&bmc.url, &record.host.bmc.url));
     let mac = bmc.mac.parse::<MacAddress>().ok().map(|mac| mac.to_string());
     let record = named.or_else(|| get(mac)).or_else(|| get(bmc_address(&bmc.url)))?;
-    let is_other = (serial.is_some() && record.host.serial().is_some()) || !(name.is_empty() || name == record.host.name);
+    let is_other =
+        (serial.is_some() && record.host.serial().is_some()) || !(name.is_empty() || name == record.host.name);
     (!is_other).then_some(record)
 }
 

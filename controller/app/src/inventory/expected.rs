@@ -29,7 +29,11 @@ impl ExpectedEntries {
     ///
     /// # Errors
     /// If an expected host has a name or an address of a machine of the site.
-    pub fn split(mut self, entries: Vec<NewHost>, site: &SiteCache) -> Result<(Vec<NewHost>, Vec<HostSpec>), StoreError> {
+    pub fn split(
+        mut self,
+        entries: Vec<NewHost>,
+        site: &SiteCache,
+    ) -> Result<(Vec<NewHost>, Vec<HostSpec>), StoreError> {
         let (expected, hosts): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| self.0.contains_key(&entry.id));
         refuse_shared(site, &Vec::from_iter(&expected))?;
         if let Some(entry) = expected.iter().find(|entry| site.has_name(&entry.name)) {
@@ -67,7 +71,10 @@ fn addresses(spec: &HostSpec) -> Vec<String> {
 }
 
 /// What storing `specs` does with each, and the stored hosts that they replace: those with their name or serial number.
-fn compare<'a>(stored: &'a [ExpectedHost], specs: &[HostSpec]) -> Result<(Vec<Added>, Vec<&'a ExpectedHost>), StoreError> {
+fn compare<'a>(
+    stored: &'a [ExpectedHost],
+    specs: &[HostSpec],
+) -> Result<(Vec<Added>, Vec<&'a ExpectedHost>), StoreError> {
     let by_name: HashMap<&str, &HostSpec> = specs.iter().map(|spec| (spec.name.as_str(), spec)).collect();
     let serials: HashSet<&str> = specs.iter().map(|spec| spec.serial.as_str()).filter(|it| !it.is_empty()).collect();
     let owners: HashMap<String, &str> = specs
@@ -87,7 +94,8 @@ fn compare<'a>(stored: &'a [ExpectedHost], specs: &[HostSpec]) -> Result<(Vec<Ad
         }
     }
     let names: HashSet<&str> = replaced.iter().map(|host| host.spec.name.as_str()).collect();
-    let serials: HashSet<&str> = replaced.iter().map(|host| host.spec.serial.as_str()).filter(|it| !it.is_empty()).collect();
+    let serials: HashSet<&str> =
+        replaced.iter().map(|host| host.spec.serial.as_str()).filter(|it| !it.is_empty()).collect();
     let change = |spec: &HostSpec| match spec.name.as_str() {
         name if same.contains(name) => Added::Unchanged,
         name if names.contains(name) || serials.contains(spec.serial.as_str()) => Added::Changed,
@@ -112,7 +120,11 @@ pub async fn plan_expected(store: &Store, specs: &[HostSpec]) -> Result<Vec<Adde
 ///
 /// # Errors
 /// If another expected host has the address of one's BMC, or the database fails.
-pub async fn expect_hosts(store: &Store, author: Option<&Author>, specs: &[HostSpec]) -> Result<Vec<Added>, StoreError> {
+pub async fn expect_hosts(
+    store: &Store,
+    author: Option<&Author>,
+    specs: &[HostSpec],
+) -> Result<Vec<Added>, StoreError> {
     let plan = plan_expected(store, specs).await?;
     if plan.iter().all(|change| *change == Added::Unchanged) {
         return Ok(plan);

@@ -13,7 +13,10 @@ use super::{
     error::{OpError, invalid, invalid_fields},
 };
 use crate::{
-    inventory::{AddedHosts, ExpectedEntries, add_hosts_under, complete_known, expect_hosts, plan_expected, plan_hosts, state_hint},
+    inventory::{
+        AddedHosts, ExpectedEntries, add_hosts_under, complete_known, expect_hosts, plan_expected, plan_hosts,
+        state_hint,
+    },
     site_file::{check_entries, check_new_addresses},
 };
 
@@ -60,13 +63,18 @@ impl Operations {
             };
             site::HostPlan { name, serial, change: change.to_owned(), expected }
         };
-        let hosts = hosts.into_iter().zip(of_hosts).map(|(host, change)| line(host.name, host.bmc.serial, change, false));
-        let expected = expected.into_iter().zip(of_expected).map(|(spec, change)| line(spec.name, spec.serial, change, true));
+        let hosts =
+            hosts.into_iter().zip(of_hosts).map(|(host, change)| line(host.name, host.bmc.serial, change, false));
+        let expected =
+            expected.into_iter().zip(of_expected).map(|(spec, change)| line(spec.name, spec.serial, change, true));
         Ok(hosts.chain(expected).collect())
     }
 
     /// The hosts and the expected hosts of descriptions that the site can take.
-    async fn check_descriptions(&self, specs: &[site::HostSpec]) -> Result<(Vec<NewHost>, Vec<site::HostSpec>), OpError> {
+    async fn check_descriptions(
+        &self,
+        specs: &[site::HostSpec],
+    ) -> Result<(Vec<NewHost>, Vec<site::HostSpec>), OpError> {
         if specs.len() > MAX_HOSTS {
             return Err(OpError::InvalidArgument(format!("hosts: more than {MAX_HOSTS} at once")));
         }
@@ -74,8 +82,7 @@ impl Operations {
         let known = self.store.cached().await?;
         let specs = complete_known(specs, &known);
         let hosts = check_entries(&specs, rules.initial()).map_err(|errors| invalid_fields(&errors))?;
-        check_new_addresses(&hosts, self.network.as_deref(), &known)
-            .map_err(|errors| invalid_fields(&errors))?;
+        check_new_addresses(&hosts, self.network.as_deref(), &known).map_err(|errors| invalid_fields(&errors))?;
         if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
             let hint = state_hint(&rules, host.state.as_str());
             let error = format!("host `{}`: the rules have no state `{}` to start in{hint}", host.name, host.state);
@@ -114,7 +121,8 @@ impl Operations {
         let mut tx = self.begin_even_if_paused(caller).await?;
         let all = tx.expected_hosts().await?;
         let is = |text: &str| !text.is_empty() && text.eq_ignore_ascii_case(name);
-        let host = all.iter().find(|host| is(&host.spec.name)).or_else(|| all.iter().find(|host| is(&host.spec.serial)));
+        let host =
+            all.iter().find(|host| is(&host.spec.name)).or_else(|| all.iter().find(|host| is(&host.spec.serial)));
         let host = host.ok_or_else(|| OpError::NotFound(format!("no expected host `{}`", name.escape_default())))?;
         tx.remove_expected_host(host).await?;
         tx.describe(format!("removed the expected host {}", host.spec.name));

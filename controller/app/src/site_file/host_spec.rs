@@ -213,7 +213,7 @@ impl Check {
     fn machine_id(&mut self, at: &str, id: Option<&common::MachineId>, kind: MachineKind) -> Option<MachineId> {
         let field = format!("{at}.machine_id");
         let Some(id) = id.filter(|id| !id.id.is_empty()) else {
-            self.fault(field, "is missing: give it, or `serial`");
+            self.fault(field, "is missing");
             return None;
         };
         match MachineId::try_from(id) {

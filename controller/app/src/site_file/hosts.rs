@@ -46,6 +46,10 @@ struct PasswordSources<'a> {
 }
 
 impl GivenLogin {
+    fn into_spec(self) -> BmcSpec {
+        BmcSpec { username: self.username, password: self.password, ..BmcSpec::default() }
+    }
+
     /// Reads a mapping that has nothing but a login.
     fn alone(section: &Section<'_>, sources: &PasswordSources<'_>) -> Self {
         section.only(&[&["username"], PASSWORD_KEYS.as_slice()].concat());
@@ -115,14 +119,15 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
     ]);
     let is_expected = !section.has("machine_id");
     // An expected host may have no `bmc` yet, but it needs the default login to be found.
-    let default_bmc = is_expected.then(|| {
-        let GivenLogin { username, password } = logins.common.clone();
-        BmcSpec { username, password, ..BmcSpec::default() }
-    });
+    let default_bmc = is_expected.then(|| logins.common.clone().into_spec());
+    let dpu_bmc = section.section("dpu_bmc").map(|section| GivenLogin::alone(&section, &logins.sources).into_spec());
+    if dpu_bmc.is_some() && !is_expected {
+        section.fault("dpu_bmc", "is only for a host without `machine_id`: give each DPU its `bmc`");
+    }
     HostSpec {
         name: section.value("name").unwrap_or_default(),
         machine_id: machine_id(section),
-        bmc: section.section("bmc").map(|section| bmc(&section, logins)).or(default_bmc),
+        bmc: section.section("bmc").map(|section| bmc(&section, logins)).or_else(|| default_bmc.clone()),
         dpus: section.sections("dpus").iter().map(|section| dpu(section, logins)).collect(),
         initial_state: section.value("initial_state").unwrap_or_default(),
         mac: section.value("mac").unwrap_or_default(),
@@ -131,10 +136,7 @@ fn host(section: &Section<'_>, logins: &LoginSources<'_>) -> HostSpec {
         rack: section.value("rack").unwrap_or_default(),
         instance_type: section.value("instance_type").unwrap_or_default(),
         serial: section.value("serial").unwrap_or_default(),
-        dpu_bmc: section.section("dpu_bmc").map(|section| {
-            let GivenLogin { username, password } = GivenLogin::alone(&section, &logins.sources);
-            BmcSpec { username, password, ..BmcSpec::default() }
-        }),
+        dpu_bmc: dpu_bmc.or(default_bmc),
         without_dpus: is_expected && section.has("dpus") && section.sections("dpus").is_empty(),
     }
 }

@@ -67,7 +67,8 @@ pub(super) async fn read(machine: &Machine<'_>) -> Result<DpuIdentity, BmcError>
 
 async fn oob_mac(machine: &Machine<'_>, system: &Resource) -> Result<Option<MacAddress>, BmcError> {
     let ports = linked(&machine.call, system, "EthernetInterfaces").await?;
-    let listed = ports.iter().filter(|port| id_of(&port.path).to_ascii_lowercase().contains("oob")).find_map(mac_of_port);
+    let listed =
+        ports.iter().filter(|port| id_of(&port.path).to_ascii_lowercase().contains("oob")).find_map(mac_of_port);
     if listed.is_some() {
         return Ok(listed);
     }

@@ -129,7 +129,7 @@ impl List {
         if self.deleted {
             return deleted(controller, format).await;
         }
-        let (filter, now) = (self.filter.into(), SystemTime::now());
+        let (filter, now) = (ListHostsRequest::from(self.filter), SystemTime::now());
         let columns = match format {
             Format::Wide | Format::Csv if self.columns.is_empty() => {
                 // To a program, both times are the same.
@@ -142,6 +142,9 @@ impl List {
             return watch::print(controller, filter, columns, self.sort, format).await;
         }
         let mut hosts = controller.matching_hosts(&filter).await?;
+        if matches!(format, Format::Table | Format::Wide) && filter == ListHostsRequest::default() {
+            super::expected::mention(&mut controller).await;
+        }
         self.sort.sort(&mut hosts);
         if let Some(by) = self.group_by {
             return grouped(&group(&hosts, by), by, format, now);

@@ -23,7 +23,8 @@ impl SiteService {
         request: DiscoverHostsRequest,
     ) -> Result<DiscoveryStream, OpError> {
         let explorer = self.explorer.clone();
-        let explorer = explorer.ok_or_else(|| OpError::FailedPrecondition("this controller calls no BMCs".to_owned()))?;
+        let explorer =
+            explorer.ok_or_else(|| OpError::FailedPrecondition("this controller calls no BMCs".to_owned()))?;
         let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
         let (mut stop, steps) = (self.stop.clone(), sender.clone());
         let progress = move |step: &str, done: usize, total: usize| {

@@ -52,7 +52,8 @@ impl Tx {
     pub async fn add_expected_host(&mut self, host: &ExpectedHost) -> Result<()> {
         let mut spec = host.spec.clone();
         for (key, bmc) in bmcs_of(&mut spec) {
-            let login = Login { username: take(&mut bmc.username), password: take(&mut bmc.password), ..Login::default() };
+            let login =
+                Login { username: take(&mut bmc.username), password: take(&mut bmc.password), ..Login::default() };
             self.logins.insert(key, login);
         }
         sqlx::query("INSERT INTO expected_hosts (name, spec, changed_at, reason) VALUES ($1, $2, $3, $4)")

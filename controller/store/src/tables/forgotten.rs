@@ -62,12 +62,13 @@ impl Tx {
 
     /// Whether the site has or ever had a host or DPU. A database without any is new.
     pub async fn has_had_hosts(&mut self) -> Result<bool> {
-        let row =
-            sqlx::query("SELECT (SELECT COUNT(*) FROM hosts) + (SELECT COUNT(*) FROM forgotten_machines) \
-             + (SELECT COUNT(*) FROM expected_hosts) AS known")
-                .fetch_one(&mut *self.inner)
-                .await
-                .map_err(failed("counting hosts"))?;
+        let row = sqlx::query(
+            "SELECT (SELECT COUNT(*) FROM hosts) + (SELECT COUNT(*) FROM forgotten_machines) \
+             + (SELECT COUNT(*) FROM expected_hosts) AS known",
+        )
+        .fetch_one(&mut *self.inner)
+        .await
+        .map_err(failed("counting hosts"))?;
         Ok(Row(&row).int("known")? > 0 || self.has_had_dpus().await?)
     }
 
