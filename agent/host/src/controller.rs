@@ -1,0 +1,217 @@
+//! The connection to the controller: the CA, enrolment, and the calls of a discovery image.
+
+use std::{fs, time::Duration};
+
+use anyhow::{Context, Result};
+use data_encoding::HEXLOWER;
+use proto::forge::{self, forge_agent_control_response::Action, forge_client::ForgeClient};
+use sha2::{Digest, Sha256};
+use tokio::runtime::Runtime;
+use tonic::{
+    Code, Request, Response, Status,
+    metadata::MetadataValue,
+    transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
+};
+use types::MachineId;
+
+use crate::{
+    arguments::Admin,
+    http,
+    machine::{Machine, RUN, log},
+};
+
+const CALL_TIMEOUT: Duration = Duration::from_secs(60);
+/// The pause before a failed call is repeated.
+pub(crate) const RETRY_SECS: u64 = 5;
+
+/// What an image tells the controller.
+#[derive(Debug, Clone)]
+pub(crate) enum Report {
+    Booted,
+    Inventory(Box<forge::MachineDiscoveryInfo>),
+    Discovered,
+    Cleaned(Box<forge::MachineCleanupInfo>),
+    Validated(forge::MachineValidationCompletedRequest),
+    Error(String),
+}
+
+/// The controller, as an image sees it.
+pub(crate) trait Controller {
+    fn task(&mut self) -> Result<Option<Action>, Status>;
+    fn report(&mut self, report: Report) -> Result<(), Status>;
+}
+
+/// Whether the controller has judged the request, so that repeating it is of no use.
+pub(crate) fn is_final(status: &Status) -> bool {
+    is_denied(status)
+        || matches!(
+            status.code(),
+            Code::InvalidArgument | Code::FailedPrecondition | Code::NotFound | Code::OutOfRange | Code::Unimplemented
+        )
+}
+
+/// Whether the controller does not accept the token or the certificate.
+pub(crate) fn is_denied(status: &Status) -> bool {
+    matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated)
+}
+
+/// A status with its causes.
+pub(crate) fn describe(status: &Status) -> String {
+    let causes = std::iter::successors(std::error::Error::source(status), |error| error.source());
+    let cause = causes.last().map(|cause| format!(" ({cause})")).unwrap_or_default();
+    format!("{:?}: {}{cause}", status.code(), status.message())
+}
+
+/// A gRPC client that connects anew after each failure.
+pub(crate) struct Connection {
+    runtime: Runtime,
+    endpoint: Endpoint,
+    channel: Option<Channel>,
+    id: MachineId,
+}
+
+impl Connection {
+    /// Waits for the site as long as it takes. `None` if only a new boot helps: the CA or the token is out of date.
+    pub(crate) fn enrol(machine: &Machine, admin: &Admin) -> Result<Option<Self>> {
+        let Some(sha256) = &admin.ca_sha256 else { return Self::new(admin, None).map(Some) };
+        let Some(ca) = fetch_ca(machine, &admin.boot, sha256) else { return Ok(None) };
+        let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(ca));
+        let mut anonymous = Self::new(admin, Some(tls.clone()))?;
+        let Some(token) = &admin.token else { return Ok(Some(anonymous)) };
+        // The token works once, so the certificate is kept for a restart of this program.
+        let file = machine.path(RUN).join("identity.pem");
+        if !file.exists() {
+            let Some(issued) = anonymous.redeem(machine, token) else { return Ok(None) };
+            let pem = [issued.public_key, issued.issuing_ca, issued.private_key].join(&b'\n');
+            fs::write(&file, pem).context("cannot store the certificate")?;
+            log("enrolled");
+        }
+        let pem = fs::read(&file).context("cannot read the certificate")?;
+        Self::new(admin, Some(tls.identity(Identity::from_pem(&pem, &pem)))).map(Some)
+    }
+
+    fn new(admin: &Admin, tls: Option<ClientTlsConfig>) -> Result<Self> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let endpoint = Endpoint::from_shared(admin.controller.clone()).context("rackgate.controller")?;
+        let mut endpoint = endpoint.connect_timeout(Duration::from_secs(10)).http2_header_table_size(0);
+        if let Some(tls) = tls {
+            endpoint = endpoint.tls_config(tls).context("the certificates cannot be used")?;
+        }
+        Ok(Self { runtime, endpoint, channel: None, id: admin.machine_id.clone() })
+    }
+
+    fn redeem(&mut self, machine: &Machine, token: &str) -> Option<forge::MachineCertificate> {
+        loop {
+            let mut request = Request::new(forge::MachineCertificateRenewRequest::default());
+            for (key, text) in [(proto::ENROLMENT_TOKEN, token), (proto::ENROLLING_MACHINE, self.id.as_str())] {
+                let mut value = MetadataValue::from_bytes(text.as_bytes());
+                value.set_sensitive(true);
+                request.metadata_mut().insert_bin(key, value);
+            }
+            match self.call(async |mut client| client.renew_machine_certificate(request).await) {
+                Ok(response) => return response.machine_certificate,
+                Err(status) => {
+                    log(format_args!("cannot enrol: {}", describe(&status)));
+                    machine.pause(RETRY_SECS);
+                    if is_denied(&status) {
+                        return None;
+                    }
+                }
+            }
+        }
+    }
+
+    fn call<T>(
+        &mut self,
+        call: impl AsyncFnOnce(ForgeClient<Channel>) -> Result<Response<T>, Status>,
+    ) -> Result<T, Status> {
+        let (endpoint, channel) = (&self.endpoint, &mut self.channel);
+        let result = self.runtime.block_on(async {
+            let client = ForgeClient::new(channel.get_or_insert_with(|| endpoint.connect_lazy()).clone());
+            let response = tokio::time::timeout(CALL_TIMEOUT, call(client)).await;
+            response.unwrap_or_else(|_| Err(Status::deadline_exceeded("no response")))
+        });
+        if result.is_err() {
+            self.channel = None;
+        }
+        result.map(Response::into_inner)
+    }
+}
+
+impl Controller for Connection {
+    fn task(&mut self) -> Result<Option<Action>, Status> {
+        let request = forge::ForgeAgentControlRequest { machine_id: Some((&self.id).into()) };
+        Ok(self.call(async |mut client| client.forge_agent_control(request).await)?.action)
+    }
+
+    fn report(&mut self, report: Report) -> Result<(), Status> {
+        let machine_id = Some(proto::common::MachineId::from(&self.id));
+        match report {
+            Report::Booted => {
+                let request = forge::MachineRebootCompletedRequest { machine_id };
+                self.call(async |mut client| client.reboot_completed(request).await).map(drop)
+            }
+            Report::Inventory(request) => {
+                self.call(async |mut client| client.discover_machine(*request).await).map(drop)
+            }
+            Report::Discovered => {
+                let request = forge::MachineDiscoveryCompletedRequest { machine_id };
+                self.call(async |mut client| client.discovery_completed(request).await).map(drop)
+            }
+            Report::Cleaned(request) => {
+                self.call(async |mut client| client.cleanup_machine_completed(*request).await).map(drop)
+            }
+            Report::Validated(request) => {
+                self.call(async |mut client| client.machine_validation_completed(request).await).map(drop)
+            }
+            Report::Error(error) => {
+                let request = forge::ForgeScoutErrorReport { machine_id, machine_interface_id: None, error };
+                self.call(async |mut client| client.report_forge_scout_error(request).await).map(drop)
+            }
+        }
+    }
+}
+
+/// The CA, once the boot service responds; `None` if it is not the one of the boot script. Also sets the clock.
+fn fetch_ca(machine: &Machine, boot: &str, sha256: &str) -> Option<Vec<u8>> {
+    loop {
+        match http::request(machine, &format!("{boot}/ca.pem"), None) {
+            Ok(response) if response.status != 200 => log(format_args!("cannot get the CA: HTTP {}", response.status)),
+            Ok(response) if HEXLOWER.encode(&Sha256::digest(&response.body)) == sha256 => {
+                response.set_clock(machine);
+                return Some(response.body);
+            }
+            Ok(_) => {
+                log("the boot service's CA does not match rackgate.ca_sha256");
+                machine.pause(60);
+                return None;
+            }
+            Err(error) => log(format_args!("cannot get the CA: {error:#}")),
+        }
+        machine.pause(RETRY_SECS);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake::{Host, fails, prints};
+
+    #[test]
+    fn the_ca_is_awaited_and_checked_and_brings_the_time() {
+        for (body, accepted) in [("our CA", true), ("another CA", false)] {
+            let host = Host::new();
+            let mut down = 3;
+            let machine = host.machine(move |_| {
+                down -= 1;
+                if down > 0 {
+                    return fails(7, "Connection refused");
+                }
+                prints(format!("HTTP/1.1 200 OK\r\ndate: Sun, 09 Sep 2001 01:46:40 GMT\r\n\r\n{body}"))
+            });
+            let ca = fetch_ca(&machine, "http://boot", &HEXLOWER.encode(&Sha256::digest("our CA")));
+            assert_eq!(ca, accepted.then(|| b"our CA".to_vec()));
+            assert_eq!(host.ran("date -u -s @1000000000").len(), usize::from(accepted));
+        }
+    }
+}

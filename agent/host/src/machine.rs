@@ -1,0 +1,129 @@
+//! The files, programs and pauses of the machine that the agent runs on.
+
+use std::{
+    fmt::Display,
+    fs,
+    io::{self, Write},
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+    thread,
+    time::Duration,
+};
+
+use anyhow::{Context, Result, ensure};
+
+/// Where the agent keeps what has to outlive its process but not the boot. It is in memory.
+pub(crate) const RUN: &str = "run";
+
+/// The result of a program.
+pub(crate) struct Output {
+    /// `None` if a signal ended it.
+    pub(crate) status: Option<i32>,
+    pub(crate) stdout: Vec<u8>,
+    pub(crate) stderr: String,
+}
+
+/// Runs programs and passes time.
+pub(crate) trait System: Sync {
+    fn run(&self, program: &str, arguments: &[&str]) -> io::Result<Output>;
+    fn pause(&self, time: Duration);
+}
+
+struct Linux;
+
+impl System for Linux {
+    fn run(&self, program: &str, arguments: &[&str]) -> io::Result<Output> {
+        let output = Command::new(program).args(arguments).stdin(Stdio::null()).output()?;
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        Ok(Output { status: output.status.code(), stdout: output.stdout, stderr })
+    }
+
+    fn pause(&self, time: Duration) {
+        thread::sleep(time);
+    }
+}
+
+/// A root directory and a [`System`].
+pub(crate) struct Machine {
+    root: PathBuf,
+    system: Box<dyn System>,
+}
+
+impl Machine {
+    pub(crate) fn new(root: PathBuf, system: Box<dyn System>) -> Self {
+        Self { root, system }
+    }
+
+    pub(crate) fn real() -> Self {
+        Self::new("/".into(), Box::new(Linux))
+    }
+
+    /// The path of a file that is named relative to the root.
+    pub(crate) fn path(&self, relative: impl AsRef<Path>) -> PathBuf {
+        self.root.join(relative)
+    }
+
+    /// [`Self::path`] as an argument of a program.
+    pub(crate) fn argument(&self, relative: impl AsRef<Path>) -> String {
+        self.path(relative).to_string_lossy().into_owned()
+    }
+
+    /// The node of the device `name`.
+    pub(crate) fn device(&self, name: &str) -> String {
+        self.argument(format!("dev/{name}"))
+    }
+
+    /// A file's trimmed text; empty if it cannot be read, as sysfs omits what a device does not tell.
+    pub(crate) fn text(&self, relative: impl AsRef<Path>) -> String {
+        String::from_utf8_lossy(&fs::read(self.path(relative)).unwrap_or_default()).trim().to_owned()
+    }
+
+    /// The sorted names in a directory; none if it does not exist.
+    pub(crate) fn names(&self, relative: impl AsRef<Path>) -> Vec<String> {
+        let entries = fs::read_dir(self.path(relative)).into_iter().flatten().flatten();
+        let mut names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+        names.sort();
+        names
+    }
+
+    /// A size of `/proc/meminfo`, in bytes.
+    pub(crate) fn memory(&self, key: &str) -> Option<u64> {
+        let text = self.text("proc/meminfo");
+        let value = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'))?;
+        Some(value.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+    }
+
+    /// Runs a program, whatever its exit status.
+    pub(crate) fn output(&self, program: &str, arguments: &[&str]) -> Result<Output> {
+        self.system.run(program, arguments).with_context(|| format!("cannot run {program}"))
+    }
+
+    /// Runs a program that has to succeed, and returns what it prints.
+    pub(crate) fn bytes(&self, program: &str, arguments: &[&str]) -> Result<Vec<u8>> {
+        let Output { status, stdout, stderr } = self.output(program, arguments)?;
+        let ending = status.map_or("a signal".to_owned(), |status| format!("status {status}"));
+        ensure!(status == Some(0), "{program} ended with {ending}: {}", shortened(&stderr, 200));
+        Ok(stdout)
+    }
+
+    /// [`Self::bytes`] as text.
+    pub(crate) fn run(&self, program: &str, arguments: &[&str]) -> Result<String> {
+        Ok(String::from_utf8_lossy(&self.bytes(program, arguments)?).into_owned())
+    }
+
+    pub(crate) fn pause(&self, seconds: u64) {
+        self.system.pause(Duration::from_secs(seconds));
+    }
+}
+
+/// A text as one printable line of at most `bytes`. The controller refuses a report with a text that is too long.
+pub(crate) fn shortened(text: &str, bytes: usize) -> String {
+    let mut line = types::one_line(text.trim());
+    line.truncate(line.floor_char_boundary(bytes));
+    line
+}
+
+/// Writes a line to the console. A console that cannot be written must not stop a wipe.
+pub(crate) fn log(message: impl Display) {
+    let _ = writeln!(io::stderr(), "host-agent: {}", types::one_line(&message.to_string()));
+}
