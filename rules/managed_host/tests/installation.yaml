@@ -10,7 +10,7 @@ base:
   instance.installer_age: 900
   bmc.last_power_request: restart
   bmc.power_request_age: 900
-  host.boot_requested_since_restart: true
+  host.boot_request_age: 30
 dpu:
   observation_age: 10
 cases:
@@ -18,7 +18,7 @@ cases:
     facts: { instance.installer_age: 899 }
     expect: { wait: Installing the tenant's operating system, does: [], boots: installer }
   - name: a host that has not asked for its script is named
-    facts: { bmc.power_request_age: 899, host.boot_requested_since_restart: false }
+    facts: { bmc.power_request_age: 899, host.boot_request_age: null }
     expect: { wait: has not asked the boot server since its restart, does: [] }
   - name: a silent installer is restarted
     expect: { wait: installer is silent, does: [redfish.force_restart], counters: { installer_restarts: 1 } }
