@@ -2,6 +2,7 @@
 
 use app::{
     Site,
+    explore::Explorer,
     management_dhcp::{DhcpManager, KeaTemplate, check_with_kea},
 };
 use fleet::{Config, ManagementDhcp, network::SiteNetwork};
@@ -50,9 +51,14 @@ pub(super) async fn check(config: &Config, network: Option<&SiteNetwork>) -> Opt
 }
 
 /// Starts the task, if the controller manages DHCP. It has to come before the reconciler.
-pub(super) async fn start(tasks: &mut Tasks, config: &Config, site: &Site) -> Result<(), ServeError> {
+pub(super) async fn start(
+    tasks: &mut Tasks,
+    config: &Config,
+    site: &Site,
+    explorer: &Explorer,
+) -> Result<(), ServeError> {
     let Some(settings) = &config.management_dhcp else { return Ok(()) };
-    let manager = DhcpManager::open(site, template(settings)?).await?;
+    let manager = DhcpManager::open(site, template(settings)?).await?.feeding(explorer.clone());
     let (lead, interval) = (site.store().lead().clone(), settings.poll_interval());
     tasks.start("management_dhcp", |heartbeat| management_dhcp::run(manager, lead, interval, heartbeat));
     Ok(())

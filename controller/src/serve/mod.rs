@@ -135,8 +135,8 @@ pub(crate) async fn serve_as(
     if let Some(development) = &development {
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
     }
-    management_dhcp::start(&mut tasks, &config, &site).await?;
     let explorer = app::explore::Explorer::new(&site, redfish.clone());
+    management_dhcp::start(&mut tasks, &config, &site, &explorer).await?;
     tasks.start("discovery", |heartbeat| tasks::discovery::run(explorer.clone(), heartbeat));
     let redfish = redfish.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
     let reconciler = reconciler(&config, &site, firmware, redfish.clone(), &runs, log.clone());

@@ -7,9 +7,10 @@ use app::management_dhcp::{DhcpManager, KeaTemplate};
 use fleet::{ActionStatus, ClientKind, Config};
 use proto::site;
 use testbed::{
-    Process,
+    BMC_PASSWORD, BMC_USER, DpuCard, Process, TlsFront, VendorBmc,
     real::{HostClient, Lab, Part, require},
 };
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::support::{ManagedSite, config, eventually, new_hosts, refused, settings, start};
 
@@ -256,6 +257,59 @@ async fn needs_kea_operators_see_leases_and_an_outage_that_heals() {
     until_metric("up 1").await;
     until_metric("restarts_total 2").await;
     assert_eq!(network.address_of(STRANGER), address);
+    daemon.stop().await;
+}
+
+/// Serves a BMC by HTTPS at the address that it has leased.
+async fn serve_at(address: &str, bmc: &VendorBmc) {
+    let front = TlsFront::start(bmc.url(), false).await.unwrap().url().trim_start_matches("https://").to_owned();
+    let listener = TcpListener::bind((address, 443)).await.unwrap();
+    tokio::spawn(async move {
+        while let Ok((mut client, _)) = listener.accept().await {
+            let mut server = TcpStream::connect(front.as_str()).await.unwrap();
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut client, &mut server).await });
+        }
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and Kea"]
+async fn needs_kea_a_sheet_with_macs_alone_is_enough() {
+    let (network, dir) = (Network::up().await, testbed::test_dir());
+    let daemon = start(dir.path(), config(dir.path(), &network.section(""))).await;
+    let sitectl = |arguments: &[&str]| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
+        let done =
+            command.current_dir(dir.path()).args(arguments).args(["--controller", &daemon.url()]).output().unwrap();
+        String::from_utf8([done.stdout, done.stderr].concat()).unwrap()
+    };
+    let sheet = format!(
+        "Name,Serial,BMC MAC,BMC IP,BMC User,BMC Password,DPU Password\n\
+         new-1,SN1,{STRANGER},,{BMC_USER},{BMC_PASSWORD},{BMC_PASSWORD}\n\
+         new-2,SN2,,127.77.0.5,{BMC_USER},{BMC_PASSWORD},\n"
+    );
+    fs::write(dir.path().join("sheet.csv"), sheet).unwrap();
+    eventually("Kea to be configured", async || sitectl(&["lease", "list"]).trim() == "no leases").await;
+    let loads = || network.kea.log().matches("DHCP4_CONFIG_COMPLETE").count();
+    let before = loads();
+    let added = sitectl(&["host", "add", "--file", "sheet.csv"]);
+    fs::remove_file(dir.path().join("sheet.csv")).unwrap();
+    eventually(&format!("the sheet's address to be set aside: {added}"), async || loads() > before).await;
+
+    let (card, host, dpu) =
+        (DpuCard::numbered(1), VendorBmc::start("hpe").await.unwrap(), VendorBmc::start("bluefield").await.unwrap());
+    host.describe_host("SN1", STRANGER, std::slice::from_ref(&card));
+    dpu.describe_dpu(&card);
+    dpu.set_login("root", BMC_PASSWORD);
+    for (mac, address, bmc) in [(STRANGER, "127.77.0.6", &host), (card.bmc_mac.as_str(), "127.77.0.7", &dpu)] {
+        serve_at(address, bmc).await;
+        assert_eq!(network.address_of(mac), address);
+    }
+    let is_added = async || Ok(sitectl(&["lease", "list"]).contains("new-1-dpu0 (bmc.mac)").then_some(()));
+    let found = testbed::until("the host to be added", crate::support::PATIENCE, is_added).await;
+    assert!(found.is_ok(), "{}", sitectl(&["host", "expected"]));
+    let shown = sitectl(&["lease", "list", "new-1"]);
+    assert!(shown.contains("127.77.0.6") && shown.contains("new-1 (bmc.mac)"), "{shown}");
     daemon.stop().await;
 }
 

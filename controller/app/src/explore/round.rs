@@ -60,7 +60,8 @@ impl Round<'_> {
         let hosts = self.settle(&HashMap::new()).await?;
         let mut report = DiscoveryReport::default();
         let mut all = self.probe(&hosts, targets, &mut report).await?;
-        let visitor = Arc::new(Visitor::new(self.store, self.redfish, Keyring::of(&hosts), self.is_requested).await?);
+        let (management, keyring) = (self.ops.management().clone(), Keyring::of(&hosts));
+        let visitor = Arc::new(Visitor::new(self.store, self.redfish, management, keyring, self.is_requested).await?);
         let offers = listed_offers(&hosts, &all);
         self.visit("reading listed BMCs", &visitor, offers, &mut all).await?;
         let offers = guessed_offers(&hosts, &all);

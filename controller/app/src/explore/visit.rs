@@ -11,7 +11,7 @@ use store::{LoginAttempt, LoginOutcome, Store, StoreError};
 use types::Timestamp;
 
 use super::logins::{Attempt, Basis, Candidate, Credentials, Keyring, Stop, last_outcome, next};
-use crate::inventory::bmc_address;
+use crate::{inventory::bmc_address, management::ManagementNetwork};
 
 /// A machine whose BMC has accepted a login.
 #[derive(Clone)]
@@ -33,6 +33,7 @@ pub(super) struct Offer {
 pub(super) struct Visitor {
     store: Store,
     redfish: Redfish,
+    management: ManagementNetwork,
     keyring: Keyring,
     is_requested: bool,
     attempts: Mutex<HashMap<String, Vec<Attempt>>>,
@@ -51,16 +52,28 @@ impl Visitor {
     pub(super) async fn new(
         store: &Store,
         redfish: &Redfish,
+        management: ManagementNetwork,
         keyring: Keyring,
         is_requested: bool,
     ) -> Result<Self, StoreError> {
         let attempts = keyring.resolve(store.read().await?.login_attempts().await?);
         let (guesses_left, attempts) = (Mutex::new(keyring.guesses_left(&attempts)), Mutex::new(attempts));
-        Ok(Self { store: store.clone(), redfish: redfish.clone(), keyring, is_requested, attempts, guesses_left })
+        Ok(Self {
+            store: store.clone(),
+            redfish: redfish.clone(),
+            management,
+            keyring,
+            is_requested,
+            attempts,
+            guesses_left,
+        })
     }
 
     /// The machine, or why it is unknown.
     pub(super) async fn visit(&self, mut offer: Offer) -> Result<Found, String> {
+        // The BMC may have become the site's since the run began.
+        let site = self.store.cached().await.map_err(|error| error.to_string())?;
+        let _exploration = self.management.explore(&site, &offer.access).map_err(|error| error.to_string())?;
         let bmc = bmc_address(&offer.access.url).unwrap_or_default();
         let mut is_rationed = false;
         let credentials = loop {

@@ -8,6 +8,7 @@ use std::{
 use ahash::HashMap;
 use fleet::{HostRecord, network::address_in};
 use proto::MachineId;
+use store::ExpectedHost;
 use types::MacAddress;
 
 use crate::{bmc_keys::machines_of, management::suppressed_macs};
@@ -23,7 +24,7 @@ pub(super) struct Port {
 
 impl Port {
     /// A port with a MAC and a BMC's URL, either of which may be empty.
-    pub(super) fn new(mac: &str, url: &str) -> Self {
+    fn new(mac: &str, url: &str) -> Self {
         let address = match address_in(url) {
             Some(IpAddr::V4(address)) => Some(address),
             _ => None,
@@ -61,6 +62,12 @@ impl Machines {
     pub(super) fn ports(&self) -> impl Iterator<Item = &Port> {
         self.hosts.values().flat_map(|(_, ports)| ports)
     }
+}
+
+/// The BMCs of expected hosts that are listed with an address.
+pub(super) fn expected_ports(hosts: &[ExpectedHost]) -> Vec<Port> {
+    let bmcs = hosts.iter().flat_map(|host| host.spec.dpus.iter().map(|dpu| &dpu.bmc).chain([&host.spec.bmc]));
+    bmcs.flatten().map(|bmc| Port::new(&bmc.mac, &bmc.url)).filter(|port| port.address.is_some()).collect()
 }
 
 fn ports_of(record: &HostRecord) -> Vec<Port> {

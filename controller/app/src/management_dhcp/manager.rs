@@ -14,12 +14,13 @@ use types::{MacAddress, Timestamp};
 use super::{
     kea::{Kea, KeaError},
     local_addresses::local_addresses,
-    machines::{Machines, Port},
+    machines::{Machines, Port, expected_ports},
     plan::Plan,
     request_log::RequestLog,
     template::KeaTemplate,
 };
 use crate::{
+    explore::{self, Explorer},
     management::{Leases, ManagementNetwork},
     ops::Operations,
     site::Site,
@@ -27,7 +28,7 @@ use crate::{
 
 /// Leases are read at least this often, even if Kea has given none.
 const MAX_LEASE_AGE: Duration = Duration::from_secs(60);
-/// Reading leases takes at most one part in so many of Kea's time, however large the site is.
+/// Reading leases, or expected hosts, takes at most one part in so many of the time, however large the site is.
 const READ_SHARE: u32 = 10;
 /// Polls after which a refused configuration is tried again.
 const RETRY_POLLS: u32 = 15;
@@ -41,7 +42,10 @@ pub struct DhcpManager {
     network: ManagementNetwork,
     template: Arc<KeaTemplate>,
     kea: Kea,
+    explorer: Option<Explorer>,
     machines: Machines,
+    /// The BMCs of expected hosts that have fixed addresses, and when to read them again.
+    expected: (Vec<Port>, Instant),
     log: RequestLog,
     /// The leases as the database has them.
     stored: Arc<Leases>,
@@ -86,7 +90,9 @@ impl DhcpManager {
             network,
             kea: Kea(template.settings.control_socket.clone()),
             template: Arc::new(template),
+            explorer: None,
             machines: Machines::default(),
+            expected: (Vec::new(), Instant::now()),
             log: RequestLog::default(),
             stored,
             last_read: None,
@@ -95,6 +101,12 @@ impl DhcpManager {
             refused: None,
             refusals: BTreeMap::new(),
         })
+    }
+
+    /// Also tells discovery of the leases that may be BMCs'.
+    #[must_use]
+    pub fn feeding(self, explorer: Explorer) -> Self {
+        Self { explorer: Some(explorer), ..self }
     }
 
     /// Polls Kea once. A fault becomes the status, and is logged when it changes; the next poll tries again.
@@ -118,11 +130,12 @@ impl DhcpManager {
         }
         // None of these may keep the others from running: it can be the next one that repairs it.
         let read = self.read_leases().await;
+        let expected = self.read_expected().await.map_err(|error| format!("expected hosts cannot be read: {error}"));
         self.update_plan().await?;
         let configured = self.configure().await;
         let stored = self.store_leases().await.map_err(|error| format!("leases cannot be stored: {error}"));
         let reported = self.report_evidence().await;
-        configured.and(read).and(stored).and(reported)?;
+        configured.and(read).and(expected).and(stored).and(reported)?;
         match self.kea.socket_errors().await.map_err(text)?.as_slice() {
             [] => Ok(()),
             errors => Err(format!("Kea cannot listen: {}", errors.join("; "))),
@@ -157,16 +170,35 @@ impl DhcpManager {
         Ok(())
     }
 
+    /// Reads the addresses that delivery sheets name. They are not in the cache.
+    async fn read_expected(&mut self) -> Result<(), StoreError> {
+        let began = Instant::now();
+        if began < self.expected.1 {
+            return Ok(());
+        }
+        let ports = expected_ports(&self.store.read().await?.expected_hosts().await?);
+        if ports != self.expected.0 {
+            self.plan = None;
+        }
+        self.expected = (ports, Instant::now() + began.elapsed() * READ_SHARE);
+        Ok(())
+    }
+
     /// Plans again if ports or leases may have changed, and drops the expired leases that no machine needs.
     async fn update_plan(&mut self) -> Result<(), String> {
         let records = self.store.cached().await.map_err(text)?.all();
         let (mut machines, is_stale) = (std::mem::take(&mut self.machines), self.plan.is_none());
         let (template, leases) = (Arc::clone(&self.template), self.network.leases());
+        let (expected, explorer) = (self.expected.0.clone(), self.explorer.clone());
         let planned;
         (self.machines, planned) = offload(move || {
             let planned = (machines.update(records) || is_stale).then(|| {
-                let (ports, now): (Vec<Port>, _) = (machines.ports().copied().collect(), Timestamp::now());
+                let (ports, now): (Vec<Port>, _) =
+                    (machines.ports().copied().chain(expected).collect(), Timestamp::now());
                 let plan = Plan::new(&template.settings, &local_addresses(), &ports, &leases, now);
+                if let Some(explorer) = explorer {
+                    explorer.set_leases(candidates(&leases, &plan, now));
+                }
                 let is_kept = |lease: &Lease| lease.expires_at > now || plan.reserves(lease.address, lease.mac);
                 let kept: Option<Leases> =
                     (!leases.iter().all(is_kept)).then(|| leases.iter().copied().filter(is_kept).collect());
@@ -288,6 +320,12 @@ pub async fn check_with_kea(template: &KeaTemplate) -> Result<Option<String>, St
         return Ok(Some(error.to_string()));
     }
     kea.test_config(&config).await.map(|()| None).map_err(|error| format!("management_dhcp: {error}"))
+}
+
+/// The leases at which discovery may find a BMC.
+fn candidates(leases: &Leases, plan: &Plan, now: Timestamp) -> Vec<explore::Lease> {
+    let bmcs = leases.active(now).filter(|lease| lease.kind.may_be_bmc() && plan.reserves(lease.address, lease.mac));
+    bmcs.map(|lease| explore::Lease { mac: lease.mac, url: format!("https://{}", lease.address) }).collect()
 }
 
 /// Runs work that takes long on a large site outside the async threads.
