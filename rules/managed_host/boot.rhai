@@ -37,10 +37,15 @@ steps("boot_waits")
     .wait("The host has not asked the boot server since its restart")
         .when(|h| image_is_missing(h) && h.host.reboot_age.known && !h.host.boot_requested_since_restart)
     .wait("The host has asked the boot server, and its image has not reported yet")
-        .when(|h| h.site.boot_service && boot_is_unfinished(h));
+        .when(|h| uses_boot_service(h) && boot_is_unfinished(h));
+
+// The boot service knows a host only by the addresses that its DPU gives it.
+fn uses_boot_service(h) {
+    h.site.boot_service && !h.dpus.is_empty()
+}
 
 fn image_is_missing(h) {
-    h.site.boot_service && (!h.host.rebooted_since_restart || boot_is_unfinished(h))
+    uses_boot_service(h) && (!h.host.rebooted_since_restart || boot_is_unfinished(h))
 }
 
 fn boot_is_unfinished(h) {
@@ -49,11 +54,11 @@ fn boot_is_unfinished(h) {
 
 // The host has started a boot, with or without the controller, that has taken too long.
 fn boot_has_stalled(h) {
-    h.site.boot_service && boot_is_unfinished(h) && h.host.boot_request_age.or(0) >= timeout("image_boot_wait")
+    uses_boot_service(h) && boot_is_unfinished(h) && h.host.boot_request_age.or(0) >= timeout("image_boot_wait")
 }
 
 fn boot_retry_due(h) {
-    h.site.boot_service
+    uses_boot_service(h)
         && h.counter("recovery_reboots") < limit("max_boot_retries")
         && !h.aggregate_health.has_class("StopRebootForAutomaticRecoveryFromStateMachine")
         && if h.host.rebooted_since_restart {
@@ -75,5 +80,5 @@ fn first_wipe_due(h) {
 
 // The primary DPU does not relay the reports of an image on the tenant's network.
 fn no_image_can_report(h) {
-    h.site.boot_service && !h.instance.boot_relay
+    uses_boot_service(h) && !h.instance.boot_relay
 }

@@ -1,5 +1,5 @@
 # What hosts boot, the waits for their boots, and the wipe of a new host.
-dpus: 0
+dpus: 1
 base:
   site.boot_service: true
   site.attestation: false
@@ -75,6 +75,10 @@ cases:
     expect: { wait: has not asked the boot server since its restart, does: [] }
   - name: without the boot service, nobody knows
     facts: { state.path: HostInit/Discovered, site.boot_service: false, host.reboot_age: 1200, bmc.power_request_age: 1200 }
+    expect: { wait: Waiting for the host to report its boot, does: [] }
+  - name: nor of a host without DPUs
+    dpus: 0
+    facts: { state.path: HostInit/Discovered, host.reboot_age: 1200, bmc.power_request_age: 1200 }
     expect: { wait: Waiting for the host to report its boot, does: [] }
   - name: it loads its image
     facts: { state.path: HostInit/Discovered, host.reboot_age: 600, host.boot_request_age: 300 }
@@ -186,6 +190,10 @@ cases:
       instance.boot_relay: true
       host.reboot_age: 2
     expect: { wait: has not asked the boot server, does: [] }
+  - name: and for the image of a host without DPUs, which the site's own server boots
+    dpus: 0
+    facts: { state.path: Assigned/BootingWithDiscoveryImage, instance.present: true, instance.deletion_requested: true }
+    expect: { wait: to report the boot, does: [] }
   - name: a restart for the lock needs no report
     facts: { state.path: Assigned/BootingWithDiscoveryImage, state.elapsed: 300, instance.present: true }
     expect: { go: Assigned/WaitingForRebootToReady }
