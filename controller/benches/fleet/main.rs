@@ -5,6 +5,7 @@
 
 mod agents;
 mod daemon;
+mod discovery;
 mod downloads;
 mod operators;
 mod site;
@@ -80,6 +81,9 @@ struct Arguments {
     /// Size of that image.
     #[arg(long, default_value_t = 300)]
     image_mb: usize,
+    /// Measure only the discovery of 200 BMCs in a /22 on loopback, each of whose responses takes so many seconds.
+    #[arg(long, value_name = "SECONDS")]
+    discovery: Option<f64>,
     /// What cargo passes to every bench.
     #[arg(long, hide = true)]
     bench: bool,
@@ -96,6 +100,9 @@ async fn main() -> Result<()> {
     let arguments = Arguments::parse();
     let files = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
+    if let Some(latency) = arguments.discovery {
+        return discovery::measure(latency).await;
+    }
     let mut runs = Vec::new();
     for &hosts in &arguments.hosts {
         for (index, program) in arguments.program.iter().enumerate() {

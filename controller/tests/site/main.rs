@@ -13,6 +13,7 @@ mod boot;
 mod costs;
 mod costs_of_changes;
 mod daemon;
+mod discover;
 mod discovery_image;
 mod files;
 mod fuzz;

@@ -1,6 +1,7 @@
 //! `sitectl` as programs use it: exit codes, JSON, and what it says when there is no controller.
 
 mod as_typed;
+mod discovering;
 mod finding;
 mod requesting;
 

@@ -77,3 +77,19 @@ fn nicos_list_is_a_sheet_and_a_site_file_is_none() {
     assert_eq!(error, "s.csv: expected_machines[0], bmc_password: is not a text in quotes");
     assert!(Sheet::parse("hosts", b"bmc:\n  username: root\nhosts:\n- serial: S\n").unwrap().is_none());
 }
+
+#[test]
+fn saved_sheets_keep_their_passwords() {
+    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/site/sitectl/as_typed");
+    for (file, wanted) in [
+        ("delivery.csv", ["gpu-41 7XK2Q41 R07 root 012341", "gpu-42 7XK2Q42 R07 root Zq,9#kLm"]),
+        ("delivery.xlsx", ["gpu-43 7XK2Q43 R07 root 012343", "gpu-44 7XK2Q44 R07 root Zq,9#kLm"]),
+    ] {
+        let line = |host: HostSpec| {
+            let bmc = host.bmc.unwrap();
+            [host.name, host.serial, host.rack, bmc.username, bmc.password].join(" ")
+        };
+        let found: Vec<_> = Sheet::read(&samples.join(file)).unwrap().unwrap().hosts().into_iter().map(line).collect();
+        assert_eq!(found, wanted);
+    }
+}

@@ -93,8 +93,6 @@ async fn a_refused_site_file_names_its_cause_and_adds_nothing() {
             ":7: a value that begins with `!` is read as a tag: put the value in single quotes",
         ),
         ("site-password-comma.yaml", ":4: hosts[0].bmc.password: is followed by an unknown key: if it has a comma"),
-        ("delivery.csv", ": is a table (CSV), but YAML is expected"),
-        ("delivery.xlsx", ": cannot be read: it is a spreadsheet (XLSX"),
     ] {
         let (code, text) = super::error(&site.run(&format!("host add --file {}", file(name).display())).await);
         assert!(code == Some(2) && text.contains(&format!("{name}{cause}")), "{text}");
@@ -105,6 +103,19 @@ async fn a_refused_site_file_names_its_cause_and_adds_nothing() {
         site.expect(&[(&add, 1, "bmc.url: is not an IPv4 address of four decimal numbers")]).await;
     }
     assert_eq!(site.json("host list").await["hosts"].as_array().unwrap().len(), 2);
+    site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_shows_the_hosts_of_a_sheet_or_a_site_file_and_adds_none() {
+    let site = Desk::start().await;
+    for (name, host) in [("delivery.csv", "gpu-42"), ("delivery.xlsx", "gpu-44"), ("site-bom.yaml", "host-6")] {
+        site.expect(&[(&format!("host add --dry-run --file {}", file(name).display()), 0, host)]).await;
+    }
+    site.expect(&[("host expected", 0, "no expected hosts"), ("host show host-6", 3, "")]).await;
+    for (name, cause) in [("delivery.csv", "is a table (CSV), but YAML"), ("delivery.xlsx", "it is a spreadsheet")] {
+        assert!(SiteFile::read(file(name)).unwrap_err().to_string().contains(cause), "{name} is no site file");
+    }
     site.daemon.stop().await;
 }
 
