@@ -61,9 +61,9 @@ pub(super) fn prepare(machine: &Machine, device: &str) -> Result<Vec<Method>> {
     Ok(methods)
 }
 
-/// From the output of `hdparm -N`.
+/// From the output of `hdparm -N`. If the controller returns no registers, hdparm takes that for an area of one sector.
 fn has_hidden_sectors(text: &str) -> bool {
-    text.contains("HPA is enabled") || text.contains("ACCESSIBLE MAX ADDRESS enabled")
+    (text.contains("HPA is enabled") || text.contains("ACCESSIBLE MAX ADDRESS enabled")) && !text.contains("= 0/1,")
 }
 
 /// Fails if the drive would lock itself at its next start.

@@ -149,6 +149,7 @@ fn a_sata_drive_is_erased_by_the_strongest_method_that_it_allows() {
         let result = wiped(&host, move |line| match line.split(' ').nth(1).unwrap() {
             "-I" => hdparm_identify(commands, false, frozen, enhanced),
             "-N" if hidden => prints(" max sectors   = 2049/4096, HPA is enabled"),
+            "-N" if frozen => prints(" max sectors   = 0/1, HPA is enabled"),
             "-N" => prints(" max sectors   = 2049/2049, HPA is disabled"),
             "--sanitize-status" => {
                 prints("State:    SD0 Sanitize Idle\n    Last Sanitize Operation Completed Without Error")
