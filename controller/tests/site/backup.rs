@@ -234,3 +234,35 @@ async fn a_database_restored_by_others_is_paused_until_resumed(database: &Databa
     daemon.operators().await.create_vpc(vpc(0)).await.unwrap();
     daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_repeats_no_installation() {
+    use fleet::{InstallSource, InstallStage, Installation};
+
+    let dir = testbed::test_dir();
+    let settings = config_of(dir.path(), 2, "");
+    let (database, hosts) = (settings.database.clone(), [1, 2].map(testbed::host_id));
+    start(dir.path(), settings).await.stop().await;
+    let store = controller::store::Store::open(&database).await.unwrap();
+    let mut tx = store.write().await.unwrap();
+    for (host, stage) in hosts.iter().zip([InstallStage::Pending, InstallStage::Done]) {
+        let installation = Installation { attempt: 1, source: InstallSource::Image, requested: true, stage };
+        tx.put_finding(host, &installation.finding(controller::Timestamp::now())).await.unwrap();
+    }
+    tx.commit().await.unwrap();
+    store.close().await;
+    drop(store);
+
+    let vault = tempfile::tempdir().unwrap();
+    let backup = vault.path().join("monday");
+    must(dir.path(), &format!("backup {} --config config.toml", backup.display())).await;
+    must(dir.path(), &format!("restore {} --config config.toml --reason drill", backup.display())).await;
+    let store = controller::store::Store::open(&database).await.unwrap();
+    let mut stages = Vec::new();
+    for host in &hosts {
+        let findings = store.read().await.unwrap().findings(host).await.unwrap();
+        stages.extend(findings.iter().filter_map(Installation::read).map(|installation| installation.stage));
+    }
+    assert!(matches!(stages.as_slice(), [InstallStage::Failed { .. }, InstallStage::Done]), "{stages:?}");
+    store.close().await;
+}

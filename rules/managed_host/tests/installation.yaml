@@ -40,3 +40,6 @@ cases:
   - name: a tenant restarts its host
     facts: { instance.installing: false, instance.install_pending: false, instance.reboot_requested: true }
     expect: { go: Assigned/Ready, does: [redfish.force_restart, instance.clear_reboot_request] }
+  - name: a reinstallation does not unlock the host
+    facts: { instance.installing: false, instance.install_pending: false, instance.custom_ipxe_requested: true }
+    expect: { go: Assigned/WaitingForRebootToReady, does: [] }

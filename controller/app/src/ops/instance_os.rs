@@ -120,11 +120,22 @@ impl Operations {
             self.check_installable(record, instance)?;
             return Ok(Installation::requested(instance, instance.created_at));
         }
-        let has_keys = instance.config.os.as_ref().is_some_and(|os| os.ssh_keys.is_some());
-        if has_keys && !self.delegated.contains(&OthersFulfil::SshKeys) && !facts::agent_relays_boots(record) {
+        self.check_keys_served(record, instance, None).map(|()| None)
+    }
+
+    /// Refuses new SSH keys that the host's metadata service would not serve.
+    pub(super) fn check_keys_served(
+        &self,
+        record: &HostRecord,
+        instance: &Instance,
+        before: Option<&Instance>,
+    ) -> Result<(), OpError> {
+        let keys = |instance: &Instance| instance.config.os.as_ref().and_then(|os| os.ssh_keys.clone());
+        let are_new = keys(instance).is_some() && keys(instance) != before.and_then(keys);
+        if are_new && !self.delegated.contains(&OthersFulfil::SshKeys) && !facts::agent_relays_boots(record) {
             return Err(OpError::FailedPrecondition(format!("config.os.ssh_keys: {NO_RELAY}")));
         }
-        Ok(None)
+        Ok(())
     }
 }
 

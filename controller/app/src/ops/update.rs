@@ -96,6 +96,7 @@ impl Operations {
                 renew_host_network(&mut tx, &instance.host, now).await?;
             }
             if before.config.os != instance.config.os {
+                self.check_keys_served(&tx.host_record(&instance.host).await?, &instance, Some(&before))?;
                 follow_update(&mut tx, &before, now).await?;
             }
             tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;

@@ -52,6 +52,18 @@ fn wishes(blue: &Vpc, green: &Vpc) -> Vec<(Vec<(&'static str, Value)>, Answer)> 
         one("config.tenant.tenantKeysetIds", json!(["keys"]), Refused),
         one("config.tenant.hostname", json!("web-7"), Dpu("web-7.site.example")),
         one("config.os.ipxe.ipxe_script", json!("#!ipxe"), Refused),
+        (
+            vec![
+                ("config.os.image.url", json!("http://192.0.2.1/os")),
+                ("config.os.image.sha256", json!("ab".repeat(32))),
+            ],
+            Refused,
+        ),
+        one(
+            "config.os.ssh_keys",
+            json!({ "items": [format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{}", "A".repeat(43))] }),
+            Refused,
+        ),
         one("config.os.os_image_id", id(uuid), Refused),
         one("config.os.operating_system_id", id(uuid), Refused),
         one("config.os.phone_home_enabled", json!(true), Refused),

@@ -382,11 +382,13 @@ async fn an_image_that_cannot_be_installed_is_refused() {
     };
     assert_eq!(refusal(&site, good_image()).await, "config.os.image: nobody on this site does that");
     let site = site.with_boot_service();
+    let keys = Some(common::StringList { items: vec![KEY.into()] });
     let private = Some(common::StringList { items: vec!["-----BEGIN RSA PRIVATE KEY-----\ns3cret".into()] });
     for (os, error) in [
         (good_image(), "config.os.image: the host's DPU does not relay boot requests"),
         (script(), "config.os.ipxe: the host's DPU does not relay boot requests"),
         (image("ftp://s3cret@192.0.2.1/os", ""), "config.os.image.url: must start with http:// or https://"),
+        (Os { ssh_keys: keys, ..Os::default() }, "config.os.ssh_keys: the host's DPU does not relay boot requests"),
         (image(URL, "abc"), "config.os.image.sha256: must be 64 hex digits"),
         (Os { ssh_keys: private, ..good_image() }, "config.os.ssh_keys[0]: is a private key"),
     ] {
