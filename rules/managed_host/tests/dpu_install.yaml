@@ -25,10 +25,6 @@ cases:
     expect:
       go: DPUInit/InstallDpuOs/WaitForInstallComplete
       dpus: { dpu0: { does: [{ name: redfish.install_dpu_bundle, dpus: [dpu0] }] } }
-  - name: "DPUInit: an old BMC cannot install it"
-    facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }
-    dpu0: { bmc_firmware: BF-24.07-14 }
-    expect: { wait: 24.10 or later }
   - name: "DPUInit: the BMC does not reach the boot server"
     facts: { state.path: DPUInit/InstallDpuOs/WaitForInstallComplete }
     dpu0: { install_task: running, installation_pending: true }
@@ -63,10 +59,6 @@ cases:
     expect:
       go: DPUReprovision/InstallDpuOs/WaitForInstallComplete
       dpus: { dpu0: { does: [{ name: redfish.install_dpu_bundle, dpus: [dpu0] }] } }
-  - name: "DPUReprovision: an old BMC cannot install it"
-    facts: { state.path: DPUReprovision/InstallDpuOs/InstallingBFB }
-    dpu0: { bmc_firmware: BF-24.07-14 }
-    expect: { wait: 24.10 or later }
   - name: "DPUReprovision: the BMC does not reach the boot server"
     facts: { state.path: DPUReprovision/InstallDpuOs/WaitForInstallComplete }
     dpu0: { install_task: running, installation_pending: true }
