@@ -91,6 +91,11 @@ impl Network {
     }
 }
 
+/// A site of one host in this state, with the lock on its database.
+async fn leader(state: &str) -> (ManagedSite, ::store::LeaderLock) {
+    ManagedSite::start(1, state).await.reopen_to_lead().await
+}
+
 fn fault(site: &ManagedSite) -> Option<String> {
     site.app.management().status().fault
 }
@@ -109,7 +114,7 @@ async fn known_lease(site: &ManagedSite, manager: &mut DhcpManager, mac: &str) -
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and Kea"]
 async fn needs_kea_leases_become_known_with_the_kind_of_their_client() {
-    let (network, site) = (Network::up().await, ManagedSite::start(1, "Ready").await);
+    let (network, (site, _lock)) = (Network::up().await, leader("Ready").await);
     let mut manager = network.manager(&site, "boot_url = 'http://boot.example/a,b.efi'").await;
     assert_eq!(fault(&site), None);
     for (n, class, kind, boot_file) in [
@@ -134,7 +139,7 @@ async fn needs_kea_leases_become_known_with_the_kind_of_their_client() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and Kea"]
 async fn needs_kea_no_address_gets_a_second_holder_when_kea_loses_its_leases() {
-    let (mut network, site) = (Network::up().await, ManagedSite::start(1, "Ready").await);
+    let (mut network, (site, lock)) = (Network::up().await, leader("Ready").await);
     let mut second = new_hosts(2).split_off(1);
     second[0].bmc.url = "https://127.77.0.5".into();
     second[0].dpus[0].bmc.url = "https://127.77.0.6".into();
@@ -145,10 +150,10 @@ async fn needs_kea_no_address_gets_a_second_holder_when_kea_loses_its_leases() {
     known_lease(&site, &mut manager, STRANGER).await;
 
     // The controller restarts, too.
-    drop(manager);
+    drop((manager, lock));
     network.restart_kea_without_its_leases().await;
     assert!(network.client(OTHER_STRANGER).gets_no_answer());
-    let site = site.reopen().await;
+    let (site, _lock) = site.reopen_to_lead().await;
     let _manager = network.manager(&site, "").await;
     let addresses = [OTHER_STRANGER, STRANGER, OOB_MACS[0], "02:00:00:77:01:06"].map(|mac| network.address_of(mac));
     assert_eq!(addresses, ["127.77.0.9", "127.77.0.8", "127.77.0.7", "127.77.0.6"]);
@@ -157,7 +162,7 @@ async fn needs_kea_no_address_gets_a_second_holder_when_kea_loses_its_leases() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and Kea"]
 async fn needs_kea_a_refused_configuration_leaves_the_former_one() {
-    let (network, site) = (Network::up().await, ManagedSite::start(1, "Ready").await);
+    let (network, (site, _lock)) = (Network::up().await, leader("Ready").await);
     drop(network.manager(&site, "").await);
     let built_in = fs::read_to_string(testbed::workspace().join("templates/management/kea-dhcp4.json.j2")).unwrap();
     for (from, to, cause) in [
@@ -176,7 +181,7 @@ async fn needs_kea_a_refused_configuration_leaves_the_former_one() {
 #[ignore = "needs root and Kea"]
 async fn needs_kea_decommissioning_goes_on_only_when_each_mac_was_refused() {
     let network = Network::up().await;
-    let site = ManagedSite::start(1, "Decommissioning/SuppressingOobDhcp").await;
+    let (site, _lock) = leader("Decommissioning/SuppressingOobDhcp").await;
     let mut manager = network.manager(&site, "").await;
     let address = network.address_of(OOB_MACS[0]);
     known_lease(&site, &mut manager, OOB_MACS[0]).await;
@@ -258,6 +263,15 @@ async fn needs_kea_operators_see_leases_and_an_outage_that_heals() {
     until_metric("restarts_total 2").await;
     assert_eq!(network.address_of(STRANGER), address);
     daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and Kea"]
+async fn needs_kea_only_the_leader_configures_kea() {
+    let (network, site) = (Network::up().await, ManagedSite::start(1, "Ready").await);
+    drop(network.manager(&site, "").await);
+    assert_eq!(fault(&site).as_deref(), Some("this controller has lost its lock on the database"));
+    assert!(network.client(STRANGER).gets_no_answer());
 }
 
 /// Serves a BMC by HTTPS at the address that it has leased.

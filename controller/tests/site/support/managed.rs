@@ -173,6 +173,15 @@ impl ManagedSite {
         Self { vendors, ..Self::on(store, bmcs, database, None, drain).await }
     }
 
+    /// The same as the leader of its database, for as long as the lock is kept.
+    pub(crate) async fn reopen_to_lead(self) -> (Self, ::store::LeaderLock) {
+        let Self { site, bmcs, vendors, database, drain, .. } = self;
+        site.store.close().await;
+        let claim = Store::claim_lead(&database.url, None, ::store::WaitPolicy::UntilStopped).await.unwrap();
+        let (store, lock) = claim.open(false).await.unwrap();
+        (Self { vendors, ..Self::on(store, bmcs, database, None, drain).await }, lock)
+    }
+
     async fn on(store: Store, bmcs: Vec<SimBmc>, database: Database, rules: Option<PathBuf>, drain: u64) -> Self {
         let none = [
             "uefi_boot_wait",
