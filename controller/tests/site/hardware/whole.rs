@@ -17,7 +17,7 @@ const UPDATING: &str = "BomValidating/UpdatingInventory";
 async fn site(dir: &Path, hosts: usize, state: &str, more: &str) -> Daemon {
     let mut config = config(dir, "ui_listen = '127.0.0.1:0'");
     config.site.bom_validation = true.into();
-    let entry = |n| format!("- {{name: host-{n}, machine_id: {}, initial_state: {state}, serial: SN1}}\n", host(n));
+    let entry = |n| format!("- {{name: host-{n}, machine_id: {}, initial_state: {state}, serial: L{n}}}\n", host(n));
     let entries: String = (1..=hosts).map(entry).collect();
     fs::write(dir.join("site.yaml"), format!("{}{entries}{more}", site_text(0))).unwrap();
     start(dir, config).await
@@ -81,7 +81,7 @@ async fn a_sku_that_is_written_from_a_good_host_validates_the_others() {
     let fault = "no SKU matches, the nearest is poweredge-xe9680: expected 8 GPUs, found 7 (NVIDIA H100)";
     until(&daemon, 2, |line| line.ends_with(fault)).await;
     says(&daemon, "host show host-1", &["SKU poweredge-xe9680", "memory 2048 GiB", "GPUs 8 x NVIDIA H100"]).await;
-    says(&daemon, "host show host-2", &["serial mismatch listed with the serial SN1, but reports SN2"]).await;
+    says(&daemon, "host show host-2", &["serial mismatch listed with the serial L2, but reports SN2"]).await;
 
     sitectl(&daemon, "host label host-2 sku=poweredge-xe9680").await;
     discover(&daemon, 2, 7).await;
