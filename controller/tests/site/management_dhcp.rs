@@ -115,7 +115,9 @@ async fn known_lease(site: &ManagedSite, manager: &mut DhcpManager, mac: &str) -
 #[ignore = "needs root and Kea"]
 async fn needs_kea_leases_become_known_with_the_kind_of_their_client() {
     let (network, (site, _lock)) = (Network::up().await, leader("Ready").await);
-    let mut manager = network.manager(&site, "boot_url = 'http://boot.example/a,b.efi'").await;
+    let mut manager = network
+        .manager(&site, "boot_url = 'http://boot.example/a,b.efi'\nipxe_script_url = 'http://boot.example/script'")
+        .await;
     assert_eq!(fault(&site), None);
     for (n, class, kind, boot_file) in [
         (1, "iDRAC", ClientKind::HostBmc, ""),
@@ -133,6 +135,8 @@ async fn needs_kea_leases_become_known_with_the_kind_of_their_client() {
         assert_eq!((lease.address.to_string().as_str(), lease.kind), (told.get("ip"), kind));
         assert_eq!(site.app.management().mac_at(lease.address.into()), Some(lease.mac));
     }
+    let ipxe = network.client(STRANGER).with_vendor_class("PXEClient:Arch:00011:UNDI:003010").with_user_class("iPXE");
+    assert_eq!(ipxe.ask().unwrap().get("bootfile"), "http://boot.example/script");
     assert_eq!(site.app.management().status().loads, 1, "new leases need no new configuration");
 }
 
