@@ -2,20 +2,23 @@
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
 
 from . import images, machine
-from .shell import FILES, HERE, Daemon, attempt, run
+from .shell import FILES, HERE, WORKSPACE, Daemon, attempt, run
 
 DIRECTORY = FILES / "site"
+PROGRAMS = FILES / "bin"
 HOST = "node-1"
 # The controller's node, the DPU's own system beside HBN, and the tenant's place.
 SERVICES, DPU_SYSTEM, OUTSIDE = "services", "d1-os", "outside"
 CONTROLLER_ADDRESS = "10.180.61.2"
 DPU = Path("/run/lab/d1")
+OPTIONS = shlex.join(["--config", "controller.toml", "--rules", f"{WORKSPACE}/rules/managed_host"])
 
 CONTROLLER = Daemon("controller", SERVICES)
 AGENT = Daemon("dpu-agent", DPU_SYSTEM)
@@ -26,10 +29,14 @@ def enter() -> None:
     """Makes this process that of an operator in the site's directory."""
     if not DIRECTORY.exists():
         shutil.copytree(HERE / "site", DIRECTORY)
+        # Not their whole directory, which has stand-ins with the names of real programs.
+        product = [Path(os.environ["SITE_BIN_DIR"], name) for name in ("site-controller", "sitectl", "dpu-agent")]
+        PROGRAMS.mkdir()
+        for program in (*product, Path(os.environ["LAB_PROGRAM"]), HERE / "walk"):
+            (PROGRAMS / program.name).symlink_to(program)
     os.chdir(DIRECTORY)
-    programs = [os.environ["SITE_BIN_DIR"], Path(os.environ["LAB_PROGRAM"]).parent, HERE, os.environ["PATH"]]
     os.environ.update(
-        PATH=":".join(map(str, programs)),
+        PATH=f"{PROGRAMS}:{os.environ['PATH']}",
         SITECTL_CONTROLLER=f"https://{CONTROLLER_ADDRESS}:1079",
         SITECTL_CA=f"{DIRECTORY}/pki/ca.pem",
         SITECTL_CERT=f"{DIRECTORY}/pki/operator.pem",
@@ -79,11 +86,11 @@ def create() -> None:
     )
     write_secret(DIRECTORY / "uefi-password", os.environ["UEFI_PASSWORD"])
     shutil.copytree(images.DISCOVERY, DIRECTORY / "images")
-    run(SERVICES, "site-controller init --config controller.toml")
+    run(SERVICES, f"site-controller init {OPTIONS}")
 
 
 def start_controller() -> None:
-    CONTROLLER.start("site-controller --config controller.toml")
+    CONTROLLER.start(f"site-controller {OPTIONS}")
 
 
 def start_agent(machine_id: str, token: str) -> None:

@@ -37,7 +37,7 @@ def discover(watch: Watch) -> None:
     show(SERVICES, "sitectl host discover 10.180.61.100/30 --http")
     host = site.host()
     check((host.get("serial"), host.get("dpus")) == (FACTS["serial"], 1), "the site has the host, with one DPU")
-    (dpu,) = site.ask("dpu list")["dpus"]
+    (dpu,) = site.ask("dpu status")["dpus"]
     say(f"the lab starts the agent of {dpu['name']} with a token of `sitectl dpu token`")
     site.start_agent(dpu["machine_id"], run(SERVICES, f"sitectl dpu token {HOST}"))
 
