@@ -216,7 +216,12 @@ impl SiteDir {
             "site_fabric_prefixes": ["10.20.0.0/16"],
             "min_dpu_functioning_links": 2,
         });
-        let site = json!({ "network": network, "hosts": self.host_specs(plan)? });
+        let mut hosts = json!(self.host_specs(plan)?);
+        // A site file says that with `dpus: []`.
+        for host in hosts.as_array_mut().into_iter().flatten().filter_map(serde_json::Value::as_object_mut) {
+            host.remove("without_dpus");
+        }
+        let site = json!({ "network": network, "hosts": hosts });
         self.write("site.yaml", &serde_yaml::to_string(&site)?)
     }
 
