@@ -137,7 +137,7 @@ pub(crate) async fn serve_as(
     }
     let explorer = app::explore::Explorer::new(&site, redfish.clone());
     management_dhcp::start(&mut tasks, &config, &site, &explorer).await?;
-    tasks.start("discovery", |heartbeat| tasks::discovery::run(explorer.clone(), heartbeat));
+    tasks.start("discovery", |heartbeat| tasks::discovery::run(explorer.clone(), lead.clone(), heartbeat));
     let redfish = redfish.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
     let reconciler = reconciler(&config, &site, firmware, redfish.clone(), &runs, log.clone());
     let bmc_query = reconciler.bmc_query();

@@ -308,3 +308,17 @@ async fn a_redirect_to_another_address_is_not_followed() {
     assert_expected(&site.discover(&[]).await, "sn1", "leads away from the BMC");
     assert_eq!(other.requests(), 0);
 }
+
+#[tokio::test]
+async fn a_default_login_of_another_user_does_not_replace_the_one_that_a_dpu_accepts() {
+    let database = Database::sqlite();
+    let site = Delivery::open(&database).await;
+    let (host, dpu) = (host_bmc("supermicro", 1, &[1]).await, dpu_bmc(1).await);
+    host.set_login("ADMIN", BMC_PASSWORD);
+    let text = format!("bmc: {{username: ADMIN, password: {BMC_PASSWORD}}}\nhosts: [{{serial: SN1}}]");
+    let entries = controller::SiteFile::parse("site.yaml", &text).unwrap().hosts;
+    site.list(&entries).await;
+    assert_eq!(site.discover(&[&host, &dpu]).await.added.len(), 1);
+    assert_eq!(site.list(&entries).await, [0, 0, 1]);
+    assert_eq!(site.host("sn1").await.dpus[0].bmc.username, "root");
+}

@@ -104,7 +104,7 @@ impl Explorer {
     /// If the database fails.
     pub async fn discover_listed(&self) -> Result<DiscoveryReport, OpError> {
         let _turn = self.turn.lock().await;
-        if !self.store.takes_changes() || self.store.read().await?.expected_hosts().await?.is_empty() {
+        if self.store.paused_since().is_some() || self.store.read().await?.expected_hosts().await?.is_empty() {
             return Ok(DiscoveryReport::default());
         }
         let caller = Caller::new(Role::Operator, Some(Author::controller("an expected host was found")));

@@ -98,7 +98,9 @@ fn completed_dpu(host: &HostSpec, dpu: &Dpu) -> DpuSpec {
     let given = host.dpus.iter().find(|given| !serial.is_empty() && given.serial.trim().eq_ignore_ascii_case(serial));
     let given = given.cloned().unwrap_or_default();
     // Lists in a sheet's cells need not be in the same order, so addresses stay as they were found.
-    let logins = [given.bmc.as_ref(), host.dpu_bmc.as_ref()];
+    // The site file's default login may be for the hosts' user, which the DPU has never accepted.
+    let common = host.dpu_bmc.as_ref().filter(|login| login.username.is_empty() || login.username == dpu.bmc.username);
+    let logins = [given.bmc.as_ref(), common];
     let login = logins.into_iter().flatten().find(|login| !login.password.is_empty()).cloned().unwrap_or_default();
     let login = BmcSpec { username: login.username, password: login.password, ..BmcSpec::default() };
     DpuSpec {

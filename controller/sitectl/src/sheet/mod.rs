@@ -122,11 +122,14 @@ fn rows_of(file: &str, bytes: &[u8]) -> Result<Option<Rows>, String> {
 }
 
 fn rows_of_text(file: &str, text: &str) -> Result<Option<Rows>, String> {
-    if text.trim_start().starts_with('{') && text.contains("\"expected_machines\"") {
+    if text.contains("\"expected_machines\"") {
         return nico::rows(text).map(Some);
     }
     let extension = Path::new(file).extension().unwrap_or_default().to_ascii_lowercase();
-    let is_named_so = extension == "csv" || extension == "tsv";
+    let is_named_so = ["csv", "tsv", "xlsx", "xls", "ods"].iter().any(|known| extension == *known);
+    if text.trim().is_empty() && (is_named_so || extension == "json") {
+        return Err("is empty".to_owned());
+    }
     let is_site_file =
         |line: &str| ["hosts:", "network:", "bmc:", "{"].iter().any(|key| line.trim_start().starts_with(key));
     if !is_named_so && text.lines().any(is_site_file) {

@@ -92,7 +92,7 @@ fn spec_of(machine: &Value) -> Result<HostSpec, String> {
         bmc: Some(BmcSpec {
             url,
             mac,
-            username: text("bmc_username")?,
+            username: text("bmc_username")?.trim().to_owned(),
             password: text("bmc_password")?,
             never_lock: machine["host_lifecycle_profile"]["disable_lockdown"] == true,
             ..BmcSpec::default()

@@ -52,6 +52,7 @@ fn errors_name_row_and_column_and_no_value() {
         assert!(found.starts_with(&format!("s.csv: {error}")) && !found.contains("Zq"), "{row}: {found}");
     }
     assert_eq!(hosts(b"a,b\n1,Zq9\n").unwrap_err(), format!("s.csv: {NO_HEADER}"));
+    assert_eq!(Sheet::parse("s.xlsx", b"").err().unwrap(), "s.xlsx: is empty");
     assert!(hosts(b"Serial,Password,pwd\nS,a,b\n").unwrap_err().contains("means the same as column B (Password)"));
 }
 
