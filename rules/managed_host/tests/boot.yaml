@@ -144,7 +144,13 @@ cases:
       state.path: WaitingForCleanup/HostCleanup
       state.notes: { cleaning_for: ingestion }
       host.cleaned_since_state_change: true
-    expect: { go: HostInit/WaitingForDiscovery, does: [] }
+    expect: { go: BomValidating/UpdatingInventory, does: [], notes: { cleaning_for: ingestion } }
+  - name: with the UEFI password, once the wiped disks are reported
+    facts:
+      state.path: BomValidating/UpdatingInventory
+      state.notes: { cleaning_for: ingestion }
+      host.discovered_since_state_change: true
+    expect: { go: HostInit/UefiSetup/SetUefiPassword, notes: {} }
   - name: a first wipe that fails is remembered as the first
     facts:
       state.path: WaitingForCleanup/HostCleanup
@@ -163,7 +169,7 @@ cases:
     facts:
       state.path: WaitingForCleanup/CreateBossVolume/LockHost
       state.notes: { cleaning_for: ingestion }
-    expect: { go: HostInit/WaitingForDiscovery, does: [] }
+    expect: { go: BomValidating/UpdatingInventory, does: [], notes: { cleaning_for: ingestion } }
   - name: a new host that has missed its wipe gets it before a tenant
     facts: { state.path: Ready, host.is_new: true }
     expect: { go: WaitingForCleanup/Init }

@@ -13,12 +13,19 @@ base:
 dpu:
   bmc_firmware: BF-24.10-17
 cases:
-  - name: secure boot stays as it is
+  - name: they are installed over Redfish
     facts: { state.path: DpuDiscoveringState/EnableRshim }
-    expect: { go: DPUInit/InstallDpuOs/InstallingBFB, dpus: { dpu0: { does: [redfish.enable_rshim] } } }
+    expect:
+      go: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus
+      dpus: { dpu0: { does: [redfish.enable_rshim] } }
+  - name: secure boot stays as it is
+    facts: { state.path: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus }
+    dpu0: { secure_boot: disabled }
+    expect: { go: DPUInit/InstallDpuOs/InstallingBFB, dpus: { dpu0: { does: [] } } }
   - name: unless the site wants it on
-    facts: { state.path: DpuDiscoveringState/EnableRshim, site.dpu_secure_boot: true }
-    expect: { go: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus }
+    facts: { state.path: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus, site.dpu_secure_boot: true }
+    dpu0: { secure_boot: disabled }
+    expect: { go: DpuDiscoveringState/EnableSecureBoot/SetSecureBoot }
 
   - name: "DPUInit: the BMC is told to install the controller's bundle"
     facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }

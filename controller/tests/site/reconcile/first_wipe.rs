@@ -35,7 +35,8 @@ async fn a_new_host_is_wiped_once_after_its_discovery(database: &Database) {
     site.evaluate(with_boot_service()).await;
     assert_eq!(site.state(1).await, "WaitingForCleanup/HostCleanup");
     assert!(is_new(&site, 1).await);
-    assert_eq!(after_report(&site, "cleaned", with_boot_service).await, DISCOVERY);
+    assert_eq!(after_report(&site, "cleaned", with_boot_service).await, "BomValidating/UpdatingInventory");
+    assert!(!is_new(&site, 1).await);
     assert_eq!(after_report(&site, "discovered", with_boot_service).await, AFTER_DISCOVERY);
     assert_eq!(site.bmc(1).resets(), Vec::<String>::new(), "the wipe needs no boot of its own");
 }
