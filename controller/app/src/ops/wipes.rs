@@ -101,7 +101,7 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let (host, now) = (tx.find_host(&request.host).await?, Timestamp::now());
         let mut hardware = tx.hardware(&host.id).await?.unwrap_or_default();
-        let Some(disk) = hardware.disks.forget(&name) else {
+        let Some(disk) = hardware.forget_disk(&name) else {
             let known = shortened(hardware.disks.all().iter().rev().map(|known| disk_name(&known.disk)).collect());
             let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
             return Err(OpError::NotFound(format!("{} has no disk `{name}`; known are: {known}", host.name)));

@@ -40,7 +40,7 @@ pub fn disk_name(disk: &Disk) -> String {
 }
 
 /// Device names change between boots, and a wipe can change the size.
-fn is_same(one: &Disk, other: &Disk) -> bool {
+pub(super) fn is_same(one: &Disk, other: &Disk) -> bool {
     one.serial == other.serial && (!one.serial.is_empty() || one.model == other.model)
 }
 

@@ -1,10 +1,13 @@
 //! All that is stored of a host's hardware.
 
-use proto::{hardware::Inventory, site::SystemInfo};
+use proto::{
+    hardware::{Disk, Inventory},
+    site::SystemInfo,
+};
 use serde::{Deserialize, Serialize};
 use types::{BillOfMaterials, Components};
 
-use super::disks::KnownDisks;
+use super::disks::{KnownDisks, is_same};
 
 const GIB: u64 = 1 << 30;
 const GB: u64 = 1_000_000_000;
@@ -23,6 +26,21 @@ pub struct StoredHardware {
     pub disks: KnownDisks,
     /// The SKU that an inventory has matched. It stays, so that a host that loses a part does not match a smaller one.
     pub matched_sku: Option<String>,
+}
+
+impl StoredHardware {
+    /// As [`KnownDisks::forget`]. The disk also leaves the inventory, which may be from before it was taken out.
+    pub fn forget_disk(&mut self, name: &str) -> Option<Disk> {
+        let disk = self.disks.forget(name)?;
+        let remaining = self.disks.all().iter().filter(|known| is_same(&known.disk, &disk)).count();
+        if let Some(Inventory { disks, .. }) = &mut self.inventory {
+            let surplus = (0..disks.len()).filter(|place| is_same(&disks[*place], &disk)).nth(remaining);
+            if let Some(place) = surplus {
+                disks.remove(place);
+            }
+        }
+        Some(disk)
+    }
 }
 
 /// An inventory as SKUs are compared with it.

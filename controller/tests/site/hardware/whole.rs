@@ -86,7 +86,8 @@ async fn a_sku_that_is_written_from_a_good_host_validates_the_others() {
     sitectl(&daemon, "host label host-2 sku=poweredge-xe9680").await;
     discover(&daemon, 2, 7).await;
     until(&daemon, 2, |line| line.starts_with("BomValidating/SkuVerificationFailed: The host")).await;
-    says(&daemon, "host explain host-2", &["expected 8 GPUs, found 7", "SkuValidation"]).await;
+    says(&daemon, "host explain host-2", &["expected 8 GPUs, found 7"]).await;
+    says(&daemon, "health list host-2", &["SkuValidation"]).await;
     // The image of the repaired host reports when it has booted.
     daemon.forge().await.discover_machine(inventory(2, &["A"], 8)).await.unwrap();
     discover(&daemon, 2, 8).await;
@@ -124,6 +125,7 @@ async fn operators_see_disks_and_wipes_as_text() {
     says(&daemon, "host wipes -o csv --limit 1", &["at,host,machine_id,serial,", ",'=<img"]).await;
     sitectl(&daemon, "host forget-disk host-1 GONE --reason shredded").await;
     says(&daemon, "host wipes --serial gone", &["GONE removed by ", ": shredded"]).await;
+    assert!(!sitectl(&daemon, "host show host-1").await.contains("\nGONE"));
     says(&daemon, "events --host host-1", &["forgot disk GONE shredded"]).await;
 
     let login = daemon.operators().await.login_to_page(PageLoginRequest {}).await.unwrap().into_inner();
