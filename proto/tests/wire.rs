@@ -9,7 +9,10 @@ const TABLE: &str = include_str!("wire.tsv");
 /// Packages that others speak, too. `site` is this product's own.
 const DEPLOYED: [&str; 4] = ["forge", "common", "health", "machine_discovery"];
 /// What this product adds to them, in the table's notation.
-const ADDED: [&str; 17] = [
+const ADDED: [&str; 20] = [
+    "field forge.DpuNetworkStatus 10000 installation_id string optional",
+    "field forge.FlatInterfaceConfig 10001 boot_service_url string implicit",
+    "field forge.FlatInterfaceConfig 10002 own_source_only bool implicit",
     "field forge.MachineDiscoveryInfo 10000 machine_id common.MachineId message",
     "field machine_discovery.DiscoveryInfo 10000 inventory hardware.Inventory message",
     "field forge.MachineCleanupInfo 10000 wipe hardware.WipeReport message",
