@@ -84,3 +84,12 @@ async fn pages_tell_what_is_wrong_and_what_to_do() {
     }
     desk.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hosts_page_shows_its_serial() {
+    let (desk, bmc) = (Desk::start(1).await, testbed::VendorBmc::start("generic").await.unwrap());
+    let id = crate::support::host(9);
+    desk.sitectl(&format!("host add host-9 --machine-id {id} --serial sn-9 --bmc-url {}", bmc.url())).await;
+    assert!(desk.get("hosts/host-9").await.1.contains("<dt>Serial</dt><dd><code>SN-9</code></dd>"));
+    desk.daemon.stop().await;
+}

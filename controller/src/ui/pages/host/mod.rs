@@ -188,9 +188,7 @@ impl HostPage {
                         @for label in &labels { a href=(link("/hosts", &[("selector", label)])) { (label) } " " }
                     }
                 }
-                @if let Some(serial) = detail.summary.as_ref().map(|host| &host.serial).filter(|it| !it.is_empty()) {
-                    dt { "Serial" } dd { code { (serial) } }
-                }
+                @if !host.serial.is_empty() { dt { "Serial" } dd { code { (host.serial) } } }
                 @if !detail.bmc_url.is_empty() { dt { "BMC" } dd { code { (detail.bmc_url) } } }
                 dt { "Machine id" } dd { code { (host.machine_id) } }
                 dt { "Rules" } dd {
