@@ -279,7 +279,7 @@ mod tests {
     #[test]
     fn faults_name_the_place() {
         for (text, place) in [
-            ("machine_id = \"x\"\ncontroller = \"http://x\"", "no machine id"),
+            ("machine_id = \"x\"\ncontroller = \"http://x\"", "is not a machine id"),
             ("controller = \"http://x\"", "machine_id"),
             (&format!("{LEAST}colour = 1"), "colour"),
             (&format!("{LEAST}[hbn]\nnvue = 1"), "nvue"),

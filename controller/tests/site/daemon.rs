@@ -90,7 +90,9 @@ async fn metrics_tell_hosts_calls_and_rules() {
             // There are none of these now, so their metrics are absent.
             let absent =
                 ["hosts_above_sla", "hosts_above_sla_suppressed", "work_orders_open", "certificate_expires_in_seconds"];
-            let absent = absent.contains(&name.trim_start_matches("site_controller_"));
+            let short = name.trim_start_matches("site_controller_");
+            // This site has no management DHCP.
+            let absent = absent.contains(&short) || short.starts_with("management_dhcp_");
             assert!(absent || text.contains(&format!("# TYPE {name} ")), "{file}: no metric is called {name}");
         }
     }
