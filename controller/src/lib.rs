@@ -27,7 +27,10 @@ mod ui;
 
 pub use self::store::DirtyHosts;
 pub use access::{AccessFault, IssuerFault};
-pub use api::{forge::ForgeService, site::SiteService};
+pub use api::{
+    forge::{ForgeService, Notifier},
+    site::SiteService,
+};
 pub use app::{
     ActionEntry, ActionError, ActiveRules, AddedHosts, BmcQuery, Catalogue, Changed, DecisionLog, Evaluated,
     JournalEntry, Judge, MapLayout, MapScope, Offers, PackReadError, Proposal, ReconcileCounters, ReconcileFigures,

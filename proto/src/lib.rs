@@ -109,6 +109,11 @@ pub const CONFIG_TAG: &str = "config-tag";
 #[cfg(feature = "messages")]
 pub const READS_WALLS: &str = "reads-walls";
 
+/// Metadata of a complete [`forge::ManagedHostNetworkConfigResponse`], with any value: the controller serves
+/// `WatchNetworkConfig`. Agents do not call it without this, as older controllers would log each call as refused.
+#[cfg(feature = "messages")]
+pub const NOTIFIES: &str = "notifies";
+
 /// Begin of the `dpu_agent_version` of this product's agent. It isolates the host of a DPU that the site does not know;
 /// NICo's agent does not.
 #[cfg(feature = "messages")]

@@ -39,6 +39,14 @@ const NEWER: [&str; 4] = [
     "field forge.ManagedHostNetworkConfigResponse 24 site_fabric_null_routes common.StringList optional",
     "field forge.ManagedHostNetworkConfigResponse 25 dhcpv6_server_preference uint32 optional",
 ];
+/// What this product adds to make DPUs poll at once.
+const NOTIFICATIONS: &[&str] = &[
+    "rpc forge.Forge WatchNetworkConfig forge.NetworkConfigWatchRequest stream forge.NetworkConfigNotification",
+    "message forge.NetworkConfigWatchRequest",
+    "field forge.NetworkConfigWatchRequest 1 dpu_machine_id common.MachineId message",
+    "field forge.NetworkConfigWatchRequest 2 config_tag string implicit",
+    "message forge.NetworkConfigNotification",
+];
 /// What this product adds for instances' operating systems.
 const ADDED_FOR_SYSTEMS: &[&str] = &[
     "field forge.BuildInfo 10000 reads_os_images bool implicit",
@@ -79,7 +87,7 @@ const POWER: &[&str] = &[
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
     let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
-    let deployed = deployed.chain(ADDED_FOR_SYSTEMS.iter().chain(POWER).map(ToString::to_string));
+    let deployed = deployed.chain(ADDED_FOR_SYSTEMS.iter().chain(POWER).chain(NOTIFICATIONS).map(ToString::to_string));
     let spoken: BTreeSet<String> = deployed.chain(ADDED.into_iter().chain(NEWER).map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();
     let unknown: Vec<_> = ours.difference(&spoken).collect();
@@ -163,10 +171,11 @@ fn lines_of(set: &FileDescriptorSet) -> BTreeSet<String> {
         for (service, method) in
             file.service.iter().flat_map(|service| service.method.iter().map(move |m| (service, m)))
         {
-            assert!(!method.client_streaming() && !method.server_streaming(), "{} streams", method.name());
+            assert!(!method.client_streaming(), "{} takes a stream", method.name());
+            let stream = if method.server_streaming() { "stream " } else { "" };
             let (input, output) = (method.input_type(), method.output_type());
             lines.insert(format!(
-                "rpc {package}.{} {} {} {}",
+                "rpc {package}.{} {} {} {stream}{}",
                 service.name(),
                 method.name(),
                 input.trim_start_matches('.'),

@@ -19,14 +19,14 @@ pub mod network;
 mod records;
 
 pub use cache::{
-    CacheWriter, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate, UnknownHost, Used,
-    used_by,
+    CacheWriter, ChangedDpus, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate,
+    UnknownHost, Used, used_by,
 };
 pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
     NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, Timing, Tls, VirtualFunctions, has_password,
 };
-pub use config::{ManagementDhcp, ManagementSubnet};
+pub use config::{ManagementDhcp, ManagementSubnet, Notifications};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use records::{
     Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu,

@@ -18,6 +18,12 @@ impl Admission {
         request.extensions().get().cloned().unwrap_or_default()
     }
 
+    /// Why the client would not be admitted now.
+    pub(crate) fn refusal(&self) -> Option<Status> {
+        let (gatekeeper, peer) = self.0.as_ref()?;
+        gatekeeper.refusal(peer)
+    }
+
     /// Waits until the client's certificate has expired or is revoked, and returns the refusal.
     pub(crate) async fn lost(&self) -> Status {
         let Some((gatekeeper, peer)) = &self.0 else { return pending().await };

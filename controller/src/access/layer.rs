@@ -15,7 +15,13 @@ use tower::{Layer, Service};
 use tracing::{Instrument as _, Span, info_span};
 use uuid::Uuid;
 
-use super::{admission::Admission, gatekeeper::Gatekeeper, methods::permission_for, refusal::refuse, share::InFlight};
+use super::{
+    admission::Admission,
+    gatekeeper::Gatekeeper,
+    methods::{WATCH_CONFIG, permission_for},
+    refusal::refuse,
+    share::InFlight,
+};
 use crate::listen::PeerInfo;
 
 /// Longest name of an author, and longest reason, in characters.
@@ -105,8 +111,8 @@ where
                 let is_host = matches!(&role, Role::Machine(id) if id.kind() != MachineKind::Dpu);
                 let needs_reason = self.gatekeeper.requires_reasons && role != Role::Tenant;
                 let author = author_of(&role, peer.as_ref(), &request).map(|one| Author { needs_reason, ..one });
-                // Machines have no streams, and make most calls.
-                if !matches!(role, Role::Machine(_)) {
+                // Machines have only one stream, and make most calls.
+                if !matches!(role, Role::Machine(_)) || request.uri().path() == WATCH_CONFIG {
                     request.extensions_mut().insert(Admission(peer.map(|peer| (self.gatekeeper.clone(), peer))));
                 }
                 let trace = author.as_ref().map(trace_of);

@@ -4,6 +4,9 @@ use app::ops::Permission;
 
 use super::refusal::UPGRADE_CHECK;
 
+/// The only stream of machines.
+pub(crate) const WATCH_CONFIG: &str = "/forge.Forge/WatchNetworkConfig";
+
 /// The permission for a method, given by its path. One that is not listed is for operators only.
 pub(super) fn permission_for(path: &str) -> Permission {
     match path {
@@ -11,6 +14,7 @@ pub(super) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/RecordDpuNetworkStatus"
         | "/forge.Forge/UpdateInstancePhoneHomeLastContact"
         | "/forge.Forge/RelayBootRequest"
+        | WATCH_CONFIG
         | UPGRADE_CHECK
         | "/forge.Forge/FindInterfaces"
         | "/forge.Forge/FindInstanceByMachineID"
@@ -67,6 +71,7 @@ mod tests {
             ("/forge.Forge/RecordDpuNetworkStatus", [true, false, false, false, true, false, false]),
             ("/forge.Forge/AllocateInstance", [false, false, true, false, true, false, false]),
             ("/forge.Forge/InvokeInstancePower", [false, false, true, false, true, false, false]),
+            (WATCH_CONFIG, [true, false, false, false, true, false, false]),
             ("/forge.Forge/RelayBootRequest", [true, false, false, false, true, false, false]),
             ("/forge.Forge/AllocateInstances", [false, false, true, false, true, false, false]),
             ("/forge.Forge/GetAllManagedHostNetworkStatus", [false, false, false, false, true, false, false]),

@@ -25,6 +25,7 @@ pub(crate) use clients::Clients;
 pub(crate) use gatekeeper::{Gatekeeper, HEALTH_SERVICE};
 pub use issuer::IssuerFault;
 pub(crate) use issuer::{Issued, Issuer, RenewalRefusal};
+pub(crate) use methods::WATCH_CONFIG;
 pub(crate) use page_logins::PageLogins;
 pub(crate) use refusal::refuse;
 pub(crate) use refused::RefusedCertificates;

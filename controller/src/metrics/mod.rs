@@ -25,6 +25,8 @@ use prometheus_client::{
 use store::{Result, Store};
 use types::Timestamp;
 
+use crate::api::forge::Notifier;
+
 pub(crate) use boot::BootMetrics;
 pub(crate) use calls::Calls;
 pub(crate) use task_runs::{Heartbeat, TaskRuns};
@@ -65,6 +67,8 @@ pub(crate) struct Sources {
     pub(crate) boot: BootMetrics,
     pub(crate) runs: TaskRuns,
     pub(crate) management: app::management::ManagementNetwork,
+    /// `None` if notifications are turned off.
+    pub(crate) notifier: Option<Notifier>,
     /// Whether the first release's names are served, too.
     pub(crate) unprefixed: bool,
 }
@@ -122,6 +126,9 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     management_dhcp::register(registry, &sources.management, now);
     calls.register(registry);
     sources.boot.register(registry);
+    if let Some(notifier) = &sources.notifier {
+        notifier.register(registry);
+    }
     runs.register(registry);
     Ok(())
 }

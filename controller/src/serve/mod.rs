@@ -24,7 +24,7 @@ mod tasks;
 mod upgrade;
 mod web_page;
 
-use std::{fs, future::Future, io, net::SocketAddr, path::Path, sync::Arc};
+use std::{fs, future::Future, io, net::SocketAddr, num::NonZeroU32, path::Path, sync::Arc};
 
 use app::{Catalogue, DecisionLog, ReconcileSettings, Reconciler, Site};
 use bmc::Redfish;
@@ -44,13 +44,13 @@ use self::{
     sockets::{listen, local},
     tasks::{
         Stop, Tasks, canary, checkpoint, database_health, decisions, firmware_reload, host_work, memory, metrics_page,
-        renewals, rules_reload, tls_reload,
+        notifications, renewals, rules_reload, tls_reload,
     },
     web_page::WebPage,
 };
 use crate::{
     api::{
-        forge::{ForgeService, ForgeWire},
+        forge::{ForgeService, ForgeWire, Notifier},
         site::SiteService,
     },
     listen::{TlsFiles, accept, serve_grpc},
@@ -145,6 +145,10 @@ pub(crate) async fn serve_as(
     if let Some(log) = log.clone() {
         tasks.start("decisions", |heartbeat| decisions::run(log, lead.clone(), heartbeat));
     }
+    let notifier = NonZeroU32::new(config.notifications.per_second).map(|rate| Notifier::new(&site, rate));
+    if let Some(notifier) = notifier.clone().map(notifications::ClosedOnDrop) {
+        tasks.start("notifications", |heartbeat| notifications::run(notifier, lead.clone(), heartbeat));
+    }
     let (store, rules) = (site.store().clone(), Arc::clone(site.packs().rules()));
     let (counters, network) = (reconciler.counters(), site.network().cloned());
     let unprefixed = config.unprefixed_metrics.unwrap_or_default();
@@ -157,6 +161,7 @@ pub(crate) async fn serve_as(
         boot: boot_metrics.clone(),
         runs,
         management: site.management().clone(),
+        notifier: notifier.clone(),
         unprefixed,
     });
     // Not before the site is open: the controller that this one waited for may have had the address.
@@ -170,6 +175,7 @@ pub(crate) async fn serve_as(
     let incoming = accept(listener, tls, Arc::new(move |peer| admission.is_operator(peer)));
     let forge = ForgeService::of(&site)
         .signing(issuer)
+        .notifying(notifier)
         .with_nico_agent(config.nico_agent.clone())
         .with_others(config.instances.fulfilled_by_others.clone())
         .with_virtual_functions(virtual_functions);

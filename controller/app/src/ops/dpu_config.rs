@@ -1,6 +1,9 @@
 //! Answers a DPU's poll for its desired configuration.
 
-use fleet::network::{DesiredInput, boot_rules, close_walls_by_overrides, desired_config, relay_boots};
+use fleet::{
+    Dpu, HostRecord, Networks,
+    network::{DesiredInput, boot_rules, close_walls_by_overrides, desired_config, relay_boots},
+};
 use prost::{Message as _, bytes::Bytes};
 use proto::MachineId;
 use store::StoreError;
@@ -52,8 +55,7 @@ impl Operations {
         let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(id)?))) else {
             return Err(self.unknown_dpu(id).await);
         };
-        let (host, instance, numbers) = (&record.host, record.instance.as_ref(), record.numbers_of(id));
-        if let Some(held) = &numbers.held {
+        if let Some(held) = &record.numbers_of(id).held {
             return Err(fenced(id, &dpu.name, held));
         }
         if let Some(held) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now()) {
@@ -62,44 +64,10 @@ impl Operations {
             tx.commit().await?;
             return Err(fenced(id, &dpu.name, &held));
         }
-        let site = self.network()?;
-        let loopback = numbers.loopback.ok_or_else(|| lacks(id, "loopback"))?;
-        let admin_address = numbers.admin_address.ok_or_else(|| lacks(id, "admin"))?;
-        if site.routed.is_some() && numbers.asn.is_none() {
-            return Err(OpError::FailedPrecondition(format!("DPU {id} is known but has no AS number yet")));
-        }
-        if site.intercept.is_some() && numbers.intercept_vtep.is_none() {
-            return Err(lacks(id, "intercept_vtep"));
-        }
-        let networks = cache.networks();
-        let (vpcs, groups) = instance.map(|instance| networks.of(instance)).unwrap_or_default();
-        let revisions = (revision.unwrap_or_default(), networks.revision_of(&vpcs, &groups));
-        let tag = format!("{:x}-{:x}", revisions.0, revisions.1);
-        let input = DesiredInput {
-            site,
-            host,
-            dpu,
-            loopback,
-            admin_address,
-            asn: numbers.asn,
-            intercept_vtep: numbers.intercept_vtep,
-            instance,
-            requests: &record.requests,
-            vpcs: &vpcs,
-            groups: &groups,
-        };
-        let reads_walls = poll.reads_walls;
-        let encode = || {
-            let mut config = desired_config(input);
-            if let Some(boot) = self.boot_service() {
-                boot.announce(&mut config);
-                relay_boots(&mut config, &boot_rules(site, record, boot.url()));
-            }
-            if !reads_walls {
-                close_walls_by_overrides(site, &mut config);
-            }
-            config.encode_to_vec()
-        };
+        let (networks, reads_walls) = (cache.networks(), poll.reads_walls);
+        let (networks_revision, encode) = self.config_encoder(record, dpu, &networks, reads_walls)?;
+        let revisions = (revision.unwrap_or_default(), networks_revision);
+        let tag = config_tag(revisions);
         let encoded = match poll.known_tag {
             None if !reads_walls => cache.answers.get(id, revisions, encode),
             // An agent that names what it has needs each answer only once.
@@ -109,6 +77,54 @@ impl Operations {
             }
         };
         Ok(DpuConfig { encoded, tag })
+    }
+
+    /// The revision in which the networks of a DPU's configuration last changed, and a function that encodes it.
+    pub(super) fn config_encoder<'a>(
+        &'a self,
+        record: &'a HostRecord,
+        dpu: &'a Dpu,
+        networks: &'a Networks,
+        reads_walls: bool,
+    ) -> Result<(u64, impl FnOnce() -> Vec<u8> + use<'a>), OpError> {
+        let (id, instance) = (&dpu.id, record.instance.as_ref());
+        let numbers = record.numbers_of(id);
+        let site = self.network()?;
+        let loopback = numbers.loopback.ok_or_else(|| lacks(id, "loopback"))?;
+        let admin_address = numbers.admin_address.ok_or_else(|| lacks(id, "admin"))?;
+        if site.routed.is_some() && numbers.asn.is_none() {
+            return Err(OpError::FailedPrecondition(format!("DPU {id} is known but has no AS number yet")));
+        }
+        if site.intercept.is_some() && numbers.intercept_vtep.is_none() {
+            return Err(lacks(id, "intercept_vtep"));
+        }
+        let (asn, intercept_vtep) = (numbers.asn, numbers.intercept_vtep);
+        let (vpcs, groups) = instance.map(|instance| networks.of(instance)).unwrap_or_default();
+        let revision = networks.revision_of(&vpcs, &groups);
+        let encode = move || {
+            let mut config = desired_config(DesiredInput {
+                site,
+                host: &record.host,
+                dpu,
+                loopback,
+                admin_address,
+                asn,
+                intercept_vtep,
+                instance,
+                requests: &record.requests,
+                vpcs: &vpcs,
+                groups: &groups,
+            });
+            if let Some(boot) = self.boot_service() {
+                boot.announce(&mut config);
+                relay_boots(&mut config, &boot_rules(site, record, boot.url()));
+            }
+            if !reads_walls {
+                close_walls_by_overrides(site, &mut config);
+            }
+            config.encode_to_vec()
+        };
+        Ok((revision, encode))
     }
 
     /// The error for an unknown DPU. [`OpError::NotFound`] makes a DPU isolate its host, so a site that never had a DPU
@@ -136,6 +152,11 @@ impl Operations {
             Err(error) => OpError::Store(error),
         }
     }
+}
+
+/// The tag for the revisions in which a host and its networks last changed.
+pub(super) fn config_tag((host, networks): (u64, u64)) -> String {
+    format!("{host:x}-{networks:x}")
 }
 
 fn lacks(dpu: &MachineId, what: &str) -> OpError {

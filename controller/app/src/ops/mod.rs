@@ -16,6 +16,7 @@ mod bmcs;
 mod boot;
 mod boot_relay;
 mod caller;
+mod config_watch;
 mod context;
 mod dhcp_evidence;
 mod dhcp_suppression;
@@ -64,6 +65,7 @@ mod wipes;
 mod work;
 
 pub use caller::{Caller, Permission, Role, WorkScope};
+pub use config_watch::{ConfigDigest, ConfigState};
 pub use context::Operations;
 pub use discovery::validation_id;
 pub use dpu_bundle::BundleRequest;

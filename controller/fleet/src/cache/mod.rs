@@ -2,6 +2,7 @@
 //!
 //! [`SiteCache`] reads it. Only the holder of its [`CacheWriter`], which is the store, publishes changes.
 
+mod changes;
 mod hosts;
 mod instance_users;
 mod kept_answers;
@@ -12,6 +13,7 @@ mod site_cache;
 mod stats;
 mod writer;
 
+pub use changes::ChangedDpus;
 pub use instance_users::{Used, used_by};
 pub use networks::{DueBatches, Networks};
 pub use pools::PoolChange;

@@ -20,7 +20,12 @@ use proto::MachineId;
 use types::Timestamp;
 
 use super::{
-    hosts::CachedHosts, instance_users::Used, kept_answers::KeptAnswers, networks::Networks, pools::CachedPools,
+    changes::{ChangeLog, ChangedDpus},
+    hosts::CachedHosts,
+    instance_users::Used,
+    kept_answers::KeptAnswers,
+    networks::Networks,
+    pools::CachedPools,
     stats::SiteStats,
 };
 use crate::{
@@ -41,6 +46,7 @@ pub struct SiteCache {
     pub(super) services: ArcSwap<Vec<ExtensionService>>,
     /// Encoded answers to polls.
     pub answers: KeptAnswers,
+    pub(super) changes: ChangeLog,
     /// Rises with each change.
     pub(super) revision: AtomicU64,
 }
@@ -186,6 +192,19 @@ impl SiteCache {
     pub fn hosts_using(&self, used: Used<'_>) -> Vec<Arc<HostRecord>> {
         let known = self.read();
         known.users.of(used).filter_map(|host| known.records.get(host).cloned()).collect()
+    }
+
+    /// The DPUs whose configurations may have changed since the last call; `None` at the first call, when any may have.
+    /// For a single consumer.
+    pub fn take_changed_dpus(&self) -> Option<ChangedDpus> {
+        let changes = self.changes.take()?;
+        let vpcs = changes.affected_vpcs(&self.networks());
+        let used = vpcs.into_iter().map(Used::Vpc).chain(changes.groups.iter().map(|group| Used::Group(group)));
+        let mut wide = Vec::from_iter(changes.wide);
+        for record in used.flat_map(|used| self.hosts_using(used)) {
+            wide.extend(record.dpus.iter().map(|dpu| dpu.id.clone()));
+        }
+        Some(ChangedDpus { urgent: Vec::from_iter(changes.urgent), narrow: Vec::from_iter(changes.narrow), wide })
     }
 
     /// The counts of the site, with the DPUs that have reported since then.

@@ -12,6 +12,7 @@ use proto::MachineId;
 use types::Timestamp;
 
 use super::{
+    changes::Changes,
     networks::DueBatches,
     pools::PoolChange,
     site_cache::{RackReports, SiteCache},
@@ -90,6 +91,11 @@ impl CacheWriter {
     pub fn publish(&self, changed: SiteUpdate, now: Timestamp) {
         let revision = self.revision.fetch_add(1, Ordering::Relaxed);
         let networks = || self.networks.write().unwrap_or_else(PoisonError::into_inner);
+        let mut changes = Changes {
+            vpcs: changed.vpcs.iter().map(|(id, _)| *id).collect(),
+            groups: changed.groups.iter().map(|(name, _)| name.clone()).collect(),
+            ..Changes::default()
+        };
         // Instances are due before their networks have changed, and until after they have their versions.
         if let Some(due) = &changed.due {
             networks().due.extend(due.clone());
@@ -112,13 +118,15 @@ impl CacheWriter {
         if let Some(services) = changed.services {
             self.services.store(Arc::new(services));
         }
-        let mut known = self.write();
+        let (mut known, hosts) = (self.write(), changed.hosts.len());
         for (host, record) in changed.hosts {
+            changes.add_host(known.records.get(&host).map(Arc::as_ref), record.as_deref(), hosts);
             let former_dpus = known.records.get(&host).into_iter().flat_map(|former| &former.dpus);
             former_dpus.for_each(|dpu| self.answers.remove(&dpu.id));
             known.replace(&host, record, revision, now);
         }
         drop(known);
+        self.changes.record(changes);
         match changed.due {
             Some(due) => networks().due = due,
             None => changed.renewed.iter().for_each(|batch| drop(networks().due.remove(batch))),

@@ -5,6 +5,7 @@ mod command;
 mod dpu_install;
 mod error;
 mod management_dhcp;
+mod notifications;
 mod passwords;
 mod replay;
 mod sections;
@@ -28,6 +29,7 @@ pub use command::{CommandFault, password_from};
 pub use dpu_install::DpuInstall;
 pub use error::ConfigError;
 pub use management_dhcp::{ManagementDhcp, ManagementSubnet};
+pub use notifications::Notifications;
 pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
 pub use sections::{
@@ -100,6 +102,9 @@ pub struct Config {
     /// Times.
     #[serde(default)]
     pub timing: Timing,
+    /// Notifications that make DPUs fetch a changed configuration at once.
+    #[serde(default)]
+    pub notifications: Notifications,
     /// TLS; plain if absent.
     pub tls: Option<Tls>,
     /// Roles of clients, by their certificates. Only used if clients need one.

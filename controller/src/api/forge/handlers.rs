@@ -6,7 +6,7 @@ use proto::{
     MachineId, common,
     forge::{self, forge_server::Forge},
 };
-use tonic::{Request, Response, Status, async_trait};
+use tonic::{Request, Response, Status, async_trait, codegen::BoxStream};
 
 use super::{
     dpu_status::parse_status,
@@ -49,6 +49,14 @@ impl Forge for ForgeService {
         let (metadata, encoded, extensions) = answer.into_parts();
         let config = forge::ManagedHostNetworkConfigResponse::decode(encoded);
         Ok(Response::from_parts(metadata, config.map_err(|error| Status::internal(error.to_string()))?, extensions))
+    }
+
+    async fn watch_network_config(
+        &self,
+        request: Request<forge::NetworkConfigWatchRequest>,
+    ) -> ForgeResult<BoxStream<forge::NetworkConfigNotification>> {
+        let stream: BoxStream<_> = Box::pin(self.notifications(request)?);
+        Ok(Response::new(stream))
     }
 
     async fn record_dpu_network_status(&self, request: Request<forge::DpuNetworkStatus>) -> ForgeResult<()> {

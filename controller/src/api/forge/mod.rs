@@ -5,10 +5,12 @@ mod dpu_status;
 mod handlers;
 mod network_config;
 mod nico_agent;
+mod notify;
 mod polls;
 mod quarantine;
 mod scout;
 mod service;
 
+pub use notify::Notifier;
 pub(crate) use polls::ForgeWire;
 pub use service::ForgeService;

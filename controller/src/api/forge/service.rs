@@ -6,6 +6,7 @@ use app::{ops::Operations, rule_packs::RuleQueries};
 use fleet::{NicoAgent, OthersFulfil, network::SiteNetwork};
 use store::{DirtyHosts, Store};
 
+use super::notify::Notifier;
 use crate::{access::Issuer, listen::Rated};
 
 /// The site protocol's server.
@@ -16,6 +17,7 @@ pub struct ForgeService {
     pub(super) nico_agent: Arc<NicoAgent>,
     /// Limits log lines about DPUs that got no certificate.
     pub(super) refusals: Arc<Rated>,
+    pub(super) notifier: Option<Notifier>,
 }
 
 impl ForgeService {
@@ -32,13 +34,19 @@ impl ForgeService {
     }
 
     fn calling(ops: Operations) -> Self {
-        Self { ops, issuer: None, nico_agent: Arc::default(), refusals: Arc::default() }
+        Self { ops, issuer: None, nico_agent: Arc::default(), refusals: Arc::default(), notifier: None }
     }
 
     /// Also signs machines' certificates, if there is an issuer.
     #[must_use]
     pub(crate) fn signing(self, issuer: Option<Arc<Issuer>>) -> Self {
         Self { issuer, ..self }
+    }
+
+    /// Also serves `WatchNetworkConfig`, if there is a notifier.
+    #[must_use]
+    pub fn notifying(self, notifier: Option<Notifier>) -> Self {
+        Self { notifier, ..self }
     }
 
     /// Also tells NICo's own agents what the site wants of them.

@@ -11,6 +11,7 @@ pub(super) mod login_file;
 pub(super) mod management_dhcp;
 pub(super) mod memory;
 pub(super) mod metrics_page;
+pub(super) mod notifications;
 mod registry;
 pub(super) mod renewals;
 pub(super) mod rules_reload;

@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
-use proto::site::{self, site_client::SiteClient};
+use proto::{
+    forge::{NetworkConfigWatchRequest, forge_client::ForgeClient},
+    site::{self, site_client::SiteClient},
+};
 use tonic::Code;
 use x509_cert::{Certificate, der::Decode as _};
 
@@ -54,6 +57,26 @@ async fn the_streams_of_a_revoked_client_end() {
     let ends = [end_of(&mut hosts).await, end_of(&mut work).await];
     assert_eq!(ends, [Code::PermissionDenied; 2]);
     drop((client, hosts, work));
+    site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dpu_has_one_stream_for_itself_until_it_is_revoked() {
+    let (site, list) = site().await;
+    let pair = site.ca.machine(&dpu(1, 0));
+    let mut client = ForgeClient::new(site.channel(Some(&pair)));
+    let of = |place| NetworkConfigWatchRequest { dpu_machine_id: Some((&dpu(1, place)).into()), ..Default::default() };
+    assert_eq!(client.watch_network_config(of(1)).await.unwrap_err().code(), Code::PermissionDenied);
+    let mut stream = client.watch_network_config(of(0)).await.unwrap().into_inner();
+    // More than a machine may have calls in flight.
+    for _ in 0..10 {
+        let next = client.watch_network_config(of(0)).await.unwrap().into_inner();
+        assert_eq!(end_of(&mut std::mem::replace(&mut stream, next)).await, Code::Aborted);
+    }
+    site.config(Some(&pair), &dpu(1, 0)).await.unwrap();
+    std::fs::write(&list, serial(&pair)).unwrap();
+    assert_eq!(end_of(&mut stream).await, Code::PermissionDenied);
+    drop((client, stream));
     site.daemon.stop().await;
 }
 

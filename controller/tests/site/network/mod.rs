@@ -8,6 +8,7 @@ mod history;
 mod instances;
 mod intercept;
 mod interface_states;
+mod notifications;
 mod places;
 mod pools;
 mod refused_allocations;

@@ -1,0 +1,119 @@
+//! The DPUs whose configurations have yet to be compared, by priority, and the rate limit of notifications. Pure.
+
+use std::{
+    collections::{HashSet, VecDeque},
+    num::NonZeroU32,
+    time::Duration,
+};
+
+use proto::MachineId;
+
+/// The rate limit saves up for this long, so that a late turn catches up but a quiet hour allows no burst.
+const MAX_CREDIT: Duration = Duration::from_millis(200);
+
+/// Limit for the comparisons of one turn, which keep a thread from serving calls.
+const MAX_COMPARISONS: usize = 1_000;
+
+/// DPUs in the order of their arrival, each once.
+#[derive(Debug, Default)]
+struct Fifo {
+    order: VecDeque<MachineId>,
+    known: HashSet<MachineId>,
+}
+
+impl Fifo {
+    fn extend(&mut self, dpus: Vec<MachineId>) {
+        self.order.extend(dpus.into_iter().filter(|dpu| self.known.insert(dpu.clone())));
+    }
+
+    fn pop(&mut self) -> Option<MachineId> {
+        self.order.pop_front().inspect(|dpu| {
+            self.known.remove(dpu);
+        })
+    }
+}
+
+/// The DPUs of narrow changes go before those of wide ones. Both share the rate limit.
+#[derive(Debug)]
+pub(super) struct Queue {
+    narrow: Fifo,
+    wide: Fifo,
+    /// The credit that one notification uses.
+    cost: Duration,
+    credit: Duration,
+}
+
+impl Queue {
+    pub(super) fn new(per_second: NonZeroU32) -> Self {
+        let cost = Duration::from_secs(1) / per_second.get();
+        Self { narrow: Fifo::default(), wide: Fifo::default(), cost, credit: Duration::ZERO }
+    }
+
+    pub(super) fn add(&mut self, narrow: Vec<MachineId>, wide: Vec<MachineId>) {
+        self.narrow.extend(narrow);
+        self.wide.extend(wide);
+    }
+
+    pub(super) fn waiting(&self) -> usize {
+        self.narrow.order.len() + self.wide.order.len()
+    }
+
+    /// Hands DPUs to `notify` as far as the time since the last turn allows. Only those count for which it returns true.
+    pub(super) fn turn(&mut self, elapsed: Duration, mut notify: impl FnMut(&MachineId) -> bool) {
+        self.credit = self.credit.saturating_add(elapsed).min(MAX_CREDIT + self.cost);
+        for _ in 0..MAX_COMPARISONS {
+            let Some(left) = self.credit.checked_sub(self.cost) else { return };
+            let Some(dpu) = self.narrow.pop().or_else(|| self.wide.pop()) else { return };
+            if notify(&dpu) {
+                self.credit = left;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::Range;
+
+    use super::*;
+
+    fn dpus(hosts: Range<usize>) -> Vec<MachineId> {
+        hosts.map(|host| testbed::dpu_id(host, 0)).collect()
+    }
+
+    fn notified(queue: &mut Queue, millis: u64) -> Vec<MachineId> {
+        let mut all = Vec::new();
+        queue.turn(Duration::from_millis(millis), |dpu| {
+            all.push(dpu.clone());
+            true
+        });
+        all
+    }
+
+    #[test]
+    fn notifications_keep_their_rate_and_narrow_changes_go_first() {
+        let mut queue = Queue::new(NonZeroU32::new(100).unwrap());
+        queue.add(Vec::new(), dpus(1..101));
+        queue.add(Vec::new(), dpus(1..101));
+        assert_eq!(queue.waiting(), 100);
+        assert_eq!(notified(&mut queue, 50), dpus(1..6));
+        queue.add(dpus(200..202), Vec::new());
+        assert_eq!(notified(&mut queue, 50), [dpus(200..202), dpus(6..9)].concat());
+        assert_eq!(notified(&mut queue, 3_600_000).len(), 21, "a long pause allows no large burst");
+    }
+
+    #[test]
+    fn a_rate_below_one_notification_a_turn_is_kept() {
+        let mut queue = Queue::new(NonZeroU32::MIN);
+        queue.add(dpus(1..10), Vec::new());
+        assert_eq!((0..60).flat_map(|_| notified(&mut queue, 50)).count(), 3);
+    }
+
+    #[test]
+    fn dpus_that_need_no_notification_use_no_credit() {
+        let mut queue = Queue::new(NonZeroU32::MIN);
+        queue.add(dpus(1..50), Vec::new());
+        queue.turn(Duration::from_secs(1), |_| false);
+        assert_eq!(queue.waiting(), 0);
+    }
+}
