@@ -1,4 +1,4 @@
-//! The DPU agent: a pipeline that runs every 30 s.
+//! The DPU agent: a pipeline that runs every 30 s, and at once when the controller announces a change.
 //!
 //! fetch → render → plan → apply → check → report. Rendering, planning, parsing and judging health are pure; commands,
 //! files and the network are used at the edges. A marker, written only after a confirmed apply, records what the DPU

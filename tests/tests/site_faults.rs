@@ -239,3 +239,22 @@ async fn a_bmc_that_refuses_for_a_while_holds_the_host_and_no_longer() -> Result
     })
     .await
 }
+
+#[tokio::test]
+async fn changes_reach_dpus_whose_next_poll_is_an_hour_away() -> Result<()> {
+    on_site(SitePlan { loop_secs: 3_600.0, ..SitePlan::new(1, 2) }, async |site| {
+        let host = site.ready_host().await?;
+        let dpu = host.primary()?;
+        site.rent(&host).await?;
+        site.reaches(&host, "Assigned/Ready", SECS).await?;
+        let before = site.runs(dpu)?;
+        site.must(&format!("dpu quarantine {}", host.name))?;
+        until("the DPU to apply the quarantine", SECS, async || Ok((site.runs(dpu)? != before).then_some(()))).await?;
+        site.must(&format!("dpu quarantine {} --clear", host.name))?;
+        until("the quarantine to end", SECS, async || Ok((site.runs(dpu)? == before).then_some(()))).await?;
+        assert_eq!(site.metric("dpu_streams")?, Some(2.0));
+        site.forget(dpu).await?;
+        until("the DPU to isolate its host", SECS, async || Ok(site.host_side(dpu)?.is_closed().then_some(()))).await
+    })
+    .await
+}

@@ -5,9 +5,11 @@ mod capture;
 mod dpu;
 mod drift;
 mod installation;
+mod pacing;
 mod proof;
 
 use std::{
+    hash::{BuildHasher as _, RandomState},
     path::PathBuf,
     time::{Duration, Instant, SystemTime},
 };
@@ -18,7 +20,7 @@ use crate::{
     Settings,
     apply::{FormerState, KnownState, Policy, Representors, apply, on_disk, plan},
     config::ProbeFamily,
-    controller::{Instruction, Report, Retry, Site},
+    controller::{Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
     hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, last_dhcp_requests},
     health::{self, Findings, Probe, Severity},
@@ -30,6 +32,7 @@ pub use capture::capture;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
+use pacing::{Pacing, jitter};
 use proof::{prove, uplinks_up};
 
 /// Keeps one DPU at the configuration that its controller wants.
@@ -48,6 +51,9 @@ pub struct Agent {
     drift: DriftWatch,
     /// Spaces out the attempts to apply one target.
     retry: Retry<(Digest, Option<Digest>)>,
+    pacing: Pacing,
+    /// The last check found that a change had not settled yet.
+    was_settling: bool,
     /// The status file as it was written last.
     status: Option<StatusFile>,
 }
@@ -101,6 +107,8 @@ impl Agent {
             applied,
             drift: DriftWatch::new(period.drift_check, steady_now()),
             retry: Retry::new(period.pass, period.longest_backoff),
+            pacing: Pacing::new(),
+            was_settling: false,
             status: None,
             settings,
         }
@@ -142,6 +150,35 @@ impl Agent {
             next_in: if reconnect || replaced { Duration::ZERO } else { self.next_in() },
             healthy: findings.is_healthy(),
         }
+    }
+
+    /// Waits until the pass after this one is due: at its time, or earlier if the controller announces a change or the
+    /// host phones home. After the end of the stream it is at a random time, so that a fleet does not reconnect at once.
+    /// Cancel safe.
+    pub async fn wait(&mut self, pass: Pass) {
+        let (began, period) = (Instant::now(), self.settings.period.pass);
+        let (mut due, mut is_woken) = (pass.next_in, false);
+        loop {
+            let event = tokio::select! {
+                biased;
+                () = tokio::time::sleep(due.saturating_sub(began.elapsed())) => break,
+                event = self.site.stream_event(), if !is_woken => Some(event),
+                () = self.metadata.called_home(), if !is_woken => None,
+            };
+            let idle = began.elapsed();
+            is_woken = event.map_or_else(|| self.pacing.admit_host(idle, period), |it| it == StreamEvent::Notified);
+            let delay = match event {
+                Some(StreamEvent::Ended) => Some(jitter(period, RandomState::new().hash_one(0_u8))),
+                _ => is_woken.then_some(Duration::ZERO),
+            };
+            if let Some(delay) = delay.filter(|_| !self.site.is_about_to_isolate()) {
+                due = due.min(idle.saturating_add(delay).max(self.pacing.pause()));
+            }
+            if let Some(status) = event.and_then(|_| self.status.clone()) {
+                self.store_status(StatusFile { stream: Some(self.site.stream_status()), ..status });
+            }
+        }
+        self.pacing.waited(began.elapsed(), due < pass.next_in);
     }
 
     /// Checks a DPU without changing anything: all probes of the daemon, its errors, and the probes that run only on
@@ -295,7 +332,8 @@ impl Agent {
         if let Some(policy) = self.policy.as_ref().filter(|_| !findings.is_hbn_unreachable()) {
             policy.report(&mut findings);
         }
-        if self.settings.probes(ProbeFamily::PostConfigCheck) && self.settles_in().is_some() {
+        self.was_settling = self.settings.probes(ProbeFamily::PostConfigCheck) && self.settles_in().is_some();
+        if self.was_settling {
             let wait = self.settings.period.post_config_check.as_secs_f32();
             let message = format!("The configuration changed less than {wait} s ago");
             findings.alert(Probe::PostConfigCheckWait, None, Severity::Critical, message);
@@ -338,9 +376,14 @@ impl Agent {
         let status = StatusFile {
             runs: self.dpu.runs(),
             controller: self.site.last_response().clone(),
+            stream: Some(self.site.stream_status()),
             error: self.error(),
             alerts: alerts.iter().map(alert_line).collect(),
         };
+        self.store_status(status);
+    }
+
+    fn store_status(&mut self, status: StatusFile) {
         if self.status.as_ref() == Some(&status) {
             return;
         }
@@ -363,7 +406,8 @@ impl Agent {
     /// The next pass starts no later than the last change has settled, so that the site is told at once.
     fn next_in(&self) -> Duration {
         let pass = self.settings.period.pass;
-        self.settles_in().map_or(pass, |left| left.min(pass))
+        // It may have settled between the check and now.
+        self.settles_in().or(self.was_settling.then_some(Duration::ZERO)).map_or(pass, |left| left.min(pass))
     }
 }
 

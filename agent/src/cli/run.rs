@@ -53,7 +53,7 @@ async fn passes(settings: Settings) -> anyhow::Result<ExitCode> {
                 tracing::info!("SIGHUP: the next pass comes now");
                 agent.retry_now();
             }
-            () = tokio::time::sleep(pass.next_in) => (),
+            () = agent.wait(pass) => (),
         }
     }
     notify(&[NotifyState::Stopping]);

@@ -68,6 +68,9 @@ fn print(known: &AgentStatus, out: &mut impl Write) -> io::Result<()> {
         "controller  {}",
         one_line(&format!("{} (since {})", status.controller.answer, to_the_second(&status.controller.since)))
     )?;
+    if let Some(stream) = &status.stream {
+        writeln!(out, "stream      {}", one_line(stream))?;
+    }
     if let Some(error) = &status.error {
         writeln!(out, "error       {}", one_line(error))?;
     }

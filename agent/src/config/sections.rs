@@ -46,6 +46,8 @@ pub struct RpcSection {
     pub max_message_mib: u16,
     /// The VRF in which the controller and the name servers are reached, `mgmt` on a BlueField; absent: the agent's own.
     pub vrf: Option<String>,
+    /// Whether to keep a stream on which the controller announces changes; without it they arrive with the next pass.
+    pub notifications: bool,
 }
 
 /// Intervals and time limits of the loop, in seconds; fractions are allowed.
@@ -303,6 +305,7 @@ impl Default for RpcSection {
             call_timeout: Duration::from_secs(10),
             max_message_mib: 32,
             vrf: None,
+            notifications: true,
         }
     }
 }

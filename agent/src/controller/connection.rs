@@ -33,6 +33,10 @@ use crate::{
 pub(super) struct Controller {
     pub(super) settings: ConnectionSettings,
     connection: Option<Connection>,
+    /// How many connections were made.
+    connections: u64,
+    /// Whether the last complete configuration came with an offer of notifications; `None` before the first.
+    pub(super) notifies: Option<bool>,
     pub(super) own: Option<OwnCertificate>,
     /// The last configuration, if it came with a tag: the controller does not send it again.
     pub(super) tagged: Option<(AsciiMetadataValue, Box<ManagedHostNetworkConfigResponse>)>,
@@ -43,6 +47,8 @@ pub(super) struct ConnectionSettings {
     addresses: VecDeque<String>,
     pub(super) tls: TlsSection,
     rpc: RpcSection,
+    /// Silence after which a connection with an open call or stream is pinged.
+    ping_after: Duration,
 }
 
 struct Connection {
@@ -66,9 +72,13 @@ impl Controller {
         let secured = controller.iter().any(|address| address.starts_with("https://"));
         let pair = tls.cert.clone().zip(tls.key.clone()).filter(|_| secured);
         let own = pair.map(|(cert, key)| OwnCertificate::new(cert, key));
+        // Polls check the connection. Pings between them would cost the controller nearly as much again.
+        let ping_after = Duration::from_secs(20).saturating_add(settings.period.pass.saturating_mul(2));
         Self {
-            settings: ConnectionSettings { addresses: controller.into(), tls, rpc },
+            settings: ConnectionSettings { addresses: controller.into(), tls, rpc, ping_after },
             connection: None,
+            connections: 0,
+            notifies: None,
             own,
             tagged: None,
         }
@@ -112,7 +122,10 @@ impl Controller {
             tracing::warn!("an interrupted renewal of this DPU's certificate cannot be completed: {error}");
         }
         match self.settings.connect() {
-            Ok(connection) => Ok(self.connection.insert(connection).channel.clone()),
+            Ok(connection) => {
+                self.connections += 1;
+                Ok(self.connection.insert(connection).channel.clone())
+            }
             // A renewal in progress leaves a half-written pair: the working channel stays until the files are good again.
             Err(fault) => match &mut self.connection {
                 Some(connection) => {
@@ -123,6 +136,11 @@ impl Controller {
                 None => Err(fault),
             },
         }
+    }
+
+    /// The channel of the last call with its number, unless it was dropped.
+    pub(super) fn current(&self) -> Option<(u64, &Channel)> {
+        self.connection.as_ref().map(|connection| (self.connections, &connection.channel))
     }
 
     /// Drops the channel after an error that may be a transport error, or a standby's, and turns to the next address.
@@ -189,7 +207,7 @@ impl ConnectionSettings {
             .timeout(self.rpc.call_timeout)
             // The controller would keep a table of headers for each of its many connections.
             .http2_header_table_size(0)
-            .http2_keep_alive_interval(Duration::from_secs(20))
+            .http2_keep_alive_interval(self.ping_after)
             .keep_alive_timeout(self.rpc.connect_timeout);
         if secured {
             endpoint = endpoint.tls_config(self.tls(identity)?).map_err(fault)?;

@@ -73,6 +73,15 @@ impl Controller {
         Response::Failed(Failure { reason, reachable: false })
     }
 
+    /// The tag of the last response: empty if the site does not know this DPU, and none if the request failed.
+    pub(super) fn tag_of(&self, response: &Response) -> Option<String> {
+        match response {
+            Response::Config(_) => Some(self.tagged.as_ref()?.0.to_str().ok()?.to_owned()),
+            Response::NotFound => Some(String::new()),
+            Response::Failed(_) => None,
+        }
+    }
+
     /// The configuration that a response contains, or stands for by its tag.
     fn config_of(
         &mut self,
@@ -82,6 +91,7 @@ impl Controller {
         if let Some((_, known)) = self.tagged.as_ref().filter(|(known, _)| Some(known) == tag.as_ref()) {
             return known.clone();
         }
+        self.notifies = Some(response.metadata().contains_key(proto::NOTIFIES));
         let config = Box::new(response.into_inner());
         self.tagged = tag.map(|tag| (tag, config.clone()));
         config
@@ -141,6 +151,11 @@ impl Isolation {
     /// Whether the site's last valid response was that it does not know this DPU. Errors do not change this.
     pub(super) fn is_unknown_to_site(&self) -> bool {
         self.unknown
+    }
+
+    /// Whether it has had some `NotFound` in a row, but not yet enough to isolate.
+    pub(super) fn is_counting(&self) -> bool {
+        (1..self.after.get()).contains(&self.in_a_row)
     }
 
     /// What a response means, given those before it.

@@ -13,6 +13,7 @@ mod renewal;
 mod report;
 mod retry;
 mod site;
+mod subscription;
 mod trial;
 
 pub(crate) use fetch::Instruction;
@@ -20,4 +21,5 @@ pub(crate) use relay::BootRelay;
 pub(crate) use report::Report;
 pub(crate) use retry::Retry;
 pub(crate) use site::Site;
+pub(crate) use subscription::StreamEvent;
 pub(crate) use trial::{check_ca, check_certificate, check_controller, check_token, check_vrf};

@@ -11,6 +11,7 @@ use super::{
     relay::BootRelay,
     renewal::Renewal,
     report::Report,
+    subscription::{StreamEvent, Subscription},
 };
 use crate::{
     Settings,
@@ -24,6 +25,7 @@ pub(crate) struct Site {
     id: MachineId,
     isolation: Isolation,
     renewal: Renewal,
+    subscription: Subscription,
     response: LastResponse,
     report_failure: Option<String>,
 }
@@ -42,6 +44,7 @@ impl Site {
             id: settings.machine_id.clone(),
             isolation: Isolation::new(settings.period.isolate_after),
             renewal: Renewal::new(settings.machine_id.clone()),
+            subscription: Subscription::new(settings.rpc.notifications),
             response: LastResponse::default(),
             report_failure: None,
         }
@@ -50,7 +53,9 @@ impl Site {
     /// Fetches the desired configuration; the request names the running one.
     pub(crate) async fn fetch(&mut self, runs: Option<&Marker>) -> Fetched {
         let enrolled = self.controller.enrol(&self.id).await;
+        self.subscription.before_poll();
         let response = self.controller.fetch(&self.id, runs).await;
+        self.subscription.after_poll(&self.controller, self.controller.tag_of(&response));
         let (answer, reachable) = match &response {
             Response::Config(config) => (format!("run {}", config.managed_host_config_version), true),
             Response::NotFound => ("this DPU is not known here (NotFound)".to_owned(), true),
@@ -69,6 +74,21 @@ impl Site {
     /// What the controller last responded, for people.
     pub(crate) fn last_response(&self) -> &LastResponse {
         &self.response
+    }
+
+    /// Waits for the next event of the stream of notifications. Cancel safe.
+    pub(crate) async fn stream_event(&mut self) -> StreamEvent {
+        self.subscription.next(&self.controller, &self.id).await
+    }
+
+    /// The state of that stream, for people.
+    pub(crate) fn stream_status(&self) -> String {
+        self.subscription.status(&self.controller)
+    }
+
+    /// Whether early passes would shorten the grace period that `period.isolate_after` gives.
+    pub(crate) fn is_about_to_isolate(&self) -> bool {
+        self.isolation.is_counting()
     }
 
     /// Whether the controller responds at all.

@@ -94,6 +94,16 @@ impl MetadataService {
         }
     }
 
+    /// Waits for a call of the host that has not been passed on yet. Cancel safe.
+    pub(crate) async fn called_home(&self) {
+        loop {
+            self.phone_home.call.notified().await;
+            if self.desired.as_ref().is_some_and(|desired| self.phone_home.is_pending(&desired.id)) {
+                return;
+            }
+        }
+    }
+
     /// Passes the host's call on to the controller: once in a pass, however often the host calls.
     pub(crate) async fn relay(&self, site: &mut Site) {
         let Some(instance) = self.desired.as_ref().filter(|desired| self.phone_home.is_pending(&desired.id)) else {

@@ -5,23 +5,28 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use tokio::sync::Notify;
+
 use crate::state::{remove, write_private};
 
 /// The id of the instance whose call the controller does not have yet, in memory and in a file.
 pub(super) struct PhoneHome {
     file: PathBuf,
     pending: Mutex<Option<String>>,
+    /// Signals a call to the loop.
+    pub(super) call: Notify,
 }
 
 impl PhoneHome {
     pub(super) fn open(state_dir: &Path) -> Self {
         let file = state_dir.join("phone-home");
-        Self { pending: Mutex::new(types::read_text(&file, crate::MAX_FILE_BYTES).ok()), file }
+        Self { pending: Mutex::new(types::read_text(&file, crate::MAX_FILE_BYTES).ok()), file, call: Notify::new() }
     }
 
     /// Records a call. Until it is delivered, further ones write nothing.
     pub(super) fn called(&self, instance: &str) {
         let before = self.pending().replace(instance.to_owned());
+        self.call.notify_one();
         if before.as_deref() != Some(instance)
             && let Err(error) = write_private(&self.file, instance.as_bytes())
         {

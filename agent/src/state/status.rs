@@ -13,6 +13,10 @@ pub struct StatusFile {
     pub runs: Runs,
     /// What the controller last responded.
     pub controller: LastResponse,
+    /// The stream of notifications: `open`, `off`, `not offered by the controller`, or `closed`, perhaps with a reason.
+    /// Older agents do not write it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stream: Option<String>,
     /// Why the desired configuration does not run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,

@@ -10,6 +10,7 @@ mod hostile_templates;
 mod installing;
 mod looking;
 mod metadata;
+mod notifications;
 mod process;
 mod renewal;
 mod scenario;

@@ -10,6 +10,7 @@ use tonic::Code;
 
 use crate::{
     answers::answer,
+    notifications::{is_woken, stays_idle},
     sim::{Dpu, new_dpu},
 };
 
@@ -197,4 +198,19 @@ async fn a_taken_port_is_an_alert_until_it_is_free() {
     end(first, &host).await;
     assert!(agent.pass().await.healthy);
     assert_eq!(host.ask(USER_DATA).await, "200 secret 1");
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn a_call_home_causes_a_pass_but_only_one_in_a_period() {
+    let (controller, mut dpu, agent, host) = serving().await;
+    end(agent, &host).await;
+    dpu.configure(&json!({ "period": { "loop_secs": 3600, "longest_backoff_secs": 3600 } }));
+    let mut agent = dpu.agent();
+    agent.pass().await;
+    assert_eq!(host.ask(PHONE_HOME).await, "200");
+    assert!(is_woken(&mut agent).await);
+    agent.pass().await;
+    assert_eq!(controller.script().phoned_home, ["i-1"]);
+    assert_eq!(host.ask(PHONE_HOME).await, "200");
+    assert!(stays_idle(&mut agent).await);
 }

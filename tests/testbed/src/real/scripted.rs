@@ -10,12 +10,19 @@ use std::{
 use proto::forge::{
     BuildInfo, DpuNetworkStatus, FlatInterfaceConfig, InstancePhoneHomeLastContactRequest,
     InstancePhoneHomeLastContactResponse, MachineCertificate, MachineCertificateRenewRequest, MachineCertificateResult,
-    ManagedHostNetworkConfig, ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse, VersionRequest,
+    ManagedHostNetworkConfig, ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse,
+    NetworkConfigNotification, NetworkConfigWatchRequest, VersionRequest,
     forge_server::{Forge, ForgeServer},
 };
-use tokio::{net::TcpListener, sync::oneshot};
+use tokio::{
+    net::TcpListener,
+    sync::{mpsc, oneshot},
+};
+use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::{
     Code, Request, Response, Status,
+    codegen::BoxStream,
+    metadata::MetadataValue,
     transport::{Server, ServerTlsConfig, server::TcpIncoming},
 };
 
@@ -54,6 +61,13 @@ pub struct Script {
     pub renewed: Option<MachineCertificate>,
     /// Requests for one: the certificate in each, in DER, if there was one.
     pub renewals: Vec<Option<Vec<u8>>>,
+    /// Response to requests for a stream of notifications. With one, each configuration offers the stream, and has the
+    /// number of its request as its tag.
+    pub notifies: Option<Result<(), Code>>,
+    /// The tag in each of these requests.
+    pub watches: Vec<String>,
+    /// The last stream. Dropping it ends the stream.
+    pub stream: Option<mpsc::UnboundedSender<Result<NetworkConfigNotification, Status>>>,
 }
 
 impl Default for Script {
@@ -67,6 +81,9 @@ impl Default for Script {
             relayed: Vec::new(),
             renewed: None,
             renewals: Vec::new(),
+            notifies: None,
+            watches: Vec::new(),
+            stream: None,
         }
     }
 }
@@ -182,6 +199,14 @@ impl ScriptedController {
         self.fails(Code::NotFound);
     }
 
+    /// Tells the agent to poll now.
+    ///
+    /// # Panics
+    /// If it has no stream.
+    pub fn notify(&self) {
+        self.script().stream.as_ref().expect("a stream").send(Ok(NetworkConfigNotification {})).expect("its reader");
+    }
+
     /// The last report.
     ///
     /// # Panics
@@ -231,10 +256,26 @@ impl Forge for SharedScript {
         tokio::time::sleep(delay).await;
         let mut script = self.script();
         script.asked += 1;
-        match &script.answer {
-            Ok(response) => Ok(Response::new((**response).clone())),
-            Err(code) => Err(Status::new(*code, "says the test")),
+        let config = script.answer.as_ref().map_err(|code| Status::new(*code, "says the test"))?;
+        let mut response = Response::new((**config).clone());
+        if script.notifies.is_some() {
+            response.metadata_mut().insert(proto::CONFIG_TAG, MetadataValue::from(script.asked));
+            response.metadata_mut().insert(proto::NOTIFIES, MetadataValue::from_static("1"));
         }
+        Ok(response)
+    }
+
+    async fn watch_network_config(
+        &self,
+        request: Request<NetworkConfigWatchRequest>,
+    ) -> Result<Response<BoxStream<NetworkConfigNotification>>, Status> {
+        let mut script = self.script();
+        script.watches.push(request.into_inner().config_tag);
+        script.notifies.unwrap_or(Err(Code::Unimplemented)).map_err(|code| Status::new(code, "says the test"))?;
+        let (sender, receiver) = mpsc::unbounded_channel();
+        script.stream = Some(sender);
+        let stream: BoxStream<_> = Box::pin(UnboundedReceiverStream::new(receiver));
+        Ok(Response::new(stream))
     }
 
     async fn record_dpu_network_status(&self, report: Request<DpuNetworkStatus>) -> Result<Response<()>, Status> {
