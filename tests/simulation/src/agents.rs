@@ -83,6 +83,7 @@ impl Site {
                     self.disturb(at, "has its agent killed");
                     self.count("agents killed");
                     self.dpus[at].agent.kill();
+                    self.dpus[at].subscription = None;
                 } else {
                     self.disturb(at, "is slow");
                 }
@@ -160,6 +161,7 @@ impl Site {
     ) -> Result<Option<RpcResult<ManagedHostNetworkConfigResponse>>> {
         // An agent that was killed may not have heard the last answer.
         self.dpus[at].instruction = Instruction::Nothing;
+        let expects_no_change = self.begin_poll(at);
         if self.is_cut_off(at) {
             return Ok(None);
         }
@@ -182,6 +184,7 @@ impl Site {
                 ensure!(is_known || self.depth > 0, "{} is unknown to the site, but gets a configuration", dpu.name);
                 let is_same = tag.is_some() && tag.as_ref() == response.metadata().get(proto::CONFIG_TAG);
                 if !is_same && dpu.given.last().is_none_or(|last| **last != *response.get_ref()) {
+                    ensure!(!expects_no_change, "{} gets a changed configuration without a notification", dpu.name);
                     let config = Arc::new(response.get_ref().clone());
                     self.given.check(&dpu.id, &config)?;
                     dpu.given.push(config);
@@ -201,6 +204,14 @@ impl Site {
                 ensure!(is_excused, "{name} is unknown to the site, which does not let it cut its host off");
                 self.refused("the configuration", status)?;
             }
+        }
+        match &answer {
+            Ok(response) => {
+                let tag = response.metadata().get(proto::CONFIG_TAG).context("a configuration without a tag")?;
+                self.subscribe(at, tag.to_str()?.to_owned()).await?;
+            }
+            Err(_) if is_not_found => self.subscribe(at, String::new()).await?,
+            Err(_) => {}
         }
         Ok(Some(answer))
     }

@@ -1,6 +1,6 @@
 //! The controller's core as the daemon builds it: API handlers, reconciler and store, without listeners and tasks.
 
-use std::sync::Arc;
+use std::{num::NonZeroU32, sync::Arc};
 
 use anyhow::{Context as _, Result};
 use app::{
@@ -8,7 +8,7 @@ use app::{
     boot::{BootService, GrpcServer},
 };
 use controller::{
-    ActiveRules, ForgeService, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteFile, SiteService,
+    ActiveRules, ForgeService, Notifier, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteFile, SiteService,
     network::SiteNetwork, store::Store,
 };
 
@@ -25,6 +25,7 @@ pub(crate) struct Controller {
     pub(crate) site: Site,
     pub(crate) store: Store,
     pub(crate) forge: ForgeService,
+    pub(crate) notifier: Notifier,
     pub(crate) operators: SiteService,
     pub(crate) reconciler: Reconciler,
     pub(crate) packs: Arc<RulePacks>,
@@ -78,12 +79,14 @@ impl Controller {
         store.cached().await?;
         store.interfere(Arc::clone(&database) as _);
         let rules = Arc::clone(packs.rules());
-        let forge = ForgeService::of(&site).with_others([OthersFulfil::UserData].into());
+        let notifier = Notifier::new(&site, NonZeroU32::new(1_000).context("a rate of notifications")?);
+        let forge =
+            ForgeService::of(&site).with_others([OthersFulfil::UserData].into()).notifying(Some(notifier.clone()));
         let operators = SiteService::of(&site);
         let bmcs = Arc::new(Bmcs { machines: machines.clone(), database: Arc::clone(&database) });
         let reconciler = site.reconciler(bmcs, site.reconcile_settings());
         let scheduler = reconciler.scheduler(types::steady_now());
-        Ok(Self { site, store, forge, operators, reconciler, packs, rules, scheduler, database })
+        Ok(Self { site, store, forge, notifier, operators, reconciler, packs, rules, scheduler, database })
     }
 }
 

@@ -8,6 +8,7 @@
 //! search                                      runs plans, and shortens those that break a rule
 //! steps, faults, moments, settle              who acts next, what fails, and the end without faults
 //! agents, boots, images, installer, tenants   what each of them does
+//! notifications                               what tells agents to poll at once
 //! scheduling                                  the event loop of the real scheduler
 //! operators, racks, rule_swaps, canaries      what operators do to networks, machines and rules
 //! safety, records, logs                       what must hold at any time
@@ -32,6 +33,7 @@ mod installer;
 mod logs;
 mod machines;
 mod moments;
+mod notifications;
 mod operators;
 mod packs;
 mod plane;

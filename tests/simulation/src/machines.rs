@@ -2,7 +2,11 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use proto::{MachineId, forge::DpuNetworkStatus};
+use proto::{
+    MachineId,
+    forge::{DpuNetworkStatus, NetworkConfigNotification},
+};
+use tonic::codegen::BoxStream;
 
 use crate::{
     config::{Config, Versions},
@@ -19,6 +23,15 @@ pub(crate) enum Instruction {
     Isolate,
 }
 
+/// An agent's stream of notifications.
+pub(crate) struct Subscription {
+    pub(crate) stream: BoxStream<NetworkConfigNotification>,
+    /// When those arrive that no poll has covered yet.
+    pub(crate) arrivals: Vec<Duration>,
+    /// The agent got the response to its last poll, and no notification was sent since.
+    pub(crate) is_current: bool,
+}
+
 /// A DPU with its agent.
 pub(crate) struct Dpu {
     pub(crate) id: MachineId,
@@ -31,6 +44,7 @@ pub(crate) struct Dpu {
     /// It has cut its host off as it was told, and was given no configuration since.
     pub(crate) has_cut_off: bool,
     pub(crate) agent: Process,
+    pub(crate) subscription: Option<Subscription>,
     pub(crate) hbn: Hbn,
     /// The configuration that it acknowledged last, and all that it was given since.
     pub(crate) given: Vec<Config>,

@@ -132,6 +132,7 @@ impl Site {
                 agent: Process::new(&id, &dir, rng.u32(..4) > 0)?,
                 hbn: Hbn::new(dir.join(DHCP_FILE), n % 3 > 0),
                 bmc: format!("http://{name}"),
+                subscription: None,
                 id,
                 name,
                 host: n - 1,
@@ -266,6 +267,7 @@ impl Site {
         if self.checked_at.is_none() && self.chance(2) {
             self.check_memory().await?;
         }
+        self.notify_agents();
         self.dpus.iter_mut().for_each(|dpu| dpu.hbn.follow_time(now));
         let changes = self.dpus.iter().map(|dpu| dpu.hbn.changes).sum();
         if self.checked_at.replace(changes) != Some(changes) {
@@ -285,6 +287,7 @@ impl Site {
     pub(crate) async fn restart(&mut self) -> Result<()> {
         self.say("the controller starts again", "");
         self.count("controllers killed");
+        self.dpus.iter_mut().for_each(|dpu| dpu.subscription = None);
         self.controller.store.close().await;
         let database = Arc::new(Database::new(self.sender.clone()));
         self.controller =

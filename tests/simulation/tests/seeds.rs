@@ -11,7 +11,10 @@ fn breaks_nothing(plan: &Plan) {
     assert!(outcome.broken.is_none(), "{}", shortened());
     // With the boot service, a new host has to become ready.
     let wiped = plan.seed.is_multiple_of(2).then_some("hosts wiped");
-    for what in ["transitions", "versions acknowledged"].into_iter().chain(wiped) {
+    for what in ["transitions", "versions acknowledged", "notifications", "notifications lost, late or doubled"]
+        .into_iter()
+        .chain(wiped)
+    {
         assert!(outcome.counts.contains_key(what), "no {what}: {:?}", outcome.counts);
     }
 }
