@@ -241,11 +241,20 @@ steps:
   - {from: h1, to: h3, send: tcp/80, why: no longer peers}
   - {from: h3, to: h1, send: tcp/80, why: no longer peers}
 
+- name: notified
+  title: h1 is put in quarantine, and only the controller tells its agent
+  sitectl:
+  - dpu quarantine h1
+  stops: {from: h1, to: h2, send: tcp/80, why: quarantine}
+  arrives:
+  - {from: outside, to: h3, send: tcp/80, why: not in quarantine}
+  blocked:
+  - {from: h1, to: h2, send: tcp/80, why: quarantine}
+
 - name: quarantine
   title: blue has no group; h1 and h4 are in quarantine
   sitectl:
   - security-group detach --vpc blue
-  - dpu quarantine h1
   - dpu quarantine h4
   arrives:
   - {from: h2, to: outside, send: udp/53, why: not in quarantine}

@@ -16,10 +16,10 @@ use crate::{
     hosts::{Hosts, forget_neighbors},
     netns::STATE,
     options::Options,
-    probe::fire,
+    probe::{fire, last_arrival},
     prompt,
     scenario::{Kind, Probe, Scenario, Step},
-    site::Product,
+    site::{LOOP_SECS, Product},
     table::{self, Row},
     topology::{DPUS, Dpu, HOSTS, Port},
 };
@@ -73,20 +73,43 @@ impl Play {
         self.say(&format!("\n{name}: {} rows, {} wrong, {secs} s", self.rows, self.wrong))
     }
 
-    fn step(&mut self, step: &Step) -> Result<()> {
+    /// Runs a step's commands, and waits for their effect. Returns the first refusal.
+    fn change(&mut self, step: &Step) -> Result<Option<String>> {
         self.product.silence(&step.silent)?;
         for line in &step.sitectl {
             let line = line.replace("$KIND", self.kind.virtualization()).replace("$GROUPS", STATE);
             if let Err(refusal) = self.product.sitectl(&line)? {
-                let why = format!("sitectl {line}: {refusal}; the rest of this step is not run");
-                return self.row(&Row { should: "accepted".into(), seen: "refused".into(), why, ..Row::default() });
+                return Ok(Some(format!("sitectl {line}: {refusal}; the rest of this step is not run")));
             }
         }
         self.states.extend(step.states.clone());
         for name in &step.isolated {
             self.states.remove(Dpu::named(name)?.host);
         }
-        self.product.settle(&self.states, &step.isolated)?;
+        self.product.settle(&self.states, &step.isolated, step.stops.is_none())?;
+        Ok(None)
+    }
+
+    /// The same, and prints when a probe last arrived.
+    fn timed_change(&mut self, step: &Step, probe: &Probe) -> Result<Option<String>> {
+        self.product.wait_for_streams()?;
+        let shot = self.hosts.aim(probe, true)?;
+        let (last, refusal) = last_arrival(&shot, || self.change(step))?;
+        let (Probe { from, to, .. }, secs) = (probe, last.as_secs_f64());
+        self.say(&format!(
+            "  the last {probe} from {from} reached {to} {secs:.2} s after sitectl started; agents poll every {LOOP_SECS} s"
+        ))?;
+        Ok(refusal)
+    }
+
+    fn step(&mut self, step: &Step) -> Result<()> {
+        let refusal = match &step.stops {
+            Some(probe) => self.timed_change(step, probe)?,
+            None => self.change(step)?,
+        };
+        if let Some(why) = refusal {
+            return self.row(&Row { should: "accepted".into(), seen: "refused".into(), why, ..Row::default() });
+        }
         fabric::converge()?;
         self.say(&table::header())?;
         self.leases(step)?;

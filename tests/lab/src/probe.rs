@@ -3,12 +3,12 @@
 use std::{
     io::{self, ErrorKind, Read as _},
     net::{SocketAddr, TcpListener},
-    sync::atomic::{AtomicU32, Ordering},
-    thread::sleep,
+    sync::atomic::{AtomicBool, AtomicU32, Ordering},
+    thread::{scope, sleep},
     time::{Duration, Instant},
 };
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use pnet_datalink::{Channel, Config, DataLinkSender};
 use rustix::io::Errno;
 use socket2::{Domain, Protocol, Socket, Type};
@@ -22,6 +22,8 @@ use crate::{
 /// Time without any new arrival after which the expected probes that are still missing count as lost.
 const LOST_AFTER: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
+/// Time between two probes whose last arrival is measured.
+const SHORT_PAUSE: Duration = Duration::from_millis(10);
 /// How often the other probes are sent again once the expected ones arrive.
 const ROUNDS: usize = 3;
 const IPPROTO_RAW: i32 = 255;
@@ -65,6 +67,32 @@ pub(crate) fn fire(shots: &[Shot]) -> Result<Vec<bool>> {
         awaited.iter_mut().zip(&flights).for_each(|(awaited, flight)| *awaited &= flight.arrived);
     }
     Ok(flights.iter().map(|flight| flight.arrived).collect())
+}
+
+/// Sends a probe all the time while `change` runs. Returns how long after its start the probe last arrived.
+pub(crate) fn last_arrival<T>(shot: &Shot, change: impl FnOnce() -> Result<T>) -> Result<(Duration, T)> {
+    ensure!(fire(std::slice::from_ref(shot))? == [true], "the probe does not arrive before the change");
+    let (began, done) = (Instant::now(), AtomicBool::new(false));
+    let send = || -> Result<Duration> {
+        let (mut flight, mut last) = (Flight::open(shot)?, Duration::ZERO);
+        while !done.load(Ordering::Relaxed) {
+            flight.send()?;
+            sleep(SHORT_PAUSE);
+            flight.look()?;
+            if flight.arrived {
+                last = began.elapsed();
+                flight.renew();
+            }
+        }
+        Ok(last)
+    };
+    scope(|threads| {
+        let sender = threads.spawn(send);
+        let changed = change();
+        done.store(true, Ordering::Relaxed);
+        let last = sender.join().ok().context("the thread that sends the probe has panicked")??;
+        Ok((last, changed?))
+    })
 }
 
 /// The sockets of a probe.

@@ -67,6 +67,8 @@ pub(crate) struct Step {
     pub(crate) ipv6: BTreeMap<String, Ipv6Addr>,
     /// The lab removes the DPUs' filters during this step.
     pub(crate) unfiltered: bool,
+    /// A probe that is sent all through the step, in which no agent gets a signal. The lab prints when it last arrived.
+    pub(crate) stops: Option<Probe>,
     pub(crate) arrives: Vec<Probe>,
     pub(crate) blocked: Vec<Probe>,
     /// What the lab cannot decide, for the table.

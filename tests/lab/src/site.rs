@@ -24,8 +24,9 @@ use crate::{
 /// State of a host whose tenant's system runs.
 const IN_USE: &str = "Assigned/Ready";
 
-/// Seconds between an agent's passes. The lab asks for one by SIGHUP when it waits for it, which saves much CPU time.
-const LOOP_SECS: u32 = 60;
+/// Seconds between an agent's passes. Few passes save much CPU time. While the lab waits for a DPU, it asks for one by
+/// SIGHUP, as no notification announces a change of health.
+pub(crate) const LOOP_SECS: u32 = 60;
 
 /// A running site.
 pub(crate) struct Product {
@@ -92,8 +93,13 @@ impl Product {
     }
 
     /// Waits until hosts are in these states, their DPUs have acknowledged all versions, and the `isolated` DPUs say
-    /// that they are.
-    pub(crate) fn settle(&mut self, states: &BTreeMap<String, String>, isolated: &[String]) -> Result<()> {
+    /// that they are. With `signals`, agents that it waits for get SIGHUP.
+    pub(crate) fn settle(
+        &mut self,
+        states: &BTreeMap<String, String>,
+        isolated: &[String],
+        signals: bool,
+    ) -> Result<()> {
         let mut journals = BTreeMap::new();
         until(self.pace, || {
             let mut missing = self.runtime.block_on(self.unsettled(states))?;
@@ -111,12 +117,26 @@ impl Product {
                 // An agent that runs commands is in a pass already.
                 let journal = journal(dpu.name).len();
                 let idle = journals.insert(dpu.name, journal).is_none_or(|before| before == journal);
-                if idle && missing.iter().any(|(name, _)| name == dpu.name || name == dpu.host) {
+                if signals && idle && missing.iter().any(|(name, _)| name == dpu.name || name == dpu.host) {
                     let process = agent.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
                     kill_process(process.context("an agent without a process")?, Signal::HUP)?;
                 }
             }
             Ok(missing.iter().map(|(name, what)| format!("{name} {what}{}", last_command(name))).collect())
+        })
+    }
+
+    /// Waits until all agents say that their streams of notifications are open.
+    pub(crate) fn wait_for_streams(&self) -> Result<()> {
+        until(self.pace, || {
+            let mut missing = Vec::new();
+            for dpu in DPUS {
+                let status: Value = serde_json::from_slice(&fs::read(directory(dpu.name).join("agent/status.json"))?)?;
+                if status["stream"] != "open" {
+                    missing.push(format!("the stream of {} is {}", dpu.name, status["stream"]));
+                }
+            }
+            Ok(missing)
         })
     }
 
