@@ -70,8 +70,9 @@ async fn a_failed_restart_of_a_dpu_is_repeated_before_dpf_takes_over() {
         site.event(fact, &[("value", "false")]).await.unwrap();
     }
     site.request("dpu_reprovision", &[]).await.unwrap();
-    let running =
-        site.reconcile(ReconcileSettings { site: rules::Site { dpf: true.into(), ..bare_site() }, ..settings() });
+    // An installation over Redfish begins with the restart.
+    let switches = rules::Site { dpf: true.into(), dpu_install: true, ..bare_site() };
+    let running = site.reconcile(ReconcileSettings { site: switches, ..settings() });
     until_reason(&site, "answered 503 while resetting the system").await;
     site.event("host.ingested_with_dpf", &[("value", "true")]).await.unwrap();
     site.until(1, "another try", |record| {
