@@ -1,17 +1,17 @@
 //! Compiles the .proto files with a compiler written in Rust, so that no protoc has to be installed.
 use std::{env, error::Error, fs, path::PathBuf};
 
-use prost::Message;
-
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=.");
     let enabled = |feature: &str| env::var_os(format!("CARGO_FEATURE_{feature}")).is_some();
     if !enabled("MESSAGES") {
         return Ok(());
     }
-    let files = protox::compile(["forge.proto", "site.proto"], ["."])?;
+    let mut compiler = protox::Compiler::new(["."])?;
+    compiler.include_source_info(true).include_imports(true).open_files(["forge.proto", "site.proto"])?;
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    fs::write(out.join("descriptors.bin"), files.encode_to_vec())?;
+    // Unlike `file_descriptor_set`, this keeps the HTTP bindings, which are extensions.
+    fs::write(out.join("descriptors.bin"), compiler.encode_file_descriptor_set())?;
     tonic_prost_build::configure()
         .build_client(enabled("CLIENT"))
         .build_server(enabled("SERVER"))
@@ -42,6 +42,6 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")
         .field_attribute("health.HealthReport.observed_at", "#[serde(skip)]")
         .field_attribute("health.HealthProbeAlert.in_alert_since", "#[serde(skip)]")
-        .compile_fds(files)?;
+        .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
 }

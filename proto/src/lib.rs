@@ -147,6 +147,6 @@ impl std::fmt::Debug for site::CreatedToken {
     }
 }
 
-/// Encoded `FileDescriptorSet` of all these packages, for gRPC reflection and for tests of the wire format.
+/// Encoded `FileDescriptorSet` of all these packages, for gRPC reflection, the HTTP API and tests of the wire format.
 #[cfg(feature = "messages")]
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
