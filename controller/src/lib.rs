@@ -1,4 +1,4 @@
-//! The daemon of a site: serves gRPC, the web page and metrics, and runs the background tasks.
+//! The daemon of a site: serves gRPC, the HTTP API, the web page and metrics, and runs the background tasks.
 //!
 //! A handler parses its request, calls one operation of the crate `app`, and converts the result. It opens no
 //! transaction and decides nothing. `docs/architecture.md` describes the crates below this one.
@@ -9,6 +9,7 @@
 //! metrics           for Prometheus
 //! ui                the web page
 //! boot              HTTP for hosts that boot from the network
+//! rest              the HTTP API: JSON, transcoded to gRPC calls
 //! api               gRPC: `forge` for agents and tenants, `site` for operators
 //! access, listen    authentication; connections
 //! ```
@@ -21,6 +22,7 @@ pub mod dev;
 mod listen;
 mod metrics;
 pub mod network;
+mod rest;
 mod serve;
 pub mod store;
 mod ui;

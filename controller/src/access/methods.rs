@@ -8,7 +8,7 @@ use super::refusal::UPGRADE_CHECK;
 pub(crate) const WATCH_CONFIG: &str = "/forge.Forge/WatchNetworkConfig";
 
 /// The permission for a method, given by its path. One that is not listed is for operators only.
-pub(super) fn permission_for(path: &str) -> Permission {
+pub(crate) fn permission_for(path: &str) -> Permission {
     match path {
         "/forge.Forge/GetManagedHostNetworkConfig"
         | "/forge.Forge/RecordDpuNetworkStatus"

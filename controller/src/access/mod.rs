@@ -26,6 +26,8 @@ pub(crate) use gatekeeper::{Gatekeeper, HEALTH_SERVICE};
 pub use issuer::IssuerFault;
 pub(crate) use issuer::{Issued, Issuer, RenewalRefusal};
 pub(crate) use methods::WATCH_CONFIG;
+#[cfg(test)]
+pub(crate) use methods::permission_for;
 pub(crate) use page_logins::PageLogins;
 pub(crate) use refusal::refuse;
 pub(crate) use refused::RefusedCertificates;

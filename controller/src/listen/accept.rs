@@ -23,7 +23,7 @@ use super::{
     tls::TlsFiles,
 };
 
-/// Limit for the time from the connection to the first bytes of HTTP/2, TLS included.
+/// Limit for the time from the connection to the first bytes of HTTP, TLS included.
 pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit for connections before that point, if there are enough file descriptors.
 const MAX_PENDING: usize = 256;

@@ -28,7 +28,7 @@ use super::{
 
 const MAX_CONNECTIONS: usize = 128;
 /// Limit for the head of a request, in bytes.
-const MAX_HEAD_BYTES: usize = 32 << 10;
+pub(super) const MAX_HEAD_BYTES: usize = 32 << 10;
 
 /// Serves `router`, whose requests get the [`PeerInfo`] of their connection. Dropping this closes all connections.
 pub(crate) async fn serve_browsers(listener: TcpListener, tls: Option<Arc<TlsFiles>>, router: Router) -> Infallible {

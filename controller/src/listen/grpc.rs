@@ -1,8 +1,9 @@
 //! Serves gRPC over accepted connections. tonic's own server cannot be told to keep no table of headers, whose entries
 //! hold on to old buffers, and needs more memory for each connection.
 
-use std::{convert::Infallible, future::Future, pin::pin, time::Duration};
+use std::{convert::Infallible, future::Future, pin::pin, sync::Arc, time::Duration};
 
+use futures_util::future::Either;
 use hyper::{body::Incoming, server::conn::http2, service::service_fn};
 use hyper_util::{
     rt::{TokioExecutor, TokioIo, TokioTimer},
@@ -12,7 +13,11 @@ use tokio::sync::mpsc;
 use tonic::{Status, body::Body, codegen::http};
 use tower::{Service, ServiceExt as _};
 
-use super::{long_errors::with_short_error, stream::Connection};
+use super::{
+    http_api::{self, HttpHandler},
+    long_errors::with_short_error,
+    stream::Connection,
+};
 
 /// Limit for concurrent calls on one connection.
 const MAX_STREAMS: u32 = 256;
@@ -22,12 +27,16 @@ const PING_AFTER: Duration = Duration::from_secs(120);
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest time until the answer to a call begins.
-const CALL_TIMEOUT: Duration = Duration::from_secs(120);
+pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Serves `service`, whose requests get the [`super::stream::PeerInfo`] of their connection. Once `stop` is ready, it accepts no
-/// more connections and calls, and ends with the last call.
-pub(crate) async fn serve_grpc<S>(mut incoming: mpsc::Receiver<Connection>, service: S, stop: impl Future<Output = ()>)
-where
+/// more connections and calls, and ends with the last call. Requests that are not gRPC go to `api`.
+pub(crate) async fn serve_grpc<S>(
+    mut incoming: mpsc::Receiver<Connection>,
+    service: S,
+    api: HttpHandler,
+    stop: impl Future<Output = ()>,
+) where
     S: Service<http::Request<Incoming>, Response = http::Response<Body>, Error = Infallible, Future: Send>,
     S: Clone + Send + 'static,
 {
@@ -36,19 +45,26 @@ where
     http.max_concurrent_streams(MAX_STREAMS).header_table_size(0).auto_date_header(false);
     let (open, mut stop) = (GracefulShutdown::new(), pin!(stop));
     while let Some(connection) = tokio::select! { next = incoming.recv() => next, () = &mut stop => None } {
-        let (service, peer) = (service.clone(), connection.peer());
+        if !connection.is_http2() {
+            tokio::spawn(open.watch(http_api::http1_connection(connection, Arc::clone(&api))));
+            continue;
+        }
+        let (service, api, peer) = (service.clone(), Arc::clone(&api), connection.peer());
         let service = service_fn(move |mut request: http::Request<Incoming>| {
             request.extensions_mut().insert(peer.clone());
+            if !http_api::is_grpc(&request) {
+                return Either::Left(http_api::answer(&api, request));
+            }
             let limit = request.headers().get("grpc-timeout").and_then(|limit| time_limit(limit.to_str().ok()?));
             let answer = tokio::time::timeout(
                 limit.map_or(CALL_TIMEOUT, |limit| limit.min(CALL_TIMEOUT)),
                 service.clone().oneshot(request),
             );
-            async {
+            Either::Right(async {
                 let answer =
                     answer.await.unwrap_or_else(|_| Ok(Status::cancelled("the call has taken too long").into_http()));
                 answer.map(with_short_error)
-            }
+            })
         });
         // Not within an async block, which would have room for it twice.
         tokio::spawn(open.watch(http.serve_connection(TokioIo::new(connection), service)));

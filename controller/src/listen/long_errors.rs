@@ -21,7 +21,7 @@ pub(super) fn with_short_error<B>(mut response: http::Response<B>) -> http::Resp
 }
 
 /// Keeps both ends of words and of the message, since the cause often follows the name.
-fn shortened(message: &str) -> String {
+pub(crate) fn shortened(message: &str) -> String {
     let tail = MAX_WORD_CHARS / 4;
     let words = message.split_inclusive(char::is_whitespace);
     let words: String = words.map(|word| truncate(word, MAX_WORD_CHARS - tail, tail)).collect();

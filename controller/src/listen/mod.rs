@@ -4,6 +4,7 @@ mod accept;
 mod browsers;
 pub(crate) mod certificate;
 mod grpc;
+mod http_api;
 mod long_errors;
 mod named_refusals;
 mod pending;
@@ -15,7 +16,9 @@ mod truncate;
 
 pub(crate) use accept::{ACCEPT_RETRY_DELAY, accept, is_of_this_machine, raise_file_limit};
 pub(crate) use browsers::serve_browsers;
-pub(crate) use grpc::serve_grpc;
+pub(crate) use grpc::{CALL_TIMEOUT, serve_grpc};
+pub(crate) use http_api::HttpHandler;
+pub(crate) use long_errors::shortened;
 pub(crate) use rated::Rated;
 pub(crate) use scrape::Scrapers;
 pub(crate) use stream::PeerInfo;

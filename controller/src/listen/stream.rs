@@ -1,4 +1,4 @@
-//! A connection after the TLS handshake and the HTTP/2 preface.
+//! A connection after the TLS handshake and its first bytes, which tell HTTP/2 from HTTP/1.1.
 
 use std::{
     io,
@@ -29,13 +29,42 @@ pub(crate) struct PeerInfo {
     pub(crate) names: Option<Arc<Names>>,
 }
 
-/// A client's connection. The preface was read already, so it is returned to the reader again.
+/// A client's connection. Its first bytes were read already, so they are returned to the reader again.
 pub(crate) struct Connection {
     stream: Stream,
     peer: PeerInfo,
-    /// Bytes of the preface that were returned to the reader.
+    opening: Opening,
+    /// Bytes of the opening that were returned to the reader.
     replayed: usize,
     permit: Option<OwnedSemaphorePermit>,
+}
+
+/// The first bytes of a connection: the preface of HTTP/2, or the start of an HTTP/1.1 request.
+struct Opening {
+    bytes: [u8; PREFACE.len()],
+    length: usize,
+}
+
+impl Opening {
+    /// Reads until the preface is complete, or the bytes differ from it.
+    async fn read(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Self> {
+        let mut opening = Self { bytes: [0; PREFACE.len()], length: 0 };
+        while opening.length < PREFACE.len() && PREFACE.starts_with(opening.bytes()) {
+            match stream.read(opening.bytes.get_mut(opening.length..).unwrap_or_default()).await? {
+                0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+                more => opening.length += more,
+            }
+        }
+        // A request begins with its method.
+        if !opening.bytes().first().is_some_and(u8::is_ascii_uppercase) {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "it does not speak HTTP"));
+        }
+        Ok(opening)
+    }
+
+    fn bytes(&self) -> &[u8] {
+        self.bytes.get(..self.length).unwrap_or_default()
+    }
 }
 
 enum Stream {
@@ -44,26 +73,26 @@ enum Stream {
 }
 
 impl Connection {
-    /// Does the TLS handshake, if TLS is configured, and reads the preface.
+    /// Does the TLS handshake, if TLS is configured, and reads the first bytes.
     pub(super) async fn handshake(
         mut stream: TcpStream,
         address: SocketAddr,
         tls: Option<Arc<ServerConfig>>,
     ) -> io::Result<Self> {
-        let mut first = [0; PREFACE.len()];
-        let (stream, names) = match tls {
-            None => (stream.read_exact(&mut first).await.map(|_| Stream::Plain(stream))?, None),
+        let (opening, stream, names) = match tls {
+            None => (Opening::read(&mut stream).await?, Stream::Plain(stream), None),
             Some(config) => {
                 let mut stream = Box::new(TlsAcceptor::from(config).accept(stream).await?);
-                stream.read_exact(&mut first).await?;
+                let opening = Opening::read(&mut stream).await?;
                 let names = client_names(&stream);
-                (Stream::Tls(stream), names)
+                (opening, Stream::Tls(stream), names)
             }
         };
-        if first != *PREFACE {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "it does not speak HTTP/2"));
-        }
-        Ok(Self { stream, peer: PeerInfo { address, names }, replayed: 0, permit: None })
+        Ok(Self { stream, peer: PeerInfo { address, names }, opening, replayed: 0, permit: None })
+    }
+
+    pub(super) fn is_http2(&self) -> bool {
+        self.opening.bytes() == PREFACE
     }
 
     pub(super) fn peer(&self) -> PeerInfo {
@@ -88,10 +117,11 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if let Some(rest) = PREFACE.get(self.replayed..).filter(|rest| !rest.is_empty()) {
+        if let Some(rest) = self.opening.bytes().get(self.replayed..).filter(|rest| !rest.is_empty()) {
             let part = rest.get(..rest.len().min(buffer.remaining())).unwrap_or_default();
+            let length = part.len();
             buffer.put_slice(part);
-            self.replayed += part.len();
+            self.replayed += length;
             return Poll::Ready(Ok(()));
         }
         match &mut self.stream {

@@ -72,6 +72,11 @@ impl TlsFiles {
         }
     }
 
+    /// Whether clients are asked for certificates.
+    pub(crate) fn verifies_clients(&self) -> bool {
+        self.files.client_ca.is_some()
+    }
+
     /// The last valid configuration.
     pub(super) fn current(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.current.load().config)
@@ -136,7 +141,7 @@ fn read(files: &Tls, optional: bool) -> Result<Loaded, TlsFault> {
         }
         error => fault(&files.key, &error),
     })?;
-    config.alpn_protocols = vec![b"h2".to_vec()];
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(Loaded { config: Arc::new(config), end })
 }
 

@@ -55,6 +55,7 @@ use crate::{
     },
     listen::{TlsFiles, accept, serve_grpc},
     metrics::{BootMetrics, Calls, Sources, TaskRuns},
+    rest::gateway,
     ui::PageSources,
 };
 
@@ -172,7 +173,7 @@ pub(crate) async fn serve_as(
     let addresses = Addresses { grpc: address, page: page.as_ref().map(|page| page.entrance.address), metrics };
 
     let admission = gatekeeper.clone();
-    let incoming = accept(listener, tls, Arc::new(move |peer| admission.is_operator(peer)));
+    let incoming = accept(listener, tls.clone(), Arc::new(move |peer| admission.is_operator(peer)));
     let forge = ForgeService::of(&site)
         .signing(issuer)
         .notifying(notifier)
@@ -200,6 +201,7 @@ pub(crate) async fn serve_as(
         .add_service(ForgeWire::new(forge))
         .add_service(SiteServer::new(operator).max_decoding_message_size(MAX_MESSAGE_BYTES));
     let server = ServiceBuilder::new().layer(calls).layer(gatekeeper).layer(OnlyLeader(lead)).service(routes.prepare());
+    let http_api = gateway(server.clone(), tls.as_deref());
     if let Some(path) = &config.address_file {
         write_address(path, address)?;
     }
@@ -211,7 +213,7 @@ pub(crate) async fn serve_as(
     let drain = config.timing.drain();
     let serving = async {
         tokio::select! {
-            () = serve_grpc(incoming, server, stop.requested()) => {}
+            () = serve_grpc(incoming, server, http_api, stop.requested()) => {}
             () = stop.drained(drain) => warn!("requests were cut off after {} s", drain.as_secs_f64()),
         }
         Ok(())

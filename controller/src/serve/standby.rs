@@ -10,7 +10,10 @@ use tower::Layer as _;
 use tracing::info;
 
 use super::{error::ServeError, only_leader::OnlyLeader, sockets::listen, tasks::Stop};
-use crate::listen::{TlsFiles, accept, is_of_this_machine, serve_grpc};
+use crate::{
+    listen::{TlsFiles, accept, is_of_this_machine, serve_grpc},
+    rest::gateway,
+};
 
 /// How long clients have to close their connections once the site is open. They have been told to.
 const GRACE: Duration = Duration::from_secs(1);
@@ -23,10 +26,12 @@ pub(super) async fn until_open<T>(
     health: Routes,
     stop: &Stop,
 ) -> Result<Option<T>, ServeError> {
+    let server = OnlyLeader(LeaderLease::default()).layer(health);
+    let http_api = gateway(server.clone(), tls.as_deref());
     let incoming = accept(listener, tls, Arc::new(is_of_this_machine));
     let (end, ended) = oneshot::channel::<()>();
     // In a task of its own, because opening a large site keeps this one busy.
-    let mut serving = tokio::spawn(serve_grpc(incoming, OnlyLeader(LeaderLease::default()).layer(health), async {
+    let mut serving = tokio::spawn(serve_grpc(incoming, server, http_api, async {
         let _ = ended.await;
     }));
     info!("this controller is a standby until no other one works on the database");

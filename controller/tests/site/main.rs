@@ -18,6 +18,7 @@ mod discovery_image;
 mod files;
 mod fuzz;
 mod hardware;
+mod http_api;
 mod labels;
 mod lists;
 mod login_file;

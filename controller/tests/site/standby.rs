@@ -123,6 +123,9 @@ async fn needs_postgres_a_standby_replaces_a_killed_controller() {
     let metrics =
         reqwest::get(format!("http://{}/metrics", standby.metrics)).await.unwrap().error_for_status().unwrap();
     assert!(metrics.text().await.unwrap().contains("\nsite_controller_active 0\n"));
+    for (controller, status) in [(&active, 200), (&standby, 503)] {
+        assert_eq!(reqwest::get(format!("{}/api/v1/hosts", controller.url)).await.unwrap().status().as_u16(), status);
+    }
     let wanted = active.wants().await.unwrap();
     assert_eq!(lists_hosts([&standby, &active]).await, Some(0));
     // The site has grown since the standby was started.

@@ -1,0 +1,29 @@
+//! The headers that a request passes on to its gRPC call. No others count; in particular no cookie.
+
+use hyper::{
+    HeaderMap,
+    header::{self, HeaderName, HeaderValue},
+};
+use tonic::metadata::{BinaryMetadataValue, MetadataMap};
+
+/// As `sitectl --reason`.
+pub(super) const REASON: &str = "x-reason";
+/// The caller's name, where clients need no credentials.
+pub(super) const AUTHOR: &str = "x-author";
+
+pub(super) fn grpc_headers(given: &HeaderMap) -> HeaderMap {
+    let mut metadata = MetadataMap::new();
+    for (name, key) in [(REASON, proto::REASON), (AUTHOR, proto::AUTHOR)] {
+        if let Some(value) = given.get(name) {
+            metadata.insert_bin(key, BinaryMetadataValue::from_bytes(value.as_bytes()));
+        }
+    }
+    let mut headers = metadata.into_headers();
+    for name in [header::AUTHORIZATION, HeaderName::from_static(proto::REQUEST_ID)] {
+        for value in given.get_all(&name) {
+            headers.append(name.clone(), value.clone());
+        }
+    }
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    headers
+}

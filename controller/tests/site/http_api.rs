@@ -1,0 +1,279 @@
+//! The HTTP API, as `curl` sees it.
+
+use std::{fs, process::Stdio};
+
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+
+use crate::support::{config, config_of, host, start};
+
+const JSON: &str = "Content-Type: application/json";
+const LABEL: &str = r#"{"set": {"pool": "a"}}"#;
+
+/// A client, with the arguments of all its requests.
+struct Curl {
+    url: String,
+    arguments: Vec<String>,
+}
+
+#[derive(Debug)]
+struct Answer {
+    status: u16,
+    head: String,
+    /// Null if there is none.
+    body: Value,
+}
+
+impl Curl {
+    fn new(url: &str, arguments: &str) -> Self {
+        Self { url: url.to_owned(), arguments: arguments.split_whitespace().map(str::to_owned).collect() }
+    }
+
+    /// `request` is a method and a path, by default below `/api/v1/`.
+    fn command(&self, request: &str, more: &[&str]) -> std::process::Command {
+        let (method, path) = request.split_once(' ').unwrap();
+        let prefix = if path.starts_with('/') { "" } else { "/api/v1/" };
+        let mut command = std::process::Command::new("curl");
+        command.args(["-sSN", "--noproxy", "*", "--max-time", "100", "-X", method]).args(&self.arguments).args(more);
+        command.arg(format!("{}{prefix}{path}", self.url));
+        command
+    }
+
+    async fn send(&self, request: &str, more: &[&str]) -> Answer {
+        let mut command = self.command(request, more);
+        let output = tokio::task::spawn_blocking(move || command.arg("-i").output().unwrap()).await.unwrap();
+        let text = String::from_utf8_lossy(&output.stdout).replace("HTTP/1.1 100 Continue\r\n\r\n", "");
+        let (head, body) = text.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{request}: {output:?}"));
+        let body = if body.is_empty() { Value::Null } else { serde_json::from_str(body).unwrap() };
+        Answer { status: head.split(' ').nth(1).unwrap().parse().unwrap(), head: head.to_owned(), body }
+    }
+
+    async fn json(&self, request: &str, body: &str) -> Answer {
+        self.send(request, &["-H", JSON, "-d", body]).await
+    }
+
+    async fn get(&self, path: &str) -> Value {
+        let answer = self.send(&format!("GET {path}"), &[]).await;
+        assert_eq!(answer.status, 200, "{path}: {answer:?}");
+        answer.body
+    }
+
+    async fn labels(&self) -> Value {
+        self.get("hosts/host-1").await["summary"]["labels"].clone()
+    }
+}
+
+impl Answer {
+    fn header(&self, name: &str) -> Option<&str> {
+        self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+    }
+
+    #[track_caller]
+    fn is_error(&self, status: u16, code: &str, words: &str) {
+        assert_eq!((self.status, self.body["code"].as_str()), (status, Some(code)), "{self:?}");
+        assert!(self.body["message"].as_str().unwrap().contains(words), "{self:?}");
+        assert_eq!(self.header("content-type"), Some("application/json"), "{self:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn resources_are_created_read_and_deleted_over_both_versions_of_http() {
+    let dir = testbed::test_dir();
+    let metrics = testbed::reserved_address().unwrap();
+    let daemon =
+        start(dir.path(), controller::Config { metrics_listen: Some(metrics), ..config(dir.path(), "") }).await;
+    for (version, name) in [("--http1.1", "one"), ("--http2-prior-knowledge", "two")] {
+        let curl = Curl::new(&daemon.url(), version);
+        let vpc = json!({ "name": name, "tenant_organization_id": "acme", "prefixes": ["192.0.2.0/24"] }).to_string();
+        let created = curl.json("POST vpcs", &vpc).await;
+        assert_eq!((created.status, created.body["name"].as_str()), (201, Some(name)), "{created:?}");
+        curl.json("POST vpcs", &vpc).await.is_error(409, "ALREADY_EXISTS", name);
+        assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [created.body] }));
+        let deleted = curl.send(&format!("DELETE vpcs/{name}"), &[]).await;
+        assert_eq!((deleted.status, deleted.body), (204, Value::Null));
+        assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [] }));
+    }
+    let curl = Curl::new(&daemon.url(), "");
+    let quarantine = format!("machines/{}/quarantine", host(1));
+    let set = curl.json(&format!("PUT {quarantine}"), r#"{"quarantine_state": {"reason": "abuse"}}"#).await;
+    assert_eq!(set.status, 200, "{set:?}");
+    let state = json!({ "quarantine_state": { "mode": "BLOCK_ALL_TRAFFIC", "reason": "abuse" } });
+    assert_eq!(curl.get(&quarantine).await, state);
+    let summary = curl.get("hosts/host%2D1").await["summary"].clone();
+    assert!(summary["quarantined"] == true && summary["sla_seconds"].is_u64() && summary["rack"] == "", "{summary}");
+
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let counted = reqwest::get(format!("http://{metrics}/metrics")).await.unwrap().text().await.unwrap();
+    assert!(counted.contains("{method=\"site.Site/CreateVpc\",code=\"AlreadyExists\"} 2"), "{counted}");
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_links_to_its_next_page_and_keeps_its_filter() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config_of(dir.path(), 4, "")).await;
+    let (curl, mut names) = (Curl::new(&daemon.url(), ""), Vec::new());
+    let mut next = Some("/api/v1/hosts?page_size=1&selector=name!%3Dhost-2".to_owned());
+    while let Some(path) = next {
+        let page = curl.send(&format!("GET {path}"), &[]).await;
+        let hosts = page.body["hosts"].as_array().unwrap();
+        assert!(hosts.len() <= 1, "{page:?}");
+        names.extend(hosts.iter().map(|host| host["name"].clone()));
+        next = page.header("link").map(|link| link[1..].strip_suffix(">; rel=\"next\"").unwrap().to_owned());
+    }
+    assert_eq!(names, ["host-1", "host-3", "host-4"]);
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_mistake_has_its_status_and_names_its_cause() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config(dir.path(), "")).await;
+    let curl = Curl::new(&daemon.url(), "");
+    for (request, status, code, words) in [
+        ("GET /", 404, "NOT_FOUND", "/api/v1/openapi.json"),
+        ("POST /site.Site/ListHosts", 404, "NOT_FOUND", "no route"),
+        ("GET hosts//history", 404, "NOT_FOUND", "no route"),
+        ("GET hosts/nobody", 404, "NOT_FOUND", "nobody"),
+        ("GET instances/0a0a0a0a-0000-4000-8000-000000000000", 404, "NOT_FOUND", "0a0a0a0a"),
+        ("DELETE instances/0a0a0a0a-0000-4000-8000-000000000000", 404, "NOT_FOUND", "0a0a0a0a"),
+        ("GET hosts/%ff", 400, "INVALID_ARGUMENT", "host: expected UTF-8"),
+        ("GET hosts?page_size=-1", 400, "INVALID_ARGUMENT", "page_size: expected an integer"),
+        ("GET hosts?above_limit=maybe", 400, "INVALID_ARGUMENT", "above_limit: expected true or false"),
+        ("GET hosts?tenant=a&tenant=b", 400, "INVALID_ARGUMENT", "tenant: given more than once"),
+        ("GET hosts?state=Ready", 400, "INVALID_ARGUMENT", "`state`: this request takes state_prefix"),
+        ("POST site/resume?dry_run=true", 400, "INVALID_ARGUMENT", "in the body"),
+        ("PUT vpcs/blue/security-group", 400, "INVALID_ARGUMENT", "needs a JSON body"),
+        ("DELETE hosts", 405, "UNIMPLEMENTED", "POST, GET"),
+    ] {
+        curl.send(request, &[]).await.is_error(status, code, words);
+    }
+    assert_eq!(curl.send("POST version", &[]).await.header("allow"), Some("GET"));
+    for (request, body, words) in [
+        ("POST hosts/host-1/labels", "{", "EOF"),
+        ("POST hosts/host-1/labels", "{} {}", "trailing"),
+        ("POST hosts/host-1/labels", "[]", "the body: expected"),
+        ("POST hosts/host-1/labels", r#"{"set": {"pool": "a"}, "sett": {}}"#, "sett"),
+        ("POST hosts/host-1/labels", r#"{"set": {"pool": "a"}, "host": "host-2"}"#, "host: the body has another"),
+        ("POST hosts", r#"{"hosts": [{"bmc": {"password": 987654}}]}"#, "hosts[0].bmc.password: expected a string"),
+        ("DELETE vpcs/blue", r#"{"dry_run": true}"#, "takes no body"),
+    ] {
+        let answer = curl.json(request, body).await;
+        answer.is_error(400, "INVALID_ARGUMENT", words);
+        assert!(!answer.body.to_string().contains("987654"), "{answer:?}");
+    }
+    curl.send("POST hosts/host-1/labels", &["-d", LABEL]).await.is_error(415, "INVALID_ARGUMENT", "application/json");
+    let file = dir.path().join("large.json");
+    for (request, mebibytes) in [("POST hosts", 9), ("POST instances", 3)] {
+        fs::write(&file, json!({ "instance_type_id": "x".repeat(mebibytes << 20) }).to_string()).unwrap();
+        curl.json(request, &format!("@{}", file.display())).await.is_error(413, "OUT_OF_RANGE", "bytes");
+    }
+    assert_eq!(curl.labels().await, json!({}));
+
+    // A request can be shorter than the preface of HTTP/2.
+    let (mut short, mut text) = (tokio::net::TcpStream::connect(&daemon.address).await.unwrap(), String::new());
+    short.write_all(b"GET / HTTP/1.0\r\n\r\n").await.unwrap();
+    short.read_to_string(&mut text).await.unwrap();
+    assert!(text.starts_with("HTTP/1.0 404"), "{text}");
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reason_and_an_author_are_headers() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config(dir.path(), "require_reason = true")).await;
+    let curl = Curl::new(&daemon.url(), "");
+    curl.json("POST hosts/host-1/labels", LABEL).await.is_error(409, "FAILED_PRECONDITION", "reason");
+    let headers = ["-H", JSON, "-H", "X-Reason: für INC-7", "-H", "X-Author: ada", "-H", "X-Request-Id: job-1"];
+    let done = curl.send("POST hosts/host-1/labels", &[&headers[..], &["-d", LABEL]].concat()).await;
+    assert_eq!((done.status, done.header("x-request-id")), (200, Some("job-1")), "{done:?}");
+    let event = curl.get("audit-events?limit=1").await["acts"][0].clone();
+    let recorded = ["author", "reason", "call", "request_id"].map(|field| event[field].as_str().unwrap());
+    assert_eq!(recorded, ["ada", "für INC-7", "LabelHost", "job-1"]);
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_web_page_can_neither_change_nor_read_a_site_without_certificates() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config(dir.path(), "")).await;
+    for version in ["--http1.1", "--http2-prior-knowledge"] {
+        let curl = Curl::new(&daemon.url(), version);
+        for (header, words) in [
+            ("Origin: https://example.com", "web pages"),
+            ("Origin: null", "web pages"),
+            ("Sec-Fetch-Site: same-site", "web pages"),
+            ("Host: rebound.example.com", "localhost"),
+        ] {
+            let changed = curl.send("POST hosts/host-1/labels", &["-H", header, "-H", JSON, "-d", LABEL]).await;
+            changed.is_error(403, "PERMISSION_DENIED", words);
+            curl.send("GET hosts", &["-H", header]).await.is_error(403, "PERMISSION_DENIED", words);
+        }
+        // A form may have any bytes, also those of a gRPC message.
+        let form = ["-H", "Origin: https://example.com", "-H", "Content-Type: text/plain", "-d", "x"];
+        curl.send("POST /site.Site/LabelHost", &form).await.is_error(403, "PERMISSION_DENIED", "web pages");
+        let entered = curl.send("GET hosts", &["-H", "Sec-Fetch-Site: none", "-H", "Host: localhost:1079"]).await;
+        assert_eq!(entered.status, 200, "{entered:?}");
+        assert_eq!(curl.labels().await, json!({}));
+    }
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn certificates_have_the_roles_that_they_have_over_grpc() {
+    let dir = testbed::test_dir();
+    let pki = dir.path().join("pki").display().to_string();
+    let sitectl = |line: &str| {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_sitectl"));
+        let output = command.args(line.split(' ')).args(["--dir", &pki]).output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    sitectl("pki init oslo-1");
+    sitectl("pki issue operator ada");
+    sitectl("pki issue service billing --unit tenants");
+    let daemon = start(dir.path(), config(dir.path(), &sitectl("pki issue controller 127.0.0.1"))).await;
+    let url = format!("https://{}", daemon.address);
+    for version in ["--http1.1", "--http2"] {
+        let anonymous = format!("{version} --cacert {pki}/ca.pem");
+        let with = |name: &str| Curl::new(&url, &format!("{anonymous} --cert {pki}/{name}.pem --key {pki}/{name}.key"));
+        let (nobody, ada, billing) = (Curl::new(&url, &anonymous), with("ada"), with("billing"));
+
+        // The role is checked before the body is.
+        let refused = nobody.json("POST hosts/host-1/labels", "{").await;
+        refused.is_error(401, "UNAUTHENTICATED", "certificate");
+        assert_eq!(refused.header("www-authenticate"), Some("Bearer"));
+        billing.json("POST hosts/host-1/labels", "{").await.is_error(403, "PERMISSION_DENIED", "may not call");
+        assert_eq!(billing.get("instances").await, json!({ "instance_ids": [] }));
+        assert_eq!(nobody.get("openapi.json").await["openapi"], "3.1.0");
+
+        let done = ada.send("POST hosts/host-1/labels", &["-H", "X-Author: eve", "-H", JSON, "-d", LABEL]).await;
+        assert_eq!(done.body, json!({ "labels": { "pool": "a" } }));
+        assert_eq!(ada.get("audit-events?limit=1").await["acts"][0]["author"], "ada");
+    }
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stream_is_server_sent_events_and_ends_with_the_controller() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config(dir.path(), "")).await;
+    let curl = Curl::new(&daemon.url(), "");
+    curl.send("GET host-changes?selector=%3D%3D", &[]).await.is_error(400, "INVALID_ARGUMENT", "");
+    let mut follower = tokio::process::Command::from(curl.command("GET host-changes", &["-i"]));
+    let mut follower = follower.stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+    let mut lines = BufReader::new(follower.stdout.take().unwrap()).lines();
+    while lines.next_line().await.unwrap().unwrap() != "content-type: text/event-stream" {}
+    for labels in [json!({}), json!({ "pool": "a" })] {
+        loop {
+            let line = lines.next_line().await.unwrap().unwrap();
+            let event = line.strip_prefix("data: ").map(|data| serde_json::from_str::<Value>(data).unwrap());
+            if event.is_some_and(|event| event["changed"][0]["labels"] == labels) {
+                break;
+            }
+        }
+        assert_eq!(curl.json("POST hosts/host-1/labels", LABEL).await.status, 200);
+    }
+    daemon.stop().await;
+    assert!(follower.wait().await.unwrap().success());
+}
