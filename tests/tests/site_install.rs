@@ -1,5 +1,6 @@
 //! What an installer and those who keep a site see of the real programs: enrolment, logs and traces.
 
+mod api_clients;
 mod dpu_installation;
 mod first_minute;
 

@@ -26,6 +26,7 @@ fn is_done_already(step: &Step) -> bool {
 async fn execute(dev: &DevSite, step: &Step) -> Result<(bool, String)> {
     let script = step.command.replace("http://127.0.0.1:1080", &dev.metrics());
     let script = script.replace("http://127.0.0.1:1081", &dev.page());
+    let script = script.replace("http://127.0.0.1:1079/api/", &format!("{}/api/", dev.url()));
     let mut shell = dev.command("bash");
     shell.args(["-o", "pipefail", "-c", &format!("exec 2>&1\n{script}")]).env("DEV", dev.directory());
     let output = tokio::process::Command::from(shell).stdin(Stdio::null()).kill_on_drop(true).output().await?;

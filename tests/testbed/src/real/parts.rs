@@ -31,6 +31,8 @@ pub enum Part {
     RedfishEmulator,
     /// `rf_service_validator`, which checks a BMC against the Redfish schemas.
     RedfishValidator,
+    /// `openapi-python-client` and `schemathesis`, as clients of the HTTP API.
+    ApiClients,
 }
 
 impl Part {
@@ -48,6 +50,7 @@ impl Part {
             Self::Browser => "the Debian packages chromium and chromium-driver",
             Self::RedfishEmulator => "the Python package sushy-tools, and openssl",
             Self::RedfishValidator => "the Python package redfish-service-validator",
+            Self::ApiClients => "the Python packages openapi-python-client and schemathesis",
         }
     }
 
@@ -64,6 +67,7 @@ impl Part {
             Self::Browser => program("chromium").is_some() && program("chromedriver").is_some(),
             Self::RedfishEmulator => emulator_program().is_file() && program("openssl").is_some(),
             Self::RedfishValidator => validator_program().is_file(),
+            Self::ApiClients => api_client_program("schemathesis").is_file(),
         }
     }
 }
@@ -111,6 +115,12 @@ pub(super) fn emulator_program() -> PathBuf {
 #[must_use]
 pub fn validator_program() -> PathBuf {
     target().join("real-parts/venv/bin/rf_service_validator")
+}
+
+/// A program of the virtual environment with the clients of the HTTP API.
+#[must_use]
+pub fn api_client_program(name: &str) -> PathBuf {
+    target().join("real-parts/api-clients/bin").join(name)
 }
 
 /// Directory for parts that `tests/install` does not install system-wide.
