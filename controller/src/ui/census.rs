@@ -1,4 +1,4 @@
-//! One pass over all hosts: how many are in each state, and which need attention for what reason.
+//! One pass over all hosts: how many are in each state and rack, and which need attention for what reason.
 //!
 //! All viewers share it, and it is repeated more rarely the longer it takes, so that they cannot slow a large site down.
 
@@ -15,8 +15,8 @@ use tokio::sync::Mutex;
 use tonic::{Request, Status};
 use types::Timestamp;
 
-use super::{pacing::pause_after, parts::clipped};
-use crate::api::site::SiteService;
+use super::{pacing::pause_after, parts::clipped, tenant_view::TenantView, urgency::Urgency};
+use crate::api::{forge::ForgeService, site::SiteService};
 
 /// Hosts that are listed with one call.
 const PAGE_SIZE: u32 = 1_000;
@@ -30,7 +30,29 @@ pub(super) struct Census {
     pub(super) at: Timestamp,
     pub(super) states: StateCounts,
     /// In each, the host that has been in its state longest comes first.
-    pub(super) groups: BTreeMap<AttentionGroup, Vec<TroubledHost>>,
+    pub(super) groups: BTreeMap<(Urgency, AttentionGroup), Vec<TroubledHost>>,
+    /// Hosts without a rack are under the empty name.
+    pub(super) racks: BTreeMap<String, RackCount>,
+}
+
+/// The hosts of a rack.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(super) struct RackCount {
+    pub(super) hosts: u64,
+    pub(super) instances: u64,
+    pub(super) dpus: u64,
+    pub(super) dpus_ready: u64,
+    /// Those that need attention.
+    pub(super) attention: BTreeMap<Urgency, u64>,
+}
+
+/// The instance on a host that needs attention.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct AffectedInstance {
+    pub(super) id: String,
+    pub(super) name: String,
+    #[serde(flatten)]
+    pub(super) seen: TenantView,
 }
 
 /// A host that needs attention.
@@ -46,6 +68,9 @@ pub(super) struct TroubledHost {
     pub(super) troubles: Vec<Trouble>,
     /// The probes of its first alerts.
     pub(super) alerts: Vec<String>,
+    /// The message of its first alert that has one.
+    pub(super) alert_message: String,
+    pub(super) instance: Option<AffectedInstance>,
 }
 
 /// The last census, and until when it is used.
@@ -53,20 +78,20 @@ pub(super) struct TroubledHost {
 pub(super) struct CensusCache(Mutex<Option<(Arc<Census>, Instant)>>);
 
 impl CensusCache {
-    pub(super) async fn get(&self, site: &SiteService) -> Result<Arc<Census>, Status> {
+    pub(super) async fn get(&self, site: &SiteService, forge: &ForgeService) -> Result<Arc<Census>, Status> {
         let mut last = self.0.lock().await;
         let began = Instant::now();
         if let Some((census, _)) = last.as_ref().filter(|(_, until)| began < *until) {
             return Ok(Arc::clone(census));
         }
-        let census = Arc::new(Census::take(site).await?);
+        let census = Arc::new(Census::take(site, forge).await?);
         *last = Some((Arc::clone(&census), began + pause_after(began.elapsed())));
         Ok(census)
     }
 }
 
 impl Census {
-    async fn take(site: &SiteService) -> Result<Self, Status> {
+    async fn take(site: &SiteService, forge: &ForgeService) -> Result<Self, Status> {
         let cache = site.ops().cached().await.map_err(|error| Status::unavailable(error.to_string()))?;
         let (mut census, mut page_token) = (Census { at: Timestamp::now(), ..Census::default() }, String::new());
         loop {
@@ -74,7 +99,13 @@ impl Census {
             let page = site.list_hosts(Request::new(request)).await?.into_inner();
             for host in page.hosts {
                 let Some(record) = host.machine_id.parse().ok().and_then(|id| cache.host(&id)) else { continue };
-                census.add(host, &record);
+                let mut affected = None;
+                if let Some(instance) = record.instance.as_ref().filter(|_| !host.trouble.is_empty()) {
+                    let seen = TenantView::of(forge, instance.id).await?;
+                    let name = clipped(&instance.metadata.name, 64);
+                    affected = Some(AffectedInstance { id: instance.id.to_string(), name, seen });
+                }
+                census.add(host, &record, affected);
             }
             page_token = page.next_page_token;
             if page_token.is_empty() {
@@ -87,19 +118,30 @@ impl Census {
         Ok(census)
     }
 
-    fn add(&mut self, host: HostSummary, record: &HostRecord) {
+    fn add(&mut self, host: HostSummary, record: &HostRecord, instance: Option<AffectedInstance>) {
         let group = AttentionGroup::of(&host);
         self.states.add_host(&host);
+        let rack = self.racks.entry(host.rack.clone()).or_default();
+        rack.hosts += 1;
+        rack.instances += u64::from(!host.instance_id.is_empty());
+        rack.dpus += u64::from(host.dpus);
+        rack.dpus_ready += u64::from(host.dpus_ready);
         let troubles = Trouble::all_of(&host).collect();
         let Some(AttentionGroup { trouble, reason: gist }) = group else { return };
+        let urgency = Urgency::of(&host, record, instance.as_ref().map(|instance| instance.seen.state.as_str()));
+        *rack.attention.entry(urgency).or_default() += 1;
+        let reports = record.health.values().flatten().chain(&record.rack_health);
+        let mut messages = reports.flat_map(|applied| &applied.report.alerts).map(|alert| alert.message.as_str());
+        let alert_message = clipped(messages.find(|message| !message.is_empty()).unwrap_or_default(), 200);
         let reason = match (trouble, &record.life.failure) {
             (Trouble::NeedsOperator, Some(failure)) => format!("{}; {}", failure.cause, host.reason),
             (Trouble::Withheld, _) => host.withheld,
             (Trouble::Quarantined, _) => record.host.quarantine.iter().filter_map(|it| it.reason.as_deref()).collect(),
-            (Trouble::Alerting, _) => String::new(),
+            (Trouble::Alerting, _) if urgency != Urgency::TenantWaits => String::new(),
             _ => host.reason,
         };
-        self.groups.entry(AttentionGroup { trouble, reason: clipped(&gist, 160) }).or_default().push(TroubledHost {
+        let group = AttentionGroup { trouble, reason: clipped(&gist, 160) };
+        self.groups.entry((urgency, group)).or_default().push(TroubledHost {
             name: host.name,
             state: host.state,
             state_since: host.state_since,
@@ -108,6 +150,8 @@ impl Census {
             reason: clipped(&reason, 600),
             troubles,
             alerts: host.alerts.iter().take(MAX_PROBES).map(|probe| clipped(probe, 64)).collect(),
+            alert_message,
+            instance,
         });
     }
 }

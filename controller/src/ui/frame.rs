@@ -9,7 +9,20 @@ use super::{command::Command, parts::clock, route::Route, view::View};
 
 const PRODUCT: &str = "Rackgate";
 
-const SECTIONS: [&str; 8] = ["Fleet", "Attention", "Hosts", "Rules", "Instances", "Pools", "Events", "Certificates"];
+const SECTIONS: [&str; 12] = [
+    "Fleet",
+    "Attention",
+    "Hosts",
+    "DPUs",
+    "Racks",
+    "Instances",
+    "VPCs",
+    "Work",
+    "Rules",
+    "Pools",
+    "Events",
+    "Certificates",
+];
 
 type Loaded<'a> = Result<&'a (dyn View + 'static), &'a Status>;
 
@@ -98,7 +111,7 @@ pub(super) fn document(site_name: Option<&str>, route: &Route, view: Loaded<'_>)
                     form action="/hosts" role="search" {
                         input name="name" placeholder="Go to a host or DPU" aria-label="Name or id of a host or DPU";
                     }
-                    @if view.is_ok() { a href=(route.json()) { "JSON" } }
+                    @if view.is_ok() { a.json href=(route.json()) { "JSON" } }
                     span id="live" role="status" {}
                 }
                 main { (PreEscaped(content(view))) }

@@ -26,6 +26,16 @@ function update(shown, wanted) {
   while (shown.childNodes.length > children.length) shown.lastChild.remove();
 }
 
+// Adds the browser's time zone to the times, which are in UTC.
+function withLocalTimes(content) {
+  for (const time of content.querySelectorAll("time")) {
+    const date = new Date(time.dateTime);
+    time.title = `${date.toLocaleString()} local time`;
+    if (time.closest("footer") && date.getTimezoneOffset() !== 0) time.after(` (${date.toLocaleTimeString()} local time)`);
+  }
+  return content;
+}
+
 function say(tone, text) {
   live.className = "badge " + tone;
   if (live.textContent !== text) live.textContent = text;
@@ -49,7 +59,7 @@ function connect() {
   source = new EventSource(location.pathname + location.search);
   retryAfter(LONGEST_SILENCE);
   source.onmessage = (event) => {
-    update(main, new DOMParser().parseFromString(event.data, "text/html").body);
+    update(main, withLocalTimes(new DOMParser().parseFromString(event.data, "text/html").body));
     say("good", "Live");
     retryAfter(LONGEST_SILENCE);
   };

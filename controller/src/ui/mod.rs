@@ -5,17 +5,22 @@
 //! events, each of which is the page again.
 
 mod admission;
+mod bmc_readings;
 mod census;
 mod command;
 mod frame;
+mod index;
 mod live;
 mod map_cache;
+mod order;
 mod pacing;
 mod pages;
 mod parts;
 mod route;
 mod runbooks;
 mod sources;
+mod tenant_view;
+mod urgency;
 mod view;
 mod viewer;
 

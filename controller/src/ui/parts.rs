@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use app::Trouble;
-use maud::{Markup, html};
+use maud::{Markup, PreEscaped, html};
 use types::Timestamp;
 
 use super::route::{Filters, link};
@@ -57,6 +57,44 @@ pub(super) fn host_link(name: &str) -> Markup {
     html! { @if !name.is_empty() { a.name href={ "/hosts/" (name) } { (name) } } }
 }
 
+pub(super) fn rack_link(rack: &str) -> Markup {
+    html! { @if !rack.is_empty() { a href=(link("/hosts", &[("rack", rack)])) { (clipped(rack, 64)) } } }
+}
+
+pub(super) fn tenant_link(tenant: &str) -> Markup {
+    html! { @if !tenant.is_empty() { a href=(link("/instances", &[("tenant", tenant)])) { (clipped(tenant, 64)) } } }
+}
+
+pub(super) fn instance_link(id: &str, name: &str) -> Markup {
+    html! { a href={ "/instances/" (id) } { (clipped(if name.is_empty() { id } else { name }, 64)) } }
+}
+
+pub(super) fn vpc_link(name: &str) -> Markup {
+    named_link("/vpcs", name)
+}
+
+pub(super) fn group_link(name: &str) -> Markup {
+    named_link("/security-groups", name)
+}
+
+/// A link to one item of a list. A name that a path cannot hold goes into the filter `show`.
+fn named_link(list: &str, name: &str) -> Markup {
+    let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    let address = if is_plain { format!("{list}/{name}") } else { link(list, &[("show", name)]) };
+    html! { @if !name.is_empty() { a href=(address) { (clipped(name, 64)) } } }
+}
+
+/// A link to a BMC's own web interface.
+pub(super) fn bmc_link(url: &str) -> Markup {
+    html! {
+        @if url.starts_with("https://") || url.starts_with("http://") {
+            a href=(url) target="_blank" rel="noopener noreferrer" { (url) }
+        } @else {
+            span.muted { "none" }
+        }
+    }
+}
+
 pub(super) fn state_link(state: &str) -> Markup {
     html! { a href=(link("/hosts", &[("state", state)])) { (state) } }
 }
@@ -104,28 +142,50 @@ pub(super) fn table(heads: &[&str], rows: impl IntoIterator<Item = Markup>, none
         } @else {
             div.scrolls { table {
                 thead { tr { @for head in heads { th scope="col" { (head) } } } }
-                tbody { @for row in rows { tr { (row) } } }
+                tbody { @for row in rows { tr { (labelled(heads, row)) } } }
             } }
         }
     }
 }
 
+/// Gives each cell the name of its column, which a phone shows in place of the table's head. Text in the cells is
+/// escaped, so only their tags match.
+fn labelled(heads: &[&str], row: Markup) -> Markup {
+    let row = row.into_string();
+    let mut cells = row.split("<td");
+    let mut labelled = cells.next().unwrap_or_default().to_owned();
+    for (index, cell) in cells.enumerate() {
+        let head = html! { (heads.get(index).copied().unwrap_or_default()) }.into_string();
+        labelled.extend(["<td data-label=\"", head.as_str(), "\"", cell]);
+    }
+    PreEscaped(labelled)
+}
+
 /// A form that puts filters into the address: for each its name, its label and an example.
 pub(super) fn filter_form(path: &str, filters: &Filters, fields: &[(&str, &str, &str)]) -> Markup {
     html! {
-        form action=(path) {
+        form.filters action=(path) {
             @for (name, label, example) in fields {
-                label { (label) input name=(name) value=(filters.get(name)) placeholder=(example); }
+                label { span { (label) } input name=(name) value=(filters.get(name)) placeholder=(example); }
             }
+            @if !filters.get("sort").is_empty() { input type="hidden" name="sort" value=(filters.get("sort")); }
             button { "Filter" }
             @if fields.iter().any(|(name, ..)| !filters.get(name).is_empty()) { a href=(path) { "Clear" } }
         }
     }
 }
 
-/// The link to the next page of a list, if `from` says where that begins.
+/// Links to the first page of a list, and to the next if `from` says where that begins.
 pub(super) fn next_page(path: &str, filters: &Filters, from: &str) -> Markup {
-    html! { @if !from.is_empty() { p { a rel="next" href=(filters.link(path, &[("from", from)])) { "Next page" } } } }
+    let is_first = filters.get("from").is_empty();
+    html! {
+        @if !is_first || !from.is_empty() {
+            p.pages {
+                @if !is_first { a href=(filters.link(path, &[("from", "")])) { "First page" } }
+                @if !from.is_empty() { a rel="next" href=(filters.link(path, &[("from", from)])) { "Next page" } }
+            }
+        }
+    }
 }
 
 /// Where the page after the one at `from` begins, in a list of so many rows; empty if there is none.

@@ -13,6 +13,9 @@ pub(super) struct Route {
     pub(super) filters: Filters,
 }
 
+/// A filter in a form: its name, its label and an example.
+pub(super) type Field = (&'static str, &'static str, &'static str);
+
 /// The query of an address.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Filters(BTreeMap<String, String>);
@@ -40,7 +43,28 @@ impl Filters {
         self.0.get(name).map_or("", |value| value.trim())
     }
 
-    /// The same for a number; 0 if it is not given.
+    /// The filter `from` of a sorted list, as it is: it can begin with white space.
+    pub(super) fn position(&self) -> &str {
+        self.0.get("from").map_or("", String::as_str)
+    }
+
+    /// Whether a filter is not given, or has this value.
+    pub(super) fn allows(&self, name: &str, value: &str) -> bool {
+        ["", value].contains(&self.get(name))
+    }
+
+    /// Whether a filter's value is part of a text, in any case.
+    pub(super) fn is_in(&self, name: &str, text: &str) -> bool {
+        let part = self.get(name);
+        part.is_empty() || text.to_lowercase().contains(&part.to_lowercase())
+    }
+
+    /// Those fields of a form whose filters are given: links set them, and the form shows them only then.
+    pub(super) fn given<const N: usize>(&self, fields: [Field; N]) -> Vec<Field> {
+        fields.into_iter().filter(|(name, ..)| !self.get(name).is_empty()).collect()
+    }
+
+    /// A filter's value as a number; 0 if it is not given.
     pub(super) fn number(&self, name: &str) -> Result<usize, Status> {
         match self.get(name) {
             "" => Ok(0),

@@ -8,7 +8,9 @@ use store::Store;
 use tonic::Status;
 
 use super::{
+    bmc_readings::BmcReadings,
     census::{Census, CensusCache},
+    index::Indexes,
     map_cache::MapCache,
 };
 use crate::api::{forge::ForgeService, site::SiteService};
@@ -24,6 +26,8 @@ pub(crate) struct PageSources {
     pub(super) certificates: Vec<(&'static str, PathBuf)>,
     census: CensusCache,
     pub(super) maps: MapCache,
+    pub(super) indexes: Indexes,
+    pub(super) bmc_readings: BmcReadings,
 }
 
 impl PageSources {
@@ -51,10 +55,12 @@ impl PageSources {
             certificates,
             census: CensusCache::default(),
             maps: MapCache::default(),
+            indexes: Indexes::default(),
+            bmc_readings: BmcReadings::default(),
         }
     }
 
     pub(super) async fn census(&self) -> Result<Arc<Census>, Status> {
-        self.census.get(&self.site).await
+        self.census.get(&self.site, &self.forge).await
     }
 }

@@ -38,7 +38,7 @@ mod worker;
 
 pub use counters::{ReconcileCounters, ReconcileFigures};
 pub use gauges::HostGauges;
-pub use observe::BmcQuery;
+pub use observe::{BmcOverview, BmcQuery};
 pub use reconciler::Reconciler;
 pub use schedule::{Evaluated, Hosts, Job, Outcome, Scheduler};
 pub use settings::ReconcileSettings;

@@ -11,6 +11,11 @@ use super::{
 };
 
 impl SiteService {
+    /// `None` if this controller does not call BMCs.
+    pub(crate) fn bmc_query(&self) -> Option<&BmcQuery> {
+        self.bmc_query.as_ref()
+    }
+
     pub(super) async fn bmcs(&self, request: site::HostBmcsRequest) -> Result<site::HostBmcs, OpError> {
         let mut record = self.ops.host_record(&request.host).await?;
         if request.ask {

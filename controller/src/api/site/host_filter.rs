@@ -20,7 +20,7 @@ use super::{service::SiteService, summary};
 const MAX_TEXT_BYTES: usize = 256;
 
 /// The conditions of a request, checked. Texts that match in any case are in lower case.
-pub(super) struct HostFilter {
+pub(crate) struct HostFilter {
     name_prefix: String,
     state_prefix: String,
     selector: Selector,
@@ -45,7 +45,7 @@ impl HostFilter {
 }
 
 impl SiteService {
-    pub(super) fn host_filter(&self, request: &site::ListHostsRequest) -> Result<HostFilter, OpError> {
+    pub(crate) fn host_filter(&self, request: &site::ListHostsRequest) -> Result<HostFilter, OpError> {
         for (field, text) in [("state", &request.state_prefix), ("reason", &request.reason), ("alert", &request.alert)]
         {
             check_length(field, text, MAX_TEXT_BYTES)?;
@@ -73,7 +73,7 @@ impl SiteService {
     }
 
     /// The summary of a host, if it matches.
-    pub(super) fn matching(
+    pub(crate) fn matching(
         &self,
         filter: &HostFilter,
         site: &SiteCache,

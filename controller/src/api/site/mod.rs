@@ -26,5 +26,7 @@ mod vpcs;
 mod wipes;
 mod work;
 
+pub(crate) use security_groups::group_to_proto;
 pub(crate) use service::PageEntrance;
 pub use service::SiteService;
+pub(crate) use vpcs::vpc_to_proto;

@@ -20,7 +20,7 @@ fn enum_name<T: Serialize>(word: T) -> String {
     serde_json::to_value(word).ok().and_then(|word| word.as_str().map(str::to_owned)).unwrap_or_default()
 }
 
-pub(super) fn group_to_proto(group: SecurityGroup) -> site::SecurityGroup {
+pub(crate) fn group_to_proto(group: SecurityGroup) -> site::SecurityGroup {
     let net = |net: Option<ipnet::IpNet>| net.map(|net| net.to_string()).unwrap_or_default();
     let ports = |ports: Option<(u16, u16)>| match ports {
         None => String::new(),

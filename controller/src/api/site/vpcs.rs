@@ -17,7 +17,7 @@ impl SiteService {
     }
 }
 
-pub(super) fn vpc_to_proto(vpc: Vpc, all: &Networks) -> site::Vpc {
+pub(crate) fn vpc_to_proto(vpc: Vpc, all: &Networks) -> site::Vpc {
     let mut peers: Vec<_> = vpc.peers.iter().filter_map(|peer| Some(all.vpc(*peer)?.name.clone())).collect();
     peers.sort();
     site::Vpc {

@@ -1,6 +1,7 @@
-//! The hosts that need a person, grouped by why: the worst trouble first, and within it the largest group.
+//! The hosts that need a person, grouped by why. Tenants who wait come first and planned work last; within each, the worst
+//! trouble and then the largest group.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use app::Trouble;
 use maud::{Markup, html};
@@ -11,10 +12,14 @@ use types::Timestamp;
 
 use crate::ui::{
     census::TroubledHost,
-    parts::{ROWS, ago, clipped, filter_form, host_link, hosts, next_page, next_row, state_link, table, trouble_badge},
+    parts::{
+        ROWS, ago, filter_form, host_link, hosts, instance_link, next_page, next_row, rack_link, state_link, table,
+        tenant_link, trouble_badge,
+    },
     route::Filters,
     runbooks::runbook_link,
     sources::PageSources,
+    urgency::{Urgency, planned_badge},
     view::View,
 };
 
@@ -26,6 +31,7 @@ const EXAMPLES: usize = 4;
 pub(super) struct Attention {
     /// In all groups that match, also those on other pages.
     hosts: u64,
+    hosts_by_urgency: BTreeMap<Urgency, u64>,
     groups: Vec<Group>,
     /// `from` of the next page: of groups, or of hosts if only one group matches.
     next: String,
@@ -37,6 +43,7 @@ pub(super) struct Attention {
 
 #[derive(Serialize)]
 struct Group {
+    urgency: Urgency,
     trouble: Trouble,
     reason: String,
     count: u64,
@@ -55,7 +62,11 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Atte
             types::did_you_mean(wanted, &known)
         )));
     }
-    let is = |name: &str, value: &str| ["", value].contains(&filters.get(name));
+    let is = |name: &str, value: &str| filters.allows(name, value);
+    if !Urgency::ALL.iter().any(|urgency| is("urgency", urgency.name())) {
+        let names = Urgency::ALL.map(Urgency::name).join(", ");
+        return Err(Status::invalid_argument(format!("urgency: expected one of {names}")));
+    }
     // A state's whole name does not select those that only start with it, so the counts are those of the Fleet page.
     let state = filters.get("state");
     let is_whole = !state.is_empty() && census.states.within(state).hosts > 0;
@@ -67,20 +78,26 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Atte
             && is("tenant", &host.tenant)
     };
     let mut found: Vec<_> = (census.groups.iter())
+        .filter(|((urgency, _), _)| is("urgency", urgency.name()))
         // With a reason, the trouble names one group. Alone, it selects every host that has it.
-        .filter(|(group, _)| {
+        .filter(|((_, group), _)| {
             filters.get("reason").is_empty() || (is("trouble", group.trouble.name()) && is("reason", &group.reason))
         })
         .map(|(key, hosts)| (key, hosts.iter().filter(is_wanted).collect::<Vec<_>>()))
         .filter(|(_, hosts)| !hosts.is_empty())
         .collect();
-    found.sort_by_key(|(group, hosts)| group.rank(hosts.len()));
+    found.sort_by_key(|((urgency, group), hosts)| (*urgency, group.rank(hosts.len())));
+    let mut hosts_by_urgency = BTreeMap::<Urgency, u64>::new();
+    for ((urgency, _), hosts) in &found {
+        *hosts_by_urgency.entry(*urgency).or_default() += hosts.len() as u64;
+    }
     let (first_group, first_host, listed, next) = match found.as_slice() {
         [(_, hosts)] => (0, from, ROWS, next_row(from, hosts.len())),
         groups if from.saturating_add(GROUPS) < groups.len() => (from, 0, EXAMPLES, (from + GROUPS).to_string()),
         _ => (from, 0, EXAMPLES, String::new()),
     };
-    let groups = found.iter().skip(first_group).take(GROUPS).map(|(group, hosts)| Group {
+    let groups = found.iter().skip(first_group).take(GROUPS).map(|((urgency, group), hosts)| Group {
+        urgency: *urgency,
         trouble: group.trouble,
         reason: group.reason.clone(),
         count: hosts.len() as u64,
@@ -89,7 +106,7 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Atte
         hosts: hosts.iter().skip(first_host).take(listed).map(|host| (*host).clone()).collect(),
     });
     let (hosts, groups) = (found.iter().map(|(_, hosts)| hosts.len() as u64).sum(), groups.collect());
-    Ok(Attention { hosts, groups, next, filters, at: census.at })
+    Ok(Attention { hosts, hosts_by_urgency, groups, next, filters, at: census.at })
 }
 
 impl View for Attention {
@@ -103,8 +120,9 @@ impl View for Attention {
 
     fn html(&self, now: Timestamp) -> Markup {
         let fields = [("state", "State", "Assigned"), ("rack", "Rack", "r7"), ("tenant", "Tenant", "acme")];
-        let is_filtered =
-            ["trouble", "reason", "state", "rack", "tenant"].iter().any(|name| !self.filters.get(name).is_empty());
+        let is_filtered = ["urgency", "trouble", "reason", "state", "rack", "tenant"]
+            .iter()
+            .any(|name| !self.filters.get(name).is_empty());
         html! {
             (filter_form("/attention", &self.filters, &fields))
             @match (self.hosts, is_filtered) {
@@ -112,7 +130,13 @@ impl View for Attention {
                 (number, false) => { p { (hosts(number)) " in all." } }
                 (number, true) => { p { (hosts(number)) " with these filters. " a href="/attention" { "Show all" } } }
             }
-            @for group in &self.groups { (self.group(group, now)) }
+            @for (urgency, number) in &self.hosts_by_urgency {
+                h2 class={ "urgency " (urgency.tone()) } {
+                    a href=(self.filters.link("/attention", &[("urgency", urgency.name()), ("from", "")])) { (urgency.title()) }
+                    " " span.muted { (hosts(*number)) }
+                }
+                @for group in self.groups.iter().filter(|group| group.urgency == *urgency) { (self.group(group, now)) }
+            }
             (next_page("/attention", &self.filters, &self.next))
         }
     }
@@ -125,19 +149,31 @@ impl Attention {
                 td { (host_link(&host.name)) }
                 td { (state_link(&host.state)) }
                 td { (ago(&host.state_since, now)) }
-                td { (host.rack) }
-                td { (clipped(&host.tenant, 64)) }
+                td { (rack_link(&host.rack)) }
+                td { (tenant_link(&host.tenant)) }
                 td.text {
                     @for trouble in host.troubles.iter().skip(1) { (trouble_badge(*trouble)) " " }
                     @if host.reason != group.reason { (host.reason) " " }
                     @for probe in &host.alerts { (runbook_link(probe)) " " }
+                    @if !host.reason.contains(&host.alert_message) { (host.alert_message) }
+                    @if let Some(instance) = &host.instance {
+                        div { "Instance " (instance_link(&instance.id, &instance.name)) " " (instance.seen.html()) }
+                    }
                 }
             }
         };
-        let only = [("trouble", group.trouble.name()), ("reason", &group.reason), ("from", "")];
+        let only = [
+            ("urgency", group.urgency.name()),
+            ("trouble", group.trouble.name()),
+            ("reason", &group.reason),
+            ("from", ""),
+        ];
         html! {
             section.group {
-                h2 { (trouble_badge(group.trouble)) " " (group.count) " × " (group.reason) }
+                h3 {
+                    @if group.urgency == Urgency::Planned { (planned_badge()) " " }
+                    (trouble_badge(group.trouble)) " " (group.count) " × " (group.reason)
+                }
                 (table(&["Host", "State", "Entered", "Rack", "Tenant", "Details"], group.hosts.iter().map(row), ""))
                 @if group.count > group.hosts.len() as u64 {
                     p {

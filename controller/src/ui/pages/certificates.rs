@@ -97,7 +97,7 @@ impl View for Certificates {
                 td { @if let Some(end) = file.end { (expiry(end, now)) } @else { span.badge.bad { "cannot be read" } } }
             }
         };
-        let dpu = |dpu: &OfDpu| html! { td { (dpu.dpu) } td { (host_link(&dpu.host)) } td { (expiry(dpu.end, now)) } };
+        let dpu = |dpu: &OfDpu| html! { td { (host_link(&dpu.dpu)) } td { (host_link(&dpu.host)) } td { (expiry(dpu.end, now)) } };
         html! {
             section {
                 h2 { "The controller and its CAs" }

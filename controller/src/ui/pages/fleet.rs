@@ -12,8 +12,9 @@ use types::Timestamp;
 use crate::ui::{
     parts::{EXPIRES_SOON, badge, bar, clipped, expiry, hosts, pack_link, state_link, table, trouble_title},
     route::{Filters, link},
-    runbooks::{runbook, runbook_url},
+    runbooks::runbook,
     sources::PageSources,
+    urgency::Urgency,
     view::{View, unavailable},
 };
 
@@ -31,6 +32,8 @@ pub(super) struct Fleet {
     rules: String,
     rules_refusal: Option<String>,
     canary_hosts: u64,
+    /// Hosts that need attention and keep a tenant waiting.
+    tenants_waiting: u64,
     #[serde(skip)]
     map: Option<Arc<MapLayout>>,
     #[serde(skip)]
@@ -53,6 +56,7 @@ pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Fle
         rules: active.hash().to_owned(),
         rules_refusal: rules.offers().refusal,
         canary_hosts: rules.canary_hosts() as u64,
+        tenants_waiting: census.racks.values().filter_map(|rack| rack.attention.get(&Urgency::TenantWaits)).sum(),
         map: sources.maps.of(active, top).await?,
         at: census.at,
     })
@@ -102,6 +106,9 @@ impl Fleet {
     fn notices(&self, now: Timestamp) -> Markup {
         let soon = now.after(EXPIRES_SOON).since_epoch().as_secs().cast_signed();
         html! {
+            @if self.tenants_waiting > 0 {
+                p.notice.bad { a href="/attention?urgency=tenant_waits" { "Tenants wait for " (hosts(self.tenants_waiting)) } "." }
+            }
             @if !self.database_writable {
                 p.notice.bad { "The database cannot be written: nothing changes until it can. " (runbook("SiteControllerDatabaseNotWritable")) }
             }
@@ -133,7 +140,7 @@ impl Fleet {
                 @if self.top.is_empty() {
                     a.tile.uncounted href="/instances" { strong { (self.instances) } "Instances" }
                     a class={ "tile " (if self.dpus_reporting < self.dpus { "late" } else { "empty" }) }
-                        href=(runbook_url("DpusSilent")) {
+                        href=(if self.dpus_reporting < self.dpus { "/dpus?status=silent" } else { "/dpus" }) {
                         strong { (self.dpus.saturating_sub(self.dpus_reporting)) } "of " (self.dpus) " DPUs not reporting"
                     }
                 }

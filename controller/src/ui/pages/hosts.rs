@@ -1,44 +1,78 @@
-//! The list of hosts, by state and selector.
+//! The list of hosts, by state, selector, rack and tenant.
+
+use std::collections::BTreeSet;
 
 use app::Trouble;
+use fleet::{HostRecord, SiteCache};
 use maud::{Markup, html};
-use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
+use proto::site::{HostSummary, ListHostsRequest};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    parts::{ROWS, ago, clipped, filter_form, host_link, next_page, state_link, table, trouble_badge},
-    route::Filters,
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::site_status,
+    ui::{
+        index::IndexEntry,
+        order::{Columns, Order},
+        parts::{
+            ago, clipped, filter_form, host_link, next_page, rack_link, state_link, table, tenant_link, trouble_badge,
+        },
+        route::Filters,
+        sources::PageSources,
+        urgency::{is_planned, planned_badge},
+        view::{View, unavailable},
+    },
 };
+
+const COLUMNS: Columns = &["name", "state", "entered", "rack", "tenant"];
 
 #[derive(Serialize)]
 pub(super) struct Hosts {
     hosts: Vec<HostSummary>,
+    /// The names of those with planned work.
+    planned: BTreeSet<String>,
     /// `from` of the next page.
     next: String,
     #[serde(skip)]
     filters: Filters,
+    #[serde(skip)]
+    order: Order,
 }
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Hosts, Status> {
-    let (mut hosts, mut next) = (Vec::new(), filters.get("from").to_owned());
-    // If few hosts match, the handler's pages are short.
-    while hosts.len() < ROWS {
-        let mut request =
-            ListHostsRequest { page_size: (ROWS - hosts.len()) as u32, page_token: next, ..Default::default() };
-        (request.state_prefix, request.selector) =
-            (filters.get("state").to_owned(), filters.get("selector").to_owned());
-        let page = sources.site.list_hosts(Request::new(request)).await?.into_inner();
-        hosts.extend(page.hosts);
-        next = page.next_page_token;
-        if next.is_empty() {
-            break;
-        }
-    }
-    Ok(Hosts { hosts, next, filters })
+    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let request = ListHostsRequest {
+        state_prefix: filters.get("state").to_owned(),
+        selector: filters.get("selector").to_owned(),
+        tenant: filters.get("tenant").to_owned(),
+        ..Default::default()
+    };
+    let filter = sources.site.host_filter(&request).map_err(site_status)?;
+    let index = sources.indexes.get(("hosts", order.column), &cache, move |cache| entries(cache, order.column)).await?;
+    let row = |entry: &IndexEntry| {
+        let record = cache.host(&entry.machine).filter(|record| filters.allows("rack", rack_of(record)))?;
+        let host = sources.site.matching(&filter, &cache, &record)?;
+        Some((is_planned(&host, &record), host))
+    };
+    let (rows, next) = index.page(order, filters.position(), row).await;
+    let planned = rows.iter().filter(|(is_planned, _)| *is_planned).map(|(_, host)| host.name.clone()).collect();
+    Ok(Hosts { hosts: rows.into_iter().map(|(_, host)| host).collect(), planned, next, filters, order })
+}
+
+fn rack_of(record: &HostRecord) -> &str {
+    record.host.rack.as_deref().unwrap_or_default()
+}
+
+fn entries(cache: &SiteCache, column: &str) -> Vec<IndexEntry> {
+    let value = |record: &HostRecord| match column {
+        "state" => Some(record.life.state.to_string()),
+        "entered" => Some(record.life.version.micros().to_string()),
+        "rack" => Some(rack_of(record).to_owned()),
+        "tenant" => Some(record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default()),
+        _ => None,
+    };
+    cache.after("").map(|record| IndexEntry::new(value(&record), &record.host.name, &record.host.id)).collect()
 }
 
 impl View for Hosts {
@@ -52,19 +86,25 @@ impl View for Hosts {
                 td { (host_link(&host.name)) }
                 td { (state_link(&host.state)) }
                 td { (ago(&host.state_since, now)) }
-                td.name { (host.rack) }
+                td { (rack_link(&host.rack)) }
+                td { (tenant_link(&host.tenant)) }
                 td.number { (host.dpus_ready) "/" (host.dpus) }
                 td.text {
+                    @if self.planned.contains(&host.name) { (planned_badge()) " " }
                     @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
                     (clipped(if host.withheld.is_empty() { &host.reason } else { &host.withheld }, 240))
                 }
             }
         };
-        let fields = [("state", "State", "Assigned"), ("selector", "Selector", "name=host-1 or rack=r7")];
-        let heads = ["Host", "State", "Entered", "Rack", "DPUs ready", "Reason"];
+        let mut fields = vec![("state", "State", "Assigned"), ("selector", "Selector", "name=host-1 or rack=r7")];
+        fields.extend(self.filters.given([("rack", "Rack", ""), ("tenant", "Tenant", "")]));
+        let heads = ["Host", "State", "Entered", "Rack", "Tenant", "DPUs ready", "Reason"];
         html! {
             (filter_form("/hosts", &self.filters, &fields))
-            section { (table(&heads, self.hosts.iter().map(row), "There is no such host.")) }
+            section {
+                (self.order.links("/hosts", &self.filters))
+                (table(&heads, self.hosts.iter().map(row), "There is no such host."))
+            }
             (next_page("/hosts", &self.filters, &self.next))
         }
     }

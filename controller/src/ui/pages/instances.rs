@@ -1,17 +1,22 @@
-//! The instances of tenants, by the name of their host.
+//! The list of the instances of tenants.
 
+use fleet::{HostRecord, Instance, InstanceId, Networks, SiteCache};
 use maud::{Markup, html};
-use proto::forge::{InstancesByIdsRequest, forge_server::Forge as _};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
 use crate::ui::{
-    parts::{ROWS, ago, badge, clipped, filter_form, host_link, next_page, state_link, table},
+    index::IndexEntry,
+    order::{Columns, Order},
+    parts::{ago, clipped, filter_form, host_link, instance_link, next_page, state_link, table, tenant_link, vpc_link},
     route::Filters,
     sources::PageSources,
+    tenant_view::TenantView,
     view::{View, unavailable},
 };
+
+const COLUMNS: Columns = &["host", "name", "tenant", "created"];
 
 #[derive(Serialize)]
 pub(super) struct Instances {
@@ -20,59 +25,79 @@ pub(super) struct Instances {
     next: String,
     #[serde(skip)]
     filters: Filters,
+    #[serde(skip)]
+    order: Order,
 }
 
 /// Without the instance's config, which can have the tenant's secrets.
-#[derive(Serialize, Default)]
+#[derive(Serialize)]
 struct ListedInstance {
-    id: String,
+    id: InstanceId,
     name: String,
     tenant: String,
     host: String,
     host_state: String,
-    /// As its tenant sees it.
-    state: String,
-    state_details: String,
+    #[serde(flatten)]
+    seen: TenantView,
+    vpcs: Vec<String>,
     addresses: Vec<String>,
     created_at: String,
 }
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Instances, Status> {
-    let cache = sources.store.cached().await.map_err(unavailable)?;
-    let (mut instances, mut instance_ids, mut next) = (Vec::<ListedInstance>::new(), Vec::new(), String::new());
-    for record in cache.after(filters.get("from")) {
-        tokio::task::consume_budget().await;
-        let Some(instance) = &record.instance else { continue };
-        if !["", instance.tenant.as_str()].contains(&filters.get("tenant"))
-            || !instance.metadata.name.contains(filters.get("name"))
-        {
-            continue;
-        }
-        if let Some(last) = instances.get(ROWS - 1) {
-            next.clone_from(&last.host);
-            break;
-        }
-        let addresses = instance.interfaces.iter().flat_map(|port| [Some(port.address), port.ipv6]).flatten();
-        instance_ids.push(instance.id.into());
-        instances.push(ListedInstance {
-            id: instance.id.to_string(),
-            name: instance.metadata.name.clone(),
-            tenant: instance.tenant.clone(),
-            host: record.host.name.clone(),
-            host_state: record.life.state.to_string(),
-            addresses: addresses.map(|address| address.to_string()).collect(),
-            created_at: instance.created_at.to_string(),
-            ..ListedInstance::default()
-        });
+    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let build = move |cache: &SiteCache| entries(cache, order.column);
+    let index = sources.indexes.get(("instances", order.column), &cache, build).await?;
+    let row = |entry: &IndexEntry| {
+        let record = cache.host(&entry.machine)?;
+        let instance = record.instance.as_ref()?;
+        let is_wanted = filters.allows("tenant", &instance.tenant)
+            && filters.allows("rack", record.host.rack.as_deref().unwrap_or_default())
+            && filters.is_in("name", &instance.metadata.name);
+        is_wanted.then(|| listed(&record, instance, &cache.networks(), &filters))?
+    };
+    let (mut instances, next) = index.page(order, filters.position(), row).await;
+    for instance in &mut instances {
+        instance.seen = TenantView::of(&sources.forge, instance.id).await?;
     }
-    let seen = sources.forge.find_instances_by_ids(Request::new(InstancesByIdsRequest { instance_ids })).await?;
-    for seen in seen.into_inner().instances {
-        let listed = instances.iter_mut().find(|listed| seen.id.as_ref().is_some_and(|id| id.value == listed.id));
-        if let Some((listed, status)) = listed.zip(seen.status.and_then(|status| status.tenant)) {
-            (listed.state, listed.state_details) = (status.state().as_str_name().to_lowercase(), status.state_details);
-        }
-    }
-    Ok(Instances { instances, next, filters })
+    Ok(Instances { instances, next, filters, order })
+}
+
+fn entries(cache: &SiteCache, column: &str) -> Vec<IndexEntry> {
+    let entry = |record: &HostRecord| {
+        let instance = record.instance.as_ref()?;
+        let value = match column {
+            "name" => Some(instance.metadata.name.clone()),
+            "tenant" => Some(instance.tenant.clone()),
+            "created" => Some(instance.created_at.micros().to_string()),
+            _ => None,
+        };
+        Some(IndexEntry::new(value, &record.host.name, &record.host.id))
+    };
+    cache.after("").filter_map(|record| entry(&record)).collect()
+}
+
+/// `None` if the filters `vpc` or `group` exclude it.
+fn listed(record: &HostRecord, instance: &Instance, networks: &Networks, filters: &Filters) -> Option<ListedInstance> {
+    let mut vpcs: Vec<_> = instance.interfaces.iter().filter_map(|port| networks.vpc(port.vpc)).collect();
+    vpcs.sort_by(|one, other| one.name.cmp(&other.name));
+    vpcs.dedup_by_key(|vpc| vpc.id);
+    let (vpc, group) = (filters.get("vpc"), filters.get("group"));
+    let is_in_vpc = vpc.is_empty() || vpcs.iter().any(|own| own.name == vpc);
+    let has_group = group.is_empty()
+        || vpcs.iter().any(|own| instance.own_group().or(own.security_group.as_deref()) == Some(group));
+    let addresses = instance.interfaces.iter().flat_map(|port| port.addresses());
+    (is_in_vpc && has_group).then(|| ListedInstance {
+        id: instance.id,
+        name: instance.metadata.name.clone(),
+        tenant: instance.tenant.clone(),
+        host: record.host.name.clone(),
+        host_state: record.life.state.to_string(),
+        seen: TenantView::default(),
+        vpcs: vpcs.iter().map(|vpc| vpc.name.clone()).collect(),
+        addresses: addresses.map(|address| address.to_string()).collect(),
+        created_at: instance.created_at.to_string(),
+    })
 }
 
 impl View for Instances {
@@ -82,27 +107,27 @@ impl View for Instances {
 
     fn html(&self, now: Timestamp) -> Markup {
         let row = |instance: &ListedInstance| {
-            let tone = match instance.state.as_str() {
-                "ready" => "good",
-                "failed" | "invalid" => "bad",
-                _ => "used",
-            };
             html! {
-                td title=(instance.id) {
-                    (clipped(if instance.name.is_empty() { &instance.id } else { &instance.name }, 64))
-                }
-                td { (clipped(&instance.tenant, 64)) }
-                td.text { (badge(tone, &instance.state)) " " (clipped(&instance.state_details, 160)) }
+                td { (instance_link(&instance.id.to_string(), &instance.name)) }
+                td { (tenant_link(&instance.tenant)) }
+                td.text { (instance.seen.html()) }
                 td { (host_link(&instance.host)) }
                 td { (state_link(&instance.host_state)) }
+                td { @for vpc in &instance.vpcs { (vpc_link(vpc)) " " } }
                 td { (clipped(&instance.addresses.join(", "), 120)) }
                 td { (ago(&instance.created_at, now)) }
             }
         };
-        let heads = ["Instance", "Tenant", "The tenant sees", "Host", "State of the host", "Addresses", "Created"];
+        let heads =
+            ["Instance", "Tenant", "The tenant sees", "Host", "State of the host", "VPC", "Addresses", "Created"];
+        let mut fields = vec![("tenant", "Tenant", "acme"), ("name", "Name", "web")];
+        fields.extend(self.filters.given([("vpc", "VPC", ""), ("group", "Security group", ""), ("rack", "Rack", "")]));
         html! {
-            (filter_form("/instances", &self.filters, &[("tenant", "Tenant", "acme"), ("name", "Name", "web")]))
-            section { (table(&heads, self.instances.iter().map(row), "There is no such instance.")) }
+            (filter_form("/instances", &self.filters, &fields))
+            section {
+                (self.order.links("/instances", &self.filters))
+                (table(&heads, self.instances.iter().map(row), "There is no such instance."))
+            }
             (next_page("/instances", &self.filters, &self.next))
         }
     }

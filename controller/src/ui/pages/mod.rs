@@ -2,14 +2,19 @@
 
 mod attention;
 mod certificates;
+mod dpus;
 mod events;
 mod fleet;
 mod host;
 mod hosts;
+mod instance;
 mod instances;
+mod networks;
 mod pools;
+mod racks;
 mod rules;
 mod source;
+mod work;
 
 use maud::{Markup, html};
 use tonic::Status;
@@ -23,7 +28,7 @@ use super::{
 
 /// Reads the page that a route names.
 pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn View>, Status> {
-    let filters = route.filters.clone();
+    let (filters, shown) = (route.filters.clone(), route.filters.get("show"));
     let view: Box<dyn View> = match route.path.split_once('/').unwrap_or((&route.path, "")) {
         ("fleet", "") => Box::new(fleet::load(sources, &filters).await?),
         ("attention", "") => Box::new(attention::load(sources, filters).await?),
@@ -33,6 +38,16 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn
         ("rules", "") => Box::new(rules::load(sources).await?),
         ("rules", "source") => Box::new(source::load(sources, &filters).await?),
         ("instances", "") => Box::new(instances::load(sources, filters).await?),
+        ("instances", name) => Box::new(instance::load(sources, name, filters).await?),
+        ("dpus", "") => Box::new(dpus::load(sources, filters).await?),
+        ("racks", "") => Box::new(racks::load(sources, filters).await?),
+        ("vpcs", "") if shown.is_empty() => Box::new(networks::vpcs::load(sources, filters).await?),
+        ("vpcs", name) => Box::new(networks::vpc::load(sources, if name.is_empty() { shown } else { name }).await?),
+        ("security-groups", "") if shown.is_empty() => Box::new(networks::groups::load(sources, filters).await?),
+        ("security-groups", name) => {
+            Box::new(networks::group::load(sources, if name.is_empty() { shown } else { name }).await?)
+        }
+        ("work", "") => Box::new(work::load(sources, filters).await?),
         ("pools", "") => Box::new(pools::load(sources, filters).await?),
         ("events", "") => Box::new(events::load(sources, filters).await?),
         ("certificates", "") => Box::new(certificates::load(sources, filters).await?),

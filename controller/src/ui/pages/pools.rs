@@ -8,7 +8,7 @@ use types::Timestamp;
 
 use crate::ui::{
     command::Command,
-    parts::{ROWS, bar, filter_form, next_page, next_row, table},
+    parts::{ROWS, bar, filter_form, next_page, next_row, table, vpc_link},
     route::Filters,
     sources::PageSources,
     view::View,
@@ -51,7 +51,7 @@ impl View for Pools {
             };
             html! {
                 td { (pool.pool) }
-                td { (pool.vpc) }
+                td { (vpc_link(&pool.vpc)) }
                 td { code { (pool.range) } }
                 td.number { (bar(tone, pool.held, pool.capacity, None)) (percent(pool).floor()) " %" }
                 td.number { (pool.held) }

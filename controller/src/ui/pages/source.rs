@@ -37,6 +37,32 @@ pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Sou
     Ok(Source { hash: pack.hash, files: pack.files.into_iter().map(|file| file.path).collect(), file, text })
 }
 
+/// A line with its strings and its comment in colour.
+fn highlighted(line: &str) -> Markup {
+    let (mut parts, mut start, mut is_string, mut is_escaped) = (Vec::new(), 0, false, false);
+    let mut comment = line.len();
+    for (place, letter) in line.char_indices() {
+        match letter {
+            '"' if !is_escaped => {
+                let end = place + usize::from(is_string);
+                parts.push((is_string, &line[start..end]));
+                (start, is_string) = (end, !is_string);
+            }
+            '/' if !is_string && line[place..].starts_with("//") => {
+                comment = place;
+                break;
+            }
+            _ => {}
+        }
+        is_escaped = letter == '\\' && !is_escaped;
+    }
+    parts.push((is_string, &line[start..comment]));
+    html! {
+        @for (is_string, text) in parts { @if is_string { span.string { (text) } } @else { (text) } }
+        @if comment < line.len() { span.muted { (&line[comment..]) } }
+    }
+}
+
 impl View for Source {
     fn title(&self) -> String {
         format!("Rules {:.12} {}", self.hash, self.file)
@@ -52,7 +78,7 @@ impl View for Source {
                     p { a href=(address("")) { "All files" } }
                     ol.source {
                         @for (number, line) in (1..=MAX_LINES).zip(self.text.lines()) {
-                            li id={ "L" (number) } { (line.replace('\t', "    ")) }
+                            li id={ "L" (number) } { (highlighted(&line.replace('\t', "    "))) }
                         }
                     }
                     (Command::new("rules show").argument(&format!("{:.12}", self.hash)).argument(&self.file)
@@ -60,5 +86,18 @@ impl View for Source {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::highlighted;
+
+    #[test]
+    fn strings_and_comments_are_highlighted_and_stay_text() {
+        assert_eq!(
+            highlighted(r#"wait("<a>\"//") // "ü"#).into_string(),
+            r#"wait(<span class="string">&quot;&lt;a&gt;\&quot;//&quot;</span>) <span class="muted">// &quot;ü</span>"#
+        );
     }
 }

@@ -100,11 +100,58 @@ async fn needs_chromium_pages_of_4500_hosts_are_small_and_cheap() {
         ("attention?trouble=needs_operator&from=1100", "/next", json!("")),
         ("hosts?selector=rack%3Dr24", "/hosts/39/name", json!("host-999")),
         ("hosts?from=host-997", "/hosts/0/name", json!("host-998")),
+        ("hosts?sort=-name", "/hosts/0/name", json!("host-4500")),
+        ("dpus?status=silent", "/not_reporting", json!(9_000)),
+        ("racks?from=100", "/racks/0/name", json!("r100")),
     ] {
         assert_eq!(desk.json(page).await.pointer(pointer), Some(&expected), "{page}");
     }
     let browser = Browser::start().await;
     visit(&browser, &desk, "4500-hosts", "light", &pages).await;
+    browser.end().await;
+    desk.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
+async fn needs_chromium_pages_for_on_call_fit_a_desktop_and_a_phone() {
+    require(&[Part::Browser]);
+    let (browser, desk) = (Browser::start().await, Desk::on_call().await);
+    let pages = ["attention", "hosts", "hosts/host-1", "dpus", "racks", "instances/web", "vpcs", "vpcs/blue", "work"];
+    visit(&browser, &desk, "desktop", "light", &pages).await;
+    visit(&browser, &desk, "desktop", "dark", &["attention", "instances/web"]).await;
+
+    let phone = json!({"width": 375, "height": 720, "deviceScaleFactor": 1, "mobile": false});
+    browser.devtools("Emulation.setDeviceMetricsOverride", phone).await;
+    let others = ["fleet", "instances", "rules", "rules/source?file=ready.rhai", "pools", "events", "certificates"];
+    for (scheme, pages) in [("light", [&pages[..], &others].concat()), ("dark", pages.to_vec())] {
+        for page in pages {
+            visit(&browser, &desk, "phone", scheme, &[page]).await;
+            let cut_off = "return [...document.querySelectorAll('header a, header input, td, dd')]
+                .filter((it) => it.getBoundingClientRect().right > innerWidth).map((it) => it.outerHTML)";
+            assert_eq!(browser.run(cut_off).await, json!([]), "{page}");
+            let header = browser.run("return document.querySelector('header').offsetHeight").await;
+            assert!(header.as_u64().unwrap() <= 720 / 6, "{page}: {header}");
+        }
+    }
+
+    // From the fleet to the tenant who waits, and on through the network to another host.
+    browser.open(&desk.page).await;
+    for (link, selector, words) in [
+        (".notice a[href^='/attention']", ".urgency", "Tenants who wait"),
+        (".group a[href^='/instances/']", "h1", "Instance <img"),
+        ("td a[href='/vpcs/blue']", "h1", "VPC blue"),
+        ("dd a[href='/vpcs/red']", "h1", "VPC red"),
+        ("dd a[href='/instances?vpc=red']", "tbody tr:only-child", "db"),
+        ("td a[href='/hosts/host-2']", "h1", "host-2"),
+        ("dd a[href='/hosts?rack=r0']", "tbody tr", "host-1"),
+        (".sorts a[aria-current]", "tbody tr", "host-8"),
+    ] {
+        browser.operate(link, None).await;
+        browser.shows(selector, words).await;
+    }
+    let reason = "return [...document.querySelectorAll('td.text')].map((it) => it.innerText).join()";
+    assert!(browser.run(reason).await.as_str().unwrap().contains("Planned work"));
     browser.end().await;
     desk.daemon.stop().await;
 }

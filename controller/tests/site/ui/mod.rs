@@ -4,6 +4,7 @@ mod admission;
 mod browser;
 mod counts;
 mod in_browser;
+mod on_call;
 mod pages;
 
 use std::{fs, process::Command};
@@ -18,7 +19,7 @@ use crate::{
 };
 
 /// All pages that every site has.
-const PAGES: [&str; 10] = [
+const PAGES: [&str; 15] = [
     "fleet",
     "fleet?top=Assigned",
     "attention",
@@ -26,6 +27,11 @@ const PAGES: [&str; 10] = [
     "rules",
     "rules/source?file=ready.rhai",
     "instances",
+    "dpus",
+    "racks",
+    "vpcs",
+    "security-groups",
+    "work",
     "pools",
     "events",
     "certificates",

@@ -23,6 +23,22 @@ pub struct BmcQuery {
     pub(in crate::reconcile) firmware: Arc<FirmwareUpdates>,
 }
 
+/// What a host's BMC tells about it in a few requests. Texts are empty if it does not.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct BmcOverview {
+    /// When it was read.
+    pub at: Timestamp,
+    /// As rules name it, e.g. `on`.
+    pub power: String,
+    /// The host's model.
+    pub model: String,
+    /// Version of the BMC's firmware.
+    pub firmware: String,
+    /// Why something is missing.
+    pub fault: String,
+}
+
 impl BmcQuery {
     /// Whether BMCs supply a fact.
     pub fn is_told_by_bmcs(fact: &str) -> bool {
@@ -43,6 +59,30 @@ impl BmcQuery {
             });
         }
         asked.join_all().await
+    }
+
+    /// Reads a host's power, model and BMC firmware. A BMC that does not tell the power is asked nothing more.
+    pub async fn overview(&self, record: &HostRecord) -> BmcOverview {
+        let (mut faults, mut failed, access) = (Vec::new(), Vec::new(), &record.host.bmc);
+        let mut reader = BmcReader {
+            bmc: self.bmc.as_ref(),
+            access,
+            machine: KnownMachine::new(record, &record.host.id),
+            firmware: &self.firmware,
+            faults: &mut faults,
+            failed: &mut failed,
+            shut_out: None,
+        };
+        let answers = reader.ask(Question::HostSystem).await;
+        let power = answers.iter().find(|(id, _)| *id == FindingId::of(rules::Bmc::power));
+        let power = power.and_then(|(_, value)| value.as_str()).unwrap_or_default().to_owned();
+        let mut overview = BmcOverview { at: Timestamp::now(), power, ..BmcOverview::default() };
+        if !overview.power.is_empty() {
+            overview.model = reader.limited(self.bmc.model(access)).await.map(|model| model.name).unwrap_or_default();
+            overview.firmware = reader.limited(self.bmc.firmware_version(access)).await.flatten().unwrap_or_default();
+        }
+        overview.fault = faults.join("; ");
+        overview
     }
 
     async fn ask_one(&self, record: &HostRecord, id: &MachineId, access: &Bmc, is_host: bool) -> Vec<Finding> {

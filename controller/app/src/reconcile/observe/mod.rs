@@ -29,7 +29,7 @@ use self::{
 use super::{context::Context, permits::Permit, schedule::Evaluated};
 use crate::{act::FailedWork, rule_packs::POLL_TIMEOUT};
 
-pub use bmc_query::BmcQuery;
+pub use bmc_query::{BmcOverview, BmcQuery};
 
 /// Time between two reads of the same facts from a BMC, unless the rules set [`POLL_TIMEOUT`].
 const POLL_INTERVAL: Duration = Duration::from_secs(10);

@@ -58,6 +58,9 @@ pub(super) fn html(host: &str, suggestions: &[Suggestion]) -> Markup {
             summary { "More commands" }
             (of_host("host show").words("--bmc --ask").html("Read its BMCs now"))
             (of_host("host power").words("cycle").html("Power-cycle it; a tenant's host needs --force"))
+            (of_host("health insert")
+                .words("--probe Maintenance --classification PreventAllocations --classification SuppressExternalAlerting --for 4h")
+                .html("Mark it as planned work, so that nobody is paged; add a note with --message"))
             (of_host("dpu quarantine").html("Block all its traffic"))
             (of_host("host request").words("host_reprovision").html("Update its firmware"))
             (of_host("host request").words("decommission").html("Decommission it"))

@@ -7,7 +7,7 @@ use proto::site::DpuStatus;
 use serde::Serialize;
 use types::Timestamp;
 
-use crate::ui::parts::{ago, badge, clipped, expiry, timestamp};
+use crate::ui::parts::{ago, badge, bmc_link, clipped, expiry, timestamp};
 
 /// Sessions that are shown; those that are down come first.
 const MAX_PROBES: usize = 16;
@@ -16,6 +16,7 @@ const MAX_PROBES: usize = 16;
 pub(super) struct DpuCard {
     #[serde(flatten)]
     status: DpuStatus,
+    bmc_url: String,
     bgp_sessions: Vec<Probed>,
     dhcp_server: Vec<Probed>,
     last_dhcp_request: Option<String>,
@@ -48,6 +49,7 @@ impl DpuCard {
         };
         let requests = seen.iter().flat_map(|seen| &seen.details.last_dhcp_requests);
         Self {
+            bmc_url: id.and_then(|id| record.dpu(id)).map(|dpu| dpu.bmc.url.clone()).unwrap_or_default(),
             bgp_sessions: probed("BgpPeering"),
             dhcp_server: probed("Dhcp"),
             last_dhcp_request: requests
@@ -67,7 +69,7 @@ impl DpuCard {
             false => ("bad", "not healthy"),
         };
         html! {
-            section {
+            section id=(dpu.name) {
                 h2 { "DPU " (dpu.name) @if dpu.primary { span.muted { " (primary)" } } " " (badge(tone, health)) }
                 dl {
                     dt { "Last report" } dd {
@@ -96,6 +98,7 @@ impl DpuCard {
                             span.muted { "not reported" }
                         }
                     }
+                    dt { "BMC" } dd { (bmc_link(&self.bmc_url)) }
                     dt { "Loopback" } dd { code { (dpu.loopback_ip) } }
                 }
             }

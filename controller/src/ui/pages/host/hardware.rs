@@ -24,7 +24,7 @@ pub(super) fn html(hardware: &HostHardware, wipes: &[Wipe], now: Timestamp) -> M
             }
             (table(&["Disk", "Model", "Size", "Interface", "Status"], disks, "No disks."))
         }
-        section {
+        section id="wipes" {
             h2 { "Last wipes" }
             (table(&["At", "Disk", "Result", "Method", "Samples", "After", "Detail"], wipes.iter().map(wipe),
                 "No disk has been wiped."))

@@ -3,6 +3,7 @@
 mod commands;
 mod dpus;
 mod hardware;
+mod machine;
 mod timeline;
 mod why;
 
@@ -19,10 +20,14 @@ use types::Timestamp;
 use crate::{
     api::site_status,
     ui::{
-        parts::{ago, badge, clipped, pack_link, seconds, state_link, table, trouble_badge},
+        parts::{
+            ago, badge, clipped, instance_link, pack_link, rack_link, seconds, state_link, table, tenant_link,
+            trouble_badge,
+        },
         route::link,
         runbooks::runbook_link,
         sources::PageSources,
+        urgency::{is_planned, planned_badge},
         view::{View, unavailable},
     },
 };
@@ -35,7 +40,11 @@ pub(super) struct HostPage {
     verdict: String,
     trouble: Option<Trouble>,
     summary: HostSummary,
+    /// Whether it is out of service for planned work.
+    planned: bool,
+    machine: machine::Machine,
     tenant: String,
+    instance_name: String,
     /// The recorded cause of its failure.
     failure: Option<String>,
     /// Without the summary, the DPUs and the actions, which are in the other fields.
@@ -74,9 +83,16 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     let actions = std::mem::take(&mut detail.actions);
     detail.alerts.truncate(MAX_ALERTS);
     let trouble = Trouble::of(&summary);
+    let read = match sources.site.bmc_query() {
+        Some(query) => sources.bmc_readings.of(query, &record).await,
+        None => None,
+    };
     Ok(HostPage {
         verdict: verdict(&explanation),
         trouble,
+        planned: is_planned(&summary, &record),
+        machine: machine::Machine::new(&record, detail.hardware.as_ref(), read),
+        instance_name: record.instance.as_ref().map(|instance| instance.metadata.name.clone()).unwrap_or_default(),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
         failure: record.life.failure.as_ref().map(|failure| failure.cause.clone()),
         rule_texts: explanation.arms.iter().map(|arm| why::rule_text(&rules, arm)).collect(),
@@ -113,12 +129,14 @@ impl View for HostPage {
 
     fn html(&self, now: Timestamp) -> Markup {
         html! {
-            p class={ "notice verdict " (self.trouble.map_or("used", Trouble::tone)) } {
+            p class={ "notice verdict " (self.trouble.filter(|_| !self.planned).map_or("used", Trouble::tone)) } {
+                @if self.planned { (planned_badge()) " " }
                 @for trouble in Trouble::all_of(&self.summary) { (trouble_badge(trouble)) " " }
                 (self.verdict)
             }
-            div.columns {
+            div.columns.three {
                 section { h2 { "Host" } (self.facts(now)) }
+                section { h2 { "Machine" } (self.machine.html(self.wipes.first(), now)) }
                 section { h2 { "Commands" } (commands::html(&self.summary.name, &self.commands)) }
             }
             div {
@@ -133,7 +151,11 @@ impl View for HostPage {
             section { h2 { "Rule evaluation" } (why::html(&self.explanation, &self.rule_texts)) }
             div.columns { @for dpu in &self.dpus { (dpu.html(now)) } }
             div { @if let Some(found) = &self.detail.hardware { (hardware::html(found, &self.wipes, now)) } }
-            section { h2 { "Timeline" } (timeline::html(&self.timeline)) }
+            section {
+                h2 { "Timeline" }
+                (timeline::html(&self.timeline))
+                p { a href=(link("/events", &[("host", &self.summary.name)])) { "Its audit events" } }
+            }
         }
     }
 }
@@ -142,7 +164,6 @@ impl HostPage {
     fn facts(&self, now: Timestamp) -> Markup {
         let (host, detail) = (&self.summary, &self.detail);
         let mut labels: Vec<_> = host.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
-        labels.extend((!host.rack.is_empty()).then(|| format!("rack={}", host.rack)));
         labels.extend((!host.instance_type.is_empty()).then(|| format!("instance_type={}", host.instance_type)));
         labels.sort();
         html! {
@@ -167,16 +188,14 @@ impl HostPage {
                 @for order in &detail.work {
                     dt { "Waits for work" }
                     dd {
-                        code { (order.action) } ", offered " (ago(&order.offered_at, now)) ", "
+                        a href=(link("/work", &[("host", &host.name)])) { code { (order.action) } } ", offered " (ago(&order.offered_at, now)) ", "
                         (order.status) " " (clipped(&order.holder, 64))
                     }
                 }
                 dt { "Tenant" }
                 dd {
                     @if host.instance_id.is_empty() { "none" } @else {
-                        a href=(link("/instances", &[("tenant", &self.tenant)])) { (self.tenant) } ", instance " code {
-                            (host.instance_id)
-                        }
+                        (tenant_link(&self.tenant)) ", instance " (instance_link(&host.instance_id, &self.instance_name))
                     }
                 }
                 dt { "Network" } dd { @if detail.use_admin_network { "admin" } @else { "the tenant's" } }
@@ -188,8 +207,7 @@ impl HostPage {
                         @for label in &labels { a href=(link("/hosts", &[("selector", label)])) { (label) } " " }
                     }
                 }
-                @if !host.serial.is_empty() { dt { "Serial" } dd { code { (host.serial) } } }
-                @if !detail.bmc_url.is_empty() { dt { "BMC" } dd { code { (detail.bmc_url) } } }
+                @if !host.rack.is_empty() { dt { "Rack" } dd { (rack_link(&host.rack)) } }
                 dt { "Machine id" } dd { code { (host.machine_id) } }
                 dt { "Rules" } dd {
                     (pack_link(&self.explanation.pack_hash)) @if self.explanation.canary {
