@@ -18,7 +18,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .build_transport(false)
         // Test servers do not have to implement every call.
         .generate_default_stubs(true)
-        .skip_debug(["forge.DiskImage", "forge.MachineCertificate", "site.CreatedToken"])
+        .skip_debug(["forge.DiskImage", "forge.MachineCertificate", "site.CreatedApiToken", "site.CreatedToken"])
         .field_attribute("forge.InstancePhoneHomeLastContactResponse.timestamp", "#[serde(skip)]")
         .compile_well_known_types(false)
         // JSON with the names of the .proto files, for support files and fixtures.

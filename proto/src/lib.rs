@@ -147,6 +147,14 @@ impl std::fmt::Debug for site::CreatedToken {
     }
 }
 
+/// Omits the secret, which must not be logged.
+#[cfg(feature = "messages")]
+impl std::fmt::Debug for site::CreatedApiToken {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("CreatedApiToken").field("token", &self.token).finish_non_exhaustive()
+    }
+}
+
 /// Encoded `FileDescriptorSet` of all these packages, for gRPC reflection, the HTTP API and tests of the wire format.
 #[cfg(feature = "messages")]
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

@@ -19,7 +19,7 @@ pub mod network;
 mod records;
 
 pub use cache::{
-    CacheWriter, ChangedDpus, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate,
+    ApiTokens, CacheWriter, ChangedDpus, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate,
     UnknownHost, Used, used_by,
 };
 pub use config::{
@@ -38,5 +38,6 @@ pub use records::{
     Transition, TransitionRecord, UpdateSlot, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease,
     WorkOrder, WorkResult, addresses_of, addresses_of_host,
 };
+pub use records::{ApiToken, TokenRole};
 pub use records::{ClientKind, Lease};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation};

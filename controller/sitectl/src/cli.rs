@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 
 use crate::{
-    address, backup, bmc_command, connect::ControllerArgs, dpu, events, extension_service, failure::Failure, health,
+    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, events, extension_service, failure::Failure, health,
     host, instance, lease, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
 };
 
@@ -83,7 +83,10 @@ pub(super) enum Command {
     Restore(backup::RestoreArgs),
     /// Ends the pause after a restore, once all DPUs have confirmed the restored state
     Resume(backup::ResumeArgs),
-    /// Creates CAs, and issues certificates for the controller, operators, services and DPUs
+    /// API tokens for people and scripts without a certificate; for DPUs, see `dpu token`
+    #[command(subcommand)]
+    Token(api_token::TokenCommand),
+    /// Creates CAs, and issues certificates for the controller, operators, viewers, services and DPUs
     Pki(pki::PkiArgs),
     /// Writes the files of a new site to edit: configuration, site file and rules; overwrites nothing
     Init {
@@ -188,6 +191,10 @@ mod tests {
             "pki init oslo-1 --dir pki",
             "pki issue controller controller.example.net 10.0.0.5",
             "pki issue operator ada --days 90 --replace",
+            "pki issue viewer bob",
+            "token create dpf --role service --action dpf.* --for 90d",
+            "token list --token-file token",
+            "token revoke dpf",
             "ui login",
             "pool list",
             "instance create --host host-9 --auto --tenant acme",
@@ -221,6 +228,9 @@ mod tests {
             "instance create --host any",
             "health insert host-1 --source x",
             "host frobnicate",
+            "token create dpf --role service",
+            "token create dpu --role machine",
+            "host list --token secret",
             "rules apply --canary --for 30m",
             "rules apply --selector rack=r7 --for 30m",
             "rules apply --tolerate 5",

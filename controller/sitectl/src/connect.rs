@@ -17,20 +17,20 @@ use proto::{
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 use tonic::{
     Request, Status,
-    metadata::MetadataValue,
+    metadata::{AsciiMetadataValue, MetadataValue},
     service::{Interceptor, interceptor::InterceptedService},
     transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
 };
 use x509_cert::der::Decode as _;
 
-use crate::{failure::Failure, transport::reason};
+use crate::{bearer, failure::Failure, transport::reason};
 
 /// Where a controller on this machine listens unless it is told otherwise, a development site too.
 const DEFAULT_CONTROLLER: &str = "http://127.0.0.1:1079";
 /// How long a command waits to hear whether a controller is a development site.
 const DEVELOPMENT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Address and certificates for the connection to the controller.
+/// Address and credentials for the connection to the controller.
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "Options of all commands")]
 pub(crate) struct ControllerArgs {
@@ -52,6 +52,9 @@ pub(crate) struct ControllerArgs {
     /// Key (PEM) of this operator
     #[arg(long, env = "SITECTL_KEY", global = true, value_name = "FILE", requires = "cert")]
     pub(crate) key: Option<PathBuf>,
+    /// File with an API token, to call with its role instead of a certificate; or set SITECTL_TOKEN to the token
+    #[arg(long, env = "SITECTL_TOKEN_FILE", hide_env_values = true, global = true, value_name = "FILE")]
+    pub(crate) token_file: Option<PathBuf>,
     /// Reason for the change, recorded in the audit log (`sitectl events`)
     #[arg(long = "reason", global = true, value_name = "TEXT")]
     pub(crate) why: Option<String>,
@@ -62,6 +65,7 @@ pub(crate) struct ControllerArgs {
 pub(crate) struct Signed {
     author: String,
     reason: Option<String>,
+    authorization: Option<AsciiMetadataValue>,
 }
 
 impl Interceptor for Signed {
@@ -72,6 +76,9 @@ impl Interceptor for Signed {
                 request.metadata_mut().insert_bin(name, MetadataValue::from_bytes(text.as_bytes()));
             }
         }
+        if let Some(value) = &self.authorization {
+            request.metadata_mut().insert("authorization", value.clone());
+        }
         Ok(request)
     }
 }
@@ -81,6 +88,7 @@ impl Interceptor for Signed {
 pub(crate) struct Controller {
     pub(crate) url: String,
     has_certificate: bool,
+    has_token: bool,
     /// The operator's reason for a change.
     pub(crate) why: Option<String>,
     pub(crate) site: SiteClient<InterceptedService<Channel, Signed>>,
@@ -138,6 +146,8 @@ impl ControllerArgs {
             .map_err(|error| Failure::Usage(format!("--controller {url}: {error}")))?
             .connect_timeout(Duration::from_secs(5))
             .timeout(Duration::from_secs(60));
+        let authorization = bearer::authorization(self.token_file.as_deref(), endpoint.uri())?;
+        let has_token = authorization.is_some();
         let endpoint = match self.tls(&url)? {
             Some(tls) => {
                 endpoint.tls_config(tls).map_err(|error| Failure::Usage(format!("TLS: {}", reason(&error, false))))?
@@ -148,13 +158,14 @@ impl ControllerArgs {
             controller: url.clone(),
             why: reason(&error, url.starts_with("https://")),
         })?;
-        let signed = Signed { author: myself(), reason: self.why.clone() };
+        let signed = Signed { author: myself(), reason: self.why.clone(), authorization };
         Ok(Controller {
             site: SiteClient::with_interceptor(channel.clone(), signed.clone())
                 .max_decoding_message_size(MESSAGE_LIMIT),
             forge: ForgeClient::with_interceptor(channel, signed).max_decoding_message_size(MESSAGE_LIMIT),
             url,
             has_certificate: self.cert.is_some(),
+            has_token,
             why: self.why.clone(),
         })
     }
@@ -181,8 +192,11 @@ impl ControllerArgs {
 impl Controller {
     /// For `map_err` on any call.
     pub(crate) fn failure(&self) -> impl Fn(tonic::Status) -> Failure + use<> {
-        let (url, has_certificate) = (self.url.clone(), self.has_certificate);
-        move |status| Failure::from_status(&status, &url, has_certificate)
+        let (url, has_certificate, has_token) = (self.url.clone(), self.has_certificate, self.has_token);
+        move |status| match status.code() {
+            tonic::Code::PermissionDenied if has_token => Failure::Refused(status.message().to_owned()),
+            _ => Failure::from_status(&status, &url, has_certificate),
+        }
     }
 
     /// Whether it serves the site; a standby is an unreachable controller.

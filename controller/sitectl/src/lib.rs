@@ -3,8 +3,10 @@
 //! It reaches a running controller by gRPC, and must not know the daemon's code.
 
 mod address;
+mod api_token;
 mod arguments;
 mod backup;
+mod bearer;
 mod bmc;
 mod bmc_command;
 mod cli;
@@ -86,6 +88,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Work(command) => work::run(command, connect().await?, format).await,
         Command::Address(command) => address::run(command, connect().await?, format).await,
         Command::Events(args) => events::run(args, connect().await?, format).await,
+        Command::Token(command) => api_token::run(command, connect().await?, format).await,
         Command::Ui(command) => ui::run(command, connect().await?, format).await,
         Command::Lease(command) => lease::run(command, connect().await?, format).await,
         Command::Pool(command) => pool::run(command, connect().await?, format).await,

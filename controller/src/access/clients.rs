@@ -1,11 +1,8 @@
 //! Maps the names in a certificate to a [`Role`], by the patterns of `[access]`. For the gatekeeper and the issuer.
 
-use std::{borrow::Cow, collections::BTreeSet, fmt};
+use std::{borrow::Cow, fmt};
 
-use app::{
-    act,
-    ops::{Role, WorkScope},
-};
+use app::ops::{Role, WorkScope};
 use fleet::Access;
 use proto::MachineId;
 
@@ -68,6 +65,11 @@ impl Clients {
             let owner = Pattern::read(pattern).map_err(|fault| AccessFault::new("services", pattern, fault))?;
             others.push((Role::Service(scope(work)?), owner));
         }
+        // Last, so that a name which also has another role keeps that.
+        for pattern in &access.viewers {
+            let owner = Pattern::read(pattern).map_err(|fault| AccessFault::new("viewers", pattern, fault))?;
+            others.push((Role::Viewer, owner));
+        }
         Ok(Self { machines, others })
     }
 
@@ -111,20 +113,11 @@ impl AccessFault {
     }
 }
 
-/// Actions by their names; a `*` at the end stands for any text.
 fn scope(work: &[String]) -> Result<WorkScope, AccessFault> {
-    let known: Vec<&'static str> = act::service_action_names().collect();
-    let mut actions = BTreeSet::new();
     for name in work {
-        let fits = |action: &&str| name.strip_suffix('*').map_or(*action == name, |start| action.starts_with(start));
-        let named: Vec<&'static str> = known.iter().copied().filter(fits).collect();
-        if named.is_empty() {
-            let fault = format!("is not work of services{}", types::did_you_mean(name, &known));
-            return Err(AccessFault::new("services", name, fault));
-        }
-        actions.extend(named);
+        WorkScope::check_pattern(name).map_err(|fault| AccessFault::new("services", name, fault))?;
     }
-    Ok(WorkScope { actions, observes: false })
+    Ok(WorkScope::matching(work))
 }
 
 impl Pattern {
@@ -194,6 +187,9 @@ mod tests {
             (names(&["spiffe://forge.local/tenants/acme"], &[]), Some(Role::Tenant)),
             (names(&["spiffe://forge.local/tenantsx"], &["tenants"]), None),
             (names(&[], &["observers"]), Some(Role::Observer)),
+            (names(&[], &["viewers"]), Some(Role::Viewer)),
+            (names(&[], &["viewers", "operators"]), Some(Role::Operator)),
+            (names(&[], &["viewers", "dpf"]), service(false)),
             (names(&[], &["dpf"]), service(false)),
             (names(&[], &["dpf", "observers"]), service(true)),
             (names(&[], &["dpf", "operators"]), Some(Role::Operator)),

@@ -1,14 +1,15 @@
-//! Authenticates a client by its certificate, and refuses calls that its role does not permit.
+//! Authenticates a client by its certificate or API token, and refuses calls that its role does not permit.
 
 use std::{fmt, sync::Arc};
 
-use app::ops::{OpError, Operations, Role};
+use app::ops::{OpError, Operations, Permission, Role};
+use fleet::ApiToken;
 use tonic::{Status, codegen::http};
 use tracing::info;
 use types::Timestamp;
 
 use super::{
-    clients::Clients, issuer::IMAGE_UNIT, methods::permission_for, refused::RefusedCertificates, share::Shares,
+    bearer::{bearer_token, has_api_token}, clients::Clients, credentials::Credentials, issuer::IMAGE_UNIT, methods::{is_for_machines, permission_for}, refused::RefusedCertificates, share::Shares,
 };
 use crate::listen::{PeerInfo, Rated, is_of_this_machine};
 
@@ -24,16 +25,17 @@ pub(crate) struct Gatekeeper {
     pub(super) shares: Shares,
     refusals: Arc<Rated>,
     pub(super) requires_reasons: bool,
-    /// Without it, no discovery image is admitted.
-    images: Option<Arc<Images>>,
+    has_tls: bool,
+    /// Without it, no discovery image and no token is admitted.
+    site: Option<Arc<GuardedSite>>,
 }
 
-/// Knows which certificates of discovery images are still valid.
-struct Images(Operations);
+/// Knows which tokens, and which certificates of discovery images, are still valid.
+struct GuardedSite(Operations);
 
-impl fmt::Debug for Images {
+impl fmt::Debug for GuardedSite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Images").finish_non_exhaustive()
+        f.debug_struct("GuardedSite").finish_non_exhaustive()
     }
 }
 
@@ -46,7 +48,8 @@ impl Gatekeeper {
             shares: Shares::default(),
             refusals: Arc::default(),
             requires_reasons: false,
-            images: None,
+            has_tls: false,
+            site: None,
         }
     }
 
@@ -55,23 +58,75 @@ impl Gatekeeper {
         Self { requires_reasons, ..self }
     }
 
-    /// Also admits the discovery images that have enrolled at a site.
-    pub(crate) fn admitting_images_of(self, site: Operations) -> Self {
-        Self { images: Some(Arc::new(Images(site))), ..self }
+    /// Whether connections are encrypted. Otherwise only clients on this machine may send tokens.
+    pub(crate) fn behind_tls(self, has_tls: bool) -> Self {
+        Self { has_tls, ..self }
     }
 
-    pub(super) fn role<Q>(&self, request: &http::Request<Q>) -> Result<Role, Status> {
-        let Some(clients) = &self.clients else { return Ok(Role::Anybody) };
-        let path = request.uri().path();
+    /// Also admits the discovery images that have enrolled at a site, and its API tokens.
+    pub(crate) fn guarding(self, site: Operations) -> Self {
+        Self { site: Some(Arc::new(GuardedSite(site))), ..self }
+    }
+
+    /// The role of a request's client, with the token that gives it, unless the role does not permit the call.
+    pub(super) fn admit<Q>(&self, request: &http::Request<Q>) -> Result<(Role, Option<Arc<ApiToken>>), Status> {
+        let (path, peer) = (request.uri().path(), request.extensions().get::<PeerInfo>());
         if path.starts_with(HEALTH_SERVICE) {
-            return Ok(Role::Anybody);
+            return Ok((Role::Anybody, None));
         }
-        let role = self.identify(clients, request.extensions().get::<PeerInfo>())?;
+        let token = self.token_of(request)?;
+        let role = match (&token, &self.clients) {
+            (Some(token), _) => Role::of_token(token),
+            (None, Some(clients)) => self.identify(clients, peer)?,
+            (None, None) => return Ok((Role::Anybody, None)),
+        };
         if role.has(permission_for(path)) {
-            Ok(role)
+            Ok((role, token))
         } else {
             Err(Status::permission_denied(format!("{role} may not call {path}")))
         }
+    }
+
+    /// The token of a request, which has to be valid if there is one.
+    fn token_of<Q>(&self, request: &http::Request<Q>) -> Result<Option<Arc<ApiToken>>, Status> {
+        let (headers, peer) = (request.headers(), request.extensions().get::<PeerInfo>());
+        if !headers.contains_key(http::header::AUTHORIZATION) {
+            return Ok(None);
+        }
+        // Agents of other makers may send credentials of their own. Those must not lock a machine out.
+        let certified = self.clients.as_deref().zip(peer.and_then(|peer| peer.names.as_deref()));
+        let is_machine = certified.is_some_and(|(clients, names)| matches!(clients.role(names), Ok(Role::Machine(_))));
+        if is_machine || (is_for_machines(request.uri().path()) && !has_api_token(headers)) {
+            return Ok(None);
+        }
+        bearer_token(headers, peer, self.has_tls)?.map(|secret| self.use_token(&secret.hash())).transpose()
+    }
+
+    /// The valid token with this hash. Its use is recorded in memory.
+    fn use_token(&self, hash: &str) -> Result<Arc<ApiToken>, Status> {
+        let site = self.site.as_ref().and_then(|site| site.0.cached_now());
+        let site = site.ok_or_else(|| Status::unavailable("the site is being read from its database"))?;
+        let unknown = || Status::unauthenticated("the token is not valid: it is unknown, or was revoked");
+        let (token, now) = (site.api_tokens.get(hash).ok_or_else(unknown)?, Timestamp::now());
+        if token.has_expired(now) {
+            return Err(Status::unauthenticated(format!("the token `{}` expired at {}", token.name, token.expires_at)));
+        }
+        site.api_tokens.note_use(hash, now);
+        Ok(token)
+    }
+
+    /// The role that credentials give now.
+    fn role_of(&self, credentials: &Credentials) -> Result<Role, Status> {
+        match (credentials, &self.clients) {
+            (Credentials::Token(token), _) => self.use_token(&token.hash).map(|token| Role::of_token(&token)),
+            (Credentials::Connection(peer), Some(clients)) => self.identify(clients, Some(peer)),
+            (Credentials::Connection(_), None) => Ok(Role::Anybody),
+        }
+    }
+
+    /// Whether credentials are valid, and their owner may read the whole site.
+    pub(crate) fn may_read(&self, credentials: &Credentials) -> bool {
+        self.role_of(credentials).is_ok_and(|role| role.has(Permission::Read))
     }
 
     /// Whether a connection is an operator's: by its certificate or, if clients need none, by its address.
@@ -93,8 +148,8 @@ impl Gatekeeper {
     }
 
     /// Why a client that was admitted no longer is.
-    pub(super) fn refusal(&self, peer: &PeerInfo) -> Option<Status> {
-        self.identify(self.clients.as_deref()?, Some(peer)).err()
+    pub(super) fn refusal(&self, credentials: &Credentials) -> Option<Status> {
+        self.role_of(credentials).err()
     }
 
     fn identify(&self, clients: &Clients, peer: Option<&PeerInfo>) -> Result<Role, Status> {
@@ -110,8 +165,8 @@ impl Gatekeeper {
         if let Role::Machine(host) = &role
             && names.units.iter().any(|unit| unit == IMAGE_UNIT)
         {
-            let images = self.images.as_ref().ok_or_else(|| Status::permission_denied("this is not for hosts"))?;
-            images.0.check_image_certificate(host, &names.serial).map_err(|refusal| match refusal {
+            let site = self.site.as_ref().ok_or_else(|| Status::permission_denied("this is not for hosts"))?;
+            site.0.check_image_certificate(host, &names.serial).map_err(|refusal| match refusal {
                 OpError::Unavailable(why) => Status::unavailable(why),
                 refusal => Status::permission_denied(refusal.to_string()),
             })?;

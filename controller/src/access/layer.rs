@@ -17,6 +17,7 @@ use uuid::Uuid;
 
 use super::{
     admission::Admission,
+    credentials::Credentials,
     gatekeeper::Gatekeeper,
     methods::{WATCH_CONFIG, permission_for},
     refusal::refuse,
@@ -28,7 +29,7 @@ use crate::listen::PeerInfo;
 const MAX_TEXT_CHARS: usize = 500;
 
 /// Who a call changes the site for, if it is a person or a tenants' service.
-fn author_of<Q>(role: &Role, peer: Option<&PeerInfo>, request: &http::Request<Q>) -> Option<Author> {
+fn author_of<Q>(role: &Role, credentials: Option<&Credentials>, request: &http::Request<Q>) -> Option<Author> {
     let path = request.uri().path();
     if !role.is_audited(permission_for(path)) {
         return None;
@@ -38,7 +39,7 @@ fn author_of<Q>(role: &Role, peer: Option<&PeerInfo>, request: &http::Request<Q>
         let bytes = metadata.get_bin(name)?.to_bytes().ok()?;
         Some(String::from_utf8_lossy(&bytes).chars().take(MAX_TEXT_CHARS).collect::<String>())
     };
-    let certified = peer.and_then(|peer| peer.names.as_ref()).map(|names| names.owner());
+    let certified = credentials.and_then(Credentials::owner);
     let name = certified.or_else(|| text(proto::AUTHOR)).unwrap_or_else(|| role.to_string());
     let call = path.rsplit('/').next().unwrap_or(path).to_owned();
     let is_id =
@@ -101,22 +102,27 @@ where
 
     fn call(&mut self, mut request: http::Request<Q>) -> Self::Future {
         let peer = request.extensions().get::<PeerInfo>().cloned();
-        let admitted = self.gatekeeper.role(&request).and_then(|role| {
+        let admitted = self.gatekeeper.admit(&request).and_then(|(role, token)| {
             let too_many =
                 |max| Status::resource_exhausted(format!("{role} has {max} calls in flight: wait for their answers"));
-            self.gatekeeper.shares.take(&role, peer.as_ref()).map_err(too_many).map(|permit| (role, permit))
+            let permit = match &token {
+                Some(token) => self.gatekeeper.shares.take_for_token(&role, token),
+                None => self.gatekeeper.shares.take(&role, peer.as_ref()),
+            };
+            permit.map_err(too_many).map(|permit| (role, token, permit))
         });
         match admitted {
-            Ok((role, permit)) => {
+            Ok((role, token, permit)) => {
+                let credentials = token.clone().map(Credentials::Token).or(peer.map(Credentials::Connection));
                 let is_host = matches!(&role, Role::Machine(id) if id.kind() != MachineKind::Dpu);
-                let needs_reason = self.gatekeeper.requires_reasons && role != Role::Tenant;
-                let author = author_of(&role, peer.as_ref(), &request).map(|one| Author { needs_reason, ..one });
+                let needs_reason = self.gatekeeper.requires_reasons && !matches!(role, Role::Tenant | Role::Viewer);
+                let author = author_of(&role, credentials.as_ref(), &request).map(|one| Author { needs_reason, ..one });
                 // Machines have only one stream, and make most calls.
                 if !matches!(role, Role::Machine(_)) || request.uri().path() == WATCH_CONFIG {
-                    request.extensions_mut().insert(Admission(peer.map(|peer| (self.gatekeeper.clone(), peer))));
+                    request.extensions_mut().insert(Admission(credentials.map(|own| (self.gatekeeper.clone(), own))));
                 }
                 let trace = author.as_ref().map(trace_of);
-                request.extensions_mut().insert(Caller::new(role, author));
+                request.extensions_mut().insert(Caller::new(role, author).with_token(token));
                 let call = WithPermit { answer: self.inner.call(request), _permit: permit };
                 if let Some(trace) = trace {
                     return Box::pin(async move {

@@ -36,22 +36,65 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/AllocateInstances"
         | "/forge.Forge/ReleaseInstance"
         | "/forge.Forge/UpdateInstanceConfig"
-        | "/forge.Forge/InvokeInstancePower"
-        | "/forge.Forge/FindInstanceIds"
-        | "/forge.Forge/FindInstancesByIds" => Permission::ManageInstances,
+        | "/forge.Forge/InvokeInstancePower" => Permission::ManageInstances,
+        "/forge.Forge/FindInstanceIds" | "/forge.Forge/FindInstancesByIds" => Permission::ReadInstances,
         "/site.Site/ReportHostEvent" => Permission::ReportEvents,
-        "/forge.Forge/ListMachineHealthReports"
-        | "/forge.Forge/InsertMachineHealthReport"
+        "/forge.Forge/ListMachineHealthReports" | "/site.Site/ListRackReports" => Permission::ReadHealth,
+        "/forge.Forge/InsertMachineHealthReport"
         | "/forge.Forge/RemoveMachineHealthReport"
-        | "/site.Site/ListRackReports"
         | "/site.Site/InsertRackReport"
         | "/site.Site/RemoveRackReport" => Permission::ReportHealth,
-        "/site.Site/ListWork" | "/site.Site/GetWork" | "/site.Site/TakeWork" | "/site.Site/ReportWork" => {
+        "/site.Site/ListWork" | "/site.Site/GetWork" => Permission::ReadWork,
+        "/site.Site/TakeWork" | "/site.Site/ReportWork" => {
             Permission::DoWork
         }
         "/site.Site/FollowWork" => Permission::FollowWork,
+        "/forge.Forge/GetAllManagedHostNetworkStatus"
+        | "/forge.Forge/GetManagedHostQuarantineState"
+        | "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"
+        | "/site.Site/ExplainHost"
+        | "/site.Site/ExplainReach"
+        | "/site.Site/GetCaller"
+        | "/site.Site/GetCanary"
+        | "/site.Site/GetHost"
+        | "/site.Site/GetHostBmcs"
+        | "/site.Site/GetHostHistory"
+        | "/site.Site/GetHostSnapshot"
+        | "/site.Site/GetInstanceHistory"
+        | "/site.Site/GetRulePack"
+        | "/site.Site/ListActs"
+        | "/site.Site/ListAddresses"
+        | "/site.Site/ListApiTokens"
+        | "/site.Site/ListBmcKeys"
+        | "/site.Site/ListDeletedHosts"
+        | "/site.Site/ListDpus"
+        | "/site.Site/ListExpectedHosts"
+        | "/site.Site/ListExtensionServices"
+        | "/site.Site/ListFacts"
+        | "/site.Site/ListHosts"
+        | "/site.Site/ListLeases"
+        | "/site.Site/ListPools"
+        | "/site.Site/ListReportExpiries"
+        | "/site.Site/ListRulePacks"
+        | "/site.Site/ListSecurityGroups"
+        | "/site.Site/ListVpcs"
+        | "/site.Site/ListWipes"
+        | "/site.Site/LoginToPage"
+        | "/site.Site/WatchHosts" => Permission::Read,
         _ => Permission::Operate,
     }
+}
+
+/// Whether a method is one that machines call, and people do not.
+pub(super) fn is_for_machines(path: &str) -> bool {
+    matches!(
+        permission_for(path),
+        Permission::GetCertificate
+            | Permission::DescribeMachine
+            | Permission::RunDpuAgent
+            | Permission::RunDiscovery
+            | Permission::ReportHostResults
+    )
 }
 
 #[cfg(test)]

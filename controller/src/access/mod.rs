@@ -1,15 +1,17 @@
 //! Authentication and authorisation of gRPC clients.
 //!
-//! The names in a client's certificate determine its role: a machine of the site, an operator, a tenants' service, an
-//! observer or another service. A layer around all services refuses calls that the role does not permit; operations
-//! check that again, and refuse machines that call on behalf of another one. A refusal is never NOT_FOUND, which makes
-//! a DPU isolate its host.
+//! The names in a client's certificate determine its role: a machine of the site, an operator, a viewer, a tenants'
+//! service, an observer or another service. A call with an API token has that token's role instead. A layer around all
+//! services refuses calls that the role does not permit; operations check that again, and refuse machines that call on
+//! behalf of another one. A refusal is never NOT_FOUND, which makes a DPU isolate its host.
 //!
 //! This module also renews machines' certificates. TLS refuses expired ones, so their owners connect without a
 //! certificate, send the expired one in the call, and get a new one for the same key.
 
 mod admission;
+mod bearer;
 mod clients;
+mod credentials;
 mod gatekeeper;
 mod issuer;
 mod layer;
@@ -22,6 +24,7 @@ mod share;
 pub(crate) use admission::Admission;
 pub use clients::AccessFault;
 pub(crate) use clients::Clients;
+pub(crate) use credentials::Credentials;
 pub(crate) use gatekeeper::{Gatekeeper, HEALTH_SERVICE};
 pub use issuer::IssuerFault;
 pub(crate) use issuer::{Issued, Issuer, RenewalRefusal};

@@ -1,8 +1,8 @@
-//! Logins to the web page, for operators whose browsers have no client certificate.
+//! Logins to the web page, for operators and viewers whose browsers have no client certificate.
 //!
-//! An operator gets a token over gRPC. It is in a link, where histories and proxies can see it, so it works once and
+//! A client gets a token over gRPC. It is in a link, where histories and proxies can see it, so it works once and
 //! only for a short time: the browser exchanges it for the secret of a session. Both are kept as hashes, in memory,
-//! with the names of the certificate that asked for them, so that they end when that is revoked or expires.
+//! with the certificate or API token that asked for them, so that they end when that is revoked or expires.
 
 use std::{
     collections::VecDeque,
@@ -14,10 +14,12 @@ use sha2::{Digest as _, Sha256};
 use types::Timestamp;
 use uuid::Uuid;
 
-use crate::listen::PeerInfo;
+use super::credentials::Credentials;
 
 /// Limit for tokens and sessions together. A new one beyond it ends the oldest.
 const MAX_LOGINS: usize = 1_000;
+/// The same for one owner, who therefore cannot end the sessions of others.
+const MAX_PER_OWNER: usize = 50;
 
 /// The tokens and sessions of the web page.
 #[derive(Debug, Default)]
@@ -27,7 +29,7 @@ pub(crate) struct PageLogins(Mutex<VecDeque<Login>>);
 struct Login {
     hash: [u8; 32],
     is_session: bool,
-    owner: PeerInfo,
+    owner: Credentials,
     end: Timestamp,
 }
 
@@ -37,8 +39,8 @@ impl PageLogins {
     /// How long a session lasts: a shift.
     pub(crate) const SESSION_TIME: Duration = Duration::from_secs(12 * 3_600);
 
-    /// A new token for the client of a connection.
-    pub(crate) fn token(&self, owner: PeerInfo, now: Timestamp) -> String {
+    /// A new token for the owner of these credentials.
+    pub(crate) fn token(&self, owner: Credentials, now: Timestamp) -> String {
         self.add(false, owner, now.after(Self::TOKEN_TIME))
     }
 
@@ -53,15 +55,19 @@ impl PageLogins {
     }
 
     /// The client that a session belongs to.
-    pub(crate) fn owner(&self, secret: &str, now: Timestamp) -> Option<PeerInfo> {
+    pub(crate) fn owner(&self, secret: &str, now: Timestamp) -> Option<Credentials> {
         let logins = self.current(now);
         logins.get(position(&logins, secret, true)?).map(|login| login.owner.clone())
     }
 
-    fn add(&self, is_session: bool, owner: PeerInfo, end: Timestamp) -> String {
+    fn add(&self, is_session: bool, owner: Credentials, end: Timestamp) -> String {
         let secret = format!("{}{}", Uuid::new_v4().simple(), Uuid::new_v4().simple());
         let mut logins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if logins.len() == MAX_LOGINS {
+        let name = owner.owner();
+        let own: Vec<_> = logins.iter().enumerate().filter(|(_, login)| login.owner.owner() == name).map(|(at, _)| at).collect();
+        if let Some(&oldest) = own.first().filter(|_| own.len() >= MAX_PER_OWNER) {
+            logins.remove(oldest);
+        } else if logins.len() == MAX_LOGINS {
             logins.pop_front();
         }
         logins.push_back(Login { hash: Sha256::digest(&secret).into(), is_session, owner, end });
@@ -83,19 +89,38 @@ fn position(logins: &VecDeque<Login>, secret: &str, is_session: bool) -> Option<
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
+    use crate::listen::{PeerInfo, certificate::Names};
+
+    fn certified(name: &str) -> Credentials {
+        let names = Names { common_name: name.to_owned(), ..Names::default() };
+        Credentials::Connection(PeerInfo { address: ([10, 0, 0, 1], 7).into(), names: Some(Arc::new(names)) })
+    }
+
+    #[test]
+    fn many_logins_of_one_owner_end_only_its_own() {
+        let (logins, now) = (PageLogins::default(), Timestamp::default());
+        let (of_ada, first) = (logins.token(certified("ada"), now), logins.token(certified("bob"), now));
+        for _ in 0..MAX_LOGINS {
+            logins.token(certified("bob"), now);
+        }
+        assert!(logins.begin_session(&of_ada, now).is_some());
+        assert!(logins.begin_session(&first, now).is_none());
+    }
 
     #[test]
     fn tokens_work_once_and_everything_ends() {
         let (logins, at) = (PageLogins::default(), |seconds: u64| Timestamp::from_micros(seconds * 1_000_000));
-        let token = || logins.token(PeerInfo { address: ([10, 0, 0, 1], 7).into(), names: None }, at(0));
+        let token = || logins.token(certified("ada"), at(0));
         let (used, late) = (token(), token());
         assert!(logins.owner(&used, at(1)).is_none(), "a token is no session");
         let session = logins.begin_session(&used, at(299)).unwrap();
         for (secret, seconds) in [(&used, 299), (&session, 299), (&late, 300)] {
             assert_eq!(logins.begin_session(secret, at(seconds)), None);
         }
-        assert_eq!(logins.owner(&session, at(299 + 43_199)).unwrap().address.port(), 7);
+        assert_eq!(logins.owner(&session, at(299 + 43_199)).unwrap().owner().as_deref(), Some("ada"));
         assert!(logins.owner(&session, at(299 + 43_200)).is_none());
     }
 }

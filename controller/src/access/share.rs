@@ -7,11 +7,12 @@ use std::{
 };
 
 use app::ops::Role;
+use fleet::ApiToken;
 use proto::MachineId;
 
 use crate::listen::PeerInfo;
 
-/// Limits for calls in flight: of a machine, of a service, and of an address if clients need no certificates.
+/// Limits for calls in flight: of a machine, of a service or viewer, and of an address if clients need no certificates.
 const MAX_PER_MACHINE: usize = 8;
 const MAX_PER_SERVICE: usize = 64;
 const MAX_PER_ADDRESS: usize = 256;
@@ -23,8 +24,10 @@ pub(super) struct Shares(Arc<Mutex<HashMap<Client, usize>>>);
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Client {
     Machine(MachineId),
-    /// A service, by the hash of its certificate.
+    /// A service or viewer, by the hash of its certificate.
     Service(Option<u64>),
+    /// The same by the hash of its token.
+    Token(String),
     Address(Option<IpAddr>),
 }
 
@@ -47,10 +50,22 @@ impl Shares {
             // Operators must always be able to inspect the site.
             Role::Operator => return Ok(InFlight { shares: self.clone(), client: None }),
             Role::Machine(id) => (Client::Machine(id.clone()), MAX_PER_MACHINE),
-            Role::Tenant | Role::Observer | Role::Service(_) => (Client::Service(certificate), MAX_PER_SERVICE),
+            Role::Viewer | Role::Tenant | Role::Observer | Role::Service(_) => (Client::Service(certificate), MAX_PER_SERVICE),
             Role::Nobody => (Client::Address(address), MAX_PER_MACHINE),
             Role::Anybody => (Client::Address(address), MAX_PER_ADDRESS),
         };
+        self.count(client, max)
+    }
+
+    /// The same for a call with a token, which has the limit of a certificate with its role.
+    pub(super) fn take_for_token(&self, caller: &Role, token: &ApiToken) -> Result<InFlight, usize> {
+        match caller {
+            Role::Operator => self.take(caller, None),
+            _ => self.count(Client::Token(token.hash.clone()), MAX_PER_SERVICE),
+        }
+    }
+
+    fn count(&self, client: Client, max: usize) -> Result<InFlight, usize> {
         let mut shares = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let calls = shares.entry(client.clone()).or_default();
         if *calls >= max {
@@ -92,6 +107,20 @@ mod tests {
         held.extend((0..64).map(|_| shares.take(&Role::Observer, Some(&service(1))).unwrap()));
         assert_eq!(shares.take(&Role::Observer, Some(&service(1))).err(), Some(64));
         shares.take(&Role::Observer, Some(&service(2))).unwrap();
+        let token = |hash: &str| ApiToken {
+            name: "script".into(),
+            hash: hash.into(),
+            role: fleet::TokenRole::Viewer,
+            actions: Vec::new(),
+            created_by: "ada".into(),
+            parent: None,
+            created_at: types::Timestamp::default(),
+            expires_at: types::Timestamp::default(),
+            last_used_at: None,
+        };
+        held.extend((0..64).map(|_| shares.take_for_token(&Role::Viewer, &token("a")).unwrap()));
+        assert_eq!(shares.take_for_token(&Role::Viewer, &token("a")).err(), Some(64));
+        shares.take_for_token(&Role::Viewer, &token("b")).unwrap();
         held.extend((0..256).map(|_| shares.take(&Role::Anybody, address).unwrap()));
         assert_eq!(shares.take(&Role::Anybody, address).err(), Some(256));
         held.extend((0..1000).map(|_| shares.take(&Role::Operator, address).unwrap()));

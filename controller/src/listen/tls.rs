@@ -32,9 +32,6 @@ pub struct TlsFault {
 #[derive(Debug)]
 pub(crate) struct TlsFiles {
     files: Tls,
-    /// Clients may connect without a certificate, as a machine's may have expired. The gatekeeper then allows only its
-    /// renewal.
-    optional: bool,
     current: ArcSwap<Loaded>,
 }
 
@@ -55,9 +52,9 @@ impl TlsFiles {
     ///
     /// # Errors
     /// [`TlsFault`] that names the one that is wrong.
-    pub(crate) fn open(files: &Tls, optional: bool) -> Result<Self, TlsFault> {
-        let current = ArcSwap::from_pointee(read(files, optional)?);
-        Ok(Self { files: files.clone(), optional, current })
+    pub(crate) fn open(files: &Tls) -> Result<Self, TlsFault> {
+        let current = ArcSwap::from_pointee(read(files)?);
+        Ok(Self { files: files.clone(), current })
     }
 
     /// Whether clients still accept the certificate in the file.
@@ -93,7 +90,7 @@ impl TlsFiles {
         let now = self.modified();
         if now != known {
             // If only some of the files were written yet, the next change triggers another try.
-            match self.check_expiry().and_then(|()| read(&self.files, self.optional)) {
+            match self.check_expiry().and_then(|()| read(&self.files)) {
                 Ok(config) => {
                     self.current.store(Arc::new(config));
                     tracing::info!("the TLS files have changed: new connections use them");
@@ -113,7 +110,7 @@ impl TlsFiles {
     }
 }
 
-fn read(files: &Tls, optional: bool) -> Result<Loaded, TlsFault> {
+fn read(files: &Tls) -> Result<Loaded, TlsFault> {
     let chain = certificates(&files.cert)?;
     let end = chain.iter().filter_map(|one| Names::of(one).end).min().map(|end| Timestamp::default().after(end));
     let key = pem(&files.key)?;
@@ -130,8 +127,9 @@ fn read(files: &Tls, optional: bool) -> Result<Loaded, TlsFault> {
                 roots.add(root).map_err(|error| fault(path, &error))?;
             }
             let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
-            let verifier = if optional { verifier.allow_unauthenticated() } else { verifier };
-            let verifier = verifier.build().map_err(|error| fault(path, &error))?;
+            // A client may have a token or a login instead, or a machine's certificate may have expired. The gatekeeper
+            // decides what it may call.
+            let verifier = verifier.allow_unauthenticated().build().map_err(|error| fault(path, &error))?;
             builder.with_client_cert_verifier(Arc::new(NamingRefusals(verifier, Rated::default())))
         }
     };

@@ -87,8 +87,7 @@ pub(crate) async fn serve_as(
 ) -> Result<(), ServeError> {
     let (gatekeeper, issuer) = identities::open(&config)?;
     boot_service::check_files(&config)?;
-    // With an issuer, clients may connect without a certificate, as theirs may have expired.
-    let tls = config.tls.as_ref().map(|tls| TlsFiles::open(tls, issuer.is_some())).transpose()?.map(Arc::new);
+    let tls = config.tls.as_ref().map(TlsFiles::open).transpose()?.map(Arc::new);
     // Hosts are moved all the same, and a new certificate is taken without a restart.
     if let Some(Err(fault)) = tls.as_deref().map(TlsFiles::check_expiry) {
         tracing::error!(%fault, "no client will connect");
@@ -128,7 +127,7 @@ pub(crate) async fn serve_as(
     let address = local(&listener, config.listen)?;
     let (boot, boot_metrics) = (BootServer::listen(&config, &site, address.port()).await?, BootMetrics::default());
     let site = site.with_boot(boot.as_ref().map(|boot| Arc::clone(&boot.service)));
-    let gatekeeper = gatekeeper.admitting_images_of(site.operations());
+    let gatekeeper = gatekeeper.guarding(site.operations());
     let page = WebPage::listen(&config, &gatekeeper).await?;
     let lead = site.store().lead().clone();
     let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
@@ -224,6 +223,11 @@ pub(crate) async fn serve_as(
         && let Err(error) = store.write_report_times().await
     {
         warn!(%error, "the times of DPUs' last reports are not written");
+    }
+    if lock.is_some()
+        && let Err(error) = store.write_token_uses().await
+    {
+        warn!(%error, "the last uses of API tokens are not written");
     }
     if let Some(log) = log.filter(|_| lock.is_some()) {
         log.flush().await;

@@ -44,12 +44,11 @@ impl WebPage {
     /// `None` if the configuration asks for no page.
     pub(super) async fn listen(config: &Config, gatekeeper: &Gatekeeper) -> Result<Option<Self>, ServeError> {
         let Some(wanted) = config.ui_listen else { return Ok(None) };
-        // Browsers with a login have no certificate, whether or not the gRPC server takes such clients.
-        let tls = config.tls.as_ref().map(|tls| TlsFiles::open(tls, true)).transpose()?.map(Arc::new);
+        let tls = config.tls.as_ref().map(TlsFiles::open).transpose()?.map(Arc::new);
         let listener = listen(wanted).await?;
         let logins = needs_login(config).then(Arc::default);
         let admission = match &logins {
-            Some(logins) => Admission::Operators(gatekeeper.clone(), Arc::clone(logins)),
+            Some(logins) => Admission::Readers(gatekeeper.clone(), Arc::clone(logins)),
             None if wanted.ip().is_loopback() => Admission::ThisMachine,
             None => Admission::Anybody,
         };

@@ -7,7 +7,7 @@ use tonic::Status;
 use types::Timestamp;
 
 use crate::{
-    access::{Gatekeeper, PageLogins},
+    access::{Credentials, Gatekeeper, PageLogins},
     listen::PeerInfo,
 };
 
@@ -21,8 +21,8 @@ pub(crate) enum Admission {
     ThisMachine,
     /// The site is configured as open.
     Anybody,
-    /// Operators, by their certificate or a login.
-    Operators(Gatekeeper, Arc<PageLogins>),
+    /// Operators and viewers, by their certificate or a login.
+    Readers(Gatekeeper, Arc<PageLogins>),
 }
 
 /// What a request says about its sender.
@@ -55,12 +55,13 @@ impl Admission {
             Self::ThisMachine => Err(Status::permission_denied(
                 "This page needs no login, so it answers only as localhost or under a loopback address.",
             )),
-            Self::Operators(gatekeeper, logins) => {
+            Self::Readers(gatekeeper, logins) => {
                 let owner = visitor.session.as_ref().and_then(|secret| logins.owner(secret, Timestamp::now()));
-                let is_operator = owner.iter().chain([&visitor.peer]).any(|peer| gatekeeper.is_operator(peer));
-                is_operator.then_some(()).ok_or_else(|| {
+                let own = Credentials::Connection(visitor.peer.clone());
+                let may_read = owner.iter().chain([&own]).any(|credentials| gatekeeper.may_read(credentials));
+                may_read.then_some(()).ok_or_else(|| {
                     Status::unauthenticated(
-                        "This page needs the certificate of an operator in the browser, or a login.",
+                        "This page needs the certificate of an operator or viewer in the browser, or a login.",
                     )
                 })
             }
@@ -69,7 +70,7 @@ impl Admission {
 
     /// Exchanges a token for the cookie of a session.
     pub(super) fn login(&self, token: &str) -> Result<String, Status> {
-        let Self::Operators(_, logins) = self else { return Err(Status::not_found("This page needs no login.")) };
+        let Self::Readers(_, logins) = self else { return Err(Status::not_found("This page needs no login.")) };
         let secret = logins.begin_session(token, Timestamp::now());
         let secret = secret.ok_or_else(|| Status::unauthenticated("This link has been used, or has expired."))?;
         // Lax, so that links in alerts work. No request changes anything.

@@ -32,6 +32,6 @@ pub use sql::{CommitFate, DatabaseLoad, Interference};
 pub use tables::{
     Added, AuditEvent, BmcKey, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost, EnrolmentToken,
     ExpectedHost, InstanceChange, LoginAttempt, LoginOutcome, PackFile, PackUse, RELEASED, StoredCanary, StoredPack,
-    WipeFilter,
+    TokenSecret, WipeFilter,
 };
 pub use writer::{Author, LeaderLease, Replica, Store, Tx};

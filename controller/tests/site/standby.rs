@@ -107,6 +107,25 @@ async fn both_of(dir: &Path, database: &Database, site_file: &str) -> (Controlle
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_standby_takes_over_the_api_tokens() {
+    let database = Database::postgres().await;
+    let dir = testbed::test_dir();
+    let (mut active, standby) = both(dir.path(), &database).await;
+    let kept = active.sitectl("token create kept --role viewer").await;
+    let revoked = active.sitectl("token create revoked --role viewer").await;
+    active.sitectl("token revoke revoked").await;
+    active.process.kill();
+    standby.serves().await;
+    for (secret, refusal) in [(kept, None), (revoked, Some(Code::Unauthenticated))] {
+        let mut request = tonic::Request::new(forge::VersionRequest::default());
+        request.metadata_mut().insert("authorization", format!("Bearer {}", secret.trim()).parse().unwrap());
+        let answer = ForgeClient::new(standby.channel().await).version(request).await;
+        assert_eq!(answer.err().map(|status| status.code()), refusal);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_standby_replaces_a_killed_controller() {
     let database = Database::postgres().await;
     let dir = testbed::test_dir();

@@ -21,7 +21,7 @@ impl Operations {
         caller: &Caller,
         request: &site::ListBmcKeysRequest,
     ) -> Result<Vec<site::BmcKey>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let hosts = match request.host.as_str() {
             "" => self.cached().await?.all(),
             host => vec![self.host_record(host).await?.into()],

@@ -1,17 +1,20 @@
 //! Who calls an operation, and what each role may do.
 
-use std::{collections::BTreeSet, fmt};
+use std::{collections::BTreeSet, fmt, sync::Arc};
 
+use fleet::{ApiToken, TokenRole};
 use proto::{MachineId, MachineKind};
 use store::Author;
 
 use super::error::OpError;
+use crate::act::service_action_names;
 
 /// The authenticated caller of an operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     role: Role,
     author: Option<Box<Author>>,
+    token: Option<Arc<ApiToken>>,
 }
 
 /// What kind of client a caller is.
@@ -25,6 +28,8 @@ pub enum Role {
     Machine(MachineId),
     /// An operator of the site.
     Operator,
+    /// Reads what operators read, except tenants' secrets, and changes nothing.
+    Viewer,
     /// A service that acts for tenants.
     Tenant,
     /// A service that reports events and health of hosts.
@@ -40,6 +45,28 @@ pub struct WorkScope {
     pub actions: BTreeSet<&'static str>,
     /// Whether it is also an observer.
     pub observes: bool,
+}
+
+impl WorkScope {
+    /// The actions that these patterns name. A `*` at the end of one stands for any text.
+    #[must_use]
+    pub fn matching(patterns: &[String]) -> Self {
+        let is_named = |action: &&str| patterns.iter().any(|pattern| names_action(pattern, action));
+        Self { actions: service_action_names().filter(is_named).collect(), observes: false }
+    }
+
+    /// Refuses a pattern that names no work of services.
+    pub fn check_pattern(pattern: &str) -> Result<(), String> {
+        let known: Vec<&'static str> = service_action_names().collect();
+        if known.iter().any(|action| names_action(pattern, action)) {
+            return Ok(());
+        }
+        Err(format!("is not work of services{}", types::did_you_mean(pattern, &known)))
+    }
+}
+
+fn names_action(pattern: &str, action: &str) -> bool {
+    pattern.strip_suffix('*').map_or(action == pattern, |start| action.starts_with(start))
 }
 
 /// A group of operations that the same roles may call. Operators have every permission.
@@ -59,19 +86,39 @@ pub enum Permission {
     ReportHostResults,
     /// Report events and facts of hosts.
     ReportEvents,
-    /// List, insert and remove health reports.
+    /// List health reports.
+    ReadHealth,
+    /// Insert and remove health reports.
     ReportHealth,
-    /// List, take and report work orders.
+    /// List work orders.
+    ReadWork,
+    /// Take and report work orders.
     DoWork,
     /// Stream work orders.
     FollowWork,
-    /// Allocate, change, find and release instances.
+    /// Find instances.
+    ReadInstances,
+    /// Allocate, change and release instances.
     ManageInstances,
+    /// Read the rest of the site. These operations change nothing, and return no tenant's secrets.
+    Read,
     /// Everything else.
     Operate,
 }
 
 impl Role {
+    /// The role that an API token gives.
+    #[must_use]
+    pub fn of_token(token: &ApiToken) -> Self {
+        match token.role {
+            TokenRole::Viewer => Self::Viewer,
+            TokenRole::Operator => Self::Operator,
+            TokenRole::Tenant => Self::Tenant,
+            TokenRole::Observer => Self::Observer,
+            TokenRole::Service => Self::Service(WorkScope::matching(&token.actions)),
+        }
+    }
+
     /// Whether the role has a permission.
     #[must_use]
     pub fn has(&self, permission: Permission) -> bool {
@@ -84,24 +131,25 @@ impl Role {
                 matches!(permission, ReadVersion | GetCertificate | RunDpuAgent | RunDiscovery)
             }
             Self::Machine(_) => {
-                matches!(permission, ReadVersion | RunDiscovery | ReportHostResults | ReportEvents | DoWork)
+                matches!(permission, ReadVersion | RunDiscovery | ReportHostResults | ReportEvents | ReadWork | DoWork)
             }
-            Self::Tenant => matches!(permission, ReadVersion | ManageInstances),
-            Self::Observer => matches!(permission, ReadVersion | ReportEvents | ReportHealth),
+            Self::Viewer => matches!(permission, ReadVersion | ReadHealth | ReadWork | FollowWork | ReadInstances | Read),
+            Self::Tenant => matches!(permission, ReadVersion | ReadInstances | ManageInstances),
+            Self::Observer => matches!(permission, ReadVersion | ReportEvents | ReadHealth | ReportHealth),
             Self::Service(scope) => {
-                matches!(permission, ReadVersion | DoWork | FollowWork)
+                matches!(permission, ReadVersion | ReadWork | DoWork | FollowWork)
                     || (scope.observes && Self::Observer.has(permission))
             }
         }
     }
 
-    /// Whether its calls with this permission need an author, for their audit events. Machines and services report too
-    /// often, and for themselves.
+    /// Whether its calls with this permission need an author, for the log and for their audit events. Machines and
+    /// services report too often, and for themselves.
     #[must_use]
     pub fn is_audited(&self, permission: Permission) -> bool {
         use Permission::*;
-        matches!(self, Self::Anybody | Self::Operator | Self::Tenant)
-            && matches!(permission, ReportEvents | ReportHealth | ManageInstances | Operate)
+        matches!(self, Self::Anybody | Self::Operator | Self::Viewer | Self::Tenant)
+            && matches!(permission, ReportEvents | ReadHealth | ReportHealth | ReadInstances | ManageInstances | Read | Operate)
     }
 
     /// Combines two roles of a client. Services can also be observers, and several services add up; otherwise the first
@@ -123,7 +171,17 @@ impl Caller {
     /// A caller whose changes are recorded as audit events if it has an author: see [`Role::is_audited`].
     #[must_use]
     pub fn new(role: Role, author: Option<Author>) -> Self {
-        Self { role, author: author.map(Box::new) }
+        Self { role, author: author.map(Box::new), token: None }
+    }
+
+    /// The same caller, who has its role from this API token.
+    #[must_use]
+    pub fn with_token(self, token: Option<Arc<ApiToken>>) -> Self {
+        Self { token, ..self }
+    }
+
+    pub(super) fn token(&self) -> Option<&ApiToken> {
+        self.token.as_deref()
     }
 
     /// The role that its credentials give it.
@@ -152,10 +210,11 @@ impl Caller {
         }
     }
 
-    /// Whether the caller may see and do the work of an action for a host. A host has only that of its discovery image.
+    /// Whether the caller may see the work of an action for a host and, with [`Permission::DoWork`], do it. A host has
+    /// only that of its discovery image.
     pub(super) fn may_work_on(&self, action: &str, host: &MachineId) -> bool {
         match &self.role {
-            Role::Anybody | Role::Operator => true,
+            Role::Anybody | Role::Operator | Role::Viewer => true,
             Role::Service(scope) => scope.actions.contains(action),
             Role::Machine(own) => own == host && action.starts_with("scout."),
             Role::Nobody | Role::Tenant | Role::Observer => false,
@@ -187,6 +246,7 @@ impl fmt::Display for Role {
             Self::Machine(id) if id.kind() == MachineKind::Dpu => write!(f, "DPU {id}"),
             Self::Machine(id) => write!(f, "host {id}"),
             Self::Operator => f.write_str("an operator"),
+            Self::Viewer => f.write_str("a viewer"),
             Self::Tenant => f.write_str("a tenants' service"),
             Self::Observer => f.write_str("an observer"),
             Self::Service(scope) => {

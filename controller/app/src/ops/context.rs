@@ -9,7 +9,7 @@ use std::{
 use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
 use store::{DirtyHosts, Store, Tx};
 
-use super::{caller::Caller, error::OpError, host_claims::HostClaims};
+use super::{caller::{Caller, Role}, error::OpError, host_claims::HostClaims};
 use crate::{boot::BootService, management::ManagementNetwork, rule_packs::RuleQueries};
 
 /// The operations of a site. Clones share their state.
@@ -116,6 +116,10 @@ impl Operations {
 
     /// Begins a change that a paused site accepts too: one that repairs the site, or only stores a report or a request.
     pub(super) async fn begin_even_if_paused(&self, caller: &Caller) -> Result<Change<'_>, OpError> {
+        // Also if an operation requires the wrong permission.
+        if *caller.role() == Role::Viewer {
+            return Err(OpError::PermissionDenied(format!("{caller} changes nothing")));
+        }
         let mut tx = self.store.write().await?;
         tx.set_author(caller.author());
         Ok(Change { tx, dirty: &self.dirty })

@@ -61,7 +61,7 @@ impl Operations {
         caller: &Caller,
         record: &HostRecord,
     ) -> Result<Option<site::HostHardware>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         if record.finding(&record.host.id, FindingId::HARDWARE).is_none() {
             return Ok(None);
         }

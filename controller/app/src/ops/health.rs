@@ -51,7 +51,7 @@ pub struct StoredReport {
 impl Operations {
     /// The reports on a host or a DPU.
     pub async fn machine_reports(&self, caller: &Caller, machine: &MachineId) -> Result<Vec<AppliedReport>, OpError> {
-        caller.require(Permission::ReportHealth)?;
+        caller.require(Permission::ReadHealth)?;
         let mut record = self.store.cached().await?.current(machine).ok_or_else(|| unknown_machine(machine))?;
         Ok(record.health.remove(machine).unwrap_or_default())
     }
@@ -112,7 +112,7 @@ impl Operations {
 
     /// The reports on a rack.
     pub async fn rack_reports(&self, caller: &Caller, rack: &str) -> Result<Vec<AppliedReport>, OpError> {
-        caller.require(Permission::ReportHealth)?;
+        caller.require(Permission::ReadHealth)?;
         check_name("rack", rack)?;
         Ok(self.store.cached().await?.rack_reports(rack))
     }
@@ -204,7 +204,7 @@ impl Operations {
 
     /// The reports on a host, a DPU or `rack/NAME`, by its name.
     pub async fn reports_on(&self, caller: &Caller, subject: &str) -> Result<Vec<AppliedReport>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         Ok(match self.report_subject(subject).await? {
             Subject::Machine { id, mut host } => host.health.remove(&id).unwrap_or_default(),
             Subject::Rack(rack) => self.store.cached().await?.rack_reports(&rack),

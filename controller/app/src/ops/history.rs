@@ -40,7 +40,7 @@ impl Operations {
         caller: &Caller,
         request: &site::ListActsRequest,
     ) -> Result<Vec<AuditEvent>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let since = match request.since_seconds {
             0 => Timestamp::default(),
             seconds => Timestamp::now().before(Duration::from_secs(seconds)),
@@ -52,7 +52,7 @@ impl Operations {
 
     /// A host by id or name. The error for a deleted one says so.
     pub async fn host_details(&self, caller: &Caller, host: &str) -> Result<HostDetails, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let record = match self.store.cached().await?.find(host) {
             Ok(record) => record,
             Err(missing) => return Err(self.deleted_host_error(host).await.unwrap_or(missing.into())),
@@ -70,7 +70,7 @@ impl Operations {
         id_or_name: &str,
         limit: u32,
     ) -> Result<(Vec<TransitionRecord>, Vec<AuditEvent>), OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let mut tx = self.store.read_for_list().await?;
         let (id, name) = match tx.find_host(id_or_name).await {
             Ok(host) => (host.id, host.name),
@@ -89,7 +89,7 @@ impl Operations {
 
     /// The deleted hosts, each with the audit event of the request to delete it, if there is one.
     pub async fn deleted_hosts(&self, caller: &Caller) -> Result<Vec<(DeletedHost, Option<AuditEvent>)>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let mut tx = self.store.read_for_list().await?;
         let hosts = tx.deleted_hosts().await?;
         let what = format!("requested {}", RequestKind::ForceDelete);

@@ -111,7 +111,7 @@ impl Operations {
 
     /// The hosts that are listed, but not found yet.
     pub async fn expected_hosts(&self, caller: &Caller) -> Result<Vec<site::ExpectedHost>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         Ok(self.store.read().await?.expected_hosts().await?.into_iter().map(without_credentials).collect())
     }
 

@@ -10,7 +10,7 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::instance_id,
-    tenant_view::{tenant_view, terminated},
+    tenant_view::{mask_secrets, tenant_view, terminated},
 };
 
 /// Limit for instances in one request.
@@ -32,7 +32,7 @@ impl Operations {
         caller: &Caller,
         filter: &forge::InstanceSearchFilter,
     ) -> Result<Vec<InstanceId>, OpError> {
-        caller.require(Permission::ManageInstances)?;
+        caller.require(Permission::ReadInstances)?;
         let vpc: Option<VpcId> =
             filter.vpc_id.as_deref().map(|text| text.parse().map_err(|error| invalid("vpc_id", error))).transpose()?;
         let hosts = self.store.cached().await?.all();
@@ -42,13 +42,14 @@ impl Operations {
         Ok(found.into_iter().map(|instance| instance.id).collect())
     }
 
-    /// Instances by id. Unknown ids are omitted, and the instances that have just been released come last.
+    /// Instances by id. Unknown ids are omitted, and the instances that have just been released come last. A viewer gets
+    /// them without their tenants' secrets.
     pub async fn find_instances(
         &self,
         caller: &Caller,
         ids: &[common::InstanceId],
     ) -> Result<Vec<forge::Instance>, OpError> {
-        caller.require(Permission::ManageInstances)?;
+        caller.require(Permission::ReadInstances)?;
         if ids.len() > MAX_INSTANCES {
             return Err(invalid("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
         }
@@ -67,6 +68,9 @@ impl Operations {
             let released = tx.released_instances(&gone, since).await?;
             instances.extend(released.into_iter().map(terminated));
         }
+        if *caller.role() == Role::Viewer {
+            instances.iter_mut().filter_map(|instance| instance.config.as_mut()).for_each(mask_secrets);
+        }
         Ok(instances)
     }
 
@@ -83,7 +87,7 @@ impl Operations {
 
     /// The history of an instance, which may be gone, newest first.
     pub async fn instance_history(&self, caller: &Caller, id: InstanceId) -> Result<Vec<InstanceChange>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let history = self.store.read_for_list().await?.instance_history(id).await?;
         if history.is_empty() {
             return Err(OpError::NotFound(format!("nothing is known of an instance {id}")));

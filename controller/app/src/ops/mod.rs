@@ -11,6 +11,7 @@
 
 mod addresses;
 mod allocate;
+mod api_tokens;
 mod arguments;
 mod bmcs;
 mod boot;

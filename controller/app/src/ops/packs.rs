@@ -35,7 +35,7 @@ const MAX_CANARY_DURATION: Duration = Duration::from_secs(7 * 86_400);
 impl Operations {
     /// The last activations of packs and the last canaries, newest first.
     pub async fn pack_history(&self, caller: &Caller) -> Result<(Vec<PackUse>, Vec<StoredCanary>), OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let mut tx = self.store.read().await?;
         Ok((tx.pack_uses(MAX_USES).await?, tx.canaries(MAX_CANARIES).await?))
     }
@@ -47,7 +47,7 @@ impl Operations {
         packs: &RulePacks,
         start: &str,
     ) -> Result<(String, Vec<PackFile>), OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let mut hashes = match start {
             "" => vec![packs.rules().current().hash().to_owned()],
             _ => self.store.read().await?.pack_hashes().await?,
@@ -119,7 +119,7 @@ impl Operations {
 
     /// How the running canary is doing, or how the last one ended.
     pub async fn canary(&self, caller: &Caller, packs: &RulePacks) -> Result<CanaryProgress, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let progress = packs.canary_progress().await?;
         let none =
             || OpError::NotFound("there has been no canary: `sitectl rules apply --canary` starts one".to_owned());

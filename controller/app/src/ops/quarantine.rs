@@ -14,7 +14,7 @@ use super::{
 impl Operations {
     /// The quarantine that a host is in.
     pub async fn quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let record = self.store.cached().await?.host(host).ok_or_else(|| unknown(host))?;
         Ok(record.host.quarantine.clone())
     }

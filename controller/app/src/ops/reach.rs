@@ -24,7 +24,7 @@ const CLIENT_PORT: u16 = 49152;
 impl Operations {
     /// Follows a packet and its reply through the desired configuration.
     pub async fn explain_reach(&self, caller: &Caller, request: site::ReachRequest) -> Result<site::Reach, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let (settings, cache) = (self.network()?, self.store.cached().await?);
         let source = optional_address("source", &request.source)?;
         let sender = host_of(&cache, "instance_id", &request.instance_id)?;

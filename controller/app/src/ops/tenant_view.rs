@@ -53,6 +53,28 @@ fn without_credentials(mut config: forge::InstanceConfig) -> forge::InstanceConf
     config
 }
 
+/// Replaces the user data and the iPXE script with `***`. The credentials of an image's URL are masked for everybody.
+pub(super) fn mask_secrets(config: &mut forge::InstanceConfig) {
+    // Without `..`, so that a new field is not forgotten.
+    let Some(forge::InstanceOperatingSystemConfig {
+        variant,
+        user_data,
+        phone_home_enabled: _,
+        run_provisioning_instructions_on_every_boot: _,
+        ssh_keys: _,
+    }) = &mut config.os
+    else {
+        return;
+    };
+    let script = match variant {
+        Some(Variant::Ipxe(inline)) => Some(&mut inline.ipxe_script),
+        Some(Variant::Image(_) | Variant::OsImageId(_) | Variant::OperatingSystemId(_)) | None => None,
+    };
+    for secret in [user_data.as_mut(), script].into_iter().flatten().filter(|secret| !secret.is_empty()) {
+        "***".clone_into(secret);
+    }
+}
+
 /// The updates that wait for the tenant's consent, each with its name for the tenant.
 pub(super) fn unapproved_updates(record: &HostRecord) -> impl Iterator<Item = (&Request, &'static str)> {
     let updates = [(RequestKind::HostReprovision, "host firmware"), (RequestKind::DpuReprovision, "DPU software")];

@@ -60,7 +60,7 @@ impl Operations {
         caller: &Caller,
         request: &site::ListWipesRequest,
     ) -> Result<(Vec<WipeRecord>, String), OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let given = |field: &str, text: &str| {
             short_text(field, text.trim()).map(|text| Some(text).filter(|text| !text.is_empty()))
         };

@@ -46,7 +46,7 @@ pub struct WorkDetails {
 impl Operations {
     /// The open orders that the caller may work on, oldest first: those of a host, or of all if `host` is empty.
     pub async fn open_work(&self, caller: &Caller, host: &str) -> Result<Vec<(WorkOrder, Arc<HostRecord>)>, OpError> {
-        caller.require(Permission::DoWork)?;
+        caller.require(Permission::ReadWork)?;
         let site = self.store.cached().await?;
         let hosts = match (host, caller.role()) {
             // Whichever it names: it must not find out which others there are.
@@ -66,7 +66,7 @@ impl Operations {
 
     /// An order, which may have ended.
     pub async fn work_order(&self, caller: &Caller, order: &str) -> Result<WorkDetails, OpError> {
-        caller.require(Permission::DoWork)?;
+        caller.require(Permission::ReadWork)?;
         let mut tx = self.store.read().await?;
         let order = find(&mut tx, caller, order).await?;
         with_machines(&mut tx, order).await

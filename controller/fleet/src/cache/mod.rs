@@ -2,6 +2,7 @@
 //!
 //! [`SiteCache`] reads it. Only the holder of its [`CacheWriter`], which is the store, publishes changes.
 
+mod api_tokens;
 mod changes;
 mod hosts;
 mod instance_users;
@@ -13,6 +14,7 @@ mod site_cache;
 mod stats;
 mod writer;
 
+pub use api_tokens::ApiTokens;
 pub use changes::ChangedDpus;
 pub use instance_users::{Used, used_by};
 pub use networks::{DueBatches, Networks};

@@ -20,6 +20,7 @@ use proto::MachineId;
 use types::Timestamp;
 
 use super::{
+    api_tokens::ApiTokens,
     changes::{ChangeLog, ChangedDpus},
     hosts::CachedHosts,
     instance_users::Used,
@@ -44,6 +45,8 @@ pub struct SiteCache {
     pub(super) pools: RwLock<CachedPools>,
     pub(super) racks: RwLock<RackReports>,
     pub(super) services: ArcSwap<Vec<ExtensionService>>,
+    /// API tokens.
+    pub api_tokens: ApiTokens,
     /// Encoded answers to polls.
     pub answers: KeptAnswers,
     pub(super) changes: ChangeLog,

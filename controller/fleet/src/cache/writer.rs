@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     ids::VpcId,
-    records::{ExtensionService, HostRecord, SecurityGroup, Vpc},
+    records::{ApiToken, ExtensionService, HostRecord, SecurityGroup, Vpc},
 };
 
 /// Changed data, as it will be after the commit.
@@ -37,6 +37,8 @@ pub struct SiteUpdate {
     pub racks: RackReports,
     /// All extension services, if they have changed.
     pub services: Option<Vec<ExtensionService>>,
+    /// All API tokens, if they have changed.
+    pub api_tokens: Option<Vec<ApiToken>>,
     /// All instances that are due for new versions, if more have become so.
     pub due: Option<DueBatches>,
     /// Numbers of the batches of those that are done.
@@ -117,6 +119,9 @@ impl CacheWriter {
         }
         if let Some(services) = changed.services {
             self.services.store(Arc::new(services));
+        }
+        if let Some(tokens) = changed.api_tokens {
+            self.api_tokens.replace(tokens);
         }
         let (mut known, hosts) = (self.write(), changed.hosts.len());
         for (host, record) in changed.hosts {

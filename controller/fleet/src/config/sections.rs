@@ -199,6 +199,8 @@ pub struct Access {
     pub machines: Vec<String>,
     /// May do everything.
     pub operators: Vec<String>,
+    /// May read what operators read, except tenants' secrets, and change nothing.
+    pub viewers: Vec<String>,
     /// Services that act for tenants.
     pub tenants: Vec<String>,
     /// Services that report events and health of hosts.
@@ -214,6 +216,7 @@ impl Default for Access {
         Self {
             machines: vec!["spiffe://forge.local/forge-system/machine/{machine_id}".to_owned()],
             operators: vec!["OU=operators".to_owned()],
+            viewers: vec!["OU=viewers".to_owned()],
             tenants: vec!["OU=tenants".to_owned()],
             observers: vec!["OU=observers".to_owned()],
             services: BTreeMap::new(),

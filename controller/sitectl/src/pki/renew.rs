@@ -33,6 +33,7 @@ pub(super) fn subject_of(dir: &Path, name: &str) -> Result<Subject, Failure> {
     let unit = unit.and_then(|part| part.value.decode_as::<DirectoryString>().ok());
     Ok(match (name.to_owned(), unit.ok_or_else(|| refused(&"it names no unit"))?.value().into_owned()) {
         (name, unit) if unit == "operators" => Subject::Operator { name },
+        (name, unit) if unit == "viewers" => Subject::Viewer { name },
         (name, unit) => Subject::Service { name, unit },
     })
 }

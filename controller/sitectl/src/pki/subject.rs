@@ -22,6 +22,11 @@ pub(super) enum Subject {
         /// Name of the person
         name: String,
     },
+    /// For a viewer, who reads what operators read, except tenants' secrets, and changes nothing
+    Viewer {
+        /// Name of the person
+        name: String,
+    },
     /// For a service; the controller's `[access]` says what its unit may do
     Service {
         /// Name of the service
@@ -45,7 +50,7 @@ impl Subject {
     pub(super) fn file_name(&self) -> &str {
         match self {
             Self::Controller { .. } => "controller",
-            Self::Operator { name } | Self::Service { name, .. } => name,
+            Self::Operator { name } | Self::Viewer { name } | Self::Service { name, .. } => name,
             Self::Machine { id, .. } => id.as_str(),
         }
     }
@@ -64,6 +69,7 @@ impl Subject {
                 None
             }
             Self::Operator { .. } => Some("operators"),
+            Self::Viewer { .. } => Some("viewers"),
             Self::Service { unit, .. } => Some(unit.as_str()),
             Self::Machine { id, uri } => {
                 let default = fleet::Access::default().machines.into_iter().next();
@@ -94,7 +100,7 @@ impl Subject {
                  [tls]\ncert = \"{cert}\"\nkey = \"{key}\"\nclient_ca = \"{dir}/clients.pem\"\n\n\
                  [issuer]\ncert = \"{dir}/dpu-ca.pem\"\nkey = \"{dir}/dpu-ca.key\""
             ),
-            Self::Operator { .. } => {
+            Self::Operator { .. } | Self::Viewer { .. } => {
                 format!("export SITECTL_CA={ca} SITECTL_CERT={cert} SITECTL_KEY={key}")
             }
             Self::Service { .. } | Self::Machine { .. } => {

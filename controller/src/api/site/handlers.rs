@@ -14,6 +14,7 @@ use tonic::{Request, Response, Status, async_trait};
 
 use super::{
     addresses::parse_address,
+    api_tokens::token_to_proto,
     canary::canary_to_proto,
     discover::DiscoveryStream,
     extension_services::service_to_proto,
@@ -36,7 +37,6 @@ use crate::{
         health_reports::reports_to_proto,
         issuer::no_issuer,
     },
-    listen::PeerInfo,
 };
 
 type SiteResult<T> = Result<Response<T>, Status>;
@@ -404,7 +404,24 @@ impl Site for SiteService {
     }
 
     async fn login_to_page(&self, request: Request<site::PageLoginRequest>) -> SiteResult<site::PageLogin> {
-        respond(self.page_login(request.extensions().get::<PeerInfo>()))
+        respond(self.page_login(Admission::of(&request).credentials()))
+    }
+
+    async fn create_api_token(&self, request: Request<site::CreateApiTokenRequest>) -> SiteResult<site::CreatedApiToken> {
+        let (caller, request) = split(request);
+        let created = self.ops.create_api_token(&caller, request).await;
+        respond(created.map(|(token, secret)| site::CreatedApiToken { token: Some(token_to_proto(token)), secret: secret.reveal() }))
+    }
+
+    async fn list_api_tokens(&self, request: Request<()>) -> SiteResult<site::ApiTokens> {
+        let caller = caller_of(&request);
+        let tokens = self.ops.api_tokens(&caller).await;
+        respond(tokens.map(|tokens| site::ApiTokens { tokens: tokens.into_iter().map(token_to_proto).collect() }))
+    }
+
+    async fn revoke_api_token(&self, request: Request<site::ApiTokenRef>) -> SiteResult<site::RevokedApiTokens> {
+        let (caller, request) = split(request);
+        respond(self.ops.revoke_api_token(&caller, &request.name).await.map(|names| site::RevokedApiTokens { names }))
     }
 
     async fn list_facts(&self, _: Request<site::ListFactsRequest>) -> SiteResult<site::ListFactsResponse> {

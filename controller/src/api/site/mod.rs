@@ -1,6 +1,7 @@
 //! The operator interface. `handlers` has all calls; the other files have the views and conversions of one topic each.
 
 mod addresses;
+mod api_tokens;
 mod bmcs;
 mod canary;
 mod discover;

@@ -1,5 +1,5 @@
-//! Task `memory`: brings memory and database together. It writes when DPUs last reported, as their unchanged reports are
-//! counted in memory, and compares a sample of hosts.
+//! Task `memory`: brings memory and database together. It writes when DPUs last reported, and when API tokens were last
+//! used, which calls record only in memory, and compares a sample of hosts.
 
 use std::time::Duration;
 
@@ -15,6 +15,9 @@ pub(in crate::serve) async fn run(store: Store, interval: Duration, heartbeat: H
         match store.write_report_times().await {
             Ok(_) => heartbeat.beat(),
             Err(error) => warn!(%error, "the times of DPUs' last reports are not written yet"),
+        }
+        if let Err(error) = store.write_token_uses().await {
+            warn!(%error, "the last uses of API tokens are not written yet");
         }
         // What differs is logged and counted where it is found.
         if let Err(error) = store.check_cache().await {

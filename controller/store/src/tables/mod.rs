@@ -2,6 +2,7 @@
 
 mod actions;
 mod addresses;
+mod api_tokens;
 mod audit_events;
 mod bmc_keys;
 mod canaries;
@@ -50,6 +51,7 @@ mod vpcs;
 mod wipe_records;
 mod work_orders;
 
+pub use api_tokens::TokenSecret;
 pub use audit_events::AuditEvent;
 pub use bmc_keys::BmcKey;
 pub use canaries::{CanaryEnd, CanaryOutcome, CanaryPlan, StoredCanary};

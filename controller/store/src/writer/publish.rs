@@ -121,14 +121,15 @@ impl Tx {
         Ok(cache)
     }
 
-    /// Adds the rest to that, once: security groups, counts of pools, reports on racks, extension services, due
-    /// renewals, and the times of reports.
+    /// Adds the rest to that, once: security groups, counts of pools, reports on racks, extension services, API
+    /// tokens, due renewals, and the times of reports.
     pub(crate) async fn complete(&mut self, cache: &CacheWriter) -> Result<()> {
         let rest = SiteUpdate {
             groups: self.security_groups().await?.into_iter().map(|group| (group.name.clone(), Some(group))).collect(),
             held: self.numbers_and_forgotten().await?,
             racks: self.all_rack_reports().await?,
             services: Some(self.extension_services().await?),
+            api_tokens: Some(self.api_tokens().await?),
             due: Some(self.due_renewals().await?),
             ..SiteUpdate::default()
         };
@@ -148,9 +149,10 @@ impl Tx {
             held.push(self.all_forgotten().await?);
         }
         let services = if self.touched.services { Some(self.extension_services().await?) } else { None };
+        let api_tokens = if self.touched.api_tokens { Some(self.api_tokens().await?) } else { None };
         let due = if self.touched.renewals { Some(self.due_renewals().await?) } else { None };
         let renewed = std::mem::take(&mut self.touched.renewed);
-        let changed = SiteUpdate { hosts, vpcs, groups, held, racks, services, due, renewed };
+        let changed = SiteUpdate { hosts, vpcs, groups, held, racks, services, api_tokens, due, renewed };
         #[cfg(debug_assertions)]
         {
             // So that tests count what a release build does.

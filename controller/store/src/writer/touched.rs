@@ -37,6 +37,8 @@ pub(crate) struct Touched {
     pub(crate) racks: BTreeSet<String>,
     /// Whether extension services have changed.
     pub(crate) services: bool,
+    /// Whether API tokens have changed.
+    pub(crate) api_tokens: bool,
     /// Whether new versions of instances have become due.
     pub(crate) renewals: bool,
     /// Numbers of the batches of those that are done.
@@ -54,6 +56,7 @@ impl Touched {
         self.groups.append(&mut other.groups);
         self.racks.append(&mut other.racks);
         self.services |= other.services;
+        self.api_tokens |= other.api_tokens;
         self.renewals |= other.renewals;
         self.renewed.append(&mut other.renewed);
         self.held.append(&mut other.held);

@@ -7,3 +7,5 @@ mod renewal;
 mod revocation;
 mod roles;
 mod services;
+mod tokens;
+mod viewer;

@@ -103,6 +103,23 @@ async fn as_machine(url: &str, pki: &Path, holder: &proto::MachineId, asked: &pr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_viewer_reads_with_the_settings_that_pki_prints() {
+    let dir = testbed::test_dir();
+    let pki = dir.path().join("pki").display().to_string();
+    printed("", &format!("pki init oslo-1 --dir {pki}")).await;
+    let tls = printed("", &format!("pki issue controller 127.0.0.1 --dir {pki}")).await;
+    let issued = printed("", &format!("pki issue viewer bob --dir {pki}")).await;
+    let daemon = start(dir.path(), config(dir.path(), &tls)).await;
+    let bob = format!("{issued}\nexport SITECTL_CONTROLLER=https://{}", daemon.address);
+    for line in ["host list", "host show host-1", "host explain host-1", "health list host-1", "dpu status"] {
+        assert!(!printed(&bob, line).await.is_empty(), "{line}");
+    }
+    let refusal = "sitectl: a viewer may not call /site.Site/LabelHost";
+    assert_eq!(refused(&bob, "host label host-1 a=b").await, (1, refusal.to_owned()));
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn mistakes_with_certificates_are_named() {
     let dir = testbed::test_dir();
     let [pki, other] = ["pki", "other"].map(|name| dir.path().join(name).display().to_string());

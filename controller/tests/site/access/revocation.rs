@@ -80,7 +80,7 @@ async fn a_dpu_has_one_stream_for_itself_until_it_is_revoked() {
     site.daemon.stop().await;
 }
 
-async fn end_of<T>(stream: &mut tonic::Streaming<T>) -> Code {
+pub(super) async fn end_of<T>(stream: &mut tonic::Streaming<T>) -> Code {
     let reading = async {
         loop {
             match stream.message().await {

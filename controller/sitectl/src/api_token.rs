@@ -1,0 +1,78 @@
+//! `sitectl token`: API tokens for people and scripts that have no certificate.
+
+use std::time::{Duration, SystemTime};
+
+use clap::builder::PossibleValuesParser;
+use fleet::TokenRole;
+use proto::site::{ApiToken, ApiTokenRef, CreateApiTokenRequest};
+
+use crate::{
+    connect::Controller,
+    events::duration,
+    failure::Failure,
+    output::{Format, ago, clock, table},
+};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum TokenCommand {
+    /// Creates a token, and prints its secret, which is not shown again
+    #[command(after_help = "Example:\n  sitectl token create inventory --role viewer --for 90d > token")]
+    Create {
+        /// Its name; audit events show it as `token:NAME`
+        name: String,
+        /// What its holder may do
+        #[arg(long, value_parser = PossibleValuesParser::new(TokenRole::ALL.map(TokenRole::name)))]
+        role: String,
+        /// For a service: an action whose work orders it may take, e.g. `dpf.*`; can be repeated
+        #[arg(long = "action", value_name = "ACTION", required_if_eq("role", "service"))]
+        actions: Vec<String>,
+        /// How long it is valid, up to 365d; 30d by default
+        #[arg(long = "for", value_name = "TIME", value_parser = duration)]
+        valid: Option<Duration>,
+    },
+    /// Lists the tokens, with their expiry and last use
+    List,
+    /// Revokes a token at once, and the tokens that were created with it
+    Revoke {
+        /// Its name
+        name: String,
+    },
+}
+
+pub(crate) async fn run(command: TokenCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
+    let failure = controller.failure();
+    match command {
+        TokenCommand::Create { name, role, actions, valid } => {
+            let request = CreateApiTokenRequest { name, role, actions, valid_seconds: valid.unwrap_or_default().as_secs() };
+            let answer = controller.site.create_api_token(request).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| {
+                // Standard output has only the secret, so that it can go to a file.
+                if let Some(token) = &answer.token {
+                    eprintln!("token {} is valid until {}; it is not shown again", token.name, clock(&token.expires_at));
+                }
+                answer.secret.clone()
+            })
+        }
+        TokenCommand::List => {
+            let answer = controller.site.list_api_tokens(()).await.map_err(failure)?.into_inner();
+            let headers = ["NAME", "ROLE", "EXPIRES", "LAST USED", "CREATED BY"];
+            format.answer(&answer, |answer| table(headers, answer.tokens.iter().map(row).collect(), "no tokens"))
+        }
+        TokenCommand::Revoke { name } => {
+            let answer = controller.site.revoke_api_token(ApiTokenRef { name }).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| {
+                answer.names.iter().map(|name| format!("token {name} is revoked")).collect::<Vec<_>>().join("\n")
+            })
+        }
+    }
+}
+
+fn row(token: &ApiToken) -> [String; 5] {
+    let role = match token.actions.as_slice() {
+        [] => token.role.clone(),
+        actions => format!("{} ({})", token.role, actions.join(", ")),
+    };
+    let expires = format!("{}{}", clock(&token.expires_at), if token.expired { " (expired)" } else { "" });
+    let used = if token.last_used_at.is_empty() { "never".to_owned() } else { ago(&token.last_used_at, SystemTime::now()) };
+    [token.name.clone(), role, expires, used, token.created_by.clone()]
+}

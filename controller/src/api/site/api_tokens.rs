@@ -1,0 +1,20 @@
+//! API tokens on the wire.
+
+use fleet::ApiToken;
+use proto::site;
+use types::Timestamp;
+
+use super::summary::time_text;
+
+pub(super) fn token_to_proto(token: ApiToken) -> site::ApiToken {
+    site::ApiToken {
+        expired: token.has_expired(Timestamp::now()),
+        role: token.role.to_string(),
+        created_at: token.created_at.to_string(),
+        expires_at: token.expires_at.to_string(),
+        last_used_at: time_text(token.last_used_at),
+        name: token.name,
+        actions: token.actions,
+        created_by: token.created_by,
+    }
+}

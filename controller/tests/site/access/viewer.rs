@@ -1,0 +1,211 @@
+//! A viewer reads what operators read, changes nothing, and sees no secrets: shown for every rpc of the descriptors.
+
+use std::time::Duration;
+
+use prost::{
+    Message as _,
+    bytes::{Buf as _, BufMut as _},
+};
+use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor};
+use proto::{
+    forge::{self, forge_client::ForgeClient, instance_operating_system_config::Variant},
+    site::{self, site_client::SiteClient},
+};
+use serde_json::{Value, json};
+use tonic::{
+    Code, Request, Status,
+    client::Grpc,
+    codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
+    transport::Channel,
+};
+
+use super::tokens::{authorized, browser, create, page_session, site_with};
+use crate::support::{
+    DPUS, Guarded, SITE_FILE_PASSWORD, TENANT, acknowledgement, allocation, dpu, eventually, host, instance_config,
+};
+
+/// Each secret of the tenant contains this.
+const SECRET: &str = "tenant-secret";
+const SECRETS: [&str; 3] = [SECRET, SITE_FILE_PASSWORD, "canary-Zq7-leaf"];
+
+/// Passes messages on as they are encoded.
+struct Raw;
+
+impl Codec for Raw {
+    type Encode = Vec<u8>;
+    type Decode = Vec<u8>;
+    type Encoder = Self;
+    type Decoder = Self;
+
+    fn encoder(&mut self) -> Self {
+        Self
+    }
+
+    fn decoder(&mut self) -> Self {
+        Self
+    }
+}
+
+impl Encoder for Raw {
+    type Item = Vec<u8>;
+    type Error = Status;
+
+    fn encode(&mut self, message: Vec<u8>, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        buffer.put_slice(&message);
+        Ok(())
+    }
+}
+
+impl Decoder for Raw {
+    type Item = Vec<u8>;
+    type Error = Status;
+
+    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Vec<u8>>, Status> {
+        Ok(Some(buffer.copy_to_bytes(buffer.remaining()).to_vec()))
+    }
+}
+
+/// The first message of the response, as text. A stream may have none.
+async fn call(channel: &Channel, rpc: &MethodDescriptor, request: Request<Vec<u8>>) -> Result<String, Status> {
+    let path = format!("/{}/{}", rpc.parent_service().full_name(), rpc.name());
+    let mut grpc = Grpc::new(channel.clone());
+    grpc.ready().await.unwrap();
+    let mut messages = grpc.server_streaming(request, path.parse().unwrap(), Raw).await?.into_inner();
+    let limit = Duration::from_secs(if rpc.is_server_streaming() { 1 } else { 100 });
+    let first = tokio::time::timeout(limit, messages.message()).await.unwrap_or(Ok(None))?;
+    Ok(String::from_utf8_lossy(&first.unwrap_or_default()).into_owned())
+}
+
+/// Whether the HTTP API has it as GET, which must change nothing.
+fn is_get(rpc: &MethodDescriptor) -> bool {
+    let binding = rpc.parent_pool().get_extension_by_name("google.api.http").unwrap();
+    rpc.options().get_extension(&binding).as_message().unwrap().has_field_by_name("get")
+}
+
+/// A request with those of the values that it has fields for.
+fn request_of(rpc: &MethodDescriptor, values: &Value) -> Vec<u8> {
+    let mut values = values.as_object().unwrap().clone();
+    values.retain(|name, _| rpc.input().get_field_by_name(name).is_some());
+    DynamicMessage::deserialize(rpc.input(), Value::Object(values)).unwrap().encode_to_vec()
+}
+
+/// Gives both hosts instances with all kinds of secrets, and returns their ids.
+async fn rent_hosts(operator: &Channel) -> Vec<String> {
+    let (mut site, mut forge) = (SiteClient::new(operator.clone()), ForgeClient::new(operator.clone()));
+    let vpc = json!({ "name": "blue", "tenant_organization_id": TENANT, "prefixes": ["192.0.2.0/24"] });
+    let vpc = site.create_vpc(serde_json::from_value::<site::CreateVpcRequest>(vpc).unwrap()).await.unwrap();
+    let interface = json!({ "vpc_prefix_id": { "value": vpc.get_ref().prefixes[0].id } });
+    let service = site::PutExtensionServiceRequest {
+        name: "vpn".into(),
+        tenant_organization_id: TENANT.into(),
+        data: format!("{SECRET}-manifest"),
+    };
+    site.put_extension_service(service).await.unwrap();
+    let image = forge::DiskImage {
+        url: format!("https://user:{SECRET}@images.example/os.raw?signature={SECRET}"),
+        sha256: "ab".repeat(32),
+    };
+    let script = forge::InlineIpxe { ipxe_script: format!("#!ipxe\necho {SECRET}") };
+    let mut ids = Vec::new();
+    for (n, variant) in [(1, Variant::Ipxe(script)), (2, Variant::Image(image))] {
+        let mut config = instance_config(vec![serde_json::from_value(interface.clone()).unwrap()]);
+        config.os = Some(forge::InstanceOperatingSystemConfig {
+            variant: Some(variant),
+            user_data: Some(format!("#cloud-config\npassword: {SECRET}")),
+            ..Default::default()
+        });
+        for id in (0..DPUS).map(|place| dpu(n, place)) {
+            let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&id).into()) };
+            let wanted = forge.get_managed_host_network_config(request).await.unwrap();
+            forge.record_dpu_network_status(acknowledgement(&id, wanted.get_ref())).await.unwrap();
+        }
+        let request = forge::InstanceAllocationRequest { config: Some(config), ..allocation(n, Vec::new()) };
+        ids.push(forge.allocate_instance(request).await.unwrap().into_inner().id.unwrap().value);
+    }
+    ids
+}
+
+async fn rented_site() -> (Guarded, Channel, Vec<String>) {
+    let site = site_with("[instances]\nfulfilled_by_others = ['os.ipxe', 'os.user_data', 'os.image']").await;
+    let operator = site.channel(Some(&site.ca.unit("operators")));
+    let instances = rent_hosts(&operator).await;
+    (site, operator, instances)
+}
+
+fn assert_no_secret(what: &str, text: &str) {
+    assert!(!SECRETS.iter().any(|secret| text.contains(secret)), "{what} shows a secret to a viewer");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
+    let (site, operator, instances) = rented_site().await;
+    let token = create(&site, "dashboard", "viewer").await;
+    let (certified, anonymous) = (site.channel(Some(&site.ca.unit("viewers"))), site.channel(None));
+    let mut auditor = SiteClient::new(operator.clone());
+    let events = auditor.list_acts(site::ListActsRequest::default()).await.unwrap().into_inner();
+    let pool = DescriptorPool::decode(proto::DESCRIPTORS).unwrap();
+    let rpcs: Vec<_> = pool.services().flat_map(|service| service.methods().collect::<Vec<_>>()).collect();
+    let (mut read, mut with_secrets) = (0, Vec::new());
+    for rpc in &rpcs {
+        let name = rpc.name();
+        let as_viewers = async |message: &Vec<u8>| {
+            let by_token = call(&anonymous, rpc, authorized(&token, message.clone())).await;
+            [by_token, call(&certified, rpc, Request::new(message.clone())).await]
+        };
+        // A login is kept in memory only.
+        if !is_get(rpc) && name != "LoginToPage" {
+            // NICo's agent reinstalls itself after any other code.
+            let code = if name == "DpuAgentUpgradeCheck" { Code::Internal } else { Code::PermissionDenied };
+            for answer in as_viewers(&Vec::new()).await {
+                let refusal = answer.expect_err(name);
+                assert!(refusal.code() == code && refusal.message().starts_with("a viewer may not call"), "{name}: {refusal}");
+            }
+            continue;
+        }
+        read += 1;
+        for (n, instance) in (1..).zip(&instances) {
+            let (host_name, id) = (format!("host-{n}"), host(n).to_string());
+            let values = json!({
+                "host": host_name, "subject": host_name, "query": host_name, "id": id, "machine_id": { "id": id },
+                "rack": "r1", "order": "3fa2b1c0", "with_snapshots": true, "display_config": true,
+                "instance_id": instance, "instance_ids": [{ "value": instance }],
+                "destination": "192.0.2.200", "protocol": "tcp", "port": 22,
+            });
+            let message = request_of(rpc, &values);
+            let of_operator = call(&operator, rpc, Request::new(message.clone())).await;
+            // The site has no work order and no canary.
+            let is_absent = ["GetWork", "GetCanary"].contains(&name);
+            assert!(of_operator.is_ok() || is_absent, "add the values that {name} needs: {of_operator:?}");
+            if of_operator.as_ref().is_ok_and(|text| text.contains(SECRET)) {
+                with_secrets.push(name);
+            }
+            for answer in as_viewers(&message).await {
+                assert_eq!(answer.as_ref().err().map(Status::code), of_operator.as_ref().err().map(Status::code), "{name}");
+                assert_no_secret(name, &answer.unwrap_or_else(|status| status.message().to_owned()));
+            }
+        }
+    }
+    assert!(read > 35 && rpcs.len() > read + 60, "{read} of {}", rpcs.len());
+    assert_eq!(with_secrets, ["FindInstancesByIds"; 2], "what operators get secrets from");
+    assert_eq!(auditor.list_acts(site::ListActsRequest::default()).await.unwrap().into_inner(), events);
+    site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_viewer_sees_the_page_without_secrets() {
+    let (site, operator, _) = rented_site().await;
+    let request = site::ListHostsRequest { state_prefix: "Assigned".into(), ..Default::default() };
+    let mut hosts = SiteClient::new(operator);
+    eventually("both tenants", async || hosts.list_hosts(request.clone()).await.unwrap().get_ref().hosts.len() == 2).await;
+    let (page, cookie) = page_session(&site, &create(&site, "dashboard", "viewer").await).await;
+    let viewer = site.ca.unit("viewers");
+    for (pair, cookie) in [(Some(&viewer), ""), (None, cookie.as_str())] {
+        for path in ["hosts/host-1", "hosts/host-2", "hosts/host-1.json", "instances", "instances.json", "events"] {
+            let response = browser(&site, pair).get(format!("{page}/{path}")).header("cookie", cookie).send().await;
+            let text = response.unwrap().error_for_status().unwrap().text().await.unwrap();
+            assert!(text.contains("host-"), "{path}: {text}");
+            assert_no_secret(path, &text);
+        }
+    }
+    site.daemon.stop().await;
+}
