@@ -19,8 +19,8 @@ pub mod network;
 mod records;
 
 pub use cache::{
-    ApiTokens, CacheWriter, ChangedDpus, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats, SiteUpdate,
-    UnknownHost, Used, used_by,
+    ApiTokens, CacheWriter, ChangedDpus, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats,
+    SiteUpdate, UnknownHost, Used, used_by,
 };
 pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,

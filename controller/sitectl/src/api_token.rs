@@ -43,12 +43,17 @@ pub(crate) async fn run(command: TokenCommand, mut controller: Controller, forma
     let failure = controller.failure();
     match command {
         TokenCommand::Create { name, role, actions, valid } => {
-            let request = CreateApiTokenRequest { name, role, actions, valid_seconds: valid.unwrap_or_default().as_secs() };
+            let request =
+                CreateApiTokenRequest { name, role, actions, valid_seconds: valid.unwrap_or_default().as_secs() };
             let answer = controller.site.create_api_token(request).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| {
                 // Standard output has only the secret, so that it can go to a file.
                 if let Some(token) = &answer.token {
-                    eprintln!("token {} is valid until {}; it is not shown again", token.name, clock(&token.expires_at));
+                    eprintln!(
+                        "token {} is valid until {}; it is not shown again",
+                        token.name,
+                        clock(&token.expires_at)
+                    );
                 }
                 answer.secret.clone()
             })
@@ -73,6 +78,7 @@ fn row(token: &ApiToken) -> [String; 5] {
         actions => format!("{} ({})", token.role, actions.join(", ")),
     };
     let expires = format!("{}{}", clock(&token.expires_at), if token.expired { " (expired)" } else { "" });
-    let used = if token.last_used_at.is_empty() { "never".to_owned() } else { ago(&token.last_used_at, SystemTime::now()) };
+    let used =
+        if token.last_used_at.is_empty() { "never".to_owned() } else { ago(&token.last_used_at, SystemTime::now()) };
     [token.name.clone(), role, expires, used, token.created_by.clone()]
 }

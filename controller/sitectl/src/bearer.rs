@@ -23,7 +23,8 @@ pub(crate) fn authorization(file: Option<&Path>, controller: &Uri) -> Result<Opt
     if !is_confidential(controller) {
         return Err(Failure::Usage(format!("--controller {controller}: beyond loopback, a token needs https://")));
     }
-    let token = Some(text.trim()).filter(|token| !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic()));
+    let token =
+        Some(text.trim()).filter(|token| !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic()));
     let value = token.and_then(|token| format!("Bearer {token}").parse::<AsciiMetadataValue>().ok());
     let mut value = value.ok_or_else(|| Failure::Usage(format!("{source} must hold a token and nothing else")))?;
     value.set_sensitive(true);
@@ -56,7 +57,11 @@ mod tests {
             ("http://127.0.0.1@oslo.example:1079", false),
         ] {
             let value = authorization(Some(file.path()), &url.parse().unwrap()).ok().flatten();
-            assert_eq!(value.as_ref().map(|value| value.to_str().unwrap()), is_sent.then_some("Bearer secret"), "{url}");
+            assert_eq!(
+                value.as_ref().map(|value| value.to_str().unwrap()),
+                is_sent.then_some("Bearer secret"),
+                "{url}"
+            );
         }
     }
 }

@@ -3,8 +3,8 @@
 use clap::{Parser, Subcommand};
 
 use crate::{
-    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, events, extension_service, failure::Failure, health,
-    host, instance, lease, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
+    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, events, extension_service, failure::Failure,
+    health, host, instance, lease, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -119,6 +119,9 @@ impl Command {
             ),
             Format::Dot | Format::Svg | Format::Mermaid => {
                 (matches!(self, Self::Rules(Graph(_))), "dot, svg and mermaid are for `rules graph`")
+            }
+            Format::Ansible => {
+                (matches!(self, Self::Host(host::HostCommand::List(_))), "ansible is for `host list` only")
             }
             Format::Junit => (matches!(self, Self::Rules(Test(_))), "junit is for `rules test` only"),
             Format::Sarif => (matches!(self, Self::Rules(Check(_))), "sarif is for `rules check` only"),

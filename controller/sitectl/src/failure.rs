@@ -51,7 +51,9 @@ impl Failure {
         match status.code() {
             _ if message.starts_with("grpc-status header missing") => unreachable(OTHER_PORT.to_owned()),
             Code::NotFound => Self::NotFound(message),
-            Code::PermissionDenied if !has_certificate => Self::Refused(format!("{message}: give --cert and --key, or --token-file")),
+            Code::PermissionDenied if !has_certificate => {
+                Self::Refused(format!("{message}: give --cert and --key, or --token-file"))
+            }
             Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled => unreachable(message),
             _ => Self::Refused(message),
         }

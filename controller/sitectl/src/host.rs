@@ -1,6 +1,7 @@
 //! `sitectl host`.
 
 mod add;
+mod ansible;
 mod bulk;
 mod columns;
 mod csv_rows;

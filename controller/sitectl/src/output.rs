@@ -52,6 +52,8 @@ pub(crate) enum Format {
     Csv,
     /// One name per line, for `host list`.
     Name,
+    /// An Ansible inventory in YAML, for `host list`.
+    Ansible,
     /// Graphviz, for `rules graph` only.
     Dot,
     /// An SVG image, for `rules graph` only.

@@ -9,7 +9,13 @@ use tracing::info;
 use types::Timestamp;
 
 use super::{
-    bearer::{bearer_token, has_api_token}, clients::Clients, credentials::Credentials, issuer::IMAGE_UNIT, methods::{is_for_machines, permission_for}, refused::RefusedCertificates, share::Shares,
+    bearer::{bearer_token, has_api_token},
+    clients::Clients,
+    credentials::Credentials,
+    issuer::IMAGE_UNIT,
+    methods::{is_for_machines, permission_for},
+    refused::RefusedCertificates,
+    share::Shares,
 };
 use crate::listen::{PeerInfo, Rated, is_of_this_machine};
 

@@ -45,9 +45,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/InsertRackReport"
         | "/site.Site/RemoveRackReport" => Permission::ReportHealth,
         "/site.Site/ListWork" | "/site.Site/GetWork" => Permission::ReadWork,
-        "/site.Site/TakeWork" | "/site.Site/ReportWork" => {
-            Permission::DoWork
-        }
+        "/site.Site/TakeWork" | "/site.Site/ReportWork" => Permission::DoWork,
         "/site.Site/FollowWork" => Permission::FollowWork,
         "/forge.Forge/GetAllManagedHostNetworkStatus"
         | "/forge.Forge/GetManagedHostQuarantineState"

@@ -64,7 +64,8 @@ impl PageLogins {
         let secret = format!("{}{}", Uuid::new_v4().simple(), Uuid::new_v4().simple());
         let mut logins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let name = owner.owner();
-        let own: Vec<_> = logins.iter().enumerate().filter(|(_, login)| login.owner.owner() == name).map(|(at, _)| at).collect();
+        let own: Vec<_> =
+            logins.iter().enumerate().filter(|(_, login)| login.owner.owner() == name).map(|(at, _)| at).collect();
         if let Some(&oldest) = own.first().filter(|_| own.len() >= MAX_PER_OWNER) {
             logins.remove(oldest);
         } else if logins.len() == MAX_LOGINS {

@@ -50,7 +50,9 @@ impl Shares {
             // Operators must always be able to inspect the site.
             Role::Operator => return Ok(InFlight { shares: self.clone(), client: None }),
             Role::Machine(id) => (Client::Machine(id.clone()), MAX_PER_MACHINE),
-            Role::Viewer | Role::Tenant | Role::Observer | Role::Service(_) => (Client::Service(certificate), MAX_PER_SERVICE),
+            Role::Viewer | Role::Tenant | Role::Observer | Role::Service(_) => {
+                (Client::Service(certificate), MAX_PER_SERVICE)
+            }
             Role::Nobody => (Client::Address(address), MAX_PER_MACHINE),
             Role::Anybody => (Client::Address(address), MAX_PER_ADDRESS),
         };

@@ -1,5 +1,6 @@
 //! `sitectl` as programs use it: exit codes, JSON, and what it says when there is no controller.
 
+mod ansible;
 mod as_typed;
 mod discovering;
 mod finding;

@@ -101,7 +101,9 @@ fn check_token_name(name: &str) -> Result<(), OpError> {
     if is_valid {
         return Ok(());
     }
-    let rule = format!("must have 1 to {MAX_NAME_BYTES} letters, digits, `-`, `_`, `.` or `@`, and begin with a letter or digit");
+    let rule = format!(
+        "must have 1 to {MAX_NAME_BYTES} letters, digits, `-`, `_`, `.` or `@`, and begin with a letter or digit"
+    );
     Err(invalid("name", rule))
 }
 

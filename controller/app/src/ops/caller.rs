@@ -133,7 +133,9 @@ impl Role {
             Self::Machine(_) => {
                 matches!(permission, ReadVersion | RunDiscovery | ReportHostResults | ReportEvents | ReadWork | DoWork)
             }
-            Self::Viewer => matches!(permission, ReadVersion | ReadHealth | ReadWork | FollowWork | ReadInstances | Read),
+            Self::Viewer => {
+                matches!(permission, ReadVersion | ReadHealth | ReadWork | FollowWork | ReadInstances | Read)
+            }
             Self::Tenant => matches!(permission, ReadVersion | ReadInstances | ManageInstances),
             Self::Observer => matches!(permission, ReadVersion | ReportEvents | ReadHealth | ReportHealth),
             Self::Service(scope) => {
@@ -149,7 +151,10 @@ impl Role {
     pub fn is_audited(&self, permission: Permission) -> bool {
         use Permission::*;
         matches!(self, Self::Anybody | Self::Operator | Self::Viewer | Self::Tenant)
-            && matches!(permission, ReportEvents | ReadHealth | ReportHealth | ReadInstances | ManageInstances | Read | Operate)
+            && matches!(
+                permission,
+                ReportEvents | ReadHealth | ReportHealth | ReadInstances | ManageInstances | Read | Operate
+            )
     }
 
     /// Combines two roles of a client. Services can also be observers, and several services add up; otherwise the first

@@ -9,7 +9,11 @@ use std::{
 use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
 use store::{DirtyHosts, Store, Tx};
 
-use super::{caller::{Caller, Role}, error::OpError, host_claims::HostClaims};
+use super::{
+    caller::{Caller, Role},
+    error::OpError,
+    host_claims::HostClaims,
+};
 use crate::{boot::BootService, management::ManagementNetwork, rule_packs::RuleQueries};
 
 /// The operations of a site. Clones share their state.

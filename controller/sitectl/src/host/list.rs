@@ -7,6 +7,7 @@ use clap::ValueEnum as _;
 use proto::site::{DeletedHost, ListHostsRequest, ListHostsResponse};
 
 use super::{
+    ansible,
     columns::{Column, host_lines, usual},
     csv_rows::{csv, csv_header, csv_row},
     groups::{Group, GroupBy, group, group_lines},
@@ -24,7 +25,8 @@ Examples:
   sitectl host list --above-limit --sort since
   sitectl host list --not-allocatable --group-by reason
   sitectl host list --state assigned --tenant acme --watch
-  sitectl host list --label rack=r7 --columns name,state,alerts --output csv";
+  sitectl host list --label rack=r7 --columns name,state,alerts --output csv
+  sitectl host list --tenant acme --output ansible > inventory.yaml";
 
 /// Which hosts are wanted.
 #[derive(clap::Args)]
@@ -126,6 +128,13 @@ pub(crate) struct List {
 
 impl List {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
+        if format == Format::Ansible
+            && (self.deleted || self.watch || self.group_by.is_some() || !self.columns.is_empty())
+        {
+            return Err(Failure::Usage(
+                "--output ansible cannot be used with --columns, --deleted, --group-by or --watch".into(),
+            ));
+        }
         if self.deleted {
             return deleted(controller, format).await;
         }
@@ -150,6 +159,7 @@ impl List {
             return grouped(&group(&hosts, by), by, format, now);
         }
         match format {
+            Format::Ansible => ansible::inventory(&mut controller, &hosts).await,
             Format::Name => Ok(hosts.iter().map(|host| host.name.as_str()).collect::<Vec<_>>().join("\n")),
             Format::Csv => {
                 csv(std::iter::once(csv_header(&columns)).chain(hosts.iter().map(|host| csv_row(host, &columns))))

@@ -407,10 +407,16 @@ impl Site for SiteService {
         respond(self.page_login(Admission::of(&request).credentials()))
     }
 
-    async fn create_api_token(&self, request: Request<site::CreateApiTokenRequest>) -> SiteResult<site::CreatedApiToken> {
+    async fn create_api_token(
+        &self,
+        request: Request<site::CreateApiTokenRequest>,
+    ) -> SiteResult<site::CreatedApiToken> {
         let (caller, request) = split(request);
         let created = self.ops.create_api_token(&caller, request).await;
-        respond(created.map(|(token, secret)| site::CreatedApiToken { token: Some(token_to_proto(token)), secret: secret.reveal() }))
+        respond(created.map(|(token, secret)| site::CreatedApiToken {
+            token: Some(token_to_proto(token)),
+            secret: secret.reveal(),
+        }))
     }
 
     async fn list_api_tokens(&self, request: Request<()>) -> SiteResult<site::ApiTokens> {

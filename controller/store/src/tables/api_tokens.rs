@@ -102,7 +102,8 @@ impl Store {
         let mut tx = self.write().await?;
         tx.touched.api_tokens = true;
         for (hash, at) in uses {
-            let query = sqlx::query("UPDATE api_tokens SET last_used_at = $1 WHERE hash = $2").bind(micros(at)).bind(hash);
+            let query =
+                sqlx::query("UPDATE api_tokens SET last_used_at = $1 WHERE hash = $2").bind(micros(at)).bind(hash);
             query.execute(&mut *tx.inner).await.map_err(failed("writing when API tokens were used"))?;
         }
         tx.commit().await

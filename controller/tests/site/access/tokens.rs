@@ -90,7 +90,8 @@ async fn sitectl(dir: &Path, variables: &[(&str, &str)], line: &str) -> (i32, St
 async fn a_token_has_its_role_and_its_name_is_audited() {
     let site = site_with("").await;
     let (mut client, mut forge) = (SiteClient::new(site.channel(None)), ForgeClient::new(site.channel(None)));
-    let label = site::LabelHostRequest { host: "host-1".into(), set: [("a".into(), "b".into())].into(), remove: vec![] };
+    let label =
+        site::LabelHostRequest { host: "host-1".into(), set: [("a".into(), "b".into())].into(), remove: vec![] };
     for (role, may) in [
         ("operator", [true, true, true, true, true]),
         ("viewer", [false, true, true, true, true]),
@@ -105,7 +106,9 @@ async fn a_token_has_its_role_and_its_name_is_audited() {
             code(client.label_host(authorized(&secret, label.clone())).await),
             lists_hosts(site.channel(None), &secret).await,
             code(forge.find_instance_ids(authorized(&secret, forge::InstanceSearchFilter::default())).await),
-            code(client.list_rack_reports(authorized(&secret, site::ListRackReportsRequest { rack: "r1".into() })).await),
+            code(
+                client.list_rack_reports(authorized(&secret, site::ListRackReportsRequest { rack: "r1".into() })).await,
+            ),
             code(client.list_work(authorized(&secret, site::ListWorkRequest::default())).await),
         ];
         assert_eq!(codes, may.map(|may| if may { Code::Ok } else { Code::PermissionDenied }), "{role}");
@@ -114,7 +117,8 @@ async fn a_token_has_its_role_and_its_name_is_audited() {
     let events = operator(&site).list_acts(of_host).await.unwrap().into_inner().acts;
     assert_eq!((events[0].author.as_str(), events[0].call.as_str()), ("token:operator-1", "LabelHost"));
 
-    let with_actions = |role, action: &str| site::CreateApiTokenRequest { actions: vec![action.into()], ..wanted("x", role, 0) };
+    let with_actions =
+        |role, action: &str| site::CreateApiTokenRequest { actions: vec![action.into()], ..wanted("x", role, 0) };
     for (request, code, words) in [
         (wanted("viewer-1", "operator", 0), Code::AlreadyExists, "`viewer-1`"),
         (wanted("", "viewer", 0), Code::InvalidArgument, "name: "),
@@ -158,7 +162,8 @@ async fn a_revocation_ends_calls_streams_logins_and_the_tokens_made_with_it() {
     let mut client = SiteClient::new(site.channel(None));
     let longer = client.create_api_token(authorized(&parent, wanted("child", "operator", 31 * 86_400))).await;
     assert!(longer.unwrap_err().message().contains("would outlive"));
-    let child = client.create_api_token(authorized(&parent, wanted("child", "operator", 0))).await.unwrap().into_inner();
+    let child =
+        client.create_api_token(authorized(&parent, wanted("child", "operator", 0))).await.unwrap().into_inner();
     let last = client.create_api_token(authorized(&child.secret, wanted("grandchild", "viewer", 0))).await.unwrap();
     let last = last.into_inner().secret;
     let tokens = client.list_api_tokens(authorized(&last, ())).await.unwrap().into_inner().tokens;
@@ -211,7 +216,8 @@ async fn an_expired_token_is_refused_and_listed_and_frees_its_name() {
 async fn tokens_and_their_last_use_outlast_a_restart_but_not_a_restore(database: &Database) {
     let dir = testbed::test_dir();
     let settings = |new_site| controller::Config { database: database.url.clone(), new_site, ..config(dir.path(), "") };
-    let listed = async |daemon: &Daemon| daemon.operators().await.list_api_tokens(()).await.unwrap().into_inner().tokens;
+    let listed =
+        async |daemon: &Daemon| daemon.operators().await.list_api_tokens(()).await.unwrap().into_inner().tokens;
     let daemon = start(dir.path(), settings(true)).await;
     let secret = daemon.operators().await.create_api_token(wanted("a", "viewer", 0)).await.unwrap().into_inner().secret;
     assert_eq!(listed(&daemon).await[0].last_used_at, "");

@@ -158,7 +158,10 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
             let code = if name == "DpuAgentUpgradeCheck" { Code::Internal } else { Code::PermissionDenied };
             for answer in as_viewers(&Vec::new()).await {
                 let refusal = answer.expect_err(name);
-                assert!(refusal.code() == code && refusal.message().starts_with("a viewer may not call"), "{name}: {refusal}");
+                assert!(
+                    refusal.code() == code && refusal.message().starts_with("a viewer may not call"),
+                    "{name}: {refusal}"
+                );
             }
             continue;
         }
@@ -180,7 +183,11 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
                 with_secrets.push(name);
             }
             for answer in as_viewers(&message).await {
-                assert_eq!(answer.as_ref().err().map(Status::code), of_operator.as_ref().err().map(Status::code), "{name}");
+                assert_eq!(
+                    answer.as_ref().err().map(Status::code),
+                    of_operator.as_ref().err().map(Status::code),
+                    "{name}"
+                );
                 assert_no_secret(name, &answer.unwrap_or_else(|status| status.message().to_owned()));
             }
         }
@@ -196,7 +203,8 @@ async fn a_viewer_sees_the_page_without_secrets() {
     let (site, operator, _) = rented_site().await;
     let request = site::ListHostsRequest { state_prefix: "Assigned".into(), ..Default::default() };
     let mut hosts = SiteClient::new(operator);
-    eventually("both tenants", async || hosts.list_hosts(request.clone()).await.unwrap().get_ref().hosts.len() == 2).await;
+    eventually("both tenants", async || hosts.list_hosts(request.clone()).await.unwrap().get_ref().hosts.len() == 2)
+        .await;
     let (page, cookie) = page_session(&site, &create(&site, "dashboard", "viewer").await).await;
     let viewer = site.ca.unit("viewers");
     for (pair, cookie) in [(Some(&viewer), ""), (None, cookie.as_str())] {

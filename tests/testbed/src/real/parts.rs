@@ -33,6 +33,8 @@ pub enum Part {
     RedfishValidator,
     /// `openapi-python-client` and `schemathesis`, as clients of the HTTP API.
     ApiClients,
+    /// `ansible` and `ansible-inventory`.
+    Ansible,
 }
 
 impl Part {
@@ -51,6 +53,7 @@ impl Part {
             Self::RedfishEmulator => "the Python package sushy-tools, and openssl",
             Self::RedfishValidator => "the Python package redfish-service-validator",
             Self::ApiClients => "the Python packages openapi-python-client and schemathesis",
+            Self::Ansible => "the Debian package ansible-core",
         }
     }
 
@@ -68,6 +71,7 @@ impl Part {
             Self::RedfishEmulator => emulator_program().is_file() && program("openssl").is_some(),
             Self::RedfishValidator => validator_program().is_file(),
             Self::ApiClients => api_client_program("schemathesis").is_file(),
+            Self::Ansible => program("ansible-inventory").is_some(),
         }
     }
 }
