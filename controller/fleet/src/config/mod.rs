@@ -173,6 +173,7 @@ impl Default for Config {
             site_file: None,
             address_file: None,
             timing: Timing::default(),
+            notifications: Notifications::default(),
             tls: None,
             access: None,
             issuer: None,
