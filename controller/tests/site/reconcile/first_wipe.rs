@@ -74,7 +74,7 @@ async fn only_hosts_in_their_first_setup_are_new_after_the_migration(database: &
     site.put_in_state(&host(4), DISCOVERY).await;
     site.store.close().await;
     let former_release =
-        "DELETE FROM findings WHERE name = 'host.is_new'; DELETE FROM _sqlx_migrations WHERE version = 41";
+        "DELETE FROM findings WHERE name = 'host.is_new'; DELETE FROM _sqlx_migrations WHERE version = 38";
     let mut connection = sqlx::AnyConnection::connect(&database.url).await.unwrap();
     sqlx::raw_sql(former_release).execute(&mut connection).await.unwrap();
     connection.close().await.unwrap();
