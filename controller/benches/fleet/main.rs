@@ -8,6 +8,7 @@ mod daemon;
 mod discovery;
 mod downloads;
 mod operators;
+mod search;
 mod site;
 mod table;
 mod tenants;
@@ -352,6 +353,7 @@ impl Run<'_> {
         let began = Instant::now();
         self.daemon.metrics()?;
         self.figures.add("metrics", "ms", began.elapsed().as_secs_f64() * 1e3);
+        search::measure(&self.daemon.endpoint()?, self.hosts, &mut self.figures).await?;
         operators::list(&self.daemon.endpoint()?, self.hosts, &mut self.figures).await
     }
 

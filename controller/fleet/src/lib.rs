@@ -4,6 +4,7 @@
 //!
 //! ```text
 //! network    admission, each DPU's desired configuration, convergence, who may reach whom
+//! search     finds hosts by names, MACs, addresses and serials
 //! hardware   a host's inventory, its disks and their wipes, its SKU
 //! cache      the site in memory
 //! records    hosts, DPUs, instances, VPCs, and all that is known of them
@@ -15,8 +16,10 @@ mod cache;
 pub mod config;
 pub mod hardware;
 pub mod ids;
+mod natural_order;
 pub mod network;
 mod records;
+pub mod search;
 
 pub use cache::{
     ApiTokens, CacheWriter, ChangedDpus, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats,
@@ -28,6 +31,7 @@ pub use config::{
 };
 pub use config::{ManagementDhcp, ManagementSubnet, Notifications};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
+pub use natural_order::natural_key;
 pub use records::{
     Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu,
     DpuLifecycleState, DpuNumbers, Event, EventKind, ExtensionService, FailureRecord, Finding, FindingId, HELD_SOURCE,

@@ -30,7 +30,7 @@ pub(super) enum Command {
     /// Adds, lists, inspects and changes hosts
     #[command(subcommand)]
     Host(host::HostCommand),
-    /// Live overview: states, hosts that need attention, recent transitions; Ctrl-C quits
+    /// Live overview: states, hosts that need attention, recent transitions; arrows move, Enter opens, q quits
     Top(host::FilterArgs),
     /// Allocates, updates and releases tenants' instances
     #[command(subcommand)]

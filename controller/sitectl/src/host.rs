@@ -12,6 +12,7 @@ mod hardware;
 mod list;
 mod power;
 mod request;
+mod search;
 mod watch;
 mod wipes;
 
@@ -33,7 +34,7 @@ use crate::{
 };
 
 pub(crate) use columns::{Column, host_lines};
-pub(crate) use groups::{GroupBy, attention_groups, group, group_lines};
+pub(crate) use groups::{Group, GroupBy, attention_groups, group, group_lines};
 pub(crate) use list::FilterArgs;
 pub(crate) use watch::Watch;
 
@@ -60,7 +61,7 @@ pub(crate) enum HostCommand {
     },
     /// Shows a host with its DPUs, alerts, requests, recent actions and last change
     Show {
-        /// Machine id or name
+        /// Name or a part of it, machine id, MAC, IP address or serial of the host or a DPU, or its instance
         host: String,
         /// Shows what the BMCs of the host and its DPUs have reported, and when
         #[arg(long)]
@@ -137,13 +138,18 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             })
         }
         HostCommand::Show { host, bmc: true, ask } => {
-            let answer = site.get_host_bmcs(HostBmcsRequest { host, ask }).await.map_err(failure)?.into_inner();
+            let get = move |mut controller: Controller, host: String| async move {
+                controller.site.get_host_bmcs(HostBmcsRequest { host, ask }).await
+            };
+            let answer = search::read_host(controller, host, get).await?;
             format.answer(&answer, |answer| bmc::text(answer, SystemTime::now()))
         }
-        HostCommand::Show { host, .. } => match site.get_host(HostRef { host: host.clone() }).await {
-            Ok(answer) => format.answer(&answer.into_inner(), show),
-            Err(status) => Err(expected::instead_of(failure(status), &host, &mut controller).await),
-        },
+        HostCommand::Show { host, .. } => {
+            let get = |mut controller: Controller, host: String| async move {
+                controller.site.get_host(HostRef { host }).await
+            };
+            format.answer(&search::read_host(controller, host, get).await?, show)
+        }
         HostCommand::Explain { host } => {
             let answer = match site.explain_host(HostRef { host: host.clone() }).await {
                 Ok(answer) => answer.into_inner(),
@@ -190,7 +196,7 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
     }
 }
 
-fn show(host: &HostDetail) -> String {
+pub(crate) fn show(host: &HostDetail) -> String {
     let now = SystemTime::now();
     let summary = host.summary.clone().unwrap_or_default();
     let requests = Column::Requests.cell(&summary, now);

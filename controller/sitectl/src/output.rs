@@ -22,19 +22,19 @@ pub(crate) const NARROWEST_TEXT: u16 = 24;
 static LOOK: OnceLock<Look> = OnceLock::new();
 
 struct Look {
-    width: Option<u16>,
+    fits_terminal: bool,
     zone: TimeZone,
 }
 
 /// Fits tables to the terminal unless they are to be wide, and shows times in the local zone unless in UTC.
 pub(crate) fn set_look(format: Format, utc: bool) {
-    let width = terminal::size().filter(|_| format != Format::Wide).map(|(width, _)| width);
-    LOOK.get_or_init(|| Look { width, zone: if utc { TimeZone::UTC } else { TimeZone::system() } });
+    let fits_terminal = format != Format::Wide;
+    LOOK.get_or_init(|| Look { fits_terminal, zone: if utc { TimeZone::UTC } else { TimeZone::system() } });
 }
 
 /// The width that tables should keep to.
 pub(crate) fn width() -> Option<u16> {
-    LOOK.get()?.width
+    LOOK.get().filter(|look| look.fits_terminal).and_then(|_| terminal::size()).map(|(width, _)| width)
 }
 
 /// Output format.

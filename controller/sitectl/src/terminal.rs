@@ -13,6 +13,8 @@ pub(crate) enum Tone {
     Heading,
     Warning,
     Trouble,
+    /// The row that keys act on.
+    Selected,
 }
 
 /// Columns and lines of standard output, if it is a terminal that tells them.
@@ -28,6 +30,7 @@ pub(crate) fn painted(lines: &[(Tone, String)]) -> Vec<String> {
             Tone::Heading if colours => 1,
             Tone::Warning if colours => 33,
             Tone::Trouble if colours => 31,
+            Tone::Selected if colours => 7,
             _ => return printable(text),
         };
         format!("\u{1b}[{colour}m{}\u{1b}[0m", printable(text))

@@ -1,114 +1,188 @@
-//! `sitectl top`: the site on one screen.
+//! `sitectl top`: the site on one screen, from which keys lead to its hosts.
+
+mod browser;
+mod keys;
+mod overview;
+mod raw_mode;
 
 use std::{
-    cmp::Reverse,
     io::{self, Write as _},
     time::{Duration, SystemTime},
 };
 
-use app::Trouble;
-use proto::site::HostSummary;
-use tokio::sync::mpsc;
+use proto::site::{HostRef, HostSummary};
+use tokio::{
+    signal::unix::{SignalKind, signal},
+    sync::{mpsc, watch},
+    time::{sleep, timeout},
+};
 
+use self::{
+    browser::{Browser, Detail, Site},
+    keys::{Key, Keyboard},
+    overview::overview,
+    raw_mode::RawMode,
+};
 use crate::{
     connect::Controller,
     failure::Failure,
-    host::{Column, FilterArgs, GroupBy, Watch, attention_groups, group, group_lines, host_lines},
-    output::{Format, instant},
+    host::{FilterArgs, Watch},
+    output::Format,
     terminal::{self, Tone},
 };
 
 /// Lines of a screen where there is no terminal.
 const USUAL_HEIGHT: u16 = 40;
 
-/// Lines that are no rows of a table: the totals, and an empty line, a title and a heading for each part.
-const FRAME_LINES: usize = 10;
+/// Time between two drawings without a change, and between two reads of what the controller does not stream.
+const TICK: Duration = Duration::from_secs(1);
+
+enum Update {
+    Hosts(Vec<HostSummary>),
+    Pause(String),
+    Detail(Box<Detail>),
+}
 
 /// Draws again after each change, and each second for the times. Without a terminal, it prints one screen.
 pub(crate) async fn run(filter: FilterArgs, mut controller: Controller, format: Format) -> Result<String, Failure> {
     if !matches!(format, Format::Table | Format::Wide) {
         return Err(Failure::Usage("`top` is for people; programs have `host list --watch`".to_owned()));
     }
-    let mut watch = Watch::new(controller.clone(), filter.into());
-    watch.next().await?;
-    let (mut hosts, mut pause) = (by_name(&watch), controller.terms().await.pause);
+    let mut hosts = Watch::new(controller.clone(), filter.into());
+    hosts.next().await?;
+    let site = Site { hosts: by_name(&hosts), pause: controller.terms().await.pause, detail: None };
     if terminal::size().is_none() {
-        return terminal::show(&screen(&hosts, &pause, None, USUAL_HEIGHT, SystemTime::now())).map(|_| String::new());
+        let screen = overview(&site.hosts, &site.pause, None, USUAL_HEIGHT, SystemTime::now());
+        return terminal::show(&screen.lines).map(|_| String::new());
     }
-    let (sender, mut lists) = mpsc::channel(1);
-    // Beside the drawing, whose timer must not interrupt it in the middle of a change.
+    let (sender, updates) = mpsc::channel(1);
+    let (opened, wanted) = watch::channel(None);
+    let is_paused = !site.pause.is_empty();
+    // Calls run beside the drawing, so that keys work while the controller is slow.
     let receive = async {
         loop {
-            watch.next().await?;
-            let _ = sender.send(by_name(&watch)).await;
+            hosts.next().await?;
+            let _ = sender.send(Update::Hosts(by_name(&hosts))).await;
         }
     };
-    let draw = async {
-        while let Some((width, height)) = terminal::size() {
-            // Erasing the rest of a full line would take its last letter.
-            let lines =
-                terminal::painted(&screen(&hosts, &pause, Some(width.saturating_sub(1)), height, SystemTime::now()));
-            // From the top, over the last screen, without wrapping. No mode stays set, so Ctrl-C needs no tidying up.
-            let text = format!("\u{1b}[H\u{1b}[?7l{}\u{1b}[K\u{1b}[J\u{1b}[?7h", lines.join("\u{1b}[K\n"));
-            if io::stdout().write_all(text.as_bytes()).and_then(|()| io::stdout().flush()).is_err() {
-                break;
+    let interact = async {
+        let shown = match raw_mode::is_possible() {
+            true => browse(site, updates, &opened).await,
+            false => display(site, updates).await,
+        };
+        match shown {
+            Err(error) if terminal::size().is_some() => {
+                Err(Failure::Refused(format!("cannot use the terminal: {error}")))
             }
-            if let Ok(Some(newer)) = tokio::time::timeout(Duration::from_secs(1), lists.recv()).await {
-                hosts = newer;
-            }
-            if !pause.is_empty() {
-                pause = controller.terms().await.pause;
-            }
+            _ => Ok(String::new()),
         }
     };
     tokio::select! {
         failed = receive => failed,
-        () = draw => Ok(String::new()),
+        () = poll(controller, is_paused, wanted, &sender) => Ok(String::new()),
+        ended = interact => ended,
     }
+}
+
+/// Reads the opened host, and the pause until it ends.
+async fn poll(
+    mut controller: Controller,
+    mut is_paused: bool,
+    mut opened: watch::Receiver<Option<String>>,
+    updates: &mpsc::Sender<Update>,
+) {
+    while !matches!(timeout(TICK, opened.changed()).await, Ok(Err(_))) {
+        let host = opened.borrow_and_update().clone();
+        if let Some(id) = host {
+            let answer = controller.site.get_host(HostRef { host: id.clone() }).await;
+            let host = answer.map(tonic::Response::into_inner).map_err(controller.failure());
+            let _ = updates.send(Update::Detail(Box::new(Detail { id, host }))).await;
+        }
+        if is_paused {
+            let pause = controller.terms().await.pause;
+            is_paused = !pause.is_empty();
+            let _ = updates.send(Update::Pause(pause)).await;
+        }
+    }
+}
+
+/// Keeps the overview up to date where no keys can be read. No mode stays set, so Ctrl-C needs no tidying up.
+async fn display(mut site: Site, mut updates: mpsc::Receiver<Update>) -> io::Result<()> {
+    while let Some((width, height)) = drawable() {
+        draw(&overview(&site.hosts, &site.pause, Some(width), height, SystemTime::now()).lines)?;
+        if let Ok(Some(update)) = timeout(TICK, updates.recv()).await {
+            apply(&mut site, update);
+        }
+    }
+    Ok(())
+}
+
+/// Follows keys until one of them, or a signal, ends it.
+async fn browse(
+    mut site: Site,
+    mut updates: mpsc::Receiver<Update>,
+    opened: &watch::Sender<Option<String>>,
+) -> io::Result<()> {
+    let (mut interrupt, mut quit) = (signal(SignalKind::interrupt())?, signal(SignalKind::quit())?);
+    let (mut terminate, mut hangup) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
+    let mut resized = signal(SignalKind::window_change())?;
+    let mode = RawMode::enter()?;
+    let (mut keyboard, mut browser) = (Keyboard::start()?, Browser::default());
+    let mut is_moving = false;
+    while let Some((width, height)) = drawable() {
+        // On a large site, a held key repeats faster than the screen is drawn.
+        if !(std::mem::take(&mut is_moving) && keyboard.has_more()) {
+            draw(&browser.screen(&site, width, height, SystemTime::now()))?;
+        }
+        tokio::select! {
+            key = keyboard.next() => match key {
+                Key::Quit => break,
+                Key::Escape if browser.is_at_overview() => break,
+                Key::Suspend => mode.suspend()?,
+                Key::Move(motion) => {
+                    browser.move_by(motion);
+                    is_moving = true;
+                }
+                Key::Open => browser.open(&site),
+                Key::Back | Key::Escape => browser.back(),
+            },
+            Some(update) = updates.recv() => apply(&mut site, update),
+            () = sleep(TICK) => {}
+            _ = resized.recv() => {}
+            _ = interrupt.recv() => break,
+            _ = quit.recv() => break,
+            _ = terminate.recv() => break,
+            _ = hangup.recv() => break,
+        }
+        if opened.borrow().as_deref() != browser.opened_host() {
+            site.detail = None;
+            opened.send_replace(browser.opened_host().map(str::to_owned));
+        }
+    }
+    Ok(())
+}
+
+fn apply(site: &mut Site, update: Update) {
+    match update {
+        Update::Hosts(hosts) => site.hosts = hosts,
+        Update::Pause(pause) => site.pause = pause,
+        Update::Detail(detail) => site.detail = Some(*detail),
+    }
+}
+
+/// The terminal's size without its last column: erasing the rest of a full line would take its last letter.
+fn drawable() -> Option<(u16, u16)> {
+    terminal::size().map(|(width, height)| (width.saturating_sub(1), height))
+}
+
+/// From the top, over the last screen, without wrapping.
+fn draw(lines: &[(Tone, String)]) -> io::Result<()> {
+    let text = format!("\u{1b}[H\u{1b}[?7l{}\u{1b}[K\u{1b}[J\u{1b}[?7h", terminal::painted(lines).join("\u{1b}[K\n"));
+    io::stdout().write_all(text.as_bytes()).and_then(|()| io::stdout().flush())
 }
 
 fn by_name(watch: &Watch) -> Vec<HostSummary> {
     let mut hosts: Vec<_> = watch.hosts.values().cloned().collect();
-    hosts.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+    hosts.sort_by_cached_key(|host| fleet::natural_key(&host.name));
     hosts
-}
-
-fn screen(hosts: &[HostSummary], pause: &str, width: Option<u16>, height: u16, now: SystemTime) -> Vec<(Tone, String)> {
-    let count = |is: &dyn Fn(&HostSummary) -> bool, words: &str| match hosts.iter().filter(|host| is(host)).count() {
-        0 => String::new(),
-        count => format!(", {count} {words}"),
-    };
-    let mut totals =
-        format!("{} hosts{}", hosts.len(), count(&|host| !host.instance_id.is_empty(), "with an instance"));
-    totals.extend(Trouble::ALL.map(|trouble| count(&|host| trouble.applies_to(host), trouble.words())));
-    totals += &count(&|host| !host.requests.is_empty(), "with pending requests");
-    let mut lines = vec![(Tone::Heading, totals)];
-    lines.extend((!pause.is_empty()).then(|| (Tone::Trouble, pause.to_owned())));
-    let mut room = usize::from(height).saturating_sub(FRAME_LINES + lines.len() - 1);
-    let attention = attention_groups(hosts);
-    let states = group(hosts, GroupBy::State);
-    for (title, groups, by, parts) in
-        [("Need attention", attention, GroupBy::Reason, 3), ("States", states, GroupBy::State, 2)]
-    {
-        let shown = groups.len().min(room.div_ceil(parts));
-        room -= shown;
-        let title = match groups.len() - shown {
-            _ if groups.is_empty() => format!("{title}: none"),
-            0 => title.to_owned(),
-            more => format!("{title} ({more} more lines in `sitectl host list --group-by`)"),
-        };
-        lines.extend([(Tone::Plain, String::new()), (Tone::Plain, title)]);
-        if shown > 0 {
-            lines.extend(group_lines(&groups[..shown], by, width, now));
-        }
-    }
-    let mut moved = Vec::from_iter(hosts);
-    moved.sort_by_cached_key(|host| Reverse(instant(&host.state_since)));
-    moved.truncate(room);
-    if !moved.is_empty() {
-        lines.extend([(Tone::Plain, String::new()), (Tone::Plain, "Latest state changes".to_owned())]);
-        lines.extend(host_lines(&moved, &[Column::Name, Column::State, Column::Since, Column::Reason], width, now));
-    }
-    lines.truncate(height.into());
-    lines
 }

@@ -78,6 +78,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/ListVpcs"
         | "/site.Site/ListWipes"
         | "/site.Site/LoginToPage"
+        | "/site.Site/SearchHosts"
         | "/site.Site/WatchHosts" => Permission::Read,
         _ => Permission::Operate,
     }

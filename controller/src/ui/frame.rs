@@ -108,8 +108,9 @@ pub(super) fn document(site_name: Option<&str>, route: &Route, view: Loaded<'_>)
                             }
                         }
                     }
-                    form action="/hosts" role="search" {
-                        input name="name" placeholder="Go to a host or DPU" aria-label="Name or id of a host or DPU";
+                    form action="/search" role="search" {
+                        input name="query" placeholder="Name, MAC, IP, serial" autocapitalize="off" spellcheck="false"
+                            aria-label="Search hosts by name, MAC, address, serial or instance";
                     }
                     @if view.is_ok() { a.json href=(route.json()) { "JSON" } }
                     span id="live" role="status" {}

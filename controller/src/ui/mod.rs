@@ -109,6 +109,9 @@ async fn page(
 fn respond(site_name: Option<&str>, route: &Route, view: Result<Box<dyn View>, Status>) -> Response {
     let status = view.as_ref().map_or_else(frame::http_status, |_| StatusCode::OK);
     if !route.is_json {
+        if let Some(address) = view.as_ref().ok().and_then(|view| view.redirect()) {
+            return (StatusCode::SEE_OTHER, [(header::LOCATION, address)]).into_response();
+        }
         return (status, Html(frame::document(site_name, route, view.as_deref()))).into_response();
     }
     let json = view.and_then(|view| view.json().map_err(|error| Status::internal(error.to_string())));

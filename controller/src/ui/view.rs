@@ -16,6 +16,11 @@ pub(super) trait View: Json + Send + Sync {
     fn read_at(&self) -> Option<Timestamp> {
         None
     }
+
+    /// The address that a browser is sent to instead.
+    fn redirect(&self) -> Option<String> {
+        None
+    }
 }
 
 /// Serialisation for trait objects.

@@ -5,6 +5,8 @@ mod as_typed;
 mod discovering;
 mod finding;
 mod requesting;
+mod searching;
+mod top;
 
 use std::{
     fs,

@@ -58,6 +58,7 @@ mod request;
 mod request_refusal;
 mod results;
 mod resume;
+mod search;
 mod security_group;
 mod tenant_view;
 mod update;

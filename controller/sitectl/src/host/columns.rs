@@ -95,20 +95,13 @@ impl Column {
 
     /// Hosts that are alike are sorted by name; times begin with the earliest.
     pub(super) fn sort(self, hosts: &mut [HostSummary]) {
-        hosts.sort_by_cached_key(|host| by_numbers(&host.name));
+        hosts.sort_by_cached_key(|host| fleet::natural_key(&host.name));
         match self {
             Self::Name => {}
             Self::Since | Self::Entered => hosts.sort_by_cached_key(|host| instant(&host.state_since)),
-            _ => hosts.sort_by_cached_key(|host| by_numbers(&self.value(host))),
+            _ => hosts.sort_by_cached_key(|host| fleet::natural_key(&self.value(host))),
         }
     }
-}
-
-/// A key by which `host-9` comes before `host-10`.
-fn by_numbers(text: &str) -> Vec<u8> {
-    let runs = text.as_bytes().chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
-    let zeros = |run: &[u8]| if run.iter().all(u8::is_ascii_digit) { 20_usize.saturating_sub(run.len()) } else { 0 };
-    runs.flat_map(|run| std::iter::repeat_n(b'0', zeros(run)).chain(run.iter().copied())).collect()
 }
 
 fn requests(host: &HostSummary, time: impl Fn(&PendingRequest) -> String) -> String {

@@ -26,13 +26,13 @@ pub(crate) enum GroupBy {
 /// Hosts that have something in common.
 #[derive(Debug, Serialize)]
 pub(crate) struct Group {
-    pub(super) key: String,
+    pub(crate) key: String,
     pub(super) count: usize,
     pub(super) above_limit: usize,
     pub(super) withheld: usize,
     /// When the one that is longest in its state entered that.
     pub(super) longest_since: String,
-    pub(super) hosts: Vec<String>,
+    pub(crate) hosts: Vec<String>,
     #[serde(skip)]
     tone: Tone,
 }

@@ -100,6 +100,11 @@ impl Site for SiteService {
         respond(host.map(|host| site::HostLabels { labels: host_labels(&host) }))
     }
 
+    async fn search_hosts(&self, request: Request<site::SearchHostsRequest>) -> SiteResult<site::SearchHostsResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.search_hosts(&caller, &request).await)
+    }
+
     async fn get_host(&self, request: Request<site::HostRef>) -> SiteResult<site::HostDetail> {
         let (caller, request) = split(request);
         let details = self.ops.host_details(&caller, &request.host).await.map_err(site_status)?;

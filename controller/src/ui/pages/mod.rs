@@ -13,6 +13,7 @@ mod networks;
 mod pools;
 mod racks;
 mod rules;
+mod search;
 mod source;
 mod work;
 
@@ -35,6 +36,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn
         ("hosts", "") if !filters.get("name").is_empty() => Box::new(host::load(sources, filters.get("name")).await?),
         ("hosts", "") => Box::new(hosts::load(sources, filters).await?),
         ("hosts", name) => Box::new(host::load(sources, name).await?),
+        ("search", "") => Box::new(search::load(sources, filters.get("query")).await?),
         ("rules", "") => Box::new(rules::load(sources).await?),
         ("rules", "source") => Box::new(source::load(sources, &filters).await?),
         ("instances", "") => Box::new(instances::load(sources, filters).await?),
@@ -84,5 +86,9 @@ impl View for DuringPause {
 
     fn read_at(&self) -> Option<Timestamp> {
         self.view.read_at()
+    }
+
+    fn redirect(&self) -> Option<String> {
+        self.view.redirect()
     }
 }

@@ -196,3 +196,14 @@ async fn records_name_the_tenant_and_outlive_the_host(database: &Database) {
     let unknown = site::ListWipesRequest { host: "host-9".into(), ..Default::default() };
     assert_eq!(site.operators.list_wipes(Request::new(unknown)).await.unwrap_err().code(), Code::NotFound);
 }
+
+#[tokio::test]
+async fn a_search_finds_a_host_by_the_serial_that_it_reports() {
+    let site = ManagedSite::start(1, "Ready").await;
+    report(&site, &["A"]).await.unwrap();
+    // The GPUs' model is in the same cached text as the serial.
+    for (query, expected) in [("sn1", "host-1"), ("sn", ""), ("h100", "")] {
+        let request = Request::new(proto::site::SearchHostsRequest { query: query.into(), limit: 0 });
+        assert_eq!(site.operators.search_hosts(request).await.unwrap().into_inner().host, expected, "{query}");
+    }
+}

@@ -6,6 +6,7 @@ mod counts;
 mod in_browser;
 mod on_call;
 mod pages;
+mod search;
 
 use std::{fs, process::Command};
 

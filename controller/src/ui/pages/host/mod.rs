@@ -65,8 +65,11 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     let record = match cache.find_machine(name) {
         Some(record) => record,
         None => {
-            let deleted = sources.site.ops().deleted_host_error(name).await.map(site_status);
-            return Err(deleted.unwrap_or_else(|| Status::not_found(format!("There is no host `{name:.80}`."))));
+            if let Some(deleted) = sources.site.ops().deleted_host_error(name).await {
+                return Err(site_status(deleted));
+            }
+            let found = super::search::exact_host(sources, name).await.and_then(|host| cache.find_machine(&host));
+            found.ok_or_else(|| Status::not_found(format!("There is no host `{name:.80}`.")))?
         }
     };
     let (rules, host) = (sources.packs.rules().of(&record), record.host.id.to_string());

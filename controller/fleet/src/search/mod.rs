@@ -1,0 +1,9 @@
+//! Finds hosts by whatever an operator has at hand: a name or a part of it, an id, a MAC, an address or a serial.
+
+mod matching;
+mod query;
+mod ranking;
+
+pub use matching::{Field, Match, Quality};
+pub use query::Query;
+pub use ranking::Ranking;
