@@ -7,7 +7,7 @@ use tonic::{Request, Status};
 use types::Timestamp;
 
 use crate::ui::{
-    parts::{clipped, host_link, state_link, table},
+    parts::{clipped, host_link, state_link, table, tenant_link},
     sources::PageSources,
     view::View,
 };
@@ -48,18 +48,18 @@ impl View for SearchPage {
             html! {
                 td { (host_link(&found.host)) }
                 td { (state_link(&found.state)) }
-                td { (clipped(&found.tenant, 80)) }
+                td { (tenant_link(&found.tenant)) }
                 td.text { @if !found.exact { "part of " } (clipped(&found.description, 300)) }
             }
         };
         html! {
-            form action="/search" {
-                label { "Name, MAC, address, serial or instance" input name="query" value=(self.query); }
+            form.filters action="/search" {
+                label { span { "Name, MAC, address, serial or instance" } input name="query" value=(self.query); }
                 button { "Search" }
             }
-            @if !note.is_empty() { p.notice { (note) } }
+            @if !note.is_empty() { p.notice.used { (note) } }
             @if !self.query.is_empty() {
-                (table(&["Host", "State", "Tenant", "Matched"], matches.iter().map(row), "No host matches."))
+                section { (table(&["Host", "State", "Tenant", "Matched"], matches.iter().map(row), "No host matches.")) }
             }
             @if *total > MAX_MATCHES { p.muted { "The first " (MAX_MATCHES) " of " (total) " hosts that match." } }
         }

@@ -123,7 +123,16 @@ async fn needs_chromium_pages_for_on_call_fit_a_desktop_and_a_phone() {
 
     let phone = json!({"width": 375, "height": 720, "deviceScaleFactor": 1, "mobile": false});
     browser.devtools("Emulation.setDeviceMetricsOverride", phone).await;
-    let others = ["fleet", "instances", "rules", "rules/source?file=ready.rhai", "pools", "events", "certificates"];
+    let others = [
+        "fleet",
+        "instances",
+        "rules",
+        "rules/source?file=ready.rhai",
+        "pools",
+        "events",
+        "certificates",
+        "search?query=host",
+    ];
     for (scheme, pages) in [("light", [&pages[..], &others].concat()), ("dark", pages.to_vec())] {
         for page in pages {
             visit(&browser, &desk, "phone", scheme, &[page]).await;
