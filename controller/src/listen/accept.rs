@@ -4,15 +4,19 @@
 //! common limit, and the oldest is closed for a new one: a working client needs only milliseconds. A tenth of the open
 //! connections is reserved for operators: clients with an operator's certificate or, without certificates, clients on
 //! this machine.
+//!
+//! After a restart all DPUs connect anew, maybe faster than their handshakes can be computed. Connections are accepted a
+//! few at a time, in turn with all other work, so the excess waits in the kernel's backlog and displaces no handshake.
 
 use std::{
+    io,
     net::{IpAddr, SocketAddr},
     sync::Arc,
     time::Duration,
 };
 
 use tokio::{
-    net::{TcpListener, TcpStream},
+    net::{TcpListener, TcpSocket, TcpStream},
     sync::{Semaphore, mpsc},
 };
 
@@ -27,6 +31,13 @@ use super::{
 pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit for connections before that point, if there are enough file descriptors.
 const MAX_PENDING: usize = 256;
+/// The same limit of a controller with file descriptors for a very large site. While 200,000 DPUs connect within 30
+/// seconds, it leaves each 150 ms.
+const MAX_PENDING_OF_LARGE_SITES: usize = 1_024;
+/// Turns of the scheduler that a pending connection gets at least before newer ones can displace it.
+const MIN_TURNS: usize = 32;
+/// Connections that wait in the kernel until they are accepted. Linux limits it to `net.core.somaxconn`.
+const BACKLOG: u32 = 4_096;
 /// File descriptors that are reserved for the database, BMCs, metrics and so on, if there are enough.
 const RESERVED_FILES: usize = 320;
 /// Pause when there are no file descriptors left.
@@ -35,14 +46,30 @@ pub(crate) const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Whether a client may use the connections that are reserved for operators.
 pub(crate) type IsOperator = Arc<dyn Fn(&PeerInfo) -> bool + Send + Sync>;
 
+/// Listens with a backlog for a burst of clients. With the default of 128, the others would retransmit after a second.
+pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
+}
+
 /// Accepts connections until the receiver is dropped.
 pub(crate) fn accept(
     listener: TcpListener,
     tls: Option<Arc<TlsFiles>>,
     is_operator: IsOperator,
 ) -> mpsc::Receiver<Connection> {
+    accept_within(connection_limits(raise_file_limit()), listener, tls, is_operator)
+}
+
+fn accept_within(
+    (max_open, max_pending): (usize, usize),
+    listener: TcpListener,
+    tls: Option<Arc<TlsFiles>>,
+    is_operator: IsOperator,
+) -> mpsc::Receiver<Connection> {
     let (sender, receiver) = mpsc::channel(64);
-    let (max_open, max_pending) = connection_limits(raise_file_limit());
     let acceptor = Acceptor {
         tls,
         is_operator,
@@ -51,7 +78,7 @@ pub(crate) fn accept(
         of_operators: Arc::new(Semaphore::new(max_open / 10)),
         full: Arc::default(),
     };
-    tokio::spawn(acceptor.run(listener, sender));
+    tokio::spawn(acceptor.run(listener, sender, (max_pending / MIN_TURNS).max(1)));
     receiver
 }
 
@@ -66,9 +93,16 @@ struct Acceptor {
 }
 
 impl Acceptor {
-    async fn run(self, listener: TcpListener, sender: mpsc::Sender<Connection>) {
+    async fn run(self, listener: TcpListener, sender: mpsc::Sender<Connection>, per_turn: usize) {
         let failures = Rated::default();
-        loop {
+        for place in (0..per_turn).cycle() {
+            if place == 0 {
+                tokio::task::yield_now().await;
+                // A finished handshake is pending until the server takes it, so wait for the server too.
+                if sender.reserve().await.is_err() {
+                    return;
+                }
+            }
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
                 () = sender.closed() => return,
@@ -127,7 +161,7 @@ impl Acceptor {
 
 /// Limits for open and for pending connections. File descriptors for everything else are reserved first.
 fn connection_limits(files: usize) -> (usize, usize) {
-    let pending = MAX_PENDING.min(files / 8).max(8);
+    let pending = MAX_PENDING.min(files / 8).max(8).max(MAX_PENDING_OF_LARGE_SITES.min(files / 128));
     let others = RESERVED_FILES.min(files / 2);
     (files.saturating_sub(pending + others).max(16), pending)
 }
@@ -154,7 +188,38 @@ pub(crate) fn is_of_this_machine(peer: &PeerInfo) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+
     use super::*;
+
+    /// No task runs before the first `await`, so all clients are in the backlog by then.
+    #[tokio::test(flavor = "current_thread")]
+    async fn a_burst_of_clients_waits_in_the_backlog_and_none_is_displaced() {
+        const CLIENTS: usize = 300;
+        const PATIENCE: Duration = Duration::from_secs(60);
+        let listener = bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = listener.local_addr().unwrap();
+        let connect = |_| {
+            let mut client = std::net::TcpStream::connect_timeout(&address, PATIENCE).unwrap();
+            client.write_all(b"GET / HTTP/1.1\r\n").unwrap();
+            client
+        };
+        let _clients: Vec<_> = (0..CLIENTS).map(connect).collect();
+        let mut incoming = accept_within((1_000, 32), listener, None, Arc::new(|_| false));
+        // The server is busy at first.
+        for _ in 0..10 * CLIENTS {
+            tokio::task::yield_now().await;
+        }
+        for served in 0..CLIENTS {
+            let next = tokio::time::timeout(PATIENCE, incoming.recv()).await;
+            assert!(next.is_ok_and(|connection| connection.is_some()), "only {served} clients were served");
+        }
+    }
+
+    #[test]
+    fn a_large_site_has_more_pending_connections() {
+        assert_eq!([32_768, 65_536, 524_288].map(|files| connection_limits(files).1), [256, 512, 1_024]);
+    }
 
     #[test]
     fn files_are_left_for_everything_else() {

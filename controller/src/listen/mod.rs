@@ -14,7 +14,7 @@ mod stream;
 mod tls;
 mod truncate;
 
-pub(crate) use accept::{ACCEPT_RETRY_DELAY, accept, is_of_this_machine, raise_file_limit};
+pub(crate) use accept::{ACCEPT_RETRY_DELAY, accept, bind, is_of_this_machine, raise_file_limit};
 pub(crate) use browsers::serve_browsers;
 pub(crate) use grpc::{CALL_TIMEOUT, serve_grpc};
 pub(crate) use http_api::HttpHandler;

@@ -5,9 +5,10 @@ use std::{io, net::SocketAddr};
 use tokio::net::TcpListener;
 
 use super::error::ServeError;
+use crate::listen::bind;
 
 pub(super) async fn listen(address: SocketAddr) -> Result<TcpListener, ServeError> {
-    TcpListener::bind(address).await.map_err(|error| cannot_listen(address, &error))
+    bind(address).map_err(|error| cannot_listen(address, &error))
 }
 
 pub(super) fn local(listener: &TcpListener, wanted: SocketAddr) -> Result<SocketAddr, ServeError> {
