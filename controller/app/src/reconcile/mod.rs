@@ -32,6 +32,7 @@ mod relock;
 mod schedule;
 mod settings;
 mod settled;
+mod start_grace;
 mod update_slots;
 mod upkeep;
 mod worker;

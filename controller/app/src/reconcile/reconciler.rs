@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Instant};
 use bmc::BmcClient;
 use proto::MachineId;
 use store::{DirtyHosts, Store, StoreError};
+use types::Timestamp;
 
 use super::{
     context::Context,
@@ -59,6 +60,11 @@ impl Reconciler {
     #[must_use]
     pub fn on_sweep(self, swept: impl Fn() + Send + Sync + 'static) -> Self {
         Self { swept: Arc::new(swept), ..self }
+    }
+
+    /// Says since when machines can report again. For two minutes from then, no `HeartbeatTimeout` is recorded.
+    pub fn listening_since(&self, at: Timestamp) {
+        self.worker.start_grace.begin(at);
     }
 
     /// The live counters.

@@ -20,6 +20,7 @@ use super::{
     relock,
     schedule::{Evaluated, Outcome},
     settled,
+    start_grace::StartGrace,
     update_slots::UpdateSlots,
     upkeep,
 };
@@ -31,6 +32,7 @@ const MAX_ROUNDS: usize = 6;
 /// Evaluates hosts, one per call.
 pub(super) struct Worker {
     pub(super) context: Context,
+    pub(super) start_grace: StartGrace,
     last_decisions: LastDecisions,
     update_slots: UpdateSlots,
 }
@@ -48,7 +50,7 @@ struct Decided {
 
 impl Worker {
     pub(super) fn new(context: Context) -> Self {
-        Self { context, last_decisions: LastDecisions::default(), update_slots: UpdateSlots::default() }
+        Self { context, start_grace: StartGrace::default(), last_decisions: LastDecisions::default(), update_slots: UpdateSlots::default() }
     }
 
     /// Evaluates a host once. An error is from the database: nothing was decided.
@@ -162,6 +164,9 @@ impl Worker {
         explained: &Explanation,
     ) -> Result<Evaluated, StoreError> {
         let (context, Explanation { decision, arms, .. }) = (&self.context, explained);
+        if let Some(left) = self.start_grace.defers(decision, rules, Timestamp::from_micros(snapshot.now)) {
+            return Ok(Evaluated::Stays(Some(left)));
+        }
         let depends_on_bmcs = Questions::are_open(explained);
         let evaluation = Evaluation { context, permit, rules, record, snapshot, decision, arms, depends_on_bmcs };
         // The state's version is in the history and the journal, too.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use app::Reconciler;
 use store::{LeaderLock, Store};
 use tracing::{error, info, warn};
+use types::Timestamp;
 
 use super::stop::Stop;
 use crate::serve::error::ServeError;
@@ -34,6 +35,7 @@ async fn under_lock(
     stop: &Stop,
 ) -> Result<LeaderLock, ServeError> {
     loop {
+        reconciler.listening_since(Timestamp::now());
         let delay = lock.fencing_delay();
         let may_work = async {
             tokio::time::sleep(delay).await;

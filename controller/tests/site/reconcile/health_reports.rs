@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use controller::Timestamp;
+use controller::{Evaluated, Timestamp};
 use proto::{
     forge::{self, forge_server::Forge as _},
     health,
@@ -95,4 +95,36 @@ async fn an_agent_that_stops_after_a_harmless_alert_makes_its_host_unallocatable
     site.evaluate(settings()).await;
     let why = site.list_hosts().await.remove(0).withheld;
     assert!(why.starts_with("alert HeartbeatTimeout"), "{why}");
+}
+
+#[tokio::test]
+async fn after_an_outage_dpus_get_time_to_reconnect_before_their_silence_is_recorded() {
+    let site = ManagedSite::start(2, "Ready").await;
+    for n in [1, 2] {
+        for (_, mut seen) in site.record(n).await.observations {
+            seen.observed_at = Timestamp::now().before(Duration::from_secs(600));
+            site.write(async |tx| tx.put_observation(&seen).await.unwrap()).await;
+        }
+    }
+    let site = site.reopen().await;
+    let reconciler = site.reconciler(settings());
+    let withheld = async || site.list_hosts().await.into_iter().map(|host| host.withheld).collect::<Vec<_>>();
+    reconciler.listening_since(Timestamp::now());
+
+    // The first DPU's report has its host evaluated while the second is still to connect.
+    site.report(healthy(&dpu(1, 0))).await.unwrap();
+    for n in [1, 2] {
+        let evaluated = reconciler.evaluate(&host(n)).await.unwrap();
+        let is_looked_at_again = matches!(evaluated, Evaluated::Stays(Some(delay)) if delay.as_secs() <= 120);
+        assert!(is_looked_at_again, "{evaluated:?}");
+    }
+    assert_eq!(withheld().await, ["", ""]);
+
+    site.report(healthy(&dpu(1, 1))).await.unwrap();
+    reconciler.listening_since(Timestamp::now().before(Duration::from_secs(120)));
+    for n in [1, 2] {
+        reconciler.evaluate(&host(n)).await.unwrap();
+    }
+    let why = withheld().await;
+    assert!(why[0].is_empty() && why[1].starts_with("alert HeartbeatTimeout"), "{why:?}");
 }

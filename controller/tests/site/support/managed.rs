@@ -222,7 +222,7 @@ impl ManagedSite {
         self.reconciler(settings).evaluate(&host(1)).await.unwrap();
     }
 
-    fn reconciler(&self, settings: ReconcileSettings) -> Reconciler {
+    pub(crate) fn reconciler(&self, settings: ReconcileSettings) -> Reconciler {
         let bmc = Redfish::new(&RedfishSettings {
             timeout: Duration::from_secs(5),
             uefi_password: Some(Secret::new(UEFI_PASSWORD)),

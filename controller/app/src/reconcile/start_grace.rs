@@ -1,0 +1,44 @@
+//! Machines cannot report while no controller listens, so they get time to reconnect before their silence is recorded.
+
+use std::{
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
+
+use rules::{Action, Argument, Decision, RuleSet};
+use types::Timestamp;
+
+/// Several periods of an agent, so that it can fail to connect more than once.
+const GRACE_PERIOD: Duration = Duration::from_secs(120);
+
+/// The rules' limits for the silence of DPUs and of discovery images. The grace period is no longer than these.
+const SILENCE_LIMITS: [&str; 2] = ["dpu_up_threshold", "scout_reporting_timeout"];
+
+/// Since when machines can report to this controller; `None` if they always could.
+#[derive(Default)]
+pub(super) struct StartGrace(Mutex<Option<Timestamp>>);
+
+impl StartGrace {
+    pub(super) fn begin(&self, at: Timestamp) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(at);
+    }
+
+    /// How long a decision is deferred, if it records a `HeartbeatTimeout` within the grace period.
+    pub(super) fn defers(&self, decision: &Decision, rules: &RuleSet, now: Timestamp) -> Option<Duration> {
+        let Decision::Wait(wait) = decision else { return None };
+        let mut actions = wait.actions.iter().chain(wait.dpus.iter().flat_map(|step| &step.actions));
+        if !actions.any(records_silence) {
+            return None;
+        }
+        let began = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
+        let limits = SILENCE_LIMITS.into_iter().filter_map(|name| u64::try_from(rules.timeout(name)?).ok());
+        let period = limits.map(Duration::from_secs).fold(GRACE_PERIOD, Duration::min);
+        Some(period.saturating_sub(now.since(began))).filter(|left| !left.is_zero())
+    }
+}
+
+/// Without classifications, the action removes the alert.
+fn records_silence(action: &Action) -> bool {
+    matches!(action.args.get("probe"), Some(Argument::Text(probe)) if &**probe == "HeartbeatTimeout")
+        && matches!(action.args.get("classifications"), Some(Argument::Texts(classes)) if !classes.is_empty())
+}
