@@ -9,7 +9,6 @@ mod pacing;
 mod proof;
 
 use std::{
-    hash::{BuildHasher as _, RandomState},
     path::PathBuf,
     time::{Duration, Instant, SystemTime},
 };
@@ -32,7 +31,7 @@ pub use capture::capture;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
-use pacing::{Pacing, jitter};
+use pacing::Pacing;
 use proof::{prove, uplinks_up};
 
 /// Keeps one DPU at the configuration that its controller wants.
@@ -153,8 +152,8 @@ impl Agent {
     }
 
     /// Waits until the pass after this one is due: at its time, or earlier if the controller announces a change or the
-    /// host phones home. After the end of the stream it is at a random time, so that a fleet does not reconnect at once.
-    /// Cancel safe.
+    /// host phones home. The end of the stream causes none: a fleet's polls are spread over the period, and so
+    /// are its reconnections. Cancel safe.
     pub async fn wait(&mut self, pass: Pass) {
         let (began, period) = (Instant::now(), self.settings.period.pass);
         let (mut due, mut is_woken) = (pass.next_in, false);
@@ -167,12 +166,8 @@ impl Agent {
             };
             let idle = began.elapsed();
             is_woken = event.map_or_else(|| self.pacing.admit_host(idle, period), |it| it == StreamEvent::Notified);
-            let delay = match event {
-                Some(StreamEvent::Ended) => Some(jitter(period, RandomState::new().hash_one(0_u8))),
-                _ => is_woken.then_some(Duration::ZERO),
-            };
-            if let Some(delay) = delay.filter(|_| !self.site.is_about_to_isolate()) {
-                due = due.min(idle.saturating_add(delay).max(self.pacing.pause()));
+            if is_woken && !self.site.is_about_to_isolate() {
+                due = due.min(idle.max(self.pacing.pause()));
             }
             if let Some(status) = event.and_then(|_| self.status.clone()) {
                 self.store_status(StatusFile { stream: Some(self.site.stream_status()), ..status });

@@ -44,12 +44,6 @@ impl Pacing {
     }
 }
 
-/// The share of `period` that the low 16 bits of `random` stand for.
-pub(super) fn jitter(period: Duration, random: u64) -> Duration {
-    let [low, high, ..] = random.to_le_bytes();
-    period / (1 << 16) * u32::from(u16::from_le_bytes([low, high]))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -80,10 +74,5 @@ mod tests {
         assert!(!pacing.admit_host(PERIOD / 2, PERIOD));
         pacing.waited(PERIOD, false);
         assert!(pacing.admit_host(Duration::ZERO, PERIOD));
-    }
-
-    #[test]
-    fn reconnections_spread_over_a_period() {
-        assert_eq!([0, 0x8000, u64::MAX].map(|random| jitter(PERIOD, random).as_millis() / 100), [0, 149, 299]);
     }
 }

@@ -112,11 +112,11 @@ async fn notifications_do_not_shorten_the_grace_period_before_an_isolation() {
 }
 
 #[tokio::test(flavor = "current_thread")]
-async fn an_ended_stream_is_opened_again_after_a_poll_within_a_period() {
+async fn an_ended_stream_causes_no_pass_and_is_opened_again_after_the_next_poll() {
     let (controller, dpu, mut agent) = subscribed(&json!({ "period": { "loop_secs": 1 } })).await;
     controller.script().stream = None;
-    assert!(is_woken(&mut agent).await);
-    assert_eq!(dpu.status().stream.unwrap(), "closed: the controller has ended it");
+    assert!(timeout(Duration::from_secs(2), agent.wait(IDLE)).await.is_err(), "a fleet would reconnect in a burst");
+    until_stream_is("closed: the controller has ended it", &dpu, &mut agent).await;
     assert_eq!(controller.script().watches, ["1"]);
     agent.pass().await;
     until_stream_is("open", &dpu, &mut agent).await;
