@@ -75,6 +75,12 @@ impl Latencies {
         }
     }
 
+    /// Adds a time that was measured elsewhere.
+    pub(crate) fn push(&mut self, time: Duration) {
+        let millis = time.as_secs_f64() * 1e3;
+        self.sorted.insert(self.sorted.partition_point(|other| *other < millis), millis);
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.sorted.len()
     }
@@ -263,7 +269,10 @@ const PROBES: [(&str, &str); 20] = [
 ];
 
 /// A healthy report of what a DPU was told to run.
-fn confirmation(dpu: &MachineId, config: &forge::ManagedHostNetworkConfigResponse) -> forge::DpuNetworkStatus {
+pub(crate) fn confirmation(
+    dpu: &MachineId,
+    config: &forge::ManagedHostNetworkConfigResponse,
+) -> forge::DpuNetworkStatus {
     let passed = |(id, target): (&str, &str)| health::HealthProbeSuccess {
         id: id.into(),
         target: (!target.is_empty()).then(|| target.into()),

@@ -109,6 +109,18 @@ impl Daemon {
         self.boot
     }
 
+    /// From its next start on, it keeps one address, which is returned, and has these further sections.
+    pub(crate) fn fix_address(&self, sections: &str) -> Result<SocketAddr> {
+        let (address, file) = (testbed::reserved_address()?, self.address_file.with_extension("toml"));
+        let config = fs::read_to_string(&file)?.replacen("127.0.0.1:0", &address.to_string(), 1);
+        fs::write(file, config + sections)?;
+        Ok(address)
+    }
+
+    pub(crate) fn kill(&mut self) {
+        self.process.kill();
+    }
+
     pub(crate) async fn start(&mut self, new_site: bool) -> Result<()> {
         self.launch(new_site)?;
         self.serves().await

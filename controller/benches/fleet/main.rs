@@ -4,12 +4,14 @@
 #![allow(clippy::print_stdout, missing_docs, reason = "a bench")]
 
 mod agents;
+mod connected;
 mod daemon;
 mod discovery;
 mod downloads;
 mod operators;
 mod search;
 mod site;
+mod stored_facts;
 mod table;
 mod tenants;
 
@@ -67,6 +69,15 @@ struct Arguments {
     /// Facts that BMCs have reported of each host: one if it was taken over, dozens if it was set up here.
     #[arg(long, default_value_t = 1)]
     findings: usize,
+    /// Give each host what it has if it was set up here: at least 40 findings, a journal and an inventory.
+    #[arg(long)]
+    set_up_here: bool,
+    /// Measure only notifications and reconnecting, with a TLS connection for each DPU, and then with polling alone.
+    #[arg(long, conflicts_with_all = ["brief", "downloads", "discovery"])]
+    connected: bool,
+    /// With `--connected`: how long no controller runs before the restart.
+    #[arg(long, default_value_t = 0, value_name = "SECONDS", conflicts_with = "postgres")]
+    outage: u64,
     /// Further connections, whose memory is measured. A few would fit into memory that was freed before.
     #[arg(long, default_value_t = 10_000)]
     idle_connections: usize,
@@ -90,6 +101,14 @@ struct Arguments {
     bench: bool,
 }
 
+impl Arguments {
+    fn plan(&self, hosts: usize) -> Plan {
+        let Self { per_vpc, set_up_here, .. } = *self;
+        let findings = self.findings.max(if set_up_here { stored_facts::FINDINGS } else { 0 });
+        Plan { hosts, rented: self.connected || self.instances == Instances::Half, per_vpc, findings, set_up_here }
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Instances {
     None,
@@ -103,6 +122,9 @@ async fn main() -> Result<()> {
     setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
     if let Some(latency) = arguments.discovery {
         return discovery::measure(latency).await;
+    }
+    if arguments.connected {
+        return connected::measure(&arguments).await;
     }
     let mut runs = Vec::new();
     for &hosts in &arguments.hosts {
@@ -201,8 +223,7 @@ async fn set_up<'a>(
     hosts: usize,
     mut figures: Figures,
 ) -> Result<Run<'a>> {
-    let rented = arguments.instances == Instances::Half;
-    let plan = Plan { hosts, rented, per_vpc: arguments.per_vpc, findings: arguments.findings };
+    let plan = arguments.plan(hosts);
     let (home, server) = (tempfile::tempdir()?, arguments.postgres.then(Postgres::start));
     let dir = home.path();
     let database = server.as_ref().map_or(format!("sqlite:{}", dir.join("site.db").display()), Postgres::new_database);

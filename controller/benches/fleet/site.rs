@@ -12,7 +12,7 @@ use ipnet::Ipv4Subnets;
 use proto::{ConfigVersion, MachineId, forge};
 use sha2::{Digest as _, Sha256};
 
-const DPUS: usize = 2;
+pub(crate) const DPUS: usize = 2;
 pub(crate) const TENANT: &str = "tenant";
 /// The security group of all VPCs.
 pub(crate) const GROUP: &str = "all";
@@ -32,6 +32,8 @@ pub(crate) struct Plan {
     pub(crate) per_vpc: usize,
     /// Facts that BMCs have reported of each host.
     pub(crate) findings: usize,
+    /// Whether hosts also have an inventory and a journal.
+    pub(crate) set_up_here: bool,
 }
 
 const NETWORK: &str = "network:
@@ -50,7 +52,7 @@ fn machine_id(kind: char, number: usize) -> MachineId {
     format!("fm100{kind}s{hash}").parse().expect("a machine id")
 }
 
-fn host_id(host: usize) -> MachineId {
+pub(crate) fn host_id(host: usize) -> MachineId {
     machine_id('h', host)
 }
 
@@ -71,7 +73,7 @@ impl Plan {
         (0..DPUS).flat_map(|index| (1..=self.hosts).map(move |host| dpu_id(host, index))).collect()
     }
 
-    fn has_instance(&self, host: usize) -> bool {
+    pub(crate) fn has_instance(&self, host: usize) -> bool {
         self.rented && host.is_multiple_of(2)
     }
 
@@ -134,6 +136,9 @@ impl Plan {
         for number in 1..self.findings {
             tx.put_finding(host, &Finding { name: format!("bmc.answer_{number}"), value: true.into(), at: long_ago })
                 .await?;
+        }
+        if self.set_up_here {
+            super::stored_facts::add(tx, host).await?;
         }
         Ok(())
     }

@@ -39,7 +39,10 @@ pub(crate) async fn allocate(
     call_for_each(endpoint, callers, hosts, time, allocate_one).await
 }
 
-async fn allocate_one(mut client: ForgeClient<Channel>, host: FreeHost) -> Result<common::InstanceId, Status> {
+pub(crate) async fn allocate_one(
+    mut client: ForgeClient<Channel>,
+    host: FreeHost,
+) -> Result<common::InstanceId, Status> {
     let request = forge::InstanceAllocationRequest {
         machine_id: Some((&host.id).into()),
         config: Some(config_of(host.prefix)),

@@ -50,7 +50,12 @@ struct Decided {
 
 impl Worker {
     pub(super) fn new(context: Context) -> Self {
-        Self { context, start_grace: StartGrace::default(), last_decisions: LastDecisions::default(), update_slots: UpdateSlots::default() }
+        Self {
+            context,
+            start_grace: StartGrace::default(),
+            last_decisions: LastDecisions::default(),
+            update_slots: UpdateSlots::default(),
+        }
     }
 
     /// Evaluates a host once. An error is from the database: nothing was decided.

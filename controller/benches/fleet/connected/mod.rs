@@ -1,0 +1,165 @@
+//! A fleet in which each DPU has its own mutual-TLS connection: once with notifications, once with polling alone.
+
+mod agent;
+mod changes;
+mod dialer;
+mod operator;
+mod restart;
+
+use std::{
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Result, bail, ensure};
+use rustix::process::{Resource, getrlimit};
+use testbed::real::Postgres;
+use tokio::task::JoinSet;
+
+use self::{
+    agent::{Agent, Log, Seen},
+    dialer::Dialer,
+};
+use crate::{
+    Arguments,
+    daemon::{Daemon, make_certificates},
+    site::{DPUS, FreeHost, Plan},
+    table::{self, Figures},
+};
+
+/// File descriptors that the controller keeps from DPUs, beside a tenth for operators.
+const OTHER_FILES: u64 = 1_400;
+/// Periods within which every agent has to see an event.
+const MAX_PERIODS: u32 = 10;
+
+/// A site whose agents run.
+struct Site {
+    plan: Plan,
+    daemon: Daemon,
+    log: Log,
+    period: Duration,
+    free: Vec<FreeHost>,
+    figures: Figures,
+}
+
+/// What the controller uses while nothing changes.
+struct Steady {
+    kib_a_dpu: f64,
+    cores: f64,
+}
+
+pub(crate) async fn measure(arguments: &Arguments) -> Result<()> {
+    let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).min(1 << 20);
+    let most = usize::try_from(files.saturating_sub(OTHER_FILES) * 9 / 10)? / DPUS;
+    for &hosts in &arguments.hosts {
+        ensure!(hosts >= 16, "--hosts: {hosts} are too few for the measurements, which need 16");
+        ensure!(hosts <= most, "--hosts: {files} open files are enough for {most} hosts; see `ulimit -Hn`");
+    }
+    for &hosts in &arguments.hosts {
+        for program in &arguments.program {
+            let (polling, without) = run(arguments, program, hosts, false).await?;
+            let (notified, with) = run(arguments, program, hosts, true).await?;
+            println!("\n{}\n{}", program.display(), table::render(&[polling, notified]));
+            let (memory, cpu) = (with.kib_a_dpu - without.kib_a_dpu, 100.0 * (with.cores / without.cores - 1.0));
+            println!("an idle stream: {memory:.1} KiB, {cpu:+.0} % of CPU time");
+        }
+    }
+    Ok(())
+}
+
+async fn run(arguments: &Arguments, program: &Path, hosts: usize, notifies: bool) -> Result<(Figures, Steady)> {
+    let (name, sections) = if notifies { ("notified", "") } else { ("polling", "[notifications]\nper_second = 0\n") };
+    let (plan, period) = (arguments.plan(hosts), Duration::try_from_secs_f64(arguments.every)?);
+    let (home, server) = (tempfile::tempdir()?, arguments.postgres.then(Postgres::start));
+    let dir = home.path();
+    let database = server.as_ref().map_or(format!("sqlite:{}", dir.join("site.db").display()), Postgres::new_database);
+    plan.write_file(dir)?;
+    make_certificates(dir)?;
+    let mut daemon = Daemon::new(program, dir, "active", &database)?;
+    let standby = server.as_ref().map(|_| Daemon::new(program, dir, "standby", &database)).transpose()?;
+    let addresses = [&daemon].into_iter().chain(&standby).map(|daemon| daemon.fix_address(sections));
+    let dialers = Dialer::for_all(plan.dpus(), &dir.join("pki"), &addresses.collect::<Result<Vec<_>>>()?)?;
+    daemon.start(true).await?;
+    daemon.stop().await?;
+    let free = plan.add_vpcs(&database).await?;
+    daemon.start(false).await?;
+
+    let (log, began, mut agents) = (Log::new(dialers.len()), Instant::now(), JoinSet::new());
+    for (index, dialer) in dialers.iter().enumerate() {
+        let first = began + period.mul_f64(index as f64 / dialers.len() as f64);
+        agents.spawn(Agent::new(dialer.clone(), index, log.clone(), period).run(first));
+    }
+    let mut site = Site { plan, daemon, log, period, free, figures: Figures::new(format!("{hosts} hosts, {name}")) };
+    site.until("a first answer", &site.all_dpus(), |seen| seen.served).await?;
+    site.daemon.quiet().await?;
+
+    site.restart(standby, Duration::from_secs(arguments.outage)).await?;
+    // After the restart, so that no memory is left over from the first reports.
+    let steady = site.steady(Duration::try_from_secs_f64(arguments.paced_seconds)?).await?;
+    site.single_quarantines().await?;
+    site.wide_change().await?;
+    site.allocations().await?;
+    agents.shutdown().await;
+    site.handshakes(&dialers).await?;
+    site.daemon.stop().await?;
+    Ok((site.figures, steady))
+}
+
+impl Site {
+    fn all_dpus(&self) -> Vec<usize> {
+        (0..DPUS * self.plan.hosts).collect()
+    }
+
+    /// The places of a host's DPUs in the log. Hosts are numbered from 1.
+    fn dpus_of(&self, host: usize) -> [usize; DPUS] {
+        std::array::from_fn(|index| index * self.plan.hosts + host - 1)
+    }
+
+    fn clear_log(&self) {
+        self.log.lock().fill(Seen::default());
+    }
+
+    /// Waits until each of these DPUs has seen an event, and returns when each did.
+    async fn until(&self, what: &str, dpus: &[usize], at: fn(&Seen) -> Option<Instant>) -> Result<Vec<Instant>> {
+        let end = Instant::now() + self.period * MAX_PERIODS;
+        loop {
+            let times: Vec<Instant> = {
+                let log = self.log.lock();
+                dpus.iter().filter_map(|dpu| at(&log[*dpu])).collect()
+            };
+            if times.len() == dpus.len() {
+                return Ok(times);
+            } else if Instant::now() > end {
+                bail!("only {} of {} DPUs have had {what} within {MAX_PERIODS} periods", times.len(), dpus.len());
+            }
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    }
+
+    fn add_failed_passes(&mut self, name: &str) {
+        let failed: usize = self.log.lock().iter().map(|seen| seen.failed_passes).sum();
+        self.figures.add(&format!("{name}: failed passes"), "", failed as f64);
+    }
+
+    async fn steady(&mut self, time: Duration) -> Result<Steady> {
+        // Each host is evaluated once after a start, which is no steady cost.
+        self.daemon.settled(self.plan.hosts).await?;
+        self.clear_log();
+        let before = self.daemon.usage()?;
+        tokio::time::sleep(time).await;
+        let used = self.daemon.usage()?.since(&before);
+        let kib_a_dpu = self.daemon.resident_kib()? as f64 / (DPUS * self.plan.hosts) as f64;
+        let steady = Steady { kib_a_dpu, cores: used.cpu / used.seconds };
+        let streams = self.daemon.metrics()?.get("dpu_streams").copied().unwrap_or_default();
+        self.figures.add("steady: streams", "", streams);
+        self.figures.add("steady: all memory, a DPU", "KiB", steady.kib_a_dpu);
+        self.figures.add("steady: CPU", "% of a core", 100.0 * steady.cores);
+        self.add_failed_passes("steady");
+        Ok(steady)
+    }
+}
+
+/// Seconds from `began` to the last of some times.
+fn until_last(began: Instant, times: &[Instant]) -> f64 {
+    times.iter().max().map_or(f64::NAN, |last| last.saturating_duration_since(began).as_secs_f64())
+}
