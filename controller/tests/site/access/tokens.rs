@@ -268,7 +268,7 @@ async fn sitectl_manages_and_uses_tokens_and_a_backup_revives_none() {
         ("", "events", 0, "created API token inventory with the role viewer"),
     ] {
         let (exit, out, error) = run(token, line).await;
-        let text = out + &error;
+        let text = [out, error].concat();
         assert!(exit == code && text.contains(words) && !text.contains(secret), "{line}: {exit} {text}");
     }
     daemon.stop().await;
