@@ -25,7 +25,7 @@ async fn described_site() -> Desk {
         host(26),
         dpu(26, 0)
     );
-    fs::write(dir.path().join("site.yaml"), site_text(25) + &described).unwrap();
+    fs::write(dir.path().join("site.yaml"), site_text(25) + described.as_str()).unwrap();
     let daemon = start(dir.path(), config).await;
     let site = Desk { url: daemon.url(), daemon, dir };
     site.json("vpc create blue --tenant acme --prefix 10.20.0.0/24").await;
