@@ -220,7 +220,7 @@ async fn a_web_page_can_neither_change_nor_read_a_site_without_certificates() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn certificates_have_the_roles_that_they_have_over_grpc() {
+async fn certificates_and_tokens_have_the_roles_that_they_have_over_grpc() {
     let dir = testbed::test_dir();
     let pki = dir.path().join("pki").display().to_string();
     let sitectl = |line: &str| {
@@ -250,6 +250,14 @@ async fn certificates_have_the_roles_that_they_have_over_grpc() {
         let done = ada.send("POST hosts/host-1/labels", &["-H", "X-Author: eve", "-H", JSON, "-d", LABEL]).await;
         assert_eq!(done.body, json!({ "labels": { "pool": "a" } }));
         assert_eq!(ada.get("audit-events?limit=1").await["acts"][0]["author"], "ada");
+
+        let created = ada.json("POST tokens", &json!({ "name": &version[2..], "role": "viewer" }).to_string()).await;
+        assert_eq!(created.status, 201, "{created:?}");
+        let bearer = format!("Authorization: Bearer {}", created.body["secret"].as_str().unwrap());
+        assert_eq!(nobody.send("GET hosts", &["-H", &bearer]).await.status, 200);
+        nobody.send("DELETE vpcs/blue", &["-H", &bearer]).await.is_error(403, "PERMISSION_DENIED", "may not call");
+        assert_eq!(ada.send(&format!("DELETE tokens/{}", &version[2..]), &[]).await.status, 200);
+        nobody.send("GET hosts", &["-H", &bearer]).await.is_error(401, "UNAUTHENTICATED", "token");
     }
     daemon.stop().await;
 }
