@@ -1,11 +1,11 @@
 //! The controller of a development site. It has a runtime of its own, so that it can stop and start again like a
 //! process while the simulated machines go on.
 
-use std::{fs, path::PathBuf, time::Duration};
+use std::{fs, net::SocketAddr, path::PathBuf, time::Duration};
 
 use anyhow::{Context as _, Result, bail};
 use fleet::Config;
-use tokio::{sync::oneshot, task::JoinHandle};
+use tokio::{net::TcpSocket, sync::oneshot, task::JoinHandle};
 
 use super::machines::ADDRESS_FILE;
 use crate::serve::{Addresses, Development, serve_as};
@@ -20,12 +20,14 @@ pub(super) struct Daemon {
     bmcs: Vec<String>,
     /// Dropping the sender stops it.
     running: Option<(oneshot::Sender<()>, JoinHandle<Result<()>>)>,
+    /// Its ports while it is stopped.
+    reserved: Vec<TcpSocket>,
 }
 
 impl Daemon {
     /// A stopped controller of a new site, which will call only these BMCs.
     pub(super) fn new(config: Config, directory: PathBuf, bmcs: Vec<String>) -> Self {
-        Self { config: Config { new_site: true, ..config }, directory, bmcs, running: None }
+        Self { config: Config { new_site: true, ..config }, directory, bmcs, running: None, reserved: Vec::new() }
     }
 
     pub(super) fn is_running(&self) -> bool {
@@ -51,6 +53,7 @@ impl Daemon {
             self.stop().await?;
             bail!("the controller ended before it served");
         };
+        self.reserved.clear();
         self.config.new_site = false;
         self.config.listen = addresses.grpc;
         self.config.ui_listen = addresses.page;
@@ -63,6 +66,10 @@ impl Daemon {
         let Some((stop, thread)) = self.running.take() else { return Ok(()) };
         drop(stop);
         let ended = thread.await;
+        if self.reserved.is_empty() {
+            let addresses = [Some(self.config.listen), self.config.ui_listen, self.config.metrics_listen];
+            self.reserved = addresses.into_iter().flatten().filter_map(reserve).collect();
+        }
         let _ = fs::remove_file(self.directory.join(ADDRESS_FILE));
         ended.context("the controller failed")?
     }
@@ -74,4 +81,12 @@ impl Daemon {
         self.running = None;
         ended.context("the controller failed")?
     }
+}
+
+/// Keeps the kernel from giving a port to another program. The socket does not listen, so connections are refused, and
+/// the controller can bind the port again.
+fn reserve(address: SocketAddr) -> Option<TcpSocket> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }.ok()?;
+    socket.set_reuseaddr(true).and_then(|()| socket.bind(address)).ok()?;
+    Some(socket)
 }
