@@ -6,9 +6,10 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
 import tomllib
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 
 from .shell import FILES, HERE, run
 
@@ -48,14 +49,31 @@ def power(how: str) -> None:
 
 
 @contextmanager
-def paused() -> Iterator[None]:
-    """Time stands still for the machine, so that a fault hits it where it is."""
-    pid = int((DIRECTORY / "qemu.pid").read_text())
-    os.kill(pid, signal.SIGSTOP)
+def paused_when(happened: Callable[[], bool]) -> Iterator[Callable[[], bool]]:
+    """Pauses the machine at an event, so that a fault hits it there. Gives a test of whether it is paused."""
+    paused, over = threading.Event(), threading.Event()
+
+    def poll() -> None:
+        while not over.wait(0.01):
+            if happened():
+                send(signal.SIGSTOP)
+                paused.set()
+                return
+
+    thread = threading.Thread(target=poll)
+    thread.start()
     try:
-        yield
+        yield paused.is_set
     finally:
-        os.kill(pid, signal.SIGCONT)
+        over.set()
+        thread.join()
+        send(signal.SIGCONT)
+
+
+def send(number: signal.Signals) -> None:
+    """Sends QEMU a signal, if the machine is on."""
+    with suppress(FileNotFoundError):
+        os.kill(int((DIRECTORY / "qemu.pid").read_text()), number)
 
 
 def find_on_disk(text: bytes) -> int | None:

@@ -45,8 +45,7 @@ def discover(watch: Watch) -> None:
 def ready(watch: Watch) -> None:
     """the host boots the discovery image, is wiped, and becomes Ready"""
     wait_until_free(watch)
-    shown = show(SERVICES, f"sitectl host show {HOST}")
-    check("NVME0001" in shown, "the site knows the disk by its serial number")
+    check(wipes() == [("NVME0001", "wiped", "")], "the wipe is recorded with the disk's serial number")
     check(machine.find_on_disk(machine.OLD_DATA) is None, "the old data is nowhere in the disk's file")
 
 
@@ -66,7 +65,8 @@ def checksum(watch: Watch) -> None:
     show(
         SERVICES,
         f"sitectl instance create --host any --name web --interface prefix=10.20.1.0/24,ip={ADDRESS} "
-        f"--security-group ssh-only --image http://198.51.100.1/{SERVED.name} --sha256 {sha256} --ssh-key key.pub",
+        f"--security-group ssh-only --image http://198.51.100.1/{SERVED.name} --sha256 {sha256} "
+        "--ssh-key key.pub --user-data user-data.yaml",
     )
     watch.until("the installation has failed", lambda: instance_state() in ("failed", "ready"))
     shown = show(SERVICES, "sitectl instance show web")
@@ -79,8 +79,9 @@ def install(watch: Watch) -> None:
     SERVED.unlink()
     SERVED.symlink_to(images.TENANT)
     show(SERVICES, "sitectl instance reboot web --reinstall")
-    watch.until("the image is being written", lambda: machine.disk_used() > 32 * MIB, pause=0.05)
-    machine.power("off")
+    with machine.paused_when(lambda: machine.disk_used() > 32 * MIB) as is_paused:
+        watch.until("the image is being written", is_paused)
+        machine.power("off")
     written = machine.disk_used()
     say(f"FAULT: the power is cut after {written // MIB} MiB were written, and comes back")
     check(instance_state() == "provisioning", "the instance is not ready")
@@ -97,6 +98,11 @@ def login(watch: Watch) -> None:
     show(OUTSIDE, ssh(f"hostname; head -1 /etc/os-release; df -h /; echo {MARK.read_text()} >mark; sync"))
     check(machine.find_on_disk(MARK.read_bytes()) is not None, "the mark is in the disk's file")
     check("Permission denied" in attempt(OUTSIDE, ssh("true", key="other-key")).stderr, "another key is refused")
+    check(run(OUTSIDE, ssh("cat /etc/greeting")) == "from user data", "cloud-init has applied the user data")
+    script = show(OUTSIDE, ssh(fetch("http://10.180.61.80:8080/boot")))
+    check("#!ipxe" in script and "rackgate." not in script, "the boot server gives the tenant's system no identity")
+    fetched = attempt(OUTSIDE, ssh(fetch("http://198.51.100.1/")))
+    check("timed out" in fetched.stderr, "the group closes the image's server again")
 
 
 def restart(watch: Watch) -> None:
@@ -121,10 +127,10 @@ def release(watch: Watch) -> None:
         watch.until("the host downloads the discovery image", has_dropped)
         site.CONTROLLER.kill()
         say("FAULT: the boot server is killed 4 MiB into a download, and is started again")
-    start_controller(watch)
 
-    watch.until("the wipe has begun", lambda: not machine.disk_has(mark, offset), pause=0.02)
-    with machine.paused():
+    with machine.paused_when(lambda: not machine.disk_has(mark, offset)) as is_paused:
+        start_controller(watch)
+        watch.until("the wipe has begun", is_paused)
         state = site.host().get("state")
         site.CONTROLLER.kill()
     say("FAULT: the controller is killed while the disk is wiped")
@@ -135,7 +141,7 @@ def release(watch: Watch) -> None:
     start_controller(watch)
 
     wait_until_free(watch)
-    show(SERVICES, f"sitectl host show {HOST}")
+    check(("NVME0001", "wiped", "acme") in wipes(), "the record of the wipe names the tenant")
     check(machine.find_on_disk(mark) is None, "the mark is nowhere in the disk's file")
     check(machine.find_on_disk(Path("key.pub").read_bytes().split()[1]) is None, "nor is the tenant's key")
 
@@ -147,12 +153,17 @@ STEPS: dict[str, Callable[[Watch], None]] = {"site": new_site} | {
 
 def start_controller(watch: Watch) -> None:
     site.start_controller()
-    watch.until("the controller answers", lambda: site.ask("host list") is not None, pause=0.5)
+    watch.until("the controller answers", lambda: site.ask("host list") is not None)
 
 
 def wait_until_free(watch: Watch) -> None:
     watch.until("the host is Ready", lambda: watch.state in ("Ready", "Failed") and not watch.host.get("withheld"))
     check(watch.state == "Ready", "the host is Ready and can be allocated")
+
+
+def wipes() -> list[tuple[str, str, str]]:
+    show(SERVICES, f"sitectl host wipes {HOST}")
+    return [(wipe["serial"], wipe["result"], wipe["tenant"]) for wipe in site.ask(f"host wipes {HOST}")["wipes"]]
 
 
 def instance_state() -> str:
@@ -162,6 +173,12 @@ def instance_state() -> str:
 
 def ssh(command: str, key: str = "key") -> str:
     return f"ssh -F ssh.conf -i {key} debian@{ADDRESS} '{command}'"
+
+
+def fetch(url: str) -> str:
+    """A command that prints a URL's content. The tenant's image has Python, for cloud-init."""
+    code = "import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout=30).read().decode())"
+    return f'python3 -c "{code}" {url}'
 
 
 @contextmanager

@@ -12,7 +12,7 @@ LOOK_SECS = 2
 # A host that downloads more than this is in a loop.
 MOST_RECEIVED = 1 << 30
 # Lines of the console that go into the transcript.
-WORTH_TELLING = re.compile(r"^power |host-agent|^BdsDxe: starting|login:")
+WORTH_TELLING = re.compile(r"^power |^host-agent|^Asking |^Continuing |Cloud-init .* finished")
 
 
 class Watch:
@@ -25,23 +25,21 @@ class Watch:
     def state(self) -> str:
         return self.host.get("state", "")
 
-    def until(self, what: str, holds: Callable[[], object], pause: float = LOOK_SECS) -> None:
-        """Asks `holds` after each pause. Progress is anything that was not seen before during this wait."""
+    def until(self, what: str, holds: Callable[[], object]) -> None:
+        """Progress is anything that was not seen before during this wait."""
         seen: set[str] = set()
         progress = time.monotonic()
         while True:
             if news := self.look() - seen:
                 seen |= news
                 progress = time.monotonic()
-            next_look = time.monotonic() + LOOK_SECS
-            while time.monotonic() < next_look:
-                if holds():
-                    return
-                time.sleep(pause)
+            if holds():
+                return
             if failure := site.failure():
                 raise Wrong(failure)
             if time.monotonic() - progress > PATIENCE:
                 raise Wrong(f"no progress for {PATIENCE} s while waiting until {what}")
+            time.sleep(LOOK_SECS)
 
     def look(self) -> set[str]:
         """Tells what has changed, and returns signs of progress. Repeated attempts differ only in numbers."""
