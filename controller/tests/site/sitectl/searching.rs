@@ -96,7 +96,7 @@ async fn a_search_lists_exact_matches_first_and_host_show_never_guesses() {
         ("host-5", 0, "host-5", 2, "host-5 host-4"),
         ("host-1", 3, "host-1", 11, "host-1 host-10 host-11"),
         ("127.0.0.1", 3, "", 25, "host-1 host-2 host-3"),
-        ("u1", 0, "", 1, "gpu-r07-u12"),
+        ("07-u1", 0, "", 1, "gpu-r07-u12"),
         ("02:00:5e:10:00:ff", 0, "", 0, ""),
     ] {
         let found = site.search(query, limit).await.unwrap();
