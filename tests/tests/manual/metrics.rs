@@ -16,12 +16,14 @@ use crate::{
 
 const PAGE: &str = "metrics.md";
 const SOURCE: &str = "controller/src/metrics";
+/// The notifier registers its metrics itself.
+const NOTIFIER: &str = "controller/src/api/forge/notify/notifier.rs";
 const PREFIX: &str = "site_controller_";
 
 /// Each name that is followed by its help text, or by a variable `help`.
 fn registered() -> Result<BTreeMap<String, String>> {
     let mut found = BTreeMap::new();
-    for file in files()?.iter().filter(|file| file.starts_with(SOURCE)) {
+    for file in files()?.iter().filter(|file| file.starts_with(SOURCE) || *file == NOTIFIER) {
         let mut variable = "";
         let tokens = tokens::read(&testbed::workspace().join(file))?;
         for window in tokens.windows(3) {
