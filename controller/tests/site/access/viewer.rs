@@ -79,7 +79,12 @@ async fn call(channel: &Channel, rpc: &MethodDescriptor, request: Request<Vec<u8
 /// Whether the HTTP API has it as GET, which must change nothing.
 fn is_get(rpc: &MethodDescriptor) -> bool {
     let binding = rpc.parent_pool().get_extension_by_name("google.api.http").unwrap();
-    rpc.options().get_extension(&binding).as_message().unwrap().has_field_by_name("get")
+    let options = rpc.options();
+    let rule = options.get_extension(&binding);
+    let rule = rule.as_message().unwrap();
+    let more = rule.get_field_by_name("additional_bindings").unwrap();
+    let more = more.as_list().unwrap().iter().map(|other| other.as_message().unwrap());
+    std::iter::once(rule).chain(more).any(|rule| rule.has_field_by_name("get"))
 }
 
 /// A request with those of the values that it has fields for.
@@ -170,7 +175,7 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
             let (host_name, id) = (format!("host-{n}"), host(n).to_string());
             let values = json!({
                 "host": host_name, "subject": host_name, "query": host_name, "id": id, "machine_id": { "id": id },
-                "rack": "r1", "order": "3fa2b1c0", "with_snapshots": true, "display_config": true,
+                "rack": "r1", "order": if name == "GetWork" { "3fa2b1c0" } else { "name" }, "with_snapshots": true, "display_config": true,
                 "instance_id": instance, "instance_ids": [{ "value": instance }],
                 "destination": "192.0.2.200", "protocol": "tcp", "port": 22,
             });
