@@ -253,7 +253,7 @@ async fn changes_reach_dpus_whose_next_poll_is_an_hour_away() -> Result<()> {
         site.must(&format!("dpu quarantine {} --clear", host.name))?;
         until("the quarantine to end", SECS, async || Ok((site.runs(dpu)? == before).then_some(()))).await?;
         assert_eq!(site.metric("dpu_streams")?, Some(2.0));
-        site.forget(dpu).await?;
+        site.must(&format!("host request {} force_delete --yes", host.name))?;
         until("the DPU to isolate its host", SECS, async || Ok(site.host_side(dpu)?.is_closed().then_some(()))).await
     })
     .await
