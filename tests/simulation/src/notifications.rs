@@ -59,7 +59,8 @@ impl Site {
         if now < self.dpus[at].cut_until {
             return Vec::new();
         }
-        if !self.fails(60) {
+        // They are few, so every second one fails even in a run with few faults.
+        if self.faults == 0 || self.chance(50) {
             return vec![now];
         }
         let late = self.after(1..120);
