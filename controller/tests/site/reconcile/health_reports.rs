@@ -108,7 +108,7 @@ async fn after_an_outage_dpus_get_time_to_reconnect_before_their_silence_is_reco
     }
     let site = site.reopen().await;
     let reconciler = site.reconciler(settings());
-    let withheld = async || site.list_hosts().await.into_iter().map(|host| host.withheld).collect::<Vec<_>>();
+    let alerts = async || site.list_hosts().await.into_iter().map(|host| host.alerts.join(" ")).collect::<Vec<_>>();
     reconciler.listening_since(Timestamp::now());
 
     // The first DPU's report has its host evaluated while the second is still to connect.
@@ -118,13 +118,12 @@ async fn after_an_outage_dpus_get_time_to_reconnect_before_their_silence_is_reco
         let is_looked_at_again = matches!(evaluated, Evaluated::Stays(Some(delay)) if delay.as_secs() <= 120);
         assert!(is_looked_at_again, "{evaluated:?}");
     }
-    assert_eq!(withheld().await, ["", ""]);
+    assert_eq!(alerts().await, ["", ""]);
 
     site.report(healthy(&dpu(1, 1))).await.unwrap();
     reconciler.listening_since(Timestamp::now().before(Duration::from_secs(120)));
     for n in [1, 2] {
         reconciler.evaluate(&host(n)).await.unwrap();
     }
-    let why = withheld().await;
-    assert!(why[0].is_empty() && why[1].starts_with("alert HeartbeatTimeout"), "{why:?}");
+    assert_eq!(alerts().await, ["", "HeartbeatTimeout"]);
 }
