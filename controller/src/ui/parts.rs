@@ -96,7 +96,11 @@ pub(super) fn bmc_link(url: &str) -> Markup {
 }
 
 pub(super) fn state_link(state: &str) -> Markup {
-    html! { a href=(link("/hosts", &[("state", state)])) { (state) } }
+    html! {
+        a href=(link("/hosts", &[("state", state)])) {
+            @for part in state.split_inclusive('/') { (part) @if part.ends_with('/') { wbr; } }
+        }
+    }
 }
 
 pub(super) fn pack_link(hash: &str) -> Markup {

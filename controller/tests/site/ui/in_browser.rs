@@ -118,11 +118,27 @@ async fn needs_chromium_pages_for_on_call_fit_a_desktop_and_a_phone() {
     require(&[Part::Browser]);
     let (browser, desk) = (Browser::start().await, Desk::on_call().await);
     let pages = ["attention", "hosts", "hosts/host-1", "dpus", "racks", "instances/web", "vpcs", "vpcs/blue", "work"];
-    visit(&browser, &desk, "desktop", "light", &pages).await;
-    visit(&browser, &desk, "desktop", "dark", &["attention", "instances/web"]).await;
-
     let phone = json!({"width": 375, "height": 720, "deviceScaleFactor": 1, "mobile": false});
     browser.devtools("Emulation.setDeviceMetricsOverride", phone).await;
+
+    // From the fleet to the tenant who waits, and on through the network to another host.
+    browser.open(&desk.page).await;
+    for (link, selector, words) in [
+        (".notice a[href^='/attention']", ".urgency", "Tenants who wait"),
+        (".group a[href^='/instances/']", "h1", "Instance <img"),
+        ("td a[href='/vpcs/blue']", "h1", "VPC blue"),
+        ("dd a[href='/vpcs/red']", "h1", "VPC red"),
+        ("dd a[href='/instances?vpc=red']", "tbody tr:only-child", "db"),
+        ("td a[href='/hosts/host-2']", "h1", "host-2"),
+        ("dd a[href='/hosts?rack=r0']", "tbody tr", "host-1"),
+        (".sorts a[aria-current]", "tbody tr", "host-8"),
+    ] {
+        browser.operate(link, None).await;
+        browser.shows(selector, words).await;
+    }
+    let reason = "return [...document.querySelectorAll('td.text')].map((it) => it.innerText).join()";
+    assert!(browser.run(reason).await.as_str().unwrap().contains("Planned work"));
+
     let others = [
         "fleet",
         "instances",
@@ -144,23 +160,9 @@ async fn needs_chromium_pages_for_on_call_fit_a_desktop_and_a_phone() {
         }
     }
 
-    // From the fleet to the tenant who waits, and on through the network to another host.
-    browser.open(&desk.page).await;
-    for (link, selector, words) in [
-        (".notice a[href^='/attention']", ".urgency", "Tenants who wait"),
-        (".group a[href^='/instances/']", "h1", "Instance <img"),
-        ("td a[href='/vpcs/blue']", "h1", "VPC blue"),
-        ("dd a[href='/vpcs/red']", "h1", "VPC red"),
-        ("dd a[href='/instances?vpc=red']", "tbody tr:only-child", "db"),
-        ("td a[href='/hosts/host-2']", "h1", "host-2"),
-        ("dd a[href='/hosts?rack=r0']", "tbody tr", "host-1"),
-        (".sorts a[aria-current]", "tbody tr", "host-8"),
-    ] {
-        browser.operate(link, None).await;
-        browser.shows(selector, words).await;
-    }
-    let reason = "return [...document.querySelectorAll('td.text')].map((it) => it.innerText).join()";
-    assert!(browser.run(reason).await.as_str().unwrap().contains("Planned work"));
+    browser.devtools("Emulation.clearDeviceMetricsOverride", json!({})).await;
+    visit(&browser, &desk, "desktop", "light", &pages).await;
+    visit(&browser, &desk, "desktop", "dark", &["attention", "instances/web"]).await;
     browser.end().await;
     desk.daemon.stop().await;
 }

@@ -41,6 +41,11 @@ const PAGES: [&str; 15] = [
 /// Text that would run as a script, end an attribute, and turn the text after it around.
 const HOSTILE: &str = "<img/src=x/onerror=alert(1)>\"'\u{202e}$(reboot)";
 
+const SETTINGS: &str = "\
+ui_listen = '127.0.0.1:0'
+site_name = 'oslo<1>'
+instances.fulfilled_by_others = ['os.ipxe', 'os.image', 'os.user_data']";
+
 /// A controller without certificates, and its page.
 struct Desk {
     daemon: Daemon,
@@ -60,10 +65,7 @@ impl Desk {
     async fn start(hosts: usize) -> Self {
         let dir = testbed::test_dir();
         let metrics = testbed::reserved_address().unwrap();
-        let config = Config {
-            metrics_listen: Some(metrics),
-            ..config(dir.path(), "ui_listen = '127.0.0.1:0'\nsite_name = 'oslo<1>'")
-        };
+        let config = Config { metrics_listen: Some(metrics), ..config(dir.path(), SETTINGS) };
         let (mut text, mut n) = (String::new(), 0_usize);
         for line in large_site(hosts).lines().filter(|line| !line.starts_with("  bmc:")) {
             if line == "  initial_state: Ready" {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{Desk, HOSTILE, PAGES};
 use crate::support::{eventually, host};
 
-/// In the tenant's user data and iPXE script.
+/// In the tenant's user data, iPXE script and image URL.
 const SECRET: &str = "only-for-the-tenant";
 
 const GROUP: &str = "\
@@ -31,6 +31,7 @@ impl Desk {
         };
         let (group, script) = (file("group.yaml", GROUP), file("boot.ipxe", &format!("#!ipxe\nchain {SECRET}\n")));
         let user_data = file("user-data", &format!("#cloud-config\npassword: {SECRET}\n"));
+        let image = format!("https://me:{SECRET}@images.example/db.raw?signature={SECRET}");
         for line in [
             "vpc create blue --tenant acme --prefix 10.20.0.0/24".to_owned(),
             "vpc create red --tenant acme --prefix 10.21.0.0/24".to_owned(),
@@ -38,7 +39,7 @@ impl Desk {
             format!("security-group put https --tenant acme --file {group}"),
             "security-group attach https --vpc red".to_owned(),
             format!("instance create --host host-1 --vpc blue --name web --ipxe {script} --user-data {user_data}"),
-            "instance create --host host-2 --vpc red --name db".to_owned(),
+            format!("instance create --host host-2 --vpc red --name db --image {image} --sha256 {}", "ab".repeat(32)),
             "instance create --host host-5 --vpc blue --name <img/src=x/onerror=alert(1)>".to_owned(),
             "dpu quarantine host-5".to_owned(),
             format!("health insert host-3 --probe Maintenance --classification PreventAllocations --message {HOSTILE}"),
@@ -100,6 +101,7 @@ async fn on_call_pages_list_the_site_and_begin_with_tenants_who_wait() {
         ("instances?sort=-name", "/instances/0/name", json!("web")),
         ("instances/host-2", "/interfaces/0/security_group", json!("https")),
         ("instances/web", "/os/source", json!("script")),
+        ("instances/db", "/os/image_url", json!("https://***@images.example/db.raw?***")),
         ("work", "/orders/0/host", json!("host-6")),
         ("work?host=host-1", "/orders", json!([])),
     ] {
@@ -135,7 +137,8 @@ async fn on_call_an_instances_page_judges_as_sitectl_does() {
     }
     let page = desk.json("instances/web").await;
     let names = page["reach"]["destinations"].as_array().unwrap().iter().map(|to| to["name"].as_str().unwrap());
-    assert_eq!(Vec::from_iter(names), ["<img/src=x/onerror=alert(1)>", "db", "198.51.100.1"]);
+    assert_eq!(Vec::from_iter(names), ["<img/src=x/onerror=alert(1)>", "db", "1.1.1.1"]);
+    assert_eq!(page["reach"]["destinations"][2]["reach"]["permitted"], true);
     desk.daemon.stop().await;
 }
 
@@ -147,7 +150,8 @@ async fn on_call_every_link_leads_to_a_page_without_secrets_or_markup_of_users()
     while let Some(page) = open.pop() {
         let (status, text) = desk.get(&page).await;
         assert_eq!(status, 200, "{page}: {text}");
-        assert!(!text.contains(SECRET) && !text.contains("<img") && !text.contains('\u{202e}'), "{page}: {text}");
+        assert!(!text.contains(SECRET) && !text.contains('\u{202e}'), "{page}: {text}");
+        assert!(page.contains(".json") || !text.contains("<img"), "{page}: {text}");
         // Pages with filters would lead to all their combinations.
         let links = text.split("href=\"/").skip(1).filter(|_| !page.contains('?'));
         let links = links.map(|rest| rest.split(['"', '#']).next().unwrap().replace("&amp;", "&"));

@@ -120,7 +120,10 @@ impl View for InstancePage {
         };
         let command = |words| Command::new(words).argument(&self.id);
         html! {
-            p class={ "notice verdict " (self.seen.tone()) } { "The tenant sees " (self.seen.html()) }
+            p class={ "notice verdict " (self.seen.tone()) } {
+                "The tenant sees " strong { (self.seen.state) }
+                @if !self.seen.state_details.is_empty() { ": " (self.seen.state_details) }
+            }
             div { @if self.quarantined { p.notice.held { "Its host is quarantined: all traffic is blocked." } } }
             div.columns {
                 section { h2 { "Instance" } (self.facts(now)) }
@@ -146,7 +149,7 @@ impl InstancePage {
             dl {
                 dt { "Tenant" } dd { (tenant_link(&self.tenant)) }
                 dt { "Host" } dd { (host_link(&self.host)) @if !self.rack.is_empty() { " in rack " (rack_link(&self.rack)) } }
-                dt { "Its state" } dd { (state_link(&self.host_state)) " " (self.host_reason) }
+                dt { "Its state" } dd { (state_link(&self.host_state)) div { (self.host_reason) } }
                 dt { "Created" } dd { (ago(&self.created_at, now)) }
                 @if let Some(at) = &self.released_at { dt { "Released" } dd { (ago(at, now)) } }
                 (self.os.html())

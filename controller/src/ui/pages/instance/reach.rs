@@ -19,9 +19,9 @@ use crate::ui::{
 /// Instances of its own and of peered VPCs that are judged without being asked for.
 const MAX_NEIGHBOURS: usize = 20;
 
-/// Documentation addresses, which stand for any destination outside the site.
-const OUTSIDE_IPV4: &str = "198.51.100.1";
-const OUTSIDE_IPV6: &str = "2001:db8:ffff::1";
+/// Public addresses, which stand for the internet. Those for documentation are often among a site's own prefixes.
+const OUTSIDE_IPV4: &str = "1.1.1.1";
+const OUTSIDE_IPV6: &str = "2606:4700:4700::1111";
 
 #[derive(Serialize, Default)]
 pub(super) struct Reachability {
@@ -57,7 +57,7 @@ impl Destination {
                     Some(id) => { (instance_link(&id.to_string(), &self.name)) }
                     None => {
                         (self.name)
-                        @if [OUTSIDE_IPV4, OUTSIDE_IPV6].contains(&self.name.as_str()) { span.muted { " (outside the site)" } }
+                        @if [OUTSIDE_IPV4, OUTSIDE_IPV6].contains(&self.name.as_str()) { span.muted { " (the internet)" } }
                     }
                 }
             }
@@ -130,7 +130,7 @@ impl Reachability {
     }
 
     pub(super) fn html(&self, path: &str, filters: &Filters) -> Markup {
-        let fields = [("to", "To", "an instance or an address"), ("port", "Port", "icmp, tcp/22 or udp/53")];
+        let fields = [("to", "To", "instance or IP"), ("port", "Port", "icmp, tcp/22")];
         html! {
             (filter_form(path, filters, &fields))
             @if let Some(error) = &self.error { p.notice.bad { (error) } }
