@@ -42,12 +42,15 @@ def main() -> None:
     host = get_host.sync(created.parsed.machine_id.id, client=client).summary
     assert host.instance_id == instance, host
 
-    ready = models.ForgeTenantState.READY
-    wait_for("the instance", lambda: get_instance.sync(instance, client=client).status.tenant.state == ready)
+    def state() -> object:
+        return get_instance.sync(instance, client=client).status.tenant.state
+
+    wait_for("the instance", lambda: state() == models.ForgeTenantState.READY)
     released = release_instance.sync_detailed(instance, client=client, x_author=AUTHOR, x_reason="the test is over")
     assert released.status_code == 200, released
-    wait_for("the release", lambda: get_instance.sync_detailed(instance, client=client).status_code == 404)
-    assert get_instance.sync(instance, client=client).code == "NOT_FOUND"
+    wait_for("the release", lambda: state() == models.ForgeTenantState.TERMINATED)
+    again = release_instance.sync_detailed(instance, client=client)
+    assert (again.status_code, again.parsed.code) == (404, "NOT_FOUND"), again
     print(host.name, instance)
 
 
