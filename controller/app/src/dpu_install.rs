@@ -2,7 +2,7 @@
 
 use std::{
     fs::File,
-    io,
+    io::{self, Read as _},
     path::{Path, PathBuf},
 };
 
@@ -49,13 +49,13 @@ impl DpuInstaller {
     /// # Errors
     /// With the key of the first setting that cannot be used.
     pub fn open(files: &DpuInstall, boot_url: &str, ca: &str, functions: VirtualFunctions) -> Result<Self, String> {
-        for (key, path) in [
-            ("bundle", &files.bundle),
-            ("hbn_image", &files.hbn_image),
-            ("hbn_configs", &files.hbn_configs),
-            ("agent_package", &files.agent_package),
+        for (key, path, format) in [
+            ("bundle", &files.bundle, None),
+            ("hbn_image", &files.hbn_image, None),
+            ("hbn_configs", &files.hbn_configs, Some(("PK", "a zip archive"))),
+            ("agent_package", &files.agent_package, Some(("!<arch>", "a Debian package"))),
         ] {
-            check_readable(path).map_err(|error| unreadable(key, path, &error))?;
+            check_file(path, format).map_err(|error| unreadable(key, path, &error))?;
         }
         let read = |key, path: &Path| {
             let text = read_document(path, MAX_BYTES).map_err(|error| unreadable(key, path, &error))?;
@@ -141,11 +141,20 @@ fn environment(bf_cfg: String) -> Result<Environment<'static>, minijinja::Error>
     Ok(templates)
 }
 
-fn check_readable(path: &Path) -> io::Result<()> {
-    let file = File::open(path)?.metadata()?;
-    if file.is_file() && file.len() > 0 { Ok(()) } else { Err(io::Error::other("it is empty, or not a file")) }
+/// Refuses what a failed download leaves, and a file that does not begin as its `format` does.
+fn check_file(path: &Path, format: Option<(&str, &str)>) -> io::Result<()> {
+    let mut start = Vec::new();
+    File::open(path)?.take(16).read_to_end(&mut start)?;
+    let start = start.to_ascii_lowercase();
+    let fault = match format {
+        _ if start.is_empty() => "it is empty".to_owned(),
+        _ if start.starts_with(b"<!doctype") || start.starts_with(b"<html") => "it is a web page".to_owned(),
+        Some((magic, name)) if !start.starts_with(magic.to_lowercase().as_bytes()) => format!("it is not {name}"),
+        _ => return Ok(()),
+    };
+    Err(io::Error::other(fault))
 }
 
 fn unreadable(key: &str, path: &Path, error: &io::Error) -> String {
-    format!("dpu_install.{key}: cannot read {}: {error}", path.display())
+    format!("dpu_install.{key}: cannot use {}: {error}", path.display())
 }

@@ -78,10 +78,11 @@ pub(super) fn check_files(config: &Config) -> Result<(), ServeError> {
 pub(super) fn check(config: &Config, network: Option<&SiteNetwork>) -> Vec<Checked> {
     let Some(settings) = &config.boot else { return Vec::new() };
     match open(config, settings, network, config.listen.port()) {
-        Ok((service, files, _)) => {
+        Ok((service, files, installer)) => {
             let fine = format!("hosts boot from {}, and images call {}", service.url(), service.controller_url());
             let warnings = warnings(config, settings, &files, network).into_iter().map(Checked::Warning);
-            std::iter::once(Checked::Fine(fine)).chain(warnings).collect()
+            let dpus = installer.map(|installer| format!("DPUs are installed from {}", installer.bundle().display()));
+            [fine].into_iter().chain(dpus).map(Checked::Fine).chain(warnings).collect()
         }
         Err(error) => vec![Checked::Wrong(error)],
     }
@@ -138,7 +139,10 @@ fn check_no_secrets(config: &Config, directory: &Path) -> Result<(), ServeError>
 /// What keeps hosts from booting, but not the controller from starting.
 fn warnings(config: &Config, settings: &Boot, files: &BootFiles, network: Option<&SiteNetwork>) -> Vec<String> {
     let mut warnings = files.missing();
-    let server = settings.url.address();
+    let (server, port) = (settings.url.address(), settings.listen.port());
+    if port != 0 && port != settings.url.port() {
+        warnings.push(format!("boot.url names port {}, and boot.listen port {port}", settings.url.port()));
+    }
     if settings.controller_url.is_none()
         && config.listen.ip().is_loopback()
         && !server.is_some_and(|server| server.is_loopback())

@@ -35,6 +35,7 @@ pub(super) async fn check_with(
     file: Result<Option<&SiteInput>, ServeError>,
 ) -> Vec<(&'static str, Checked)> {
     let mut found: Vec<_> = addresses(config).map(|(key, address)| (key, listening(address))).collect();
+    found.extend(shared_ports(config));
     found.extend(config.address_file.as_deref().map(|file| ("address_file", has_directory(file).into())));
     let gatekeeper = keep(&mut found, "clients", clients(config), |(_, who)| who.clone());
     let invalid = gatekeeper.iter().flat_map(|(gatekeeper, _)| gatekeeper.invalid_revocations());
@@ -161,6 +162,18 @@ fn addresses(config: &Config) -> impl Iterator<Item = (&'static str, SocketAddr)
         [("listen", Some(config.listen)), ("metrics_listen", config.metrics_listen), ("ui_listen", config.ui_listen)];
     let boot = ("boot.listen", config.boot.as_ref().map(|boot| boot.listen));
     all.into_iter().chain([boot]).filter_map(|(key, address)| Some((key, address?)))
+}
+
+/// The addresses whose port an earlier one has already.
+fn shared_ports(config: &Config) -> impl Iterator<Item = (&'static str, Checked)> {
+    addresses(config).enumerate().filter_map(|(place, (key, address))| {
+        let overlaps = |other: SocketAddr| {
+            let is_same_ip = other.ip() == address.ip() || other.ip().is_unspecified() || address.ip().is_unspecified();
+            address.port() != 0 && other.port() == address.port() && other.is_ipv4() == address.is_ipv4() && is_same_ip
+        };
+        let (first, _) = addresses(config).take(place).find(|(_, other)| overlaps(*other))?;
+        Some((key, Checked::Wrong(ServeError::Listen { address, fault: format!("`{first}` has that port") })))
+    })
 }
 
 fn listening(address: SocketAddr) -> Checked {

@@ -40,7 +40,11 @@ impl Source {
             let key = serde(&field.attrs, "rename").unwrap_or_else(|| ident.clone());
             let (outer, content) = parts(&field.ty);
             let plain = content.filter(|_| outer == "Option").map_or(outer.clone(), |content| parts(content).0);
-            if matches!(self.items.get(&plain), Some(Item::Struct(it)) if matches!(it.fields, syn::Fields::Named(_))) {
+            // A struct that is parsed from a text is no table.
+            let is_table = |it: &syn::ItemStruct| {
+                matches!(it.fields, syn::Fields::Named(_)) && serde(&it.attrs, "try_from").as_deref() != Some("String")
+            };
+            if matches!(self.items.get(&plain), Some(Item::Struct(it)) if is_table(it)) {
                 inner.push((plain, format!("{path}{key}"), field));
                 continue;
             }
@@ -157,7 +161,9 @@ fn the_reference_of_the_controllers_settings_is_current() -> Result<()> {
     let head = "# Controller settings\n\n\
         A TOML file, such as [the example](../../controller/site-controller.example.toml). Relative paths start from its\n\
         directory, and unknown keys are refused. `site-controller --config FILE check-config` checks it.\n";
-    reference_is_current("controller-settings.md", head, "controller/fleet/src/config", format!("{least:?}"), "Config")
+    // `[boot]` needs that or `[dpu_install]`.
+    let defaults = format!("{least:?}").replace("external_dpu_install: true", "external_dpu_install: false");
+    reference_is_current("controller-settings.md", head, "controller/fleet/src/config", defaults, "Config")
 }
 
 #[test]

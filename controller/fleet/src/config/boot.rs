@@ -80,6 +80,7 @@ impl Boot {
 pub struct ServerUrl {
     text: String,
     host: String,
+    port: u16,
 }
 
 /// Leaves room for a file's path in a DHCP option of 255 bytes.
@@ -90,6 +91,12 @@ impl ServerUrl {
     #[must_use]
     pub fn host(&self) -> &str {
         &self.host
+    }
+
+    /// Its port, or that of its scheme.
+    #[must_use]
+    pub fn port(&self) -> u16 {
+        self.port
     }
 
     /// Its address, unless it has a name.
@@ -118,7 +125,7 @@ impl TryFrom<String> for ServerUrl {
         }
         let host = url.host_str().unwrap_or_default().to_owned();
         let is_plain = host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_:[]".contains(&byte));
-        let parsed = Self { text: origin, host };
+        let parsed = Self { text: origin, host, port: url.port_or_known_default().unwrap_or_default() };
         let is_unspecified = parsed.address().is_some_and(|address| address.is_unspecified());
         if !is_plain || is_unspecified || url.port() == Some(0) || parsed.text.len() > MAX_URL_BYTES {
             return Err(invalid("no client can connect to its host and port"));

@@ -112,7 +112,10 @@ impl OsArgs {
         };
         let sha256 = match (&self.sha256, former) {
             (Some(given), _) => {
-                let text = if Path::new(given).exists() { read("--sha256", given)? } else { given.clone() };
+                // A checksum in any form is longer, so a short text was meant as a file.
+                let is_file = Path::new(given).exists()
+                    || (given.len() < 32 && !given.bytes().all(|byte| byte.is_ascii_hexdigit()));
+                let text = if is_file { read("--sha256", given)? } else { given.clone() };
                 let path = url.split(['?', '#']).next().unwrap_or_default();
                 sha256_in(&text, path.rsplit('/').next().unwrap_or_default())
                     .map_err(|why| format!("--sha256 {why}"))?

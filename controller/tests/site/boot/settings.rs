@@ -35,14 +35,45 @@ fn invalid_settings_are_named() {
 
 /// What the check says about `[boot]`.
 async fn checked(dir: &Path, settings: &str) -> String {
-    let config = config(dir, &boot_table(&format!("listen = '127.0.0.1:0'\n{settings}")));
-    let of_boot = check_config(&config).await.into_iter().filter(|(part, _)| *part == "boot");
+    findings(dir, &config(dir, &boot_table(&format!("listen = '127.0.0.1:0'\n{settings}")))).await
+}
+
+async fn findings(dir: &Path, config: &Config) -> String {
+    let of_boot = check_config(config).await.into_iter().filter(|(part, _)| part.starts_with("boot"));
     let lines = of_boot.map(|(_, checked)| match checked {
         Checked::Wrong(error) => format!("error: {error}\n"),
         Checked::Warning(warning) => format!("warning: {warning}\n"),
         Checked::Fine(_) | Checked::Skipped(_) => String::new(),
     });
     lines.collect::<String>().replace(&format!("{}/", dir.display()), "")
+}
+
+#[tokio::test]
+async fn the_check_names_files_that_cannot_install_a_dpu() {
+    let home = testbed::test_dir();
+    let dir = home.path();
+    write_files(dir);
+    let text = "metrics_listen = '127.0.0.1:18090'\n\
+        [boot]\nlisten = '127.0.0.1:18090'\nurl = 'http://127.0.0.1:18091'\ndirectory = 'boot'\n\
+        [dpu_install]\nbundle = 'bfb'\nhbn_image = 'tar'\nhbn_configs = 'zip'\nagent_package = 'deb'\nagent_config = 'agent'";
+    fs::write(dir.join("controller.toml"), text).unwrap();
+    let config = Config::read(&dir.join("controller.toml")).unwrap();
+    let right =
+        [("bfb", "Bf"), ("tar", "x"), ("zip", "PK"), ("deb", "!<arch>\n"), ("agent", "controller = 'http://c'")];
+    for (wrong, expected) in [
+        (("bfb", "<!DOCTYPE html>"), "bfb: it is a web page"),
+        (("tar", ""), "tar: it is empty"),
+        (("zip", "text"), "zip: it is not a zip archive"),
+        (("deb", "PK"), "deb: it is not a Debian package"),
+        (right[0], "boot.url names port 18091, and boot.listen port 18090"),
+        (right[0], "`metrics_listen` has that port"),
+    ] {
+        for (name, content) in right.into_iter().chain([wrong]) {
+            fs::write(dir.join(name), content).unwrap();
+        }
+        let text = findings(dir, &config).await;
+        assert!(text.contains(expected), "{text}");
+    }
 }
 
 #[tokio::test]

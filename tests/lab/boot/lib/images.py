@@ -2,6 +2,7 @@
 
 import hashlib
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -18,7 +19,10 @@ def build(with_tenant: bool) -> None:
     subprocess.run([WORKSPACE / "tests/lab/install", "--boot", "--check"], check=True)
     program = Path(os.environ["SITE_BIN_DIR"], "host-agent")
     options: list[str | Path] = ["--kernel", "cloud", "--cache", CACHE / "cache", "--program", program]
-    subprocess.run([WORKSPACE / "agent/host/build-image", *options, DISCOVERY], check=True)
+    if built := os.environ.get("LAB_DISCOVERY_IMAGE"):
+        shutil.copytree(built, DISCOVERY, dirs_exist_ok=True)
+    else:
+        subprocess.run([WORKSPACE / "agent/host/build-image", *options, DISCOVERY], check=True)
     if with_tenant and not TENANT.exists():
         print("Building the tenant's image, which takes some minutes the first time", flush=True)
         subprocess.run([RECIPE, TENANT], check=True)
