@@ -78,7 +78,7 @@ async fn run(arguments: &Arguments, program: &Path, hosts: usize, notifies: bool
     let mut daemon = Daemon::new(program, dir, "active", &database)?;
     let standby = server.as_ref().map(|_| Daemon::new(program, dir, "standby", &database)).transpose()?;
     let addresses = [&daemon].into_iter().chain(&standby).map(|daemon| daemon.fix_address(sections));
-    let dialers = Dialer::for_all(plan.dpus(), &dir.join("pki"), &addresses.collect::<Result<Vec<_>>>()?)?;
+    let mut dialers = Dialer::for_all(plan.dpus(), &dir.join("pki"), &addresses.collect::<Result<Vec<_>>>()?)?;
     daemon.start(true).await?;
     daemon.stop().await?;
     let free = plan.add_vpcs(&database).await?;
@@ -100,6 +100,8 @@ async fn run(arguments: &Arguments, program: &Path, hosts: usize, notifies: bool
     site.wide_change().await?;
     site.allocations().await?;
     agents.shutdown().await;
+    // After a takeover, the second address is the one that is served.
+    dialers.iter_mut().for_each(Dialer::turn_to_next_address);
     site.handshakes(&dialers).await?;
     site.daemon.stop().await?;
     Ok((site.figures, steady))
