@@ -41,7 +41,7 @@ pub(super) fn text(hosts: &[ExpectedHost]) -> String {
     table(["EXPECTED", "SERIAL", "BMC", "REASON"], hosts.iter().map(row).collect(), "no expected hosts")
 }
 
-/// The expected hosts; none if the controller is of an earlier release.
+/// The expected hosts; none if the controller cannot list them.
 async fn all(controller: &mut Controller) -> Vec<ExpectedHost> {
     controller.site.list_expected_hosts(()).await.map(|answer| answer.into_inner().hosts).unwrap_or_default()
 }

@@ -22,7 +22,7 @@ pub(super) async fn read_host<T, F: Future<Output = Result<Response<T>, Status>>
     };
     let found = match controller.site.search_hosts(SearchHostsRequest { query: typed.clone(), limit: 0 }).await {
         Ok(found) => found.into_inner(),
-        // An earlier release has no search.
+        // The controller has no search.
         Err(status) if status.code() == Code::Unimplemented => {
             return Err(expected::instead_of(unknown, &typed, &mut controller).await);
         }
