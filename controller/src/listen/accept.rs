@@ -1,9 +1,9 @@
 //! Accepts connections and limits them, so that idle or broken clients cannot keep others out.
 //!
 //! Before the handshake only a client's address is known, which many clients can share. So pending handshakes have a
-//! common limit, and the oldest is closed for a new one: a working client needs only milliseconds. A tenth of the open
-//! connections is reserved for operators: clients with an operator's certificate or, without certificates, clients on
-//! this machine.
+//! common limit, and the oldest is closed for a new one. They may also use the file descriptors that open connections do
+//! not, which are many when all DPUs connect at once. A tenth of the open connections is reserved for operators: clients
+//! with an operator's certificate or, without certificates, clients on this machine.
 //!
 //! After a restart all DPUs connect anew, maybe faster than their handshakes can be computed. Connections are accepted a
 //! few at a time, in turn with all other work, so the excess waits in the kernel's backlog and displaces no handshake.
@@ -31,9 +31,11 @@ use super::{
 pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit for connections before that point, if there are enough file descriptors.
 const MAX_PENDING: usize = 256;
-/// The same limit of a controller with file descriptors for a very large site. While 200,000 DPUs connect within 30
-/// seconds, it leaves each 150 ms.
+/// The same limit of a controller with file descriptors for a very large site.
 const MAX_PENDING_OF_LARGE_SITES: usize = 1_024;
+/// Limit for further ones on unused file descriptors, which bounds their memory. While 200,000 DPUs connect within 30
+/// seconds, it leaves each more than a second.
+const MAX_BORROWED: usize = 8_192;
 /// Turns of the scheduler that a pending connection gets at least before newer ones can displace it.
 const MIN_TURNS: usize = 32;
 /// Connections that wait in the kernel until they are accepted. Linux limits it to `net.core.somaxconn`.
@@ -110,7 +112,7 @@ impl Acceptor {
             match accepted {
                 Ok((stream, address)) => {
                     let (acceptor, sender) = (self.clone(), sender.clone());
-                    self.pending.spawn(async move {
+                    self.pending.spawn_borrowing(self.open.available_permits().min(MAX_BORROWED), async move {
                         if let Some(connection) = acceptor.admit(stream, address).await {
                             // This fails only if the server has ended.
                             let _ = sender.send(connection).await;
@@ -190,6 +192,8 @@ pub(crate) fn is_of_this_machine(peer: &PeerInfo) -> bool {
 mod tests {
     use std::io::Write as _;
 
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
     use super::*;
 
     /// No task runs before the first `await`, so all clients are in the backlog by then.
@@ -205,7 +209,7 @@ mod tests {
             client
         };
         let _clients: Vec<_> = (0..CLIENTS).map(connect).collect();
-        let mut incoming = accept_within((1_000, 32), listener, None, Arc::new(|_| false));
+        let mut incoming = accept_within((100, 32), listener, None, Arc::new(|_| false));
         // The server is busy at first.
         for _ in 0..10 * CLIENTS {
             tokio::task::yield_now().await;
@@ -214,6 +218,23 @@ mod tests {
             let next = tokio::time::timeout(PATIENCE, incoming.recv()).await;
             assert!(next.is_ok_and(|connection| connection.is_some()), "only {served} clients were served");
         }
+    }
+
+    #[tokio::test(flavor = "current_thread")]
+    async fn slow_clients_are_displaced_only_when_no_file_descriptor_is_unused() {
+        // 36 connections that are not for operators, and 4 pending ones.
+        const ROOM: usize = 40;
+        let listener = bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = listener.local_addr().unwrap();
+        let mut incoming = accept_within((40, 4), listener, None, Arc::new(|_| false));
+        let mut clients = Vec::new();
+        for _ in 0..=ROOM {
+            clients.push(TcpStream::connect(address).await.unwrap());
+        }
+        assert_eq!(clients[0].read(&mut [0]).await.unwrap(), 0, "the oldest is closed");
+        clients[1].write_all(b"GET / HTTP/1.1\r\n").await.unwrap();
+        let served = tokio::time::timeout(HANDSHAKE_TIMEOUT, incoming.recv()).await.unwrap().unwrap();
+        assert_eq!(served.peer().address, clients[1].local_addr().unwrap());
     }
 
     #[test]

@@ -28,6 +28,11 @@ impl Pending {
 
     /// Spawns a task, and aborts the oldest one if there are too many.
     pub(super) fn spawn(self: &Arc<Self>, work: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_borrowing(0, work);
+    }
+
+    /// The same with a limit that is higher by `borrowed` for now.
+    pub(super) fn spawn_borrowing(self: &Arc<Self>, borrowed: usize, work: impl Future<Output = ()> + Send + 'static) {
         let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
         let number = tasks.next;
         tasks.next += 1;
@@ -37,7 +42,7 @@ impl Pending {
             all.ended(number);
         });
         tasks.running.push_back((number, task.abort_handle()));
-        if tasks.running.len() > self.limit
+        if tasks.running.len() > self.limit + borrowed
             && let Some((_, oldest)) = tasks.running.pop_front()
         {
             oldest.abort();
