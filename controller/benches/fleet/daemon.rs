@@ -30,6 +30,8 @@ pub(crate) struct Daemon {
     metrics: SocketAddr,
     /// Address of its boot service, which it has if its directory has boot files.
     boot: SocketAddr,
+    /// Address of its web UI.
+    ui: SocketAddr,
 }
 
 /// What the controller has used since its start, or between two moments.
@@ -80,11 +82,12 @@ impl Daemon {
     /// A controller with its files in `dir`, where the site file is already.
     pub(crate) fn new(program: &Path, dir: &Path, name: &str, database: &str) -> Result<Self> {
         // The controller says only where it serves agents, so its metrics get a port that is free now.
-        let metrics = testbed::reserved_address()?;
+        let (metrics, ui) = (testbed::reserved_address()?, testbed::reserved_address()?);
         let standby = database.starts_with("postgres");
         let mut config = format!(
             "listen = '127.0.0.1:0'\nmetrics_listen = '{metrics}'\ndatabase = '{database}'\nstandby = {standby}\n\
-             rules = '{PACK}'\nsite_file = 'site.yaml'\naddress_file = '{name}.address'\n[site]\nattestation = false\n\
+             ui_listen = '{ui}'\nrules = '{PACK}'\nsite_file = 'site.yaml'\naddress_file = '{name}.address'\n\
+             [site]\nattestation = false\n\
              bom_validation = false\ndpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\n\
              hardware_health = 'disabled'\nmachine_validation = false\n"
         );
@@ -102,7 +105,7 @@ impl Daemon {
         let mut command = Command::new(program);
         command.arg("--config").arg(file("toml"));
         let process = Process::new("site-controller", command, file("log"));
-        Ok(Self { process, dir: dir.to_owned(), address_file: file("address"), metrics, boot })
+        Ok(Self { process, dir: dir.to_owned(), address_file: file("address"), metrics, boot, ui })
     }
 
     pub(crate) fn boot_address(&self) -> SocketAddr {
@@ -223,18 +226,31 @@ impl Daemon {
     }
 
     pub(crate) fn metrics(&self) -> Result<Metrics> {
-        let (mut stream, mut text) = (TcpStream::connect(self.metrics)?, String::new());
-        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
-        stream.read_to_string(&mut text)?;
+        let text = http_get(self.metrics, "/metrics")?;
         let values = text.lines().filter_map(|line| line.rsplit_once(' '));
         let own = |name: &str| name.strip_prefix("site_controller_").map(str::to_owned);
         Ok(values.filter_map(|(name, value)| Some((own(name)?, value.parse().ok()?))).collect())
+    }
+
+    /// A page of the web UI. With certificates, it would need a login.
+    pub(crate) fn page(&self, path: &str) -> Result<String> {
+        http_get(self.ui, path)
     }
 
     fn proc_file(&self, name: &str) -> Result<String> {
         let process = self.process.id().context("the controller does not run")?;
         Ok(fs::read_to_string(format!("/proc/{process}/{name}"))?)
     }
+}
+
+/// The whole response, with its head.
+fn http_get(address: SocketAddr, path: &str) -> Result<String> {
+    let (mut stream, mut text) = (TcpStream::connect(address)?, String::new());
+    stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").as_bytes())?;
+    stream.read_to_string(&mut text)?;
+    let status = text.lines().next().unwrap_or_default();
+    anyhow::ensure!(status.contains(" 200 "), "{path}: {status}");
+    Ok(text)
 }
 
 fn field(text: &str, name: &str) -> Result<f64> {

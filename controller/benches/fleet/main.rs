@@ -375,6 +375,9 @@ impl Run<'_> {
         self.daemon.metrics()?;
         self.figures.add("metrics", "ms", began.elapsed().as_secs_f64() * 1e3);
         search::measure(&self.daemon.endpoint()?, self.hosts, &mut self.figures).await?;
+        if !self.arguments.tls {
+            operators::open_pages(&self.daemon, &mut self.figures)?;
+        }
         operators::list(&self.daemon.endpoint()?, self.hosts, &mut self.figures).await
     }
 

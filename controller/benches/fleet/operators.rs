@@ -60,6 +60,16 @@ pub(crate) async fn list(endpoint: &Endpoint, hosts: usize, figures: &mut Figure
     Ok(())
 }
 
+/// Measures the first load of each page of the web UI. `/fleet` counts all hosts, also for the two after it.
+pub(crate) fn open_pages(daemon: &Daemon, figures: &mut Figures) -> Result<()> {
+    for path in ["/fleet", "/attention", "/racks", "/hosts", "/hosts/host-1", "/dpus", "/instances", "/vpcs", "/work"] {
+        let began = Instant::now();
+        daemon.page(path)?;
+        figures.add(&format!("web UI: {path}"), "ms", began.elapsed().as_secs_f64() * 1e3);
+    }
+    Ok(())
+}
+
 fn shipped_rules() -> Result<Vec<RuleFile>> {
     let files = controller::read_pack_dir(PACK.as_ref())?.into_iter();
     Ok(files.map(|file| RuleFile { path: file.path, text: file.text }).collect())

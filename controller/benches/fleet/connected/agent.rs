@@ -1,6 +1,7 @@
 //! A DPU's agent with the timing of the real one: it polls, reports, reads its stream, and reconnects at its next poll.
 
 use std::{
+    collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -27,21 +28,28 @@ pub(super) struct Seen {
     pub(super) changed: Option<Instant>,
     /// The first report without `PostConfigCheckWait` after such a change.
     pub(super) settled: Option<Instant>,
-    pub(super) failed_passes: usize,
     pub(super) slowest_report: Duration,
 }
 
 /// What all agents have seen, in the order of the site's DPUs.
 #[derive(Clone)]
-pub(super) struct Log(Arc<Mutex<Vec<Seen>>>);
+pub(super) struct Log {
+    seen: Arc<Mutex<Vec<Seen>>>,
+    /// How often each error has ended a pass.
+    failures: Arc<Mutex<BTreeMap<String, usize>>>,
+}
 
 impl Log {
     pub(super) fn new(dpus: usize) -> Self {
-        Self(Arc::new(Mutex::new(vec![Seen::default(); dpus])))
+        Self { seen: Arc::new(Mutex::new(vec![Seen::default(); dpus])), failures: Arc::default() }
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Vec<Seen>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn failures(&self) -> MutexGuard<'_, BTreeMap<String, usize>> {
+        self.failures.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -72,8 +80,8 @@ impl Agent {
     pub(super) async fn run(mut self, first: Instant) {
         tokio::time::sleep_until(first.into()).await;
         loop {
-            if !self.pass_at_any_address().await {
-                self.log.lock()[self.index].failed_passes += 1;
+            if let Err(error) = self.pass_at_any_address().await {
+                *self.log.failures().entry(error.root_cause().to_string()).or_default() += 1;
             }
             let regular = Instant::now() + self.period;
             let due = self.settles_at.filter(|_| self.client.is_some()).map_or(regular, |at| at.min(regular));
@@ -81,15 +89,18 @@ impl Agent {
         }
     }
 
-    async fn pass_at_any_address(&mut self) -> bool {
+    async fn pass_at_any_address(&mut self) -> Result<()> {
+        let mut result = Ok(());
         for _ in 0..self.dialer.addresses() {
-            if let Ok(Ok(())) = tokio::time::timeout(CALL_LIMIT, Box::pin(self.pass())).await {
-                return true;
+            result =
+                tokio::time::timeout(CALL_LIMIT, Box::pin(self.pass())).await.unwrap_or_else(|late| Err(late.into()));
+            if result.is_ok() {
+                break;
             }
             (self.client, self.stream) = (None, None);
             self.dialer.turn_to_next_address();
         }
-        false
+        result
     }
 
     async fn pass(&mut self) -> Result<()> {

@@ -119,6 +119,7 @@ impl Site {
 
     fn clear_log(&self) {
         self.log.lock().fill(Seen::default());
+        self.log.failures().clear();
     }
 
     /// Waits until each of these DPUs has seen an event, and returns when each did.
@@ -139,8 +140,11 @@ impl Site {
     }
 
     fn add_failed_passes(&mut self, name: &str) {
-        let failed: usize = self.log.lock().iter().map(|seen| seen.failed_passes).sum();
-        self.figures.add(&format!("{name}: failed passes"), "", failed as f64);
+        let failures = self.log.failures();
+        for (cause, times) in failures.iter() {
+            println!("{name}: {times} passes failed: {cause}");
+        }
+        self.figures.add(&format!("{name}: failed passes"), "", failures.values().sum::<usize>() as f64);
     }
 
     async fn steady(&mut self, time: Duration) -> Result<Steady> {
