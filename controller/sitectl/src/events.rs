@@ -33,8 +33,14 @@ pub(crate) async fn run(args: EventsArgs, mut controller: Controller, format: Fo
     let is_filtered = args.since.is_some() || [&args.host, &args.who, &args.kind].iter().any(|text| !text.is_empty());
     let none = if is_filtered { "no change matches" } else { "nobody changed anything" };
     let since_seconds = args.since.map_or(0, |since| since.as_secs());
-    let request =
-        ListActsRequest { host: args.host, author: args.who, kind: args.kind, since_seconds, limit: args.limit };
+    let request = ListActsRequest {
+        host: args.host,
+        author: args.who,
+        kind: args.kind,
+        since_seconds,
+        limit: args.limit,
+        page_token: String::new(),
+    };
     let failure = controller.failure();
     let answer = controller.site.list_acts(request).await.map_err(failure)?.into_inner();
     let row = |act: &Act| {

@@ -37,7 +37,9 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/ReleaseInstance"
         | "/forge.Forge/UpdateInstanceConfig"
         | "/forge.Forge/InvokeInstancePower" => Permission::ManageInstances,
-        "/forge.Forge/FindInstanceIds" | "/forge.Forge/FindInstancesByIds" => Permission::ReadInstances,
+        "/forge.Forge/FindInstanceIds" | "/forge.Forge/FindInstancesByIds" | "/site.Site/ListInstances" => {
+            Permission::ReadInstances
+        }
         "/site.Site/ReportHostEvent" => Permission::ReportEvents,
         "/forge.Forge/ListMachineHealthReports" | "/site.Site/ListRackReports" => Permission::ReadHealth,
         "/forge.Forge/InsertMachineHealthReport"
@@ -54,13 +56,18 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/ExplainReach"
         | "/site.Site/GetCaller"
         | "/site.Site/GetCanary"
+        | "/site.Site/GetDpu"
+        | "/site.Site/GetExtensionService"
         | "/site.Site/GetHost"
         | "/site.Site/GetHostBmcs"
         | "/site.Site/GetHostHistory"
         | "/site.Site/GetHostSnapshot"
         | "/site.Site/GetInstanceHistory"
         | "/site.Site/GetRulePack"
+        | "/site.Site/GetSecurityGroup"
+        | "/site.Site/GetVpc"
         | "/site.Site/ListActs"
+        | "/site.Site/ListAddressPage"
         | "/site.Site/ListAddresses"
         | "/site.Site/ListApiTokens"
         | "/site.Site/ListBmcKeys"

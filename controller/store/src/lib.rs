@@ -30,8 +30,8 @@ pub use error::{Result, StoreError};
 pub use leader::{LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file_of};
 pub use sql::{CommitFate, DatabaseLoad, Interference};
 pub use tables::{
-    Added, AuditEvent, BmcKey, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost, EnrolmentToken,
-    ExpectedHost, InstanceChange, LoginAttempt, LoginOutcome, PackFile, PackUse, RELEASED, StoredCanary, StoredPack,
-    TokenSecret, WipeFilter,
+    Added, AuditEvent, AuditFilter, BmcKey, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost,
+    EnrolmentToken, ExpectedHost, InstanceChange, LoginAttempt, LoginOutcome, PackFile, PackUse, RELEASED,
+    StoredCanary, StoredPack, TokenSecret, WipeFilter,
 };
 pub use writer::{Author, LeaderLease, Replica, Store, Tx};

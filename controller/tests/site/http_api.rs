@@ -58,6 +58,19 @@ impl Curl {
         answer.body
     }
 
+    /// The entries of all pages, which have at most `size` each.
+    async fn pages(&self, first: &str, list: &str, size: usize) -> Vec<Value> {
+        let (mut entries, mut next) = (Vec::new(), Some(first.to_owned()));
+        while let Some(path) = next {
+            let page = self.send(&format!("GET {path}"), &[]).await;
+            let on_page = page.body[list].as_array().unwrap_or_else(|| panic!("{path}: {page:?}"));
+            assert!(on_page.len() <= size, "{page:?}");
+            entries.extend_from_slice(on_page);
+            next = page.header("link").map(|link| link[1..].strip_suffix(">; rel=\"next\"").unwrap().to_owned());
+        }
+        entries
+    }
+
     async fn labels(&self) -> Value {
         self.get("hosts/host-1").await["summary"]["labels"].clone()
     }
@@ -89,11 +102,20 @@ async fn resources_are_created_read_and_deleted_over_both_versions_of_http() {
         assert_eq!((created.status, created.body["name"].as_str()), (201, Some(name)), "{created:?}");
         curl.json("POST vpcs", &vpc).await.is_error(409, "ALREADY_EXISTS", name);
         assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [created.body] }));
+        for id_or_name in [name, created.body["id"].as_str().unwrap()] {
+            assert_eq!(curl.get(&format!("vpcs/{id_or_name}")).await, created.body);
+        }
         let deleted = curl.send(&format!("DELETE vpcs/{name}"), &[]).await;
         assert_eq!((deleted.status, deleted.body), (204, Value::Null));
         assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [] }));
     }
     let curl = Curl::new(&daemon.url(), "");
+    let group = curl.json("PUT security-groups/web", r#"{"tenant_organization_id": "acme"}"#).await;
+    assert_eq!(curl.get("security-groups/web").await, group.body);
+    let service =
+        curl.json("PUT extension-services/dns", r#"{"tenant_organization_id": "acme", "data": "kind: Pod"}"#).await;
+    assert_eq!(curl.get("extension-services/dns").await, json!({ "services": [service.body] }));
+    assert_eq!(curl.get("dpus/HOST-1-DPU1").await, curl.get("dpus").await["dpus"][1]);
     let quarantine = format!("machines/{}/quarantine", host(1));
     let set = curl.json(&format!("PUT {quarantine}"), r#"{"quarantine_state": {"reason": "abuse"}}"#).await;
     assert_eq!(set.status, 200, "{set:?}");
@@ -112,16 +134,46 @@ async fn resources_are_created_read_and_deleted_over_both_versions_of_http() {
 async fn a_list_links_to_its_next_page_and_keeps_its_filter() {
     let dir = testbed::test_dir();
     let daemon = start(dir.path(), config_of(dir.path(), 4, "")).await;
-    let (curl, mut names) = (Curl::new(&daemon.url(), ""), Vec::new());
-    let mut next = Some("/api/v1/hosts?page_size=1&selector=name!%3Dhost-2".to_owned());
-    while let Some(path) = next {
-        let page = curl.send(&format!("GET {path}"), &[]).await;
-        let hosts = page.body["hosts"].as_array().unwrap();
-        assert!(hosts.len() <= 1, "{page:?}");
-        names.extend(hosts.iter().map(|host| host["name"].clone()));
-        next = page.header("link").map(|link| link[1..].strip_suffix(">; rel=\"next\"").unwrap().to_owned());
+    let curl = Curl::new(&daemon.url(), "");
+    let names = async |first: &str, list: &str, name: &str| -> Vec<Value> {
+        curl.pages(first, list, 1).await.iter().map(|entry| entry.pointer(name).unwrap().clone()).collect()
+    };
+    assert_eq!(
+        names("hosts?page_size=1&selector=name!%3Dhost-2", "hosts", "/name").await,
+        ["host-1", "host-3", "host-4"]
+    );
+
+    for line in [
+        "vpc create blue --tenant acme --prefix 192.0.2.0/24",
+        "vpc create red --tenant globex --prefix 198.51.100.0/24",
+        "instance create --allow-unhealthy --host host-4 --vpc blue --name web",
+        "instance create --allow-unhealthy --host host-1 --vpc red --name Mail",
+        "instance create --allow-unhealthy --host host-3 --vpc blue --name db",
+    ] {
+        let mut sitectl = tokio::process::Command::new(env!("CARGO_BIN_EXE_sitectl"));
+        let output = sitectl.env("SITECTL_CONTROLLER", daemon.url()).args(line.split(' ')).output().await.unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
     }
-    assert_eq!(names, ["host-1", "host-3", "host-4"]);
+    for (filter, expected) in [
+        ("", &["web", "Mail", "db"][..]),
+        ("&tenant=acme", &["web", "db"]),
+        ("&vpc=red", &["Mail"]),
+        ("&name=MAIL", &["Mail"]),
+        ("&name=mail&tenant=acme", &[]),
+    ] {
+        assert_eq!(
+            names(&format!("instances?page_size=1{filter}"), "instances", "/metadata/name").await,
+            expected,
+            "{filter}"
+        );
+    }
+
+    let events = curl.pages("audit-events?limit=2", "acts", 2).await;
+    assert!(events.len() == 5 && json!(events) == curl.get("audit-events").await["acts"], "{events:?}");
+    let mut paged = curl.pages("addresses?page_size=4", "addresses", 4).await;
+    let mut all = curl.get("addresses-by-pool").await["addresses"].as_array().unwrap().clone();
+    [&mut paged, &mut all].into_iter().for_each(|list| list.sort_by_key(Value::to_string));
+    assert!(paged.len() > 8 && paged == all, "{paged:?}");
     daemon.stop().await;
 }
 
@@ -137,6 +189,14 @@ async fn each_mistake_has_its_status_and_names_its_cause() {
         ("GET hosts/nobody", 404, "NOT_FOUND", "nobody"),
         ("GET instances/0a0a0a0a-0000-4000-8000-000000000000", 404, "NOT_FOUND", "0a0a0a0a"),
         ("DELETE instances/0a0a0a0a-0000-4000-8000-000000000000", 404, "NOT_FOUND", "0a0a0a0a"),
+        ("GET vpcs/nobody", 404, "NOT_FOUND", "nobody"),
+        ("GET instances?vpc=nobody", 404, "NOT_FOUND", "nobody"),
+        ("GET security-groups/nobody", 404, "NOT_FOUND", "nobody"),
+        ("GET extension-services/nobody", 404, "NOT_FOUND", "nobody"),
+        ("GET dpus/host-1", 404, "NOT_FOUND", "host-1"),
+        ("GET instances?page_token=1_x", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET audit-events?page_token=1_%00", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET addresses?page_token=x", 400, "INVALID_ARGUMENT", "page_token"),
         ("GET hosts/%ff", 400, "INVALID_ARGUMENT", "host: expected UTF-8"),
         ("GET hosts?page_size=-1", 400, "INVALID_ARGUMENT", "page_size: expected an integer"),
         ("GET hosts?above_limit=maybe", 400, "INVALID_ARGUMENT", "above_limit: expected true or false"),
@@ -244,7 +304,7 @@ async fn certificates_and_tokens_have_the_roles_that_they_have_over_grpc() {
         refused.is_error(401, "UNAUTHENTICATED", "certificate");
         assert_eq!(refused.header("www-authenticate"), Some("Bearer"));
         billing.json("POST hosts/host-1/labels", "{").await.is_error(403, "PERMISSION_DENIED", "may not call");
-        assert_eq!(billing.get("instances").await, json!({ "instance_ids": [] }));
+        assert_eq!(billing.get("instances").await, json!({ "instances": [], "next_page_token": "" }));
         assert_eq!(nobody.get("openapi.json").await["openapi"], "3.1.0");
 
         let done = ada.send("POST hosts/host-1/labels", &["-H", "X-Author: eve", "-H", JSON, "-d", LABEL]).await;

@@ -59,13 +59,31 @@ async fn a_commit_records_its_author_and_marks_the_hosts_that_changed() {
     ops.create_enrolment_token(&operator(), &choice, Duration::from_secs(60)).await.unwrap();
     ops.remove_dpu(&operator(), "host-2-dpu1").await.unwrap();
     assert_eq!(dirty.take().await, [host(2)]);
-    let events = ops.audit_events(&operator(), &site::ListActsRequest::default()).await.unwrap();
+    let (events, _) = ops.audit_events(&operator(), &site::ListActsRequest::default()).await.unwrap();
     let found: Vec<_> = events.iter().map(|event| [&event.author, &event.reason, &event.host, &event.what]).collect();
     let expected = [
         ["ada", "a test", "host-2", "forgot DPU host-2-dpu1"],
         ["ada", "a test", "host-1", "created an enrolment token for DPU host-1-dpu0"],
     ];
     assert_eq!(found, expected);
+}
+
+on_each_database!(pages_of_audit_events_miss_and_repeat_none_while_more_are_added);
+
+async fn pages_of_audit_events_miss_and_repeat_none_while_more_are_added(database: &Database) {
+    let site = TestSite::start(&database.url).await;
+    let ((ops, _), ada) = (operations(&site, &shipped_pack()), operator());
+    for n in [1, 2] {
+        ops.set_quarantine(&ada, &host(n), None).await.unwrap();
+        ops.clear_quarantine(&ada, &host(n)).await.unwrap();
+    }
+    let (all, _) = ops.audit_events(&ada, &site::ListActsRequest::default()).await.unwrap();
+    let (first, page_token) =
+        ops.audit_events(&ada, &site::ListActsRequest { limit: 2, ..Default::default() }).await.unwrap();
+    ops.set_quarantine(&ada, &host(1), None).await.unwrap();
+    let request = site::ListActsRequest { limit: 2, page_token, ..Default::default() };
+    let (second, end) = ops.audit_events(&ada, &request).await.unwrap();
+    assert_eq!(([first, second].concat(), end.as_str()), (all, ""));
 }
 
 #[tokio::test]

@@ -4,13 +4,14 @@ use std::{collections::HashMap, time::Duration};
 
 use fleet::{Action, HostRecord, RequestKind, TransitionRecord};
 use proto::site;
-use store::{AuditEvent, DeletedHost, StoreError};
+use store::{AuditEvent, AuditFilter, DeletedHost, StoreError};
 use types::Timestamp;
 
 use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
+    paging::{end_page, parse_page_token},
 };
 
 /// Audit events that are listed at most, and unless the request says otherwise.
@@ -34,20 +35,23 @@ pub struct HostDetails {
 }
 
 impl Operations {
-    /// The audit events that match a filter, newest first.
+    /// The audit events that match a filter, newest first, and the token of the next page.
     pub async fn audit_events(
         &self,
         caller: &Caller,
         request: &site::ListActsRequest,
-    ) -> Result<Vec<AuditEvent>, OpError> {
+    ) -> Result<(Vec<AuditEvent>, String), OpError> {
         caller.require(Permission::Read)?;
         let since = match request.since_seconds {
             0 => Timestamp::default(),
             seconds => Timestamp::now().before(Duration::from_secs(seconds)),
         };
         let limit = if request.limit == 0 { DEFAULT_LIMIT } else { request.limit.min(MAX_AUDIT_EVENTS) };
-        let mut tx = self.store.read_for_list().await?;
-        Ok(tx.acts_of_kind(&request.host, &request.author, &request.kind, since, limit).await?)
+        let before = parse_page_token(&request.page_token)?;
+        let filter = AuditFilter { host: &request.host, author: &request.author, kind: &request.kind, since, before };
+        let mut events = self.store.read_for_list().await?.audit_events(&filter, limit + 1).await?;
+        let next = end_page(&mut events, limit as usize, |event| (event.at, event.request_id.clone()));
+        Ok((events, next))
     }
 
     /// A host by id or name. The error for a deleted one says so.

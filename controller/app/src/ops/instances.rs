@@ -1,8 +1,8 @@
 //! Finds instances and their history, and records that one has booted.
 
 use fleet::{Instance, InstanceId, SiteCache, Vpc, VpcId};
-use proto::{MachineId, common, forge};
-use store::{InstanceChange, Tx};
+use proto::{MachineId, common, forge, site};
+use store::{InstanceChange, StoreError, Tx};
 use types::Timestamp;
 
 use super::{
@@ -10,11 +10,13 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::instance_id,
+    paging::{end_page, invalid_page_token, parse_page_token},
     tenant_view::{mask_secrets, tenant_view, terminated},
 };
 
 /// Limit for instances in one request.
 const MAX_INSTANCES: usize = 1_000;
+const DEFAULT_PAGE_SIZE: usize = 100;
 
 /// How long a released instance is shown as terminated, in microseconds.
 const VISIBLE_AFTER_RELEASE: u64 = 10 * 60 * 1_000_000;
@@ -40,6 +42,39 @@ impl Operations {
         let mut found: Vec<_> = instances.filter(|instance| matches(filter, vpc, instance)).collect();
         found.sort_by_key(|instance| (instance.created_at, instance.id.to_string()));
         Ok(found.into_iter().map(|instance| instance.id).collect())
+    }
+
+    /// A page of the instances that match a request, oldest first.
+    pub async fn list_instances(
+        &self,
+        caller: &Caller,
+        request: &site::ListInstancesRequest,
+    ) -> Result<site::ListInstancesResponse, OpError> {
+        caller.require(Permission::ReadInstances)?;
+        let after: Option<(Timestamp, InstanceId)> = parse_page_token(&request.page_token)?
+            .map(|(at, id)| id.parse().map(|id| (at, id)).map_err(|_| invalid_page_token()))
+            .transpose()?;
+        let cache = self.store.cached().await?;
+        let missing = || StoreError::missing("VPC", request.vpc.escape_default());
+        let vpc = (!request.vpc.is_empty())
+            .then(|| cache.networks().find_vpc(&request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
+        let (vpc, name, hosts) = (vpc.transpose()?, request.name.to_lowercase(), cache.all());
+        let tenant_org_id = Some(request.tenant.clone()).filter(|tenant| !tenant.is_empty());
+        let filter = forge::InstanceSearchFilter { tenant_org_id, ..forge::InstanceSearchFilter::default() };
+        let mut found: Vec<_> = hosts
+            .iter()
+            .filter_map(|record| record.instance.as_ref())
+            .filter(|instance| matches(&filter, vpc, instance))
+            .filter(|instance| name.is_empty() || instance.metadata.name.to_lowercase() == name)
+            .map(|instance| (instance.created_at, instance.id))
+            .filter(|position| Some(*position) > after)
+            .collect();
+        found.sort_unstable();
+        let size =
+            if request.page_size == 0 { DEFAULT_PAGE_SIZE } else { MAX_INSTANCES.min(request.page_size as usize) };
+        let next_page_token = end_page(&mut found, size, |position| *position);
+        let ids: Vec<_> = found.into_iter().map(|(_, id)| id.into()).collect();
+        Ok(site::ListInstancesResponse { instances: self.find_instances(caller, &ids).await?, next_page_token })
     }
 
     /// Instances by id. Unknown ids are omitted, and the instances that have just been released come last. A viewer gets

@@ -1,6 +1,6 @@
 //! Searches the site for hosts.
 
-use std::{net::IpAddr, sync::Arc};
+use std::net::IpAddr;
 
 use fleet::{
     HostRecord, SiteCache,
@@ -71,21 +71,18 @@ impl Operations {
 async fn rank(cache: &SiteCache, query: &Query, limit: usize) -> Ranking {
     let mut ranking = Ranking::new(limit);
     if let Some(record) = query.indexed_host(cache) {
-        add_if_matching(&mut ranking, query, record);
+        if let Some(found) = query.best_match(&record) {
+            ranking.add(found.quality, &record.host.name, &record);
+        }
         return ranking;
     }
-    for record in cache.after("") {
+    let mut last = String::new();
+    while let Some(name) = cache.search_after(&last, query, &mut ranking) {
+        last = name;
         // Polls of DPUs run on the same threads.
-        tokio::task::consume_budget().await;
-        add_if_matching(&mut ranking, query, record);
+        tokio::task::yield_now().await;
     }
     ranking
-}
-
-fn add_if_matching(ranking: &mut Ranking, query: &Query, record: Arc<HostRecord>) {
-    if let Some(quality) = query.best_match(&record).map(|found| found.quality) {
-        ranking.add(quality, record);
-    }
 }
 
 fn match_to_proto(cache: &SiteCache, query: &Query, record: &HostRecord) -> Option<site::HostMatch> {

@@ -22,12 +22,13 @@ use super::{
 use crate::{
     ids::InstanceId,
     records::{Dpu, Event, EventKind, HostRecord, MachineAddress},
+    search::SearchKeys,
 };
 
 #[derive(Debug, Default)]
 pub(super) struct CachedHosts {
     pub records: HashMap<MachineId, Arc<HostRecord>>,
-    pub by_name: BTreeMap<String, Arc<HostRecord>>,
+    pub by_name: BTreeMap<String, NamedHost>,
     pub dpus: HashMap<MachineId, CachedDpu>,
     /// When the discovery image of a host last asked for work, in microseconds since the epoch.
     pub polls: HashMap<MachineId, AtomicU64>,
@@ -45,6 +46,12 @@ pub(super) struct CachedHosts {
     certificate_ends: Multiset<i64>,
     /// The second of each DPU's last report.
     report_seconds: Mutex<Multiset<u64>>,
+}
+
+#[derive(Debug)]
+pub(super) struct NamedHost {
+    pub record: Arc<HostRecord>,
+    pub keys: SearchKeys,
 }
 
 #[derive(Debug)]
@@ -69,7 +76,7 @@ impl CachedHosts {
             if let Some(instance) = former.instance.as_ref().filter(|has| self.instances.get(&has.id) == Some(host)) {
                 self.instances.remove(&instance.id);
             }
-            if self.by_name.get(&former.host.name).is_some_and(|named| named.host.id == *host) {
+            if self.by_name.get(&former.host.name).is_some_and(|named| named.record.host.id == *host) {
                 self.by_name.remove(&former.host.name);
             }
             for dpu in &former.dpus {
@@ -104,7 +111,8 @@ impl CachedHosts {
             self.with_work.insert(host.clone());
         }
         self.stats.count(&record, 1);
-        self.by_name.insert(record.host.name.clone(), Arc::clone(&record));
+        let named = NamedHost { record: Arc::clone(&record), keys: SearchKeys::of(&record) };
+        self.by_name.insert(record.host.name.clone(), named);
         self.records.insert(host.clone(), record);
     }
 

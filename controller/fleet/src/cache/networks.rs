@@ -61,6 +61,12 @@ impl Networks {
         self.vpcs.get(&id).map(|(vpc, _)| vpc)
     }
 
+    /// A VPC by id, or otherwise by name.
+    pub fn find_vpc(&self, id_or_name: &str) -> Option<&Vpc> {
+        let by_id = id_or_name.parse().ok().and_then(|id| self.vpc(id));
+        by_id.or_else(|| self.vpcs().find(|vpc| vpc.name == id_or_name))
+    }
+
     /// The VPC that has this prefix.
     pub fn vpc_of_prefix(&self, prefix: VpcPrefixId) -> Option<&Vpc> {
         self.vpc(*self.prefixes.get(&prefix)?)

@@ -32,10 +32,13 @@ use super::{
 use crate::{
     ids::InstanceId,
     records::{Address, AppliedReport, ExtensionService, HostRecord, MachineAddress, PoolId, PoolUsage},
+    search::{KeyQuery, Query, Ranking},
 };
 
 /// Hosts or addresses that are taken under one lock, so that nobody waits long for it.
 const BATCH_SIZE: usize = 256;
+/// The same for a search, which reads much less of each.
+const SEARCH_BATCH_SIZE: usize = 2_048;
 
 /// Hosts and networks of the site.
 #[derive(Debug, Default)]
@@ -122,7 +125,7 @@ impl SiteCache {
     fn with_name(&self, name: &str) -> Option<MachineId> {
         let known = self.read();
         let of_dpu = || known.with(name).filter(|record| record.names().any(|known| known == name));
-        known.by_name.get(name).or_else(of_dpu).map(|record| record.host.id.clone())
+        known.by_name.get(name).map(|named| &named.record).or_else(of_dpu).map(|record| record.host.id.clone())
     }
 
     /// Whether a host or DPU has this name.
@@ -166,11 +169,24 @@ impl SiteCache {
         let batches = std::iter::from_fn(move || {
             let known = self.read();
             let rest = known.by_name.range::<str, _>((Bound::Excluded(last.as_str()), Bound::Unbounded));
-            let batch: Vec<_> = rest.take(BATCH_SIZE).map(|(_, record)| Arc::clone(record)).collect();
+            let batch: Vec<_> = rest.take(BATCH_SIZE).map(|(_, named)| Arc::clone(&named.record)).collect();
             last.clone_from(&batch.last()?.host.name);
             Some(batch)
         });
         batches.flatten()
+    }
+
+    /// Ranks the matches among a batch of hosts after this name. Returns the batch's last name, unless it is empty.
+    pub fn search_after(&self, name: &str, query: &Query, ranking: &mut Ranking) -> Option<String> {
+        let (query, known, mut last) = (KeyQuery::new(query), self.read(), None);
+        let rest = known.by_name.range::<str, _>((Bound::Excluded(name), Bound::Unbounded));
+        for (name, host) in rest.take(SEARCH_BATCH_SIZE) {
+            if let Some(quality) = query.quality(&host.keys, &host.record) {
+                ranking.add(quality, name, &host.record);
+            }
+            last = Some(name);
+        }
+        last.cloned()
     }
 
     /// The next hosts of an endless round over all, each at most once; `last` keeps the place.
@@ -236,7 +252,12 @@ impl SiteCache {
 
     /// The addresses in use, in their order. They are taken as they are needed, so not all at the same time.
     pub fn addresses(&self) -> impl Iterator<Item = Address> + use<'_> {
-        let mut first = Bound::Unbounded;
+        self.addresses_after(None)
+    }
+
+    /// The same from after this address on.
+    pub fn addresses_after(&self, address: Option<IpAddr>) -> impl Iterator<Item = Address> + use<'_> {
+        let mut first = address.map_or(Bound::Unbounded, Bound::Excluded);
         let batches = std::iter::from_fn(move || {
             let batch: Vec<_> = self.pools().from(first).take(BATCH_SIZE).collect();
             first = Bound::Excluded(batch.last()?.address);

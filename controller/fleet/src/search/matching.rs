@@ -1,4 +1,4 @@
-//! Compares one host with a query. It runs for every host of the site, so a host that does not match rarely allocates.
+//! Compares one host with a query. Whatever is compared here has to be among the host's search keys too.
 
 use std::{borrow::Cow, iter::once, net::IpAddr};
 
@@ -6,7 +6,7 @@ use super::query::{Query, endpoint};
 use crate::{
     hardware::HardwareSummary,
     ids::VpcId,
-    records::{Dpu, FindingId, HostRecord},
+    records::{Dpu, HostRecord},
 };
 
 /// What of a host, a DPU or an instance has matched.
@@ -119,7 +119,7 @@ impl Query {
     }
 
     fn is(&self, value: &str) -> bool {
-        value.eq_ignore_ascii_case(&self.text) || (!self.text.is_ascii() && value.to_lowercase() == self.text)
+        value.to_lowercase() == self.text
     }
 
     fn identity<'r>(&self, record: &'r HostRecord) -> Option<Match<'r>> {
@@ -155,13 +155,7 @@ impl Query {
         if let Some((bmc, dpu)) = bmcs(record).find(|(bmc, _)| self.is(&bmc.serial)) {
             return Some(Match::exact(Field::Serial, bmc.serial.as_str(), dpu));
         }
-        if record.host.serial().is_some() {
-            return None;
-        }
-        // The inventory's summary is JSON, which is parsed only if it has the text at all.
-        let summary = record.finding(&record.host.id, FindingId::HARDWARE)?.value.as_str()?;
-        positions(summary, &self.text).next()?;
-        let serial = HardwareSummary::cached(record).serials.into_iter().find(|serial| self.is(serial))?;
+        let serial = inventory_serials(record).into_iter().find(|serial| self.is(serial))?;
         Some(Match::exact(Field::Serial, serial, None))
     }
 
@@ -175,28 +169,41 @@ impl Query {
     }
 
     fn part_of_name<'r>(&self, record: &'r HostRecord) -> Option<Match<'r>> {
-        let instance = record.instance.iter().map(|instance| (Field::InstanceName, &instance.metadata.name, None));
-        let dpus = record.dpus.iter().map(|dpu| (Field::Name, &dpu.name, Some(dpu)));
-        once((Field::Name, &record.host.name, None)).chain(instance).chain(dpus).find_map(|(field, name, dpu)| {
-            let lower = if self.text.is_ascii() { Cow::from(name.as_str()) } else { Cow::from(name.to_lowercase()) };
-            let quality = positions(&lower, &self.text).map(|at| part_quality(&lower, at, self.text.len())).min()?;
-            Some(Match { quality, ..Match::exact(field, name.as_str(), dpu) })
+        names(record).find_map(|(field, name, dpu)| {
+            Some(Match { quality: part_of(&name.to_lowercase(), &self.text)?, ..Match::exact(field, name, dpu) })
         })
     }
 }
 
+/// The names of a host, its instance and its DPUs.
+pub(super) fn names(record: &HostRecord) -> impl Iterator<Item = (Field, &str, Option<&Dpu>)> {
+    let instance = record.instance.iter().map(|instance| (Field::InstanceName, instance.metadata.name.as_str(), None));
+    let dpus = record.dpus.iter().map(|dpu| (Field::Name, dpu.name.as_str(), Some(dpu)));
+    once((Field::Name, record.host.name.as_str(), None)).chain(instance).chain(dpus)
+}
+
+/// The serials in the inventory of a host that has no listed one.
+pub(super) fn inventory_serials(record: &HostRecord) -> Vec<String> {
+    if record.host.serial().is_some() { Vec::new() } else { HardwareSummary::cached(record).serials }
+}
+
 /// The BMCs of a host and its DPUs.
-fn bmcs(record: &HostRecord) -> impl Iterator<Item = (&bmc::Access, Option<&Dpu>)> {
+pub(super) fn bmcs(record: &HostRecord) -> impl Iterator<Item = (&bmc::Access, Option<&Dpu>)> {
     once((&record.host.bmc, None)).chain(record.dpus.iter().map(|dpu| (&dpu.bmc, Some(dpu))))
 }
 
-fn port_with<'r>(record: &'r HostRecord, mac: &str) -> Option<Match<'r>> {
-    let (field, own, dpu) = once((Field::Mac, &record.host.mac, None))
+/// The MACs of a host, its DPUs and their BMCs.
+pub(super) fn macs(record: &HostRecord) -> impl Iterator<Item = (Field, &str, Option<&Dpu>)> {
+    once((Field::Mac, &record.host.mac, None))
         .chain(record.host.oob_macs.iter().flatten().map(|own| (Field::OobMac, own, None)))
         .chain(record.dpus.iter().map(|dpu| (Field::OobMac, &dpu.oob_mac, Some(dpu))))
         .chain(bmcs(record).map(|(bmc, dpu)| (Field::BmcMac, &bmc.mac, dpu)))
-        .find(|(_, own, _)| own.eq_ignore_ascii_case(mac))?;
-    Some(Match::exact(field, own.as_str(), dpu))
+        .map(|(field, mac, dpu)| (field, mac.as_str(), dpu))
+}
+
+fn port_with<'r>(record: &'r HostRecord, mac: &str) -> Option<Match<'r>> {
+    let (field, own, dpu) = macs(record).find(|(_, own, _)| own.eq_ignore_ascii_case(mac))?;
+    Some(Match::exact(field, own, dpu))
 }
 
 /// An address from one of the site's pools.
@@ -218,10 +225,11 @@ fn assigned_address(record: &HostRecord, address: IpAddr) -> Option<Match<'_>> {
     Some(Match { vpc: Some(interface.vpc), ..Match::exact(field, address.to_string(), dpu) })
 }
 
-/// The offsets at which a text has a part, which is in lower case and not empty.
-fn positions(text: &str, part: &str) -> impl Iterator<Item = usize> {
-    let windows = text.as_bytes().windows(part.len()).enumerate();
-    windows.filter(move |(_, window)| window.eq_ignore_ascii_case(part.as_bytes())).map(|(at, _)| at)
+/// How well a name has a part, if at all. Both are in lower case, and the part is not empty.
+pub(super) fn part_of(name: &str, part: &str) -> Option<Quality> {
+    let offsets = (0..name.len()).filter(|at| name.as_bytes().get(*at) == part.as_bytes().first());
+    let found = offsets.filter(|at| name.get(*at..).is_some_and(|rest| rest.starts_with(part)));
+    found.map(|at| part_quality(name, at, part.len())).min()
 }
 
 fn part_quality(name: &str, at: usize, length: usize) -> Quality {

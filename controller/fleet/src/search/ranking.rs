@@ -20,10 +20,13 @@ impl Ranking {
         Self { limit, best: BTreeMap::new(), counts: BTreeMap::new() }
     }
 
-    /// Adds a host that matches.
-    pub fn add(&mut self, quality: Quality, record: Arc<HostRecord>) {
+    /// Adds a host that matches. Its name is given so that the record is read only if it is kept.
+    pub fn add(&mut self, quality: Quality, name: &str, record: &Arc<HostRecord>) {
         *self.counts.entry(quality).or_default() += 1;
-        self.best.insert((quality, natural_key(&record.host.name)), record);
+        let place = (quality, natural_key(name));
+        if self.best.len() < self.limit || self.best.last_key_value().is_some_and(|(last, _)| place < *last) {
+            self.best.insert(place, Arc::clone(record));
+        }
         if self.best.len() > self.limit {
             self.best.pop_last();
         }

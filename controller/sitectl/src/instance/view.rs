@@ -25,6 +25,7 @@ pub(crate) struct View {
     state_details: String,
     /// The host's state, and what it waits for.
     host_state: String,
+    quarantined: bool,
     synced: bool,
     network_synced: bool,
     /// Extension services, as `ID@VERSION`.
@@ -104,6 +105,7 @@ impl View {
             name: instance.metadata.unwrap_or_default().name,
             host: host.map(|host| host.name.clone()).unwrap_or_default(),
             host_state: host_state.unwrap_or_default(),
+            quarantined: host.is_some_and(|host| host.quarantined),
             machine_id,
             instance_type: instance.instance_type_id.unwrap_or_default(),
             tenant: tenant.tenant_organization_id,
@@ -158,6 +160,7 @@ impl View {
             ("state", self.state.to_owned()),
             ("details", self.state_details.clone()),
             ("host state", self.host_state.clone()),
+            ("quarantine", if self.quarantined { "all traffic of its host is blocked" } else { "" }.to_owned()),
             ("network", format!("{}  {synced}", self.network_config_version)),
             ("services", self.services.join(" ")),
             ("image", self.image.clone()),

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use app::ops::{OpError, invalid};
+use app::ops::{OpError, invalid, invalid_page_token};
 use fleet::{
     Address, SiteCache,
     network::{PoolUse, pool_uses},
@@ -11,19 +11,27 @@ use proto::site;
 
 use super::{service::SiteService, summary::time_text};
 
+const DEFAULT_PAGE_SIZE: u32 = 1_000;
+const MAX_PAGE_SIZE: u32 = 10_000;
+
 impl SiteService {
     pub(super) async fn addresses(&self) -> Result<site::ListAddressesResponse, OpError> {
         let site = self.ops.cached().await?;
         let mut addresses = Vec::from_iter(site.addresses());
         addresses.sort_by_key(|held| held.pool);
-        let view = |held: Address| site::Address {
-            address: held.address.to_string(),
-            pool: held.pool.to_string(),
-            owner: name_of(&site, &held.owner).unwrap_or(held.owner),
-            since: held.since.to_string(),
-            forgotten_at: time_text(held.forgotten_at),
-        };
-        Ok(site::ListAddressesResponse { addresses: addresses.into_iter().map(view).collect() })
+        let addresses = addresses.into_iter().map(|held| address_to_proto(&site, held)).collect();
+        Ok(site::ListAddressesResponse { addresses })
+    }
+
+    pub(super) async fn address_page(&self, request: &site::AddressPageRequest) -> Result<site::AddressPage, OpError> {
+        let token = Some(&request.page_token).filter(|token| !token.is_empty());
+        let after = token.map(|token| token.parse().map_err(|_| invalid_page_token())).transpose()?;
+        let size = if request.page_size == 0 { DEFAULT_PAGE_SIZE } else { request.page_size.min(MAX_PAGE_SIZE) };
+        let site = self.ops.cached().await?;
+        let mut rest = site.addresses_after(after);
+        let addresses: Vec<_> = rest.by_ref().take(size as usize).map(|held| address_to_proto(&site, held)).collect();
+        let next_page_token = rest.next().and(addresses.last()).map(|last| last.address.clone()).unwrap_or_default();
+        Ok(site::AddressPage { addresses, next_page_token })
     }
 
     pub(super) async fn pools(&self) -> Result<site::ListPoolsResponse, OpError> {
@@ -45,6 +53,16 @@ impl SiteService {
 
 pub(super) fn parse_address(text: &str) -> Result<IpAddr, OpError> {
     text.parse::<types::Address>().map(|address| address.0).map_err(|error| invalid("address", error.about(text)))
+}
+
+fn address_to_proto(site: &SiteCache, held: Address) -> site::Address {
+    site::Address {
+        address: held.address.to_string(),
+        pool: held.pool.to_string(),
+        owner: name_of(site, &held.owner).unwrap_or(held.owner),
+        since: held.since.to_string(),
+        forgotten_at: time_text(held.forgotten_at),
+    }
 }
 
 /// The name of the host, DPU or instance with this id, if it exists and has one.

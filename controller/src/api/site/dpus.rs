@@ -1,13 +1,20 @@
 //! Lists DPUs.
 
 use app::ops::OpError;
-use fleet::HostRecord;
+use fleet::{Dpu, HostRecord};
 use proto::site;
 use store::StoreError;
 
 use super::{page::page, service::SiteService, summary};
 
 impl SiteService {
+    pub(super) async fn dpu(&self, id_or_name: &str) -> Result<site::DpuStatus, OpError> {
+        let is_meant = |dpu: &&Dpu| dpu.id.as_str() == id_or_name || dpu.name.eq_ignore_ascii_case(id_or_name);
+        let record = self.ops.cached().await?.find_machine(id_or_name);
+        let status = record.and_then(|record| Some(summary::dpu(&record, record.dpus.iter().find(is_meant)?)));
+        status.ok_or_else(|| StoreError::missing("DPU", id_or_name.escape_default()).into())
+    }
+
     pub(super) async fn dpus(&self, request: site::ListDpusRequest) -> Result<site::ListDpusResponse, OpError> {
         let cache = self.ops.cached().await?;
         let of_host = |record: &HostRecord| -> Vec<site::DpuStatus> {

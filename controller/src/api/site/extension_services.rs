@@ -3,10 +3,23 @@
 use app::ops::OpError;
 use fleet::ExtensionService;
 use proto::site;
+use store::StoreError;
 
 use super::service::SiteService;
 
 impl SiteService {
+    pub(super) async fn service_versions(
+        &self,
+        id_or_name: &str,
+    ) -> Result<site::ListExtensionServicesResponse, OpError> {
+        let mut all = self.services().await?;
+        all.services.retain(|version| version.id == id_or_name || version.name == id_or_name);
+        if all.services.is_empty() {
+            return Err(StoreError::missing("extension service", id_or_name.escape_default()).into());
+        }
+        Ok(all)
+    }
+
     pub(super) async fn services(&self) -> Result<site::ListExtensionServicesResponse, OpError> {
         let all = self.ops.cached().await?.services();
         Ok(site::ListExtensionServicesResponse { services: all.iter().map(service_to_proto).collect() })

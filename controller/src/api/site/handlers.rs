@@ -180,6 +180,10 @@ impl Site for SiteService {
         respond(self.dpus(request.into_inner()).await)
     }
 
+    async fn get_dpu(&self, request: Request<site::DpuRef>) -> SiteResult<site::DpuStatus> {
+        respond(self.dpu(&request.get_ref().dpu).await)
+    }
+
     async fn forget_dpu(&self, request: Request<site::ForgetDpuRequest>) -> SiteResult<site::ForgetDpuResponse> {
         let (caller, request) = split(request);
         let agent_version = self.ops.remove_dpu(&caller, &request.dpu).await.map_err(site_status)?;
@@ -247,6 +251,10 @@ impl Site for SiteService {
         respond(self.vpcs().await)
     }
 
+    async fn get_vpc(&self, request: Request<site::VpcRef>) -> SiteResult<site::Vpc> {
+        respond(self.vpc(&request.get_ref().vpc).await)
+    }
+
     async fn delete_vpc(&self, request: Request<site::DeleteVpcRequest>) -> SiteResult<()> {
         let (caller, request) = split(request);
         respond(self.ops.delete_vpc(&caller, &request.vpc).await)
@@ -277,6 +285,10 @@ impl Site for SiteService {
         _: Request<site::ListSecurityGroupsRequest>,
     ) -> SiteResult<site::ListSecurityGroupsResponse> {
         respond(self.groups().await)
+    }
+
+    async fn get_security_group(&self, request: Request<site::SecurityGroupRef>) -> SiteResult<site::SecurityGroup> {
+        respond(self.group(&request.get_ref().name).await)
     }
 
     async fn delete_security_group(&self, request: Request<site::DeleteSecurityGroupRequest>) -> SiteResult<()> {
@@ -317,6 +329,13 @@ impl Site for SiteService {
         _: Request<site::ListExtensionServicesRequest>,
     ) -> SiteResult<site::ListExtensionServicesResponse> {
         respond(self.services().await)
+    }
+
+    async fn get_extension_service(
+        &self,
+        request: Request<site::ExtensionServiceRef>,
+    ) -> SiteResult<site::ListExtensionServicesResponse> {
+        respond(self.service_versions(&request.get_ref().service).await)
     }
 
     async fn delete_extension_service(&self, request: Request<site::DeleteExtensionServiceRequest>) -> SiteResult<()> {
@@ -370,6 +389,14 @@ impl Site for SiteService {
         respond(self.ops.rack_reports(&caller, &request.rack).await.map(reports_to_proto))
     }
 
+    async fn list_instances(
+        &self,
+        request: Request<site::ListInstancesRequest>,
+    ) -> SiteResult<site::ListInstancesResponse> {
+        let (caller, request) = split(request);
+        respond(self.ops.list_instances(&caller, &request).await)
+    }
+
     async fn get_instance_history(&self, request: Request<site::InstanceRef>) -> SiteResult<site::InstanceHistory> {
         let (caller, request) = split(request);
         let id = request.instance_id.parse().map_err(|error| site_status(invalid("instance_id", error)))?;
@@ -378,6 +405,10 @@ impl Site for SiteService {
 
     async fn list_addresses(&self, _: Request<site::ListAddressesRequest>) -> SiteResult<site::ListAddressesResponse> {
         respond(self.addresses().await)
+    }
+
+    async fn list_address_page(&self, request: Request<site::AddressPageRequest>) -> SiteResult<site::AddressPage> {
+        respond(self.address_page(request.get_ref()).await)
     }
 
     async fn list_leases(&self, request: Request<site::ListLeasesRequest>) -> SiteResult<site::ListLeasesResponse> {
@@ -441,8 +472,11 @@ impl Site for SiteService {
 
     async fn list_acts(&self, request: Request<site::ListActsRequest>) -> SiteResult<site::ListActsResponse> {
         let (caller, request) = split(request);
-        let events = self.ops.audit_events(&caller, &request).await;
-        respond(events.map(|events| site::ListActsResponse { acts: audit_events_to_proto(events) }))
+        let page = self.ops.audit_events(&caller, &request).await;
+        respond(page.map(|(events, next_page_token)| site::ListActsResponse {
+            acts: audit_events_to_proto(events),
+            next_page_token,
+        }))
     }
 
     async fn apply_rules(&self, request: Request<site::ApplyRulesRequest>) -> SiteResult<site::ApplyRulesResponse> {

@@ -4,10 +4,16 @@ use app::ops::OpError;
 use fleet::{SecurityGroup, SecurityRule};
 use proto::site;
 use serde::Serialize;
+use store::StoreError;
 
 use super::service::SiteService;
 
 impl SiteService {
+    pub(super) async fn group(&self, name: &str) -> Result<site::SecurityGroup, OpError> {
+        let group = self.ops.cached().await?.networks().group(name).cloned().map(group_to_proto);
+        group.ok_or_else(|| StoreError::missing("security group", name.escape_default()).into())
+    }
+
     pub(super) async fn groups(&self) -> Result<site::ListSecurityGroupsResponse, OpError> {
         let site = self.ops.cached().await?;
         let mut groups: Vec<_> = site.networks().groups().cloned().map(group_to_proto).collect();

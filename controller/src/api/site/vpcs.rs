@@ -3,10 +3,18 @@
 use app::ops::OpError;
 use fleet::{Networks, Vpc, VpcPrefix};
 use proto::site;
+use store::StoreError;
 
 use super::service::SiteService;
 
 impl SiteService {
+    pub(super) async fn vpc(&self, id_or_name: &str) -> Result<site::Vpc, OpError> {
+        let site = self.ops.cached().await?;
+        let networks = site.networks();
+        let vpc = networks.find_vpc(id_or_name).map(|vpc| vpc_to_proto(vpc.clone(), &networks));
+        vpc.ok_or_else(|| StoreError::missing("VPC", id_or_name.escape_default()).into())
+    }
+
     pub(super) async fn vpcs(&self) -> Result<site::ListVpcsResponse, OpError> {
         let site = self.ops.cached().await?;
         let networks = site.networks();

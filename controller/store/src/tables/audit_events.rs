@@ -34,6 +34,21 @@ pub struct AuditEvent {
     pub other_hosts: u32,
 }
 
+/// Which audit events are listed. An empty text matches all.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct AuditFilter<'a> {
+    /// Name of an affected host.
+    pub host: &'a str,
+    /// Their author.
+    pub author: &'a str,
+    /// A part of their description, in any case.
+    pub kind: &'a str,
+    /// The earliest time.
+    pub since: Timestamp,
+    /// Only those before the one with this time and request id.
+    pub before: Option<(Timestamp, &'a str)>,
+}
+
 /// Machines for whose hosts a change is recorded. A larger one would hold other writers up, and is recorded once.
 const MAX_MACHINES: usize = 3_000;
 
@@ -114,6 +129,13 @@ impl Tx {
         since: Timestamp,
         limit: u32,
     ) -> Result<Vec<AuditEvent>> {
+        self.audit_events(&AuditFilter { host, author, kind, since, before: None }, limit).await
+    }
+
+    /// The recorded changes that match a filter, newest first.
+    pub async fn audit_events(&mut self, filter: &AuditFilter<'_>, limit: u32) -> Result<Vec<AuditEvent>> {
+        let AuditFilter { host, author, kind, since, before } = *filter;
+        let (end, id_at_end) = before.map_or((i64::MAX, ""), |(at, id)| (micros(at), id));
         macro_rules! select {
             ($of_host:literal) => {
                 concat!(
@@ -121,7 +143,7 @@ impl Tx {
                      MIN(reason) AS reason, MIN(method) AS method FROM acts WHERE ",
                     $of_host,
                     " AND ($2 = '' OR author = $2) AND at >= $3 AND ($5 = '' OR REPLACE(LOWER(what), $5, '') <> LOWER(what)) \
-                     GROUP BY at, id ORDER BY at DESC, id DESC LIMIT $4"
+                     AND at <= $6 AND (at < $6 OR id < $7) GROUP BY at, id ORDER BY at DESC, id DESC LIMIT $4"
                 )
             };
         }
@@ -132,6 +154,8 @@ impl Tx {
             .bind(micros(since))
             .bind(i64::from(limit))
             .bind(kind.to_ascii_lowercase())
+            .bind(end)
+            .bind(id_at_end)
             .fetch_all(&mut *self.inner)
             .await
             .map_err(failed("reading who changed something"))?;

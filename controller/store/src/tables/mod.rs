@@ -52,7 +52,7 @@ mod wipe_records;
 mod work_orders;
 
 pub use api_tokens::TokenSecret;
-pub use audit_events::AuditEvent;
+pub use audit_events::{AuditEvent, AuditFilter};
 pub use bmc_keys::BmcKey;
 pub use canaries::{CanaryEnd, CanaryOutcome, CanaryPlan, StoredCanary};
 pub use decision_batches::DecisionBatch;

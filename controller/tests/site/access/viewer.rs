@@ -106,6 +106,8 @@ async fn rent_hosts(operator: &Channel) -> Vec<String> {
         data: format!("{SECRET}-manifest"),
     };
     site.put_extension_service(service).await.unwrap();
+    let group = site::SecurityGroup { name: "web".into(), tenant_organization_id: TENANT.into(), ..Default::default() };
+    site.put_security_group(group).await.unwrap();
     let image = forge::DiskImage {
         url: format!("https://user:{SECRET}@images.example/os.raw?signature={SECRET}"),
         sha256: "ab".repeat(32),
@@ -177,6 +179,7 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
                 "host": host_name, "subject": host_name, "query": host_name, "id": id, "machine_id": { "id": id },
                 "rack": "r1", "order": if name == "GetWork" { "3fa2b1c0" } else { "name" }, "with_snapshots": true, "display_config": true,
                 "instance_id": instance, "instance_ids": [{ "value": instance }],
+                "dpu": dpu(n, 0).to_string(), "vpc": "blue", "service": "vpn", "name": if name == "GetSecurityGroup" { "web" } else { "" },
                 "destination": "192.0.2.200", "protocol": "tcp", "port": 22,
             });
             let message = request_of(rpc, &values);
@@ -198,7 +201,11 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
         }
     }
     assert!(read > 35 && rpcs.len() > read + 60, "{read} of {}", rpcs.len());
-    assert_eq!(with_secrets, ["FindInstancesByIds"; 2], "what operators get secrets from");
+    assert_eq!(
+        with_secrets,
+        [["FindInstancesByIds"; 2], ["ListInstances"; 2]].concat(),
+        "what operators get secrets from"
+    );
     assert_eq!(auditor.list_acts(site::ListActsRequest::default()).await.unwrap().into_inner(), events);
     site.daemon.stop().await;
 }

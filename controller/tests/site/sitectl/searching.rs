@@ -124,6 +124,15 @@ async fn a_search_lists_exact_matches_first_and_host_show_never_guesses() {
     site.expect(&[("host show HOST-1", 3, "it was deleted")]).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn instance_show_says_that_its_host_is_quarantined() {
+    let site = described_site().await;
+    assert_eq!(site.json("instance show host-2").await["quarantined"], false);
+    site.expect(&[("dpu quarantine host-2", 0, ""), ("instance show host-2", 0, "all traffic of its host is blocked")])
+        .await;
+    assert_eq!(site.json("instance show host-2").await["quarantined"], true);
+}
+
 #[tokio::test]
 async fn a_search_follows_a_management_lease_to_its_machine() {
     let site = ManagedSite::start(2, "Ready").await;
