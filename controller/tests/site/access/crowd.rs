@@ -47,18 +47,18 @@ async fn silent_connections_keep_nobody_out() {
         crowd.push(stream);
     }
     site.is_served("in a crowd").await;
-    // The first ones are long gone, to make room.
+    let began = Instant::now();
+    let last = crowd.last_mut().unwrap();
+    last.set_read_timeout(Some(Duration::from_secs(15))).unwrap();
+    assert_eq!(last.read(&mut [0; 1]).unwrap(), 0, "the last one is closed after its time");
+    assert!(began.elapsed() > Duration::from_secs(5));
+    // So is the first one, unless it had to make room before for lack of file descriptors.
     let first = &mut crowd[0];
     first.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
     match first.read(&mut [0; 1]) {
         Ok(length) => assert_eq!(length, 0),
         Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "{error}"),
     }
-    let began = Instant::now();
-    let last = crowd.last_mut().unwrap();
-    last.set_read_timeout(Some(Duration::from_secs(15))).unwrap();
-    assert_eq!(last.read(&mut [0; 1]).unwrap(), 0, "and the last ones after their time");
-    assert!(began.elapsed() > Duration::from_secs(5));
     site.daemon.stop().await;
 }
 
