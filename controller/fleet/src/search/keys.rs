@@ -65,7 +65,7 @@ impl<'q> KeyQuery<'q> {
 
 fn addresses(record: &HostRecord) -> impl Iterator<Item = IpAddr> {
     let of_bmcs = bmcs(record).map(|(bmc, _)| endpoint(&bmc.url).0.parse().ok());
-    let of_dpus = record.dpu_numbers.iter().flat_map(|(_, its)| [its.admin_address, its.loopback, its.intercept_vtep]);
+    let of_dpus = record.dpu_numbers.values().flat_map(|its| [its.admin_address, its.loopback, its.intercept_vtep]);
     let interfaces = record.instance.iter().flat_map(|instance| instance.all_interfaces());
     let of_instance = interfaces.flat_map(|its| [Some(its.address), its.ipv6, its.vrf_loopback]);
     of_bmcs.chain(of_dpus).chain(of_instance).flatten()
