@@ -37,11 +37,8 @@ impl Operations {
         caller.require(Permission::ReadInstances)?;
         let vpc: Option<VpcId> =
             filter.vpc_id.as_deref().map(|text| text.parse().map_err(|error| invalid("vpc_id", error))).transpose()?;
-        let hosts = self.store.cached().await?.all();
-        let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
-        let mut found: Vec<_> = instances.filter(|instance| matches(filter, vpc, instance)).collect();
-        found.sort_by_key(|instance| (instance.created_at, instance.id.to_string()));
-        Ok(found.into_iter().map(|instance| instance.id).collect())
+        let found = positions(&*self.store.cached().await?, |instance| matches(filter, vpc, instance));
+        Ok(found.into_iter().map(|(_, id)| id).collect())
     }
 
     /// A page of the instances that match a request, oldest first.
@@ -58,18 +55,14 @@ impl Operations {
         let missing = || StoreError::missing("VPC", request.vpc.escape_default());
         let vpc = (!request.vpc.is_empty())
             .then(|| cache.networks().find_vpc(&request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
-        let (vpc, name, hosts) = (vpc.transpose()?, request.name.to_lowercase(), cache.all());
+        let (vpc, name) = (vpc.transpose()?, request.name.to_lowercase());
         let tenant_org_id = Some(request.tenant.clone()).filter(|tenant| !tenant.is_empty());
         let filter = forge::InstanceSearchFilter { tenant_org_id, ..forge::InstanceSearchFilter::default() };
-        let mut found: Vec<_> = hosts
-            .iter()
-            .filter_map(|record| record.instance.as_ref())
-            .filter(|instance| matches(&filter, vpc, instance))
-            .filter(|instance| name.is_empty() || instance.metadata.name.to_lowercase() == name)
-            .map(|instance| (instance.created_at, instance.id))
-            .filter(|position| Some(*position) > after)
-            .collect();
-        found.sort_unstable();
+        let mut found = positions(&cache, |instance| {
+            Some((instance.created_at, instance.id)) > after
+                && matches(&filter, vpc, instance)
+                && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
+        });
         let size =
             if request.page_size == 0 { DEFAULT_PAGE_SIZE } else { MAX_INSTANCES.min(request.page_size as usize) };
         let next_page_token = end_page(&mut found, size, |position| *position);
@@ -157,6 +150,15 @@ impl Operations {
         let is_due = networks.is_renewal_due(instance.id);
         Some(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
     }
+}
+
+/// When the wanted instances were created, and their ids, oldest first.
+fn positions(cache: &SiteCache, is_wanted: impl Fn(&Instance) -> bool) -> Vec<(Timestamp, InstanceId)> {
+    let hosts = cache.all();
+    let instances = hosts.iter().filter_map(|record| record.instance.as_ref()).filter(|instance| is_wanted(instance));
+    let mut found: Vec<_> = instances.map(|instance| (instance.created_at, instance.id)).collect();
+    found.sort_unstable();
+    found
 }
 
 fn matches(filter: &forge::InstanceSearchFilter, vpc: Option<VpcId>, instance: &Instance) -> bool {

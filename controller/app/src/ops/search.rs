@@ -70,7 +70,7 @@ impl Operations {
 
 async fn rank(cache: &SiteCache, query: &Query, limit: usize) -> Ranking {
     let mut ranking = Ranking::new(limit);
-    if let Some(record) = query.indexed_host(cache) {
+    if let Some(record) = cache.indexed_host(query) {
         if let Some(found) = query.best_match(&record) {
             ranking.add(found.quality, &record.host.name, &record);
         }

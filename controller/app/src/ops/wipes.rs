@@ -11,9 +11,10 @@ use types::Timestamp;
 use super::{
     caller::{Caller, Permission},
     context::Operations,
-    error::{OpError, invalid},
+    error::OpError,
     fields::short_text,
     hardware::{check_known_disks, stored_hardware},
+    paging::invalid_page_token,
 };
 
 /// Records in a response at most.
@@ -68,7 +69,7 @@ impl Operations {
         let mut filter = WipeFilter {
             serial: given("serial", &request.serial)?,
             instance: given("instance_id", &request.instance_id)?.map(|id| id.to_lowercase()),
-            before: before.map_err(|_| invalid("page_token", "is not one of this list"))?,
+            before: before.map_err(|_| invalid_page_token())?,
             ..WipeFilter::default()
         };
         let mut tx = self.store.read_for_list().await?;

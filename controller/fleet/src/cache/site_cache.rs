@@ -176,6 +176,17 @@ impl SiteCache {
         batches.flatten()
     }
 
+    /// The host that has a query's MAC or id. These are unique and indexed, so no other host has to be looked at.
+    pub fn indexed_host(&self, query: &Query) -> Option<Arc<HostRecord>> {
+        // A name can look like a MAC.
+        if self.has_name(query.text()) {
+            return None;
+        }
+        let by_mac = || self.host_with(&MachineAddress::Mac(query.mac.clone()?));
+        let by_instance = || self.host(&self.host_of_instance(query.instance?)?);
+        query.text().parse().ok().and_then(|id| self.host_of(&id)).or_else(by_mac).or_else(by_instance)
+    }
+
     /// Ranks the matches among a batch of hosts after this name. Returns the batch's last name, unless it is empty.
     pub fn search_after(&self, name: &str, query: &Query, ranking: &mut Ranking) -> Option<String> {
         let (query, known, mut last) = (KeyQuery::new(query), self.read(), None);

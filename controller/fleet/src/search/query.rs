@@ -1,14 +1,10 @@
 //! The text of a search, parsed once into everything that it could mean.
 
-use std::{net::IpAddr, sync::Arc};
+use std::net::IpAddr;
 
 use types::{Address, MacAddress};
 
-use crate::{
-    cache::SiteCache,
-    ids::InstanceId,
-    records::{HostRecord, MachineAddress},
-};
+use crate::ids::InstanceId;
 
 /// What is searched for. A text can have several meanings: twelve digits are a MAC, and may be a serial.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,7 +12,7 @@ pub struct Query {
     /// In lower case, and not empty.
     pub(super) text: String,
     /// In lower case with colons.
-    pub(super) mac: Option<String>,
+    pub(crate) mac: Option<String>,
     pub(super) address: Option<IpAddr>,
     /// The DNS name of a BMC.
     pub(super) server: Option<String>,
@@ -24,7 +20,7 @@ pub struct Query {
     pub(super) port: Option<u16>,
     /// The MAC that has a management lease of the address.
     pub(super) leased_to: Option<String>,
-    pub(super) instance: Option<InstanceId>,
+    pub(crate) instance: Option<InstanceId>,
 }
 
 impl Query {
@@ -65,18 +61,6 @@ impl Query {
     #[must_use]
     pub fn leased_to(self, mac: Option<MacAddress>) -> Self {
         Self { leased_to: mac.map(|mac| mac.to_string()), ..self }
-    }
-
-    /// The host that has this MAC or id. These are unique and indexed, so no other host has to be looked at.
-    #[must_use]
-    pub fn indexed_host(&self, cache: &SiteCache) -> Option<Arc<HostRecord>> {
-        // A name can look like a MAC.
-        if cache.has_name(&self.text) {
-            return None;
-        }
-        let by_mac = || cache.host_with(&MachineAddress::Mac(self.mac.clone()?));
-        let by_instance = || cache.host(&cache.host_of_instance(self.instance?)?);
-        self.text.parse().ok().and_then(|id| cache.host_of(&id)).or_else(by_mac).or_else(by_instance)
     }
 }
 

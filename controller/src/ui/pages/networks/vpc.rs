@@ -26,8 +26,7 @@ pub(in crate::ui::pages) struct VpcPage {
 
 pub(in crate::ui::pages) async fn load(sources: &PageSources, name: &str) -> Result<VpcPage, Status> {
     let cache = sources.store.cached().await.map_err(unavailable)?;
-    let wanted = name.parse::<fleet::VpcId>().ok();
-    let id = cache.networks().vpcs().find(|vpc| vpc.name == name || Some(vpc.id) == wanted).map(|vpc| vpc.id);
+    let id = cache.networks().find_vpc(name).map(|vpc| vpc.id);
     let listed = id.and_then(|id| ListedVpc::read(&cache, id));
     let listed = listed.ok_or_else(|| Status::not_found(format!("There is no VPC `{name:.80}`.")))?;
     let group = cache.networks().group(&listed.vpc.security_group).cloned().map(group_to_proto);
