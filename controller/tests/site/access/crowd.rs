@@ -1,8 +1,10 @@
 //! Those who crowd the door, and those who talk too much: everybody else is served as before.
 
 use std::{
-    io::Read as _,
+    fs,
+    io::{ErrorKind, Read as _},
     net::TcpStream,
+    process::Command,
     time::{Duration, Instant},
 };
 
@@ -57,9 +59,35 @@ async fn silent_connections_keep_nobody_out() {
     first.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
     match first.read(&mut [0; 1]) {
         Ok(length) => assert_eq!(length, 0),
-        Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "{error}"),
+        Err(error) => assert_eq!(error.kind(), ErrorKind::ConnectionReset, "{error}"),
     }
     site.daemon.stop().await;
+}
+
+#[tokio::test]
+async fn more_silent_connections_than_file_descriptors_displace_the_oldest() {
+    let (dir, address) = (testbed::test_dir(), testbed::reserved_address().unwrap());
+    config(dir.path(), "");
+    let file = dir.path().join("config.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replacen("127.0.0.1:0", &address.to_string(), 1)).unwrap();
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"ulimit -n 512 && exec "$0" --config "$1""#, env!("CARGO_BIN_EXE_site-controller")]);
+    command.arg(&file);
+    let mut controller = testbed::Process::new("controller", command, dir.path().join("log"));
+    controller.start().unwrap();
+    let is_served = async || match SiteClient::connect(format!("http://{address}")).await {
+        Ok(mut client) => client.list_hosts(site::ListHostsRequest::default()).await.is_ok(),
+        Err(_) => false,
+    };
+    eventually("the controller to serve", is_served).await;
+    let crowd: Vec<_> = (0..600).map(|_| TcpStream::connect(address).unwrap()).collect();
+    assert!(is_served().await, "{}", controller.log());
+    let is_open = |mut stream: &TcpStream| {
+        stream.set_nonblocking(true).unwrap();
+        stream.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+    };
+    // The newest 237 have room. Waiting for the timeout instead would have closed both.
+    assert_eq!([&crowd[0], &crowd[400]].map(is_open), [false, true]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
