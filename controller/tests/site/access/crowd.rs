@@ -13,7 +13,7 @@ use proto::{
     health,
     site::{self, site_client::SiteClient},
 };
-use tonic::Code;
+use tonic::{Code, transport::Channel};
 
 use crate::support::{Guarded, Signer, config, dpu, eventually, healthy, refused, start, write_tls};
 
@@ -75,10 +75,9 @@ async fn more_silent_connections_than_file_descriptors_displace_the_oldest() {
     command.arg(&file);
     let mut controller = testbed::Process::new("controller", command, dir.path().join("log"));
     controller.start().unwrap();
-    let is_served = async || match SiteClient::connect(format!("http://{address}")).await {
-        Ok(mut client) => client.list_hosts(site::ListHostsRequest::default()).await.is_ok(),
-        Err(_) => false,
-    };
+    let endpoint = Channel::from_shared(format!("http://{address}")).unwrap();
+    let is_served =
+        async || SiteClient::new(endpoint.connect_lazy()).list_hosts(site::ListHostsRequest::default()).await.is_ok();
     eventually("the controller to serve", is_served).await;
     let crowd: Vec<_> = (0..600).map(|_| TcpStream::connect(address).unwrap()).collect();
     assert!(is_served().await, "{}", controller.log());
