@@ -71,8 +71,8 @@ async fn more_silent_connections_than_file_descriptors_displace_the_oldest() {
     let file = dir.path().join("config.toml");
     fs::write(&file, fs::read_to_string(&file).unwrap().replacen("127.0.0.1:0", &address.to_string(), 1)).unwrap();
     let mut command = Command::new("sh");
-    command.args(["-c", r#"ulimit -n 512 && exec "$0" --config "$1""#, env!("CARGO_BIN_EXE_site-controller")]);
-    command.arg(&file);
+    command.args(["-c", r#"ulimit -n 512 && exec "$0" "$@""#, env!("CARGO_BIN_EXE_site-controller")]);
+    command.args(["--new-site", "--config"]).arg(&file);
     let mut controller = testbed::Process::new("controller", command, dir.path().join("log"));
     controller.start().unwrap();
     let endpoint = Channel::from_shared(format!("http://{address}")).unwrap();
