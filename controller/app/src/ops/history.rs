@@ -11,14 +11,13 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
-    paging::{end_page, parse_page_token},
+    paging::{PageSize, end_page, parse_page_token},
 };
 
-/// Audit events that are listed at most, and unless the request says otherwise.
-const MAX_AUDIT_EVENTS: u32 = 1_000;
-const DEFAULT_LIMIT: u32 = 50;
+const AUDIT_PAGE: PageSize = PageSize { default: 50, max: 1_000 };
 /// Limit for journal lines and transitions in a response.
 const MAX_LINES: u32 = 250;
+const HISTORY_PAGE: PageSize = PageSize { default: 50, max: MAX_LINES };
 
 /// Audit events that are listed with a host.
 const RECENT_AUDIT_EVENTS: u32 = 5;
@@ -46,7 +45,7 @@ impl Operations {
             0 => Timestamp::default(),
             seconds => Timestamp::now().before(Duration::from_secs(seconds)),
         };
-        let limit = if request.limit == 0 { DEFAULT_LIMIT } else { request.limit.min(MAX_AUDIT_EVENTS) };
+        let limit = AUDIT_PAGE.of(request.limit);
         let before = parse_page_token(&request.page_token)?;
         let filter = AuditFilter { host: &request.host, author: &request.author, kind: &request.kind, since, before };
         let mut events = self.store.read_for_list().await?.audit_events(&filter, limit + 1).await?;
@@ -87,7 +86,7 @@ impl Operations {
             }
             Err(error) => return Err(OpError::Store(error)),
         };
-        let limit = if limit == 0 { DEFAULT_LIMIT } else { limit.min(MAX_LINES) };
+        let limit = HISTORY_PAGE.of(limit);
         Ok((tx.history(&id, limit).await?, tx.acts(&name, "", Timestamp::default(), limit).await?))
     }
 

@@ -10,13 +10,13 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::instance_id,
-    paging::{end_page, invalid_page_token, parse_page_token},
+    paging::{PageSize, end_page, invalid_page_token, parse_page_token},
     tenant_view::{mask_secrets, tenant_view, terminated},
 };
 
 /// Limit for instances in one request.
-const MAX_INSTANCES: usize = 1_000;
-const DEFAULT_PAGE_SIZE: usize = 100;
+const MAX_INSTANCES: u32 = 1_000;
+const PAGE: PageSize = PageSize { default: 100, max: MAX_INSTANCES };
 
 /// How long a released instance is shown as terminated, in microseconds.
 const VISIBLE_AFTER_RELEASE: u64 = 10 * 60 * 1_000_000;
@@ -63,9 +63,7 @@ impl Operations {
                 && matches(&filter, vpc, instance)
                 && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
         });
-        let size =
-            if request.page_size == 0 { DEFAULT_PAGE_SIZE } else { MAX_INSTANCES.min(request.page_size as usize) };
-        let next_page_token = end_page(&mut found, size, |position| *position);
+        let next_page_token = end_page(&mut found, PAGE.of(request.page_size) as usize, |position| *position);
         let ids: Vec<_> = found.into_iter().map(|(_, id)| id.into()).collect();
         Ok(site::ListInstancesResponse { instances: self.find_instances(caller, &ids).await?, next_page_token })
     }
@@ -78,7 +76,7 @@ impl Operations {
         ids: &[common::InstanceId],
     ) -> Result<Vec<forge::Instance>, OpError> {
         caller.require(Permission::ReadInstances)?;
-        if ids.len() > MAX_INSTANCES {
+        if ids.len() > MAX_INSTANCES as usize {
             return Err(invalid("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
         }
         let cache = self.store.cached().await?;

@@ -80,5 +80,5 @@ pub use fields::{check_length, dpu_id, instance_id, machine_id, optional_version
 pub use health::StoredReport;
 pub use history::HostDetails;
 pub use hosts::host_labels;
-pub use paging::invalid_page_token;
+pub use paging::{PageSize, invalid_page_token};
 pub use work::{WorkDetails, names_segments, reportable_facts};

@@ -1,11 +1,28 @@
-//! Page tokens of lists that are ordered by a time and an id. A token is the position of its page's last entry, so it
-//! stays valid when entries come and go.
+//! Page sizes, and the page tokens of lists that are ordered by a time and an id. A token is the position of its page's
+//! last entry, so it stays valid when entries come and go.
 
 use std::fmt::Display;
 
 use types::Timestamp;
 
 use super::error::{OpError, invalid};
+
+/// How many entries a response has.
+#[derive(Debug, Clone, Copy)]
+pub struct PageSize {
+    /// If the request says 0.
+    pub default: u32,
+    /// Whatever the request says.
+    pub max: u32,
+}
+
+impl PageSize {
+    /// The size for a request.
+    #[must_use]
+    pub fn of(self, requested: u32) -> u32 {
+        if requested == 0 { self.default } else { requested.min(self.max) }
+    }
+}
 
 /// The error for a token that no page has returned.
 #[must_use]

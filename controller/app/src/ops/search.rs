@@ -14,12 +14,11 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::check_length,
+    paging::PageSize,
 };
 
 const MAX_QUERY_BYTES: usize = 512;
-/// Matches in an answer, unless the request has a limit, and at most.
-const DEFAULT_MATCHES: u32 = 20;
-const MAX_MATCHES: u32 = 1_000;
+const MATCHES: PageSize = PageSize { default: 20, max: 1_000 };
 
 impl Operations {
     /// Finds hosts by a name or a part of it, an id, a MAC, an address or a serial of theirs, their DPUs or instances.
@@ -33,8 +32,7 @@ impl Operations {
         let query = Query::parse(&request.query).ok_or_else(|| invalid("query", "is empty"))?;
         let holder = query.address().and_then(|address| self.lease_holder(address));
         let (query, cache) = (query.leased_to(holder), self.cached().await?);
-        let limit = if request.limit == 0 { DEFAULT_MATCHES } else { request.limit.min(MAX_MATCHES) };
-        let ranking = rank(&cache, &query, limit as usize).await;
+        let ranking = rank(&cache, &query, MATCHES.of(request.limit) as usize).await;
         let matches: Vec<_> = ranking.hosts().filter_map(|record| match_to_proto(&cache, &query, record)).collect();
         let note = match matches.first() {
             Some(best) if best.exact => None,

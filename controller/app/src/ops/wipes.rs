@@ -14,11 +14,10 @@ use super::{
     error::OpError,
     fields::short_text,
     hardware::{check_known_disks, stored_hardware},
-    paging::invalid_page_token,
+    paging::{PageSize, invalid_page_token},
 };
 
-/// Records in a response at most.
-const MAX_PAGE: u32 = 500;
+const PAGE: PageSize = PageSize { default: 500, max: 500 };
 /// Disks that are named in one message.
 const MAX_NAMED: usize = 8;
 
@@ -87,7 +86,7 @@ impl Operations {
                 Err(error) => return Err(OpError::Store(error)),
             }
         }
-        let size = if request.page_size == 0 { MAX_PAGE } else { request.page_size.min(MAX_PAGE) };
+        let size = PAGE.of(request.page_size);
         let mut records = tx.wipe_records(&filter, size + 1).await?;
         let has_more = records.len() > size as usize;
         records.truncate(size as usize);

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use app::ops::{OpError, invalid, invalid_page_token};
+use app::ops::{OpError, PageSize, invalid, invalid_page_token};
 use fleet::{
     Address, SiteCache,
     network::{PoolUse, pool_uses},
@@ -11,8 +11,7 @@ use proto::site;
 
 use super::{service::SiteService, summary::time_text};
 
-const DEFAULT_PAGE_SIZE: u32 = 1_000;
-const MAX_PAGE_SIZE: u32 = 10_000;
+const PAGE: PageSize = PageSize { default: 1_000, max: 10_000 };
 
 impl SiteService {
     pub(super) async fn addresses(&self) -> Result<site::ListAddressesResponse, OpError> {
@@ -26,7 +25,7 @@ impl SiteService {
     pub(super) async fn address_page(&self, request: &site::AddressPageRequest) -> Result<site::AddressPage, OpError> {
         let token = Some(&request.page_token).filter(|token| !token.is_empty());
         let after = token.map(|token| token.parse().map_err(|_| invalid_page_token())).transpose()?;
-        let size = if request.page_size == 0 { DEFAULT_PAGE_SIZE } else { request.page_size.min(MAX_PAGE_SIZE) };
+        let size = PAGE.of(request.page_size);
         let site = self.ops.cached().await?;
         let mut rest = site.addresses_after(after);
         let addresses: Vec<_> = rest.by_ref().take(size as usize).map(|held| address_to_proto(&site, held)).collect();

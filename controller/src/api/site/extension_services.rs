@@ -12,12 +12,13 @@ impl SiteService {
         &self,
         id_or_name: &str,
     ) -> Result<site::ListExtensionServicesResponse, OpError> {
-        let mut all = self.services().await?;
-        all.services.retain(|version| version.id == id_or_name || version.name == id_or_name);
-        if all.services.is_empty() {
+        let all = self.ops.cached().await?.services();
+        let versions = all.iter().filter(|version| version.name == id_or_name || version.id.to_string() == id_or_name);
+        let services: Vec<_> = versions.map(service_to_proto).collect();
+        if services.is_empty() {
             return Err(StoreError::missing("extension service", id_or_name.escape_default()).into());
         }
-        Ok(all)
+        Ok(site::ListExtensionServicesResponse { services })
     }
 
     pub(super) async fn services(&self) -> Result<site::ListExtensionServicesResponse, OpError> {
