@@ -75,6 +75,9 @@ struct Arguments {
     /// Measure only notifications and reconnecting, with a TLS connection for each DPU, and then with polling alone.
     #[arg(long, conflicts_with_all = ["brief", "downloads", "discovery"])]
     connected: bool,
+    /// With `--connected`: measure only the CPU time that idle streams add, with both sites running at once.
+    #[arg(long, requires = "connected", conflicts_with = "outage")]
+    steady_cpu: bool,
     /// With `--connected`: how long no controller runs before the restart.
     #[arg(long, default_value_t = 0, value_name = "SECONDS", conflicts_with = "postgres")]
     outage: u64,

@@ -5,6 +5,7 @@ mod changes;
 mod dialer;
 mod operator;
 mod restart;
+mod steady;
 
 use std::{
     path::Path,
@@ -36,78 +37,90 @@ const MAX_PERIODS: u32 = 10;
 struct Site {
     plan: Plan,
     daemon: Daemon,
+    standby: Option<Daemon>,
+    agents: JoinSet<()>,
+    dialers: Vec<Dialer>,
     log: Log,
     period: Duration,
     free: Vec<FreeHost>,
     figures: Figures,
-}
-
-/// What the controller uses while nothing changes.
-struct Steady {
-    kib_a_dpu: f64,
-    cores: f64,
+    _server: Option<Postgres>,
+    _home: tempfile::TempDir,
 }
 
 pub(crate) async fn measure(arguments: &Arguments) -> Result<()> {
     let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).min(1 << 20);
-    let most = usize::try_from(files.saturating_sub(OTHER_FILES) * 9 / 10)? / DPUS;
+    let (for_dpus, sites) = (files.saturating_sub(OTHER_FILES), if arguments.steady_cpu { 2 } else { 1 });
+    // This process has the other end of every site's connections.
+    let most = usize::try_from((for_dpus * 9 / 10).min(for_dpus / sites))? / DPUS;
     for &hosts in &arguments.hosts {
         ensure!(hosts >= 16, "--hosts: {hosts} are too few for the measurements, which need 16");
         ensure!(hosts <= most, "--hosts: {files} open files are enough for {most} hosts; see `ulimit -Hn`");
     }
     for &hosts in &arguments.hosts {
         for program in &arguments.program {
+            if arguments.steady_cpu {
+                steady::compare_cpu(arguments, program, hosts).await?;
+                continue;
+            }
             let (polling, without) = run(arguments, program, hosts, false).await?;
             let (notified, with) = run(arguments, program, hosts, true).await?;
             println!("\n{}\n{}", program.display(), table::render(&[polling, notified]));
-            let (memory, cpu) = (with.kib_a_dpu - without.kib_a_dpu, 100.0 * (with.cores / without.cores - 1.0));
-            println!("an idle stream: {memory:.1} KiB, {cpu:+.0} % of CPU time");
+            println!("an idle stream: {:.1} KiB", with - without);
         }
     }
     Ok(())
 }
 
-async fn run(arguments: &Arguments, program: &Path, hosts: usize, notifies: bool) -> Result<(Figures, Steady)> {
-    let (name, sections) = if notifies { ("notified", "") } else { ("polling", "[notifications]\nper_second = 0\n") };
-    let (plan, period) = (arguments.plan(hosts), Duration::try_from_secs_f64(arguments.every)?);
-    let (home, server) = (tempfile::tempdir()?, arguments.postgres.then(Postgres::start));
-    let dir = home.path();
-    let database = server.as_ref().map_or(format!("sqlite:{}", dir.join("site.db").display()), Postgres::new_database);
-    plan.write_file(dir)?;
-    make_certificates(dir)?;
-    let mut daemon = Daemon::new(program, dir, "active", &database)?;
-    let standby = server.as_ref().map(|_| Daemon::new(program, dir, "standby", &database)).transpose()?;
-    let addresses = [&daemon].into_iter().chain(&standby).map(|daemon| daemon.fix_address(sections));
-    let mut dialers = Dialer::for_all(plan.dpus(), &dir.join("pki"), &addresses.collect::<Result<Vec<_>>>()?)?;
-    daemon.start(true).await?;
-    daemon.stop().await?;
-    let free = plan.add_vpcs(&database).await?;
-    daemon.start(false).await?;
-
-    let (log, began, mut agents) = (Log::new(dialers.len()), Instant::now(), JoinSet::new());
-    for (index, dialer) in dialers.iter().enumerate() {
-        let first = began + period.mul_f64(index as f64 / dialers.len() as f64);
-        agents.spawn(Agent::new(dialer.clone(), index, log.clone(), period).run(first));
-    }
-    let mut site = Site { plan, daemon, log, period, free, figures: Figures::new(format!("{hosts} hosts, {name}")) };
-    site.until("a first answer", &site.all_dpus(), |seen| seen.served).await?;
-    site.daemon.quiet().await?;
-
-    site.restart(standby, Duration::from_secs(arguments.outage)).await?;
+/// Returns the figures, and the memory for each DPU in KiB.
+async fn run(arguments: &Arguments, program: &Path, hosts: usize, notifies: bool) -> Result<(Figures, f64)> {
+    let mut site = Site::start(arguments, program, hosts, notifies).await?;
+    site.restart(Duration::from_secs(arguments.outage)).await?;
     // After the restart, so that no memory is left over from the first reports.
-    let steady = site.steady(Duration::try_from_secs_f64(arguments.paced_seconds)?).await?;
+    let kib_a_dpu = site.steady(Duration::try_from_secs_f64(arguments.paced_seconds)?).await?;
     site.single_quarantines().await?;
     site.wide_change().await?;
     site.allocations().await?;
-    agents.shutdown().await;
-    // After a takeover, the second address is the one that is served.
-    dialers.iter_mut().for_each(Dialer::turn_to_next_address);
-    site.handshakes(&dialers).await?;
+    site.agents.shutdown().await;
+    site.handshakes().await?;
     site.daemon.stop().await?;
-    Ok((site.figures, steady))
+    Ok((site.figures, kib_a_dpu))
 }
 
 impl Site {
+    /// Returns when every agent has had an answer.
+    async fn start(arguments: &Arguments, program: &Path, hosts: usize, notifies: bool) -> Result<Self> {
+        let (name, sections) =
+            if notifies { ("notified", "") } else { ("polling", "[notifications]\nper_second = 0\n") };
+        let (plan, period) = (arguments.plan(hosts), Duration::try_from_secs_f64(arguments.every)?);
+        let (home, server) = (tempfile::tempdir()?, arguments.postgres.then(Postgres::start));
+        let dir = home.path();
+        let database =
+            server.as_ref().map_or(format!("sqlite:{}", dir.join("site.db").display()), Postgres::new_database);
+        plan.write_file(dir)?;
+        make_certificates(dir)?;
+        let mut daemon = Daemon::new(program, dir, "active", &database)?;
+        let standby = server.as_ref().map(|_| Daemon::new(program, dir, "standby", &database)).transpose()?;
+        let addresses = [&daemon].into_iter().chain(&standby).map(|daemon| daemon.fix_address(sections));
+        let dialers = Dialer::for_all(plan.dpus(), &dir.join("pki"), &addresses.collect::<Result<Vec<_>>>()?)?;
+        daemon.start(true).await?;
+        daemon.stop().await?;
+        let free = plan.add_vpcs(&database).await?;
+        daemon.start(false).await?;
+
+        let (log, began, mut agents) = (Log::new(dialers.len()), Instant::now(), JoinSet::new());
+        for (index, dialer) in dialers.iter().enumerate() {
+            let first = began + period.mul_f64(index as f64 / dialers.len() as f64);
+            agents.spawn(Agent::new(dialer.clone(), index, log.clone(), period).run(first));
+        }
+        let figures = Figures::new(format!("{hosts} hosts, {name}"));
+        let site =
+            Self { plan, daemon, standby, agents, dialers, log, period, free, figures, _server: server, _home: home };
+        site.until("a first answer", &site.all_dpus(), |seen| seen.served).await?;
+        site.daemon.quiet().await?;
+        Ok(site)
+    }
+
     fn all_dpus(&self) -> Vec<usize> {
         (0..DPUS * self.plan.hosts).collect()
     }
@@ -145,23 +158,6 @@ impl Site {
             println!("{name}: {times} passes failed: {cause}");
         }
         self.figures.add(&format!("{name}: failed passes"), "", failures.values().sum::<usize>() as f64);
-    }
-
-    async fn steady(&mut self, time: Duration) -> Result<Steady> {
-        // Each host is evaluated once after a start, which is no steady cost.
-        self.daemon.settled(self.plan.hosts).await?;
-        self.clear_log();
-        let before = self.daemon.usage()?;
-        tokio::time::sleep(time).await;
-        let used = self.daemon.usage()?.since(&before);
-        let kib_a_dpu = self.daemon.resident_kib()? as f64 / (DPUS * self.plan.hosts) as f64;
-        let steady = Steady { kib_a_dpu, cores: used.cpu / used.seconds };
-        let streams = self.daemon.metrics()?.get("dpu_streams").copied().unwrap_or_default();
-        self.figures.add("steady: streams", "", streams);
-        self.figures.add("steady: all memory, a DPU", "KiB", steady.kib_a_dpu);
-        self.figures.add("steady: CPU", "% of a core", 100.0 * steady.cores);
-        self.add_failed_passes("steady");
-        Ok(steady)
     }
 }
 

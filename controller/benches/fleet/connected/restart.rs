@@ -6,15 +6,14 @@ use anyhow::Result;
 use proto::forge::{VersionRequest, forge_client::ForgeClient};
 
 use super::{Site, dialer::Dialer, operator::Operator, until_last};
-use crate::daemon::Daemon;
 
 /// DPUs a second of a site with 200,000, which all connect within 30 seconds.
 const LARGE_SITE_RATE: f64 = 200_000.0 / 30.0;
 
 impl Site {
     /// Kills the controller. The standby takes over if there is one; otherwise it is started again after `outage`.
-    pub(super) async fn restart(&mut self, standby: Option<Daemon>, outage: Duration) -> Result<()> {
-        let start = if let Some(mut standby) = standby {
+    pub(super) async fn restart(&mut self, outage: Duration) -> Result<()> {
+        let start = if let Some(mut standby) = self.standby.take() {
             let seconds = standby.replace(&mut self.daemon).await?;
             self.daemon = standby;
             seconds
@@ -45,11 +44,13 @@ impl Site {
     }
 
     /// The cost of a connection alone: handshake, one empty call, close. No agent may run meanwhile.
-    pub(super) async fn handshakes(&mut self, dialers: &[Dialer]) -> Result<()> {
+    pub(super) async fn handshakes(&mut self) -> Result<()> {
+        // After a takeover, the second address is the one that is served.
+        self.dialers.iter_mut().for_each(Dialer::turn_to_next_address);
         // The agents' connections are still being closed.
         tokio::time::sleep(self.period / 10).await;
-        let (count, before) = (dialers.len().clamp(200, 3_000), self.daemon.usage()?);
-        for dialer in dialers.iter().cycle().take(count) {
+        let (count, before) = (self.dialers.len().clamp(200, 3_000), self.daemon.usage()?);
+        for dialer in self.dialers.iter().cycle().take(count) {
             ForgeClient::new(dialer.channel()?).version(VersionRequest::default()).await?;
         }
         let cpu = self.daemon.usage()?.since(&before).cpu / count as f64;
