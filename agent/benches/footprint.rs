@@ -1,5 +1,6 @@
 //! What the agent costs a DPU: its size on disk and in memory, its processor time, and what it writes while nothing
-//! changes. `size.sh` runs it on the program as it is shipped; the limits make it fail.
+//! changes. `size.sh` runs it on the program as it is shipped; the limits make it fail. Times have none, because they
+//! depend on the machine: the commands that a pass runs are counted instead.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a bench stops where a test would")]
 
@@ -24,6 +25,8 @@ use tonic::Code;
 const ID: &str = "fm100ds0123456789abcdefghijklmnopqrstuv0123456789abcdefghij";
 const MIB: f64 = 1024.0 * 1024.0;
 const PASSES: usize = 100;
+/// Those of the health check, on average.
+const MAX_COMMANDS: f64 = 2.0;
 
 fn main() -> ExitCode {
     let program = env::var("DPU_AGENT").unwrap_or_else(|_| env!("CARGO_BIN_EXE_dpu-agent").to_owned());
@@ -76,11 +79,12 @@ async fn measure(program: &Path) -> Vec<Row> {
     until(|| controller.script().reports.len() == 1).await;
     row("start to first report, TLS", begun.elapsed().as_secs_f64() * 1000.0, "ms", None);
     until(|| controller.script().reports.len() >= 5).await;
-    let (files, processor) = (agent.files(), agent.processor());
+    let (files, processor, commands) = (agent.files(), agent.processor(), agent.commands());
     let first = controller.script().reports.len();
     until(|| controller.script().reports.len() >= first + PASSES).await;
     let passes = (controller.script().reports.len() - first) as f64;
-    row("processor time of an idle pass", agent.processor_since(processor) / passes, "ms", Some(3.0));
+    row("processor time of an idle pass", agent.processor_since(processor) / passes, "ms", None);
+    row("commands of an idle pass", ((agent.commands() - commands) / passes).round(), "", Some(MAX_COMMANDS));
     row("resident memory after 100 idle passes", agent.status("VmRSS") / 1024.0, "MiB", Some(10.0));
     row("most memory ever", agent.status("VmHWM") / 1024.0, "MiB", None);
     row("threads", agent.status("Threads"), "", Some(1.0));
@@ -89,14 +93,11 @@ async fn measure(program: &Path) -> Vec<Row> {
 
     // A controller that answers nothing of use costs no more.
     controller.fails(Code::Unavailable);
-    let (asked, processor) = (controller.script().asked, agent.processor());
+    let (asked, processor, commands) = (controller.script().asked, agent.processor(), agent.commands());
     until(|| controller.script().asked >= asked + PASSES).await;
-    row(
-        "processor time of a pass without an answer",
-        agent.processor_since(processor) / PASSES as f64,
-        "ms",
-        Some(6.0),
-    );
+    let passes = (controller.script().asked - asked) as f64;
+    row("processor time of a pass without an answer", agent.processor_since(processor) / passes, "ms", None);
+    row("commands of such a pass", ((agent.commands() - commands) / passes).round(), "", Some(MAX_COMMANDS));
     row("resident memory after 100 of them", agent.status("VmRSS") / 1024.0, "MiB", Some(10.0));
     drop(listener);
     rows
@@ -129,6 +130,9 @@ impl RunningAgent {
             apply*) echo 'applied [rev_id: 1]' ;;
         esac"#;
         fs::write(directory.join("nv"), nv).unwrap();
+        // The count lies beside the directory, in which nothing may be written.
+        fs::write(directory.join("counted"), format!(r#"echo >> "{place}.commands"; exec "$@""#)).unwrap();
+        let counted = format!(r#""sh", "{place}/counted""#);
         let mut config = format!(
             r#"
             controller = "{controller}"
@@ -138,13 +142,13 @@ impl RunningAgent {
             loop_secs = 0.05
             post_config_check_secs = 0
             [hbn]
-            nv = ["sh", "{place}/nv"]
-            vtysh = ["sh", "-c", "cat {place}/bgp.json"]
+            nv = [{counted}, "sh", "{place}/nv"]
+            vtysh = [{counted}, "sh", "-c", "cat {place}/bgp.json"]
             nvue_file = "{place}/nvue.yaml"
             confirm_secs = 0
-            acltool = ["true"]
+            acltool = [{counted}, "true"]
             policy_dir = "{place}"
-            ip = ["sh", "-c", "echo []"]
+            ip = [{counted}, "sh", "-c", "echo []"]
             representor_ip = []
             [dhcp]
             config_file = "{place}/kea.conf"
@@ -183,6 +187,11 @@ impl RunningAgent {
 
     fn processor_since(&self, before: f64) -> f64 {
         self.processor() - before
+    }
+
+    /// The commands that it has run so far.
+    fn commands(&self) -> f64 {
+        fs::metadata(self.directory.with_extension("commands")).unwrap().len() as f64
     }
 
     /// All files with the time of their last change.
