@@ -20,9 +20,11 @@ use crate::support::{Guarded, Signer, config, dpu, eventually, healthy, refused,
 impl Guarded {
     /// Another DPU's poll and an operator's list, each with a connection of its own.
     async fn is_served(&self, case: &str) {
-        self.config(Some(&self.ca.machine(&dpu(1, 1))), &dpu(1, 1)).await.expect(case);
+        let poll = self.config(Some(&self.ca.machine(&dpu(1, 1))), &dpu(1, 1)).await;
+        assert!(poll.is_ok(), "{case}: {:?}", poll.err());
         let operator = self.channel(Some(&self.ca.unit("operators")));
-        SiteClient::new(operator).list_hosts(site::ListHostsRequest::default()).await.expect(case);
+        let list = SiteClient::new(operator).list_hosts(site::ListHostsRequest::default()).await;
+        assert!(list.is_ok(), "{case}: {:?}", list.err());
     }
 }
 
