@@ -5,7 +5,7 @@ use std::{
     io::{ErrorKind, Read as _},
     net::TcpStream,
     process::Command,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use proto::{
@@ -17,20 +17,20 @@ use tonic::{Code, transport::Channel};
 
 use crate::support::{Guarded, Signer, config, dpu, eventually, healthy, refused, start, write_tls};
 
+/// Longest time that anybody waits who does nothing wrong.
+const SOON: Duration = Duration::from_secs(1);
+
 impl Guarded {
     /// Another DPU's poll and an operator's list, each with a connection of its own.
     async fn is_served(&self, case: &str) {
-        let poll = self.config(Some(&self.ca.machine(&dpu(1, 1))), &dpu(1, 1)).await;
-        assert!(poll.is_ok(), "{case}: {:?}", poll.err());
+        let began = Instant::now();
+        self.config(Some(&self.ca.machine(&dpu(1, 1))), &dpu(1, 1)).await.unwrap();
+        assert!(began.elapsed() < SOON, "{case}: a poll took {:?}", began.elapsed());
+        let began = Instant::now();
         let operator = self.channel(Some(&self.ca.unit("operators")));
-        let list = SiteClient::new(operator).list_hosts(site::ListHostsRequest::default()).await;
-        assert!(list.is_ok(), "{case}: {:?}", list.err());
+        SiteClient::new(operator).list_hosts(site::ListHostsRequest::default()).await.unwrap();
+        assert!(began.elapsed() < SOON, "{case}: a list took {:?}", began.elapsed());
     }
-}
-
-fn is_open(mut stream: &TcpStream) -> bool {
-    stream.set_nonblocking(true).unwrap();
-    stream.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -49,11 +49,11 @@ async fn silent_connections_keep_nobody_out() {
         crowd.push(stream);
     }
     site.is_served("in a crowd").await;
+    let began = Instant::now();
     let last = crowd.last_mut().unwrap();
-    assert!(is_open(last), "nobody had to wait for the crowd's timeout");
-    last.set_nonblocking(false).unwrap();
     last.set_read_timeout(Some(Duration::from_secs(15))).unwrap();
     assert_eq!(last.read(&mut [0; 1]).unwrap(), 0, "the last one is closed after its time");
+    assert!(began.elapsed() > Duration::from_secs(5));
     // So is the first one, unless it had to make room before for lack of file descriptors.
     let first = &mut crowd[0];
     first.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
@@ -81,6 +81,10 @@ async fn more_silent_connections_than_file_descriptors_displace_the_oldest() {
     eventually("the controller to serve", is_served).await;
     let crowd: Vec<_> = (0..600).map(|_| TcpStream::connect(address).unwrap()).collect();
     assert!(is_served().await, "{}", controller.log());
+    let is_open = |mut stream: &TcpStream| {
+        stream.set_nonblocking(true).unwrap();
+        stream.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+    };
     // The newest 237 have room. Waiting for the timeout instead would have closed both.
     assert_eq!([&crowd[0], &crowd[400]].map(is_open), [false, true]);
 }
