@@ -4,6 +4,7 @@ mod agent;
 mod changes;
 mod dialer;
 mod operator;
+mod paired;
 mod restart;
 mod steady;
 
@@ -12,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use rustix::process::{Resource, getrlimit};
 use testbed::real::Postgres;
 use tokio::task::JoinSet;
@@ -50,24 +51,26 @@ struct Site {
 
 pub(crate) async fn measure(arguments: &Arguments) -> Result<()> {
     let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).min(1 << 20);
-    let (for_dpus, sites) = (files.saturating_sub(OTHER_FILES), if arguments.steady_cpu { 2 } else { 1 });
-    // This process has the other end of every site's connections.
-    let most = usize::try_from((for_dpus * 9 / 10).min(for_dpus / sites))? / DPUS;
+    let most = usize::try_from(files.saturating_sub(OTHER_FILES) * 9 / 10)? / DPUS;
     for &hosts in &arguments.hosts {
         ensure!(hosts >= 16, "--hosts: {hosts} are too few for the measurements, which need 16");
         ensure!(hosts <= most, "--hosts: {files} open files are enough for {most} hosts; see `ulimit -Hn`");
     }
-    for &hosts in &arguments.hosts {
-        for program in &arguments.program {
-            if arguments.steady_cpu {
-                steady::compare_cpu(arguments, program, hosts).await?;
-                continue;
-            }
-            let (polling, without) = run(arguments, program, hosts, false).await?;
-            let (notified, with) = run(arguments, program, hosts, true).await?;
-            println!("\n{}\n{}", program.display(), table::render(&[polling, notified]));
-            println!("an idle stream: {:.1} KiB", with - without);
+    let mut runs =
+        arguments.hosts.iter().flat_map(|hosts| arguments.program.iter().map(move |program| (*hosts, program)));
+    if let Some(index) = arguments.polling_site {
+        let (hosts, program) = runs.nth(index).context("--polling-site: there is no such run")?;
+        return paired::run_polling_site(arguments, program, hosts).await;
+    }
+    for (index, (hosts, program)) in runs.enumerate() {
+        if arguments.steady_cpu {
+            paired::compare_cpu(arguments, program, hosts, index).await?;
+            continue;
         }
+        let (polling, without) = run(arguments, program, hosts, false).await?;
+        let (notified, with) = run(arguments, program, hosts, true).await?;
+        println!("\n{}\n{}", program.display(), table::render(&[polling, notified]));
+        println!("an idle stream: {:.1} KiB", with - without);
     }
     Ok(())
 }
@@ -119,6 +122,11 @@ impl Site {
         site.until("a first answer", &site.all_dpus(), |seen| seen.served).await?;
         site.daemon.quiet().await?;
         Ok(site)
+    }
+
+    async fn stop(mut self) -> Result<()> {
+        self.agents.shutdown().await;
+        self.daemon.stop().await
     }
 
     fn all_dpus(&self) -> Vec<usize> {
