@@ -9,7 +9,10 @@ const TABLE: &str = include_str!("wire.tsv");
 /// Packages that others speak, too. `site` is this product's own.
 const DEPLOYED: [&str; 4] = ["forge", "common", "health", "machine_discovery"];
 /// What this product adds to them, in the table's notation.
-const ADDED: [&str; 20] = [
+const ADDED: [&str; 23] = [
+    "field forge.ManagedHostNetworkStatusRequest 10000 page_size uint32 implicit",
+    "field forge.ManagedHostNetworkStatusRequest 10001 page_token string implicit",
+    "field forge.ManagedHostNetworkStatusResponse 10000 next_page_token string implicit",
     "field forge.DpuNetworkStatus 10000 installation_id string optional",
     "field forge.FlatInterfaceConfig 10001 boot_service_url string implicit",
     "field forge.FlatInterfaceConfig 10002 own_source_only bool implicit",

@@ -51,10 +51,11 @@ pub(crate) async fn list(endpoint: &Endpoint, hosts: usize, figures: &mut Figure
     figures.add("all addresses", "s", began.elapsed().as_secs_f64());
     ensure!(addresses.len() >= 4 * hosts, "{} addresses were listed", addresses.len());
     let began = Instant::now();
-    client.list_pools(ListPoolsRequest {}).await?;
+    client.list_pools(ListPoolsRequest::default()).await?;
     figures.add("all pools", "s", began.elapsed().as_secs_f64());
     let (began, mut client) = (Instant::now(), ForgeClient::new(channel).max_decoding_message_size(usize::MAX));
-    let all = client.get_all_managed_host_network_status(ManagedHostNetworkStatusRequest {}).await?.into_inner().all;
+    let all =
+        client.get_all_managed_host_network_status(ManagedHostNetworkStatusRequest::default()).await?.into_inner().all;
     figures.add("all DPUs' whole reports in one message", "s", began.elapsed().as_secs_f64());
     ensure!(all.len() == 2 * hosts, "{} statuses were listed", all.len());
     Ok(())

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use clap::builder::PossibleValuesParser;
 use fleet::TokenRole;
-use proto::site::{ApiToken, ApiTokenRef, CreateApiTokenRequest};
+use proto::site::{ApiToken, ApiTokenRef, CreateApiTokenRequest, ListApiTokensRequest};
 
 use crate::{
     connect::Controller,
@@ -59,7 +59,8 @@ pub(crate) async fn run(command: TokenCommand, mut controller: Controller, forma
             })
         }
         TokenCommand::List => {
-            let answer = controller.site.list_api_tokens(()).await.map_err(failure)?.into_inner();
+            let answer =
+                controller.site.list_api_tokens(ListApiTokensRequest::default()).await.map_err(failure)?.into_inner();
             let headers = ["NAME", "ROLE", "EXPIRES", "LAST USED", "CREATED BY"];
             format.answer(&answer, |answer| table(headers, answer.tokens.iter().map(row).collect(), "no tokens"))
         }

@@ -44,7 +44,7 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
     let failure = controller.failure();
     match command {
         BmcCommand::Keys { host, changed } => {
-            let request = ListBmcKeysRequest { host: host.unwrap_or_default(), changed };
+            let request = ListBmcKeysRequest { host: host.unwrap_or_default(), changed, ..Default::default() };
             let answer = controller.site.list_bmc_keys(request).await.map_err(failure)?.into_inner();
             let none = if changed { "no BMC presents a changed key" } else { "no BMC has presented a key" };
             format.answer(&answer, |answer| {

@@ -81,7 +81,7 @@ pub(crate) async fn resolve(
 }
 
 async fn all(controller: &mut Controller) -> Result<Vec<ExtensionService>, Failure> {
-    let answer = controller.site.list_extension_services(ListExtensionServicesRequest {}).await;
+    let answer = controller.site.list_extension_services(ListExtensionServicesRequest::default()).await;
     Ok(answer.map_err(controller.failure())?.into_inner().services)
 }
 

@@ -17,7 +17,7 @@ pub(crate) enum PoolCommand {
 pub(crate) async fn run(command: PoolCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
     let PoolCommand::List = command;
     let failure = controller.failure();
-    let answer = controller.site.list_pools(ListPoolsRequest {}).await.map_err(failure)?.into_inner();
+    let answer = controller.site.list_pools(ListPoolsRequest::default()).await.map_err(failure)?.into_inner();
     let row = |pool: &Pool| {
         [
             pool.pool.clone(),

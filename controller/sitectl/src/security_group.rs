@@ -65,7 +65,8 @@ pub(crate) async fn run(
             format.answer(&group, |group| list(std::slice::from_ref(group)))
         }
         SecurityGroupCommand::List => {
-            let answer = site.list_security_groups(ListSecurityGroupsRequest {}).await.map_err(failure)?.into_inner();
+            let answer =
+                site.list_security_groups(ListSecurityGroupsRequest::default()).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| list(&answer.groups))
         }
         SecurityGroupCommand::Attach { name, vpc } => {

@@ -56,7 +56,7 @@ pub(crate) async fn run(
         }
         SegmentCommand::List => {
             let mut lines = Vec::new();
-            for vpc in site.list_vpcs(ListVpcsRequest {}).await.map_err(failure)?.into_inner().vpcs {
+            for vpc in site.list_vpcs(ListVpcsRequest::default()).await.map_err(failure)?.into_inner().vpcs {
                 lines.extend(vpc.segments.into_iter().map(|segment| SegmentRow { vpc: vpc.name.clone(), segment }));
             }
             format.answer(&lines, |lines| list(lines))

@@ -76,7 +76,7 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
             format.answer(&vpc, |vpc| list(std::slice::from_ref(vpc)))
         }
         VpcCommand::List => {
-            let answer = site.list_vpcs(ListVpcsRequest {}).await.map_err(failure)?.into_inner();
+            let answer = site.list_vpcs(ListVpcsRequest::default()).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| list(&answer.vpcs))
         }
         VpcCommand::Peer { vpc, peer, end } => {

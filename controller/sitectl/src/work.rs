@@ -86,7 +86,12 @@ pub(crate) async fn run(command: WorkCommand, mut controller: Controller, format
     let now = SystemTime::now();
     match command {
         WorkCommand::List { host } => {
-            let answer = controller.site.list_work(ListWorkRequest { host }).await.map_err(failure)?.into_inner();
+            let answer = controller
+                .site
+                .list_work(ListWorkRequest { host, ..Default::default() })
+                .await
+                .map_err(failure)?
+                .into_inner();
             format.answer(&answer, |answer| list(answer, now))
         }
         WorkCommand::Follow { host } => follow(controller, host, format).await,
@@ -134,7 +139,7 @@ async fn end(controller: &mut Controller, order: String, holder: Holder, report:
 /// Prints changes until the controller or the reader is gone.
 async fn follow(mut controller: Controller, host: String, format: Format) -> Result<String, Failure> {
     let failure = controller.failure();
-    let wanted = ListWorkRequest { host };
+    let wanted = ListWorkRequest { host, ..Default::default() };
     let mut orders = controller.site.follow_work(wanted.clone()).await.map_err(&failure)?.into_inner();
     loop {
         let Some(order) = orders.message().await.map_err(&failure)? else {

@@ -21,7 +21,7 @@ use super::{
     failure::Failure,
     headers::grpc_headers,
     openapi, request,
-    response::{error_response, json_response, transcode},
+    response::{error_response, json_response, transcode, without_body},
 };
 use crate::listen::{CALL_TIMEOUT, HttpHandler, PeerInfo, TlsFiles, is_of_this_machine};
 
@@ -60,25 +60,29 @@ enum Target {
     /// With the variables of its path.
     Call(&'static Binding, Vec<String>),
     /// Its path has only these methods.
-    OtherMethods(String),
+    OtherMethods(Vec<Method>),
 }
 
 impl Gateway {
     async fn answer(self, request: Request<Incoming>) -> Response<Body> {
-        let (head, mut body) = request.into_parts();
+        let (mut head, mut body) = request.into_parts();
+        let is_head = head.method == Method::HEAD;
+        if is_head {
+            head.method = Method::GET;
+        }
         let mut response = match self.target(&head) {
             Ok(Target::Document) => match openapi::document() {
                 Ok(document) => json_response(StatusCode::OK, document),
                 Err(failure) => error_response(&failure),
             },
             Ok(Target::Call(binding, variables)) => self.call(binding, head, variables, &mut body).await,
-            Ok(Target::OtherMethods(allowed)) => method_not_allowed(allowed),
+            Ok(Target::OtherMethods(allowed)) => method_not_allowed(&allowed),
             Err(failure) => error_response(&failure),
         };
         let _ = timeout(DISCARD_TIMEOUT, read(&mut body, MAX_DISCARDED_BYTES)).await;
         response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-        response
+        if is_head { without_body(response) } else { response }
     }
 
     fn target(&self, head: &Parts) -> Result<Target, Failure> {
@@ -88,7 +92,11 @@ impl Gateway {
         }
         let path = head.uri.path();
         if path == openapi::PATH {
-            return Ok(if head.method == Method::GET { Target::Document } else { Target::OtherMethods("GET".into()) });
+            return Ok(if head.method == Method::GET {
+                Target::Document
+            } else {
+                Target::OtherMethods(vec![Method::GET])
+            });
         }
         // An empty name would select everything in some calls.
         let Some(found) = Bindings::get()?.by_path.at(path).ok().filter(|_| !path.contains("//")) else {
@@ -98,7 +106,7 @@ impl Gateway {
         let variables = found.params.iter().map(|(_, text)| text.to_owned()).collect();
         Ok(match bindings.iter().find(|binding| binding.method == head.method) {
             Some(binding) => Target::Call(binding, variables),
-            None => Target::OtherMethods(bindings.iter().map(|it| it.method.as_str()).collect::<Vec<_>>().join(", ")),
+            None => Target::OtherMethods(bindings.iter().map(|it| it.method.clone()).collect()),
         })
     }
 
@@ -189,7 +197,9 @@ async fn read(body: &mut Incoming, limit: usize) -> Result<Vec<u8>, Failure> {
     Err(Failure::new(Code::OutOfRange, format!("the body is larger than {limit} bytes")))
 }
 
-fn method_not_allowed(allowed: String) -> Response<Body> {
+fn method_not_allowed(methods: &[Method]) -> Response<Body> {
+    let head = methods.contains(&Method::GET).then_some("HEAD");
+    let allowed = methods.iter().map(Method::as_str).chain(head).collect::<Vec<_>>().join(", ");
     let failure = Failure::new(Code::Unimplemented, format!("this path allows only {allowed}"));
     let mut response = error_response(&failure.with_status(StatusCode::METHOD_NOT_ALLOWED));
     response.headers_mut().extend(HeaderValue::try_from(allowed).ok().map(|allowed| (header::ALLOW, allowed)));

@@ -10,7 +10,7 @@ use futures_util::{StreamExt as _, stream};
 use http_body_util::Full;
 use hyper::{
     Response, StatusCode, Uri,
-    body::{Buf as _, Bytes},
+    body::{Body as _, Buf as _, Bytes},
     header::{self, HeaderValue},
 };
 use prost_reflect::{DynamicMessage, SerializeOptions};
@@ -42,6 +42,13 @@ pub(super) fn error_response(failure: &Failure) -> Response<Body> {
         response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
     response
+}
+
+/// The response to HEAD, given that to GET.
+pub(super) fn without_body(response: Response<Body>) -> Response<Body> {
+    let (mut head, body) = response.into_parts();
+    head.headers.extend(body.size_hint().exact().map(|length| (header::CONTENT_LENGTH, length.into())));
+    Response::from_parts(head, Body::empty())
 }
 
 /// The response to the request for `uri`, given that of its call.

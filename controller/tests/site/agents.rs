@@ -231,7 +231,7 @@ async fn the_last_report_of_every_dpu_can_be_listed(database: &Database) {
     site.acknowledge(&dpu(1, 0)).await;
     let all = site
         .forge
-        .get_all_managed_host_network_status(tonic::Request::new(forge::ManagedHostNetworkStatusRequest {}))
+        .get_all_managed_host_network_status(tonic::Request::new(forge::ManagedHostNetworkStatusRequest::default()))
         .await
         .unwrap()
         .into_inner()

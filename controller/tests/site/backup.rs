@@ -121,7 +121,7 @@ async fn a_backup_under_load_has_all_that_was_acknowledged() {
     assert!(said.contains("\nthe former one is site.db.before-restore-"), "{said}");
     assert_eq!(fs::read(logins).unwrap(), fs::read(backup.join("bmc-logins.json")).unwrap());
     let daemon = start(dir.path(), config(dir.path(), "")).await;
-    let vpcs = daemon.operators().await.list_vpcs(site::ListVpcsRequest {}).await.unwrap().into_inner().vpcs;
+    let vpcs = daemon.operators().await.list_vpcs(site::ListVpcsRequest::default()).await.unwrap().into_inner().vpcs;
     assert!((before..=after + 1).contains(&vpcs.len()), "{} is not within {before} and {after}", vpcs.len());
     let names: BTreeSet<_> = vpcs.iter().map(|vpc| vpc.name.clone()).collect();
     assert_eq!(names, (0..vpcs.len()).map(|number| vpc(number).name).collect());

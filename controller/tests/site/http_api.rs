@@ -2,10 +2,12 @@
 
 use std::{fs, process::Stdio};
 
+use controller::store::{BmcKey, Store};
+use proto::forge::ManagedHostNetworkConfigRequest;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
-use crate::support::{config, config_of, host, start};
+use crate::support::{acknowledgement, config, config_of, dpu, eventually, host, start};
 
 const JSON: &str = "Content-Type: application/json";
 const LABEL: &str = r#"{"set": {"pool": "a"}}"#;
@@ -101,20 +103,20 @@ async fn resources_are_created_read_and_deleted_over_both_versions_of_http() {
         let created = curl.json("POST vpcs", &vpc).await;
         assert_eq!((created.status, created.body["name"].as_str()), (201, Some(name)), "{created:?}");
         curl.json("POST vpcs", &vpc).await.is_error(409, "ALREADY_EXISTS", name);
-        assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [created.body] }));
+        assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [created.body], "next_page_token": "" }));
         for id_or_name in [name, created.body["id"].as_str().unwrap()] {
             assert_eq!(curl.get(&format!("vpcs/{id_or_name}")).await, created.body);
         }
         let deleted = curl.send(&format!("DELETE vpcs/{name}"), &[]).await;
         assert_eq!((deleted.status, deleted.body), (204, Value::Null));
-        assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [] }));
+        assert_eq!(curl.get("vpcs").await, json!({ "vpcs": [], "next_page_token": "" }));
     }
     let curl = Curl::new(&daemon.url(), "");
     let group = curl.json("PUT security-groups/web", r#"{"tenant_organization_id": "acme"}"#).await;
     assert_eq!(curl.get("security-groups/web").await, group.body);
     let service =
         curl.json("PUT extension-services/dns", r#"{"tenant_organization_id": "acme", "data": "kind: Pod"}"#).await;
-    assert_eq!(curl.get("extension-services/dns").await, json!({ "services": [service.body] }));
+    assert_eq!(curl.get("extension-services/dns").await["services"], json!([service.body]));
     assert_eq!(curl.get("dpus/HOST-1-DPU1").await, curl.get("dpus").await["dpus"][1]);
     let quarantine = format!("machines/{}/quarantine", host(1));
     let set = curl.json(&format!("PUT {quarantine}"), r#"{"quarantine_state": {"reason": "abuse"}}"#).await;
@@ -178,6 +180,85 @@ async fn a_list_links_to_its_next_page_and_keeps_its_filter() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_pages_of_a_list_add_up_to_the_whole_list() {
+    let dir = testbed::test_dir();
+    let (config, file) = (config_of(dir.path(), 3, ""), dir.path().join("site.yaml"));
+    // In this state, each host has a work order.
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("Ready", "ConfigureAstra")).unwrap();
+    let store = Store::open(&format!("sqlite:{}", dir.path().join("site.db").display())).await.unwrap();
+    let mut tx = store.write().await.unwrap();
+    for port in 1..=3 {
+        let key = BmcKey::trusting(&format!("http://127.0.0.1:{port}"), &"ab".repeat(32), types::Timestamp::now());
+        tx.put_bmc_key(&key, None).await.unwrap();
+    }
+    tx.commit().await.unwrap();
+    drop(store);
+    let daemon = start(dir.path(), config).await;
+    let (curl, mut forge) = (Curl::new(&daemon.url(), ""), daemon.forge().await);
+    for (n, name) in (1..).zip(["red", "blue", "green"]) {
+        let (tenant, prefixes) = ("acme", [format!("10.{n}.9.0/24"), format!("10.{n}.10.0/24")]);
+        let bmc = json!({ "url": format!("http://127.0.0.1:1{n}"), "username": "root", "password": "unused" });
+        for (request, body) in [
+            ("POST vpcs", json!({ "name": name, "tenant_organization_id": tenant, "prefixes": prefixes })),
+            (&format!("PUT security-groups/{name}"), json!({ "tenant_organization_id": tenant })),
+            ("PUT extension-services/dns", json!({ "tenant_organization_id": tenant, "data": name })),
+            ("POST tokens", json!({ "name": name, "role": "viewer" })),
+            ("POST hosts", json!({ "hosts": [{ "name": name, "serial": name, "bmc": bmc }] })),
+        ] {
+            let answer = curl.json(request, &body.to_string()).await;
+            assert!(answer.status < 300, "{request}: {answer:?}");
+        }
+        let request = ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&dpu(n, 0)).into()) };
+        let wanted = forge.get_managed_host_network_config(request).await.unwrap();
+        forge.record_dpu_network_status(acknowledgement(&dpu(n, 0), wanted.get_ref())).await.unwrap();
+    }
+    eventually("three orders", async || curl.get("work-orders").await["orders"][2].is_object()).await;
+
+    for (path, list, field) in [
+        ("vpcs", "vpcs", "name"),
+        ("security-groups", "groups", "name"),
+        ("extension-services", "services", "version"),
+        ("pools", "pools", "range"),
+        ("tokens", "tokens", "name"),
+        ("expected-hosts", "hosts", "name"),
+        ("bmc-keys", "keys", "machine"),
+        ("work-orders", "orders", "id"),
+        ("dpu-network-statuses", "all", "dpu_machine_id"),
+    ] {
+        let ids = |entries: &[Value]| entries.iter().map(|entry| entry.get(field).unwrap().clone()).collect::<Vec<_>>();
+        let whole = ids(curl.get(path).await[list].as_array().unwrap());
+        assert!(whole.len() >= 3, "{path}: {whole:?}");
+        for size in [1, 2] {
+            assert_eq!(ids(&curl.pages(&format!("{path}?page_size={size}"), list, size).await), whole, "{path}");
+        }
+    }
+    let token = curl.get("vpcs?page_size=1").await["next_page_token"].as_str().unwrap().to_owned();
+    curl.send(&format!("GET tokens?page_token={token}"), &[]).await.is_error(400, "INVALID_ARGUMENT", "page_token");
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn head_has_the_status_and_headers_of_get_without_its_body() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config(dir.path(), "")).await;
+    for version in ["--http1.1", "--http2-prior-knowledge"] {
+        let curl = Curl::new(&daemon.url(), version);
+        for (path, status) in [("pools?page_size=1", 200), ("openapi.json", 200), ("hosts/nobody", 404)] {
+            let get = curl.send(&format!("GET {path}"), &[]).await;
+            let head = curl.send(&format!("HEAD {path}"), &["--head"]).await;
+            assert_eq!((head.status, &head.body), (status, &Value::Null), "{path}: {head:?}");
+            for name in ["content-type", "content-length", "link"] {
+                assert_eq!(head.header(name), get.header(name), "{path}: {name}");
+            }
+        }
+        let stream = curl.send("HEAD host-changes", &["--head"]).await;
+        assert_eq!(stream.header("content-type"), Some("text/event-stream"), "{stream:?}");
+        assert_eq!(curl.send("HEAD site/resume", &["--head"]).await.status, 405);
+    }
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_mistake_has_its_status_and_names_its_cause() {
     let dir = testbed::test_dir();
     let daemon = start(dir.path(), config(dir.path(), "")).await;
@@ -197,6 +278,9 @@ async fn each_mistake_has_its_status_and_names_its_cause() {
         ("GET instances?page_token=1_x", 400, "INVALID_ARGUMENT", "page_token"),
         ("GET audit-events?page_token=1_%00", 400, "INVALID_ARGUMENT", "page_token"),
         ("GET addresses?page_token=x", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET vpcs?page_token=x", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET hosts?order=rack&page_token=host-1", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET hosts?page_token=r1%0Ahost-1", 400, "INVALID_ARGUMENT", "page_token"),
         ("GET hosts/%ff", 400, "INVALID_ARGUMENT", "host: expected UTF-8"),
         ("GET hosts?page_size=-1", 400, "INVALID_ARGUMENT", "page_size: expected an integer"),
         ("GET hosts?above_limit=maybe", 400, "INVALID_ARGUMENT", "above_limit: expected true or false"),
@@ -208,7 +292,7 @@ async fn each_mistake_has_its_status_and_names_its_cause() {
     ] {
         curl.send(request, &[]).await.is_error(status, code, words);
     }
-    assert_eq!(curl.send("POST version", &[]).await.header("allow"), Some("GET"));
+    assert_eq!(curl.send("POST version", &[]).await.header("allow"), Some("GET, HEAD"));
     for (request, body, words) in [
         ("POST hosts/host-1/labels", "{", "EOF"),
         ("POST hosts/host-1/labels", "{} {}", "trailing"),

@@ -1,6 +1,6 @@
 //! `sitectl host expected`, and what other commands say about expected hosts.
 
-use proto::site::{ExpectedHost, HostRef};
+use proto::site::{ExpectedHost, HostRef, ListExpectedHostsRequest};
 
 use crate::{
     connect::Controller,
@@ -23,7 +23,12 @@ impl Expected {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
         let failure = controller.failure();
         if self.remove.is_empty() {
-            let answer = controller.site.list_expected_hosts(()).await.map_err(failure)?.into_inner();
+            let answer = controller
+                .site
+                .list_expected_hosts(ListExpectedHostsRequest::default())
+                .await
+                .map_err(failure)?
+                .into_inner();
             return format.answer(&answer, |answer| text(&answer.hosts));
         }
         for host in &self.remove {
@@ -43,7 +48,12 @@ pub(super) fn text(hosts: &[ExpectedHost]) -> String {
 
 /// The expected hosts; none if the controller cannot list them.
 async fn all(controller: &mut Controller) -> Vec<ExpectedHost> {
-    controller.site.list_expected_hosts(()).await.map(|answer| answer.into_inner().hosts).unwrap_or_default()
+    controller
+        .site
+        .list_expected_hosts(ListExpectedHostsRequest::default())
+        .await
+        .map(|answer| answer.into_inner().hosts)
+        .unwrap_or_default()
 }
 
 /// Notes on standard error that hosts are expected, if some are.

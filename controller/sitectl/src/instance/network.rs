@@ -65,7 +65,8 @@ impl NetworkArgs {
             return Ok((forge::InstanceNetworkConfig { auto: true, ..Default::default() }, None));
         }
         let failure = controller.failure();
-        let vpcs = controller.site.list_vpcs(site::ListVpcsRequest {}).await.map_err(failure)?.into_inner().vpcs;
+        let vpcs =
+            controller.site.list_vpcs(site::ListVpcsRequest::default()).await.map_err(failure)?.into_inner().vpcs;
         if !self.interfaces.is_empty() {
             let resolved = self.interfaces.iter().map(|spec| spec.resolve(&vpcs));
             let (interfaces, owners): (Vec<_>, Vec<_>) = resolved.collect::<Result<_, _>>()?;

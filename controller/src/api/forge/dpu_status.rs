@@ -12,15 +12,19 @@ use proto::{forge, health};
 use types::{HealthReport, Timestamp};
 
 use super::service::ForgeService;
+use crate::api::keyset::Page;
 
 /// Limit for interfaces, DHCP requests and services in one report.
 const MAX_ENTRIES: usize = 1_000;
 
 impl ForgeService {
-    pub(super) async fn all_statuses(&self) -> Result<forge::ManagedHostNetworkStatusResponse, OpError> {
+    pub(super) async fn statuses(
+        &self,
+        request: &forge::ManagedHostNetworkStatusRequest,
+    ) -> Result<forge::ManagedHostNetworkStatusResponse, OpError> {
         let cache = self.ops.cached().await?;
-        let mut dpus = cache.last_reports();
-        dpus.sort_unstable_by(|(one, ..), (other, ..)| one.cmp(other));
+        let page = Page::new("dpu-network-statuses", &request.page_token, request.page_size);
+        let (dpus, next_page_token) = page.select(cache.last_reports(), |(dpu, ..)| dpu.to_string())?;
         let mut all = Vec::with_capacity(dpus.len());
         for (dpu, at, record) in dpus {
             tokio::task::consume_budget().await;
@@ -47,7 +51,7 @@ impl ForgeService {
                 installation_id: seen.details.installation_id,
             });
         }
-        Ok(forge::ManagedHostNetworkStatusResponse { all })
+        Ok(forge::ManagedHostNetworkStatusResponse { all, next_page_token })
     }
 }
 

@@ -67,9 +67,9 @@ impl Forge for ForgeService {
 
     async fn get_all_managed_host_network_status(
         &self,
-        _: Request<forge::ManagedHostNetworkStatusRequest>,
+        request: Request<forge::ManagedHostNetworkStatusRequest>,
     ) -> ForgeResult<forge::ManagedHostNetworkStatusResponse> {
-        respond(self.all_statuses().await)
+        respond(self.statuses(request.get_ref()).await)
     }
 
     async fn allocate_instance(

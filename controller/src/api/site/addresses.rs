@@ -10,6 +10,7 @@ use fleet::{
 use proto::site;
 
 use super::{service::SiteService, summary::time_text};
+use crate::api::keyset::Page;
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 10_000 };
 
@@ -33,7 +34,7 @@ impl SiteService {
         Ok(site::AddressPage { addresses, next_page_token })
     }
 
-    pub(super) async fn pools(&self) -> Result<site::ListPoolsResponse, OpError> {
+    pub(super) async fn pools(&self, request: &site::ListPoolsRequest) -> Result<site::ListPoolsResponse, OpError> {
         let network = self.ops.network()?;
         let site = self.ops.cached().await?;
         let view = |pool: PoolUse| site::Pool {
@@ -46,8 +47,23 @@ impl SiteService {
             forgotten: pool.holdings.forgotten,
         };
         let pools = pool_uses(&site, network);
-        Ok(site::ListPoolsResponse { pools: pools.into_iter().map(view).collect() })
+        let page = Page::new("pools", &request.page_token, request.page_size);
+        let (pools, next_page_token) = page.select(with_positions(&pools), pool_key)?;
+        let pools = pools.into_iter().map(|(_, pool)| view(pool.clone())).collect();
+        Ok(site::ListPoolsResponse { pools, next_page_token })
     }
+}
+
+/// Each pool with its position among those of its VPC, or among its neighbours that have none.
+fn with_positions(pools: &[PoolUse]) -> impl Iterator<Item = (usize, &PoolUse)> {
+    pools
+        .chunk_by(|one, other| one.vpc == other.vpc && one.family.is_empty() == other.family.is_empty())
+        .flat_map(|pools| pools.iter().enumerate())
+}
+
+/// The order of [`pool_uses`]: the site's prefixes, those of VPCs, and then pools of numbers, which have no family.
+fn pool_key((position, pool): &(usize, &PoolUse)) -> (bool, Option<String>, usize) {
+    (pool.family.is_empty(), pool.vpc.clone(), *position)
 }
 
 pub(super) fn parse_address(text: &str) -> Result<IpAddr, OpError> {

@@ -6,6 +6,7 @@ use proto::site;
 use store::StoreError;
 
 use super::service::SiteService;
+use crate::api::keyset::Page;
 
 impl SiteService {
     pub(super) async fn service_versions(
@@ -18,12 +19,18 @@ impl SiteService {
         if services.is_empty() {
             return Err(StoreError::missing("extension service", id_or_name.escape_default()).into());
         }
-        Ok(site::ListExtensionServicesResponse { services })
+        Ok(site::ListExtensionServicesResponse { services, next_page_token: String::new() })
     }
 
-    pub(super) async fn services(&self) -> Result<site::ListExtensionServicesResponse, OpError> {
+    pub(super) async fn services(
+        &self,
+        request: &site::ListExtensionServicesRequest,
+    ) -> Result<site::ListExtensionServicesResponse, OpError> {
         let all = self.ops.cached().await?.services();
-        Ok(site::ListExtensionServicesResponse { services: all.iter().map(service_to_proto).collect() })
+        let page = Page::new("extension-services", &request.page_token, request.page_size);
+        let (services, next_page_token) = page.select(all.iter(), |it| (it.name.clone(), it.version.number()))?;
+        let services = services.into_iter().map(service_to_proto).collect();
+        Ok(site::ListExtensionServicesResponse { services, next_page_token })
     }
 }
 

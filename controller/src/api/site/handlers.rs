@@ -28,7 +28,7 @@ use super::{
     summary::time_text,
     vpcs::{segment_to_proto, vpc_to_proto},
     wipes::wipes_to_proto,
-    work::{open_work_to_proto, work_to_proto},
+    work::{work_page, work_to_proto},
 };
 use crate::{
     access::Admission,
@@ -36,6 +36,7 @@ use crate::{
         call::{caller_of, site_status, split},
         health_reports::reports_to_proto,
         issuer::no_issuer,
+        keyset::Page,
     },
 };
 
@@ -65,9 +66,14 @@ impl Site for SiteService {
         respond(self.ops.plan_hosts(&caller, &request.hosts).await.map(|hosts| site::HostsPlan { hosts }))
     }
 
-    async fn list_expected_hosts(&self, request: Request<()>) -> SiteResult<site::ExpectedHosts> {
-        let caller = caller_of(&request);
-        respond(self.ops.expected_hosts(&caller).await.map(|hosts| site::ExpectedHosts { hosts }))
+    async fn list_expected_hosts(
+        &self,
+        request: Request<site::ListExpectedHostsRequest>,
+    ) -> SiteResult<site::ExpectedHosts> {
+        let (caller, request) = split(request);
+        let page = Page::new("expected-hosts", &request.page_token, request.page_size);
+        let page = self.ops.expected_hosts(&caller).await.and_then(|all| page.select(all, |host| host.name.clone()));
+        respond(page.map(|(hosts, next_page_token)| site::ExpectedHosts { hosts, next_page_token }))
     }
 
     async fn remove_expected_host(&self, request: Request<site::HostRef>) -> SiteResult<()> {
@@ -154,7 +160,7 @@ impl Site for SiteService {
 
     async fn list_work(&self, request: Request<site::ListWorkRequest>) -> SiteResult<site::ListWorkResponse> {
         let (caller, request) = split(request);
-        respond(self.ops.open_work(&caller, &request.host).await.map(|orders| open_work_to_proto(&orders)))
+        respond(self.ops.open_work(&caller, &request.host).await.and_then(|orders| work_page(&orders, &request)))
     }
 
     async fn follow_work(&self, request: Request<site::ListWorkRequest>) -> SiteResult<WorkStream> {
@@ -214,7 +220,10 @@ impl Site for SiteService {
 
     async fn list_bmc_keys(&self, request: Request<site::ListBmcKeysRequest>) -> SiteResult<site::BmcKeys> {
         let (caller, request) = split(request);
-        respond(self.ops.bmc_keys(&caller, &request).await.map(|keys| site::BmcKeys { keys }))
+        let page = Page::new("bmc-keys", &request.page_token, request.page_size);
+        let all = self.ops.bmc_keys(&caller, &request).await;
+        let page = all.and_then(|all| page.select(all, |key| (key.machine.clone(), key.url.clone())));
+        respond(page.map(|(keys, next_page_token)| site::BmcKeys { keys, next_page_token }))
     }
 
     async fn accept_bmc_key(&self, request: Request<site::AcceptBmcKeyRequest>) -> SiteResult<site::BmcKey> {
@@ -247,8 +256,8 @@ impl Site for SiteService {
         respond(self.ops.create_vpc(&caller, &request).await.map(|vpc| vpc_to_proto(vpc, &Networks::default())))
     }
 
-    async fn list_vpcs(&self, _: Request<site::ListVpcsRequest>) -> SiteResult<site::ListVpcsResponse> {
-        respond(self.vpcs().await)
+    async fn list_vpcs(&self, request: Request<site::ListVpcsRequest>) -> SiteResult<site::ListVpcsResponse> {
+        respond(self.vpcs(request.get_ref()).await)
     }
 
     async fn get_vpc(&self, request: Request<site::VpcRef>) -> SiteResult<site::Vpc> {
@@ -282,9 +291,9 @@ impl Site for SiteService {
 
     async fn list_security_groups(
         &self,
-        _: Request<site::ListSecurityGroupsRequest>,
+        request: Request<site::ListSecurityGroupsRequest>,
     ) -> SiteResult<site::ListSecurityGroupsResponse> {
-        respond(self.groups().await)
+        respond(self.groups(request.get_ref()).await)
     }
 
     async fn get_security_group(&self, request: Request<site::SecurityGroupRef>) -> SiteResult<site::SecurityGroup> {
@@ -326,9 +335,9 @@ impl Site for SiteService {
 
     async fn list_extension_services(
         &self,
-        _: Request<site::ListExtensionServicesRequest>,
+        request: Request<site::ListExtensionServicesRequest>,
     ) -> SiteResult<site::ListExtensionServicesResponse> {
-        respond(self.services().await)
+        respond(self.services(request.get_ref()).await)
     }
 
     async fn get_extension_service(
@@ -415,8 +424,8 @@ impl Site for SiteService {
         respond(self.leases(request.get_ref()).await)
     }
 
-    async fn list_pools(&self, _: Request<site::ListPoolsRequest>) -> SiteResult<site::ListPoolsResponse> {
-        respond(self.pools().await)
+    async fn list_pools(&self, request: Request<site::ListPoolsRequest>) -> SiteResult<site::ListPoolsResponse> {
+        respond(self.pools(request.get_ref()).await)
     }
 
     async fn release_address(&self, request: Request<site::ReleaseAddressRequest>) -> SiteResult<()> {
@@ -455,10 +464,12 @@ impl Site for SiteService {
         }))
     }
 
-    async fn list_api_tokens(&self, request: Request<()>) -> SiteResult<site::ApiTokens> {
-        let caller = caller_of(&request);
-        let tokens = self.ops.api_tokens(&caller).await;
-        respond(tokens.map(|tokens| site::ApiTokens { tokens: tokens.into_iter().map(token_to_proto).collect() }))
+    async fn list_api_tokens(&self, request: Request<site::ListApiTokensRequest>) -> SiteResult<site::ApiTokens> {
+        let (caller, request) = split(request);
+        let page = Page::new("tokens", &request.page_token, request.page_size);
+        let all = self.ops.api_tokens(&caller).await;
+        let page = all.and_then(|all| page.select(all.into_iter().map(token_to_proto), |token| token.name.clone()));
+        respond(page.map(|(tokens, next_page_token)| site::ApiTokens { tokens, next_page_token }))
     }
 
     async fn revoke_api_token(&self, request: Request<site::ApiTokenRef>) -> SiteResult<site::RevokedApiTokens> {

@@ -2,7 +2,7 @@
 
 use std::{str::FromStr, sync::Arc};
 
-use app::ops::{OpError, invalid};
+use app::ops::{OpError, invalid, invalid_page_token};
 use fleet::{HostRecord, SiteCache};
 use proto::site;
 
@@ -46,6 +46,11 @@ impl HostOrder {
         }
     }
 
+    /// Whether a token has the form of this order's keys.
+    fn accepts(self, token: &str) -> bool {
+        token.is_empty() || token.contains('\n') == (self != Self::Name)
+    }
+
     /// The hosts that a page can look at, in order, and one more.
     async fn after(self, site: &SiteCache, filter: &HostFilter, token: &str, size: usize) -> Vec<Arc<HostRecord>> {
         let mut hosts = Vec::new();
@@ -69,6 +74,9 @@ impl SiteService {
         let site = self.ops.cached().await?;
         let (filter, order) = (self.host_filter(&request)?, request.order.parse::<HostOrder>()?);
         let (token, size) = (request.page_token.as_str(), request.page_size);
+        if !order.accepts(token) {
+            return Err(invalid_page_token());
+        }
         let view = |record: &HostRecord| self.matching(&filter, &site, record);
         let key = |record: &HostRecord| order.key(record);
         let (hosts, next_page_token) = match order {

@@ -7,6 +7,7 @@ use serde::Serialize;
 use store::StoreError;
 
 use super::service::SiteService;
+use crate::api::keyset::Page;
 
 impl SiteService {
     pub(super) async fn group(&self, name: &str) -> Result<site::SecurityGroup, OpError> {
@@ -14,11 +15,16 @@ impl SiteService {
         group.ok_or_else(|| StoreError::missing("security group", name.escape_default()).into())
     }
 
-    pub(super) async fn groups(&self) -> Result<site::ListSecurityGroupsResponse, OpError> {
+    pub(super) async fn groups(
+        &self,
+        request: &site::ListSecurityGroupsRequest,
+    ) -> Result<site::ListSecurityGroupsResponse, OpError> {
         let site = self.ops.cached().await?;
-        let mut groups: Vec<_> = site.networks().groups().cloned().map(group_to_proto).collect();
-        groups.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(site::ListSecurityGroupsResponse { groups })
+        let networks = site.networks();
+        let page = Page::new("security-groups", &request.page_token, request.page_size);
+        let (groups, next_page_token) = page.select(networks.groups(), |group| group.name.clone())?;
+        let groups = groups.into_iter().cloned().map(group_to_proto).collect();
+        Ok(site::ListSecurityGroupsResponse { groups, next_page_token })
     }
 }
 

@@ -6,6 +6,7 @@ use proto::site;
 use store::StoreError;
 
 use super::service::SiteService;
+use crate::api::keyset::Page;
 
 impl SiteService {
     pub(super) async fn vpc(&self, id_or_name: &str) -> Result<site::Vpc, OpError> {
@@ -15,13 +16,13 @@ impl SiteService {
         vpc.ok_or_else(|| StoreError::missing("VPC", id_or_name.escape_default()).into())
     }
 
-    pub(super) async fn vpcs(&self) -> Result<site::ListVpcsResponse, OpError> {
+    pub(super) async fn vpcs(&self, request: &site::ListVpcsRequest) -> Result<site::ListVpcsResponse, OpError> {
         let site = self.ops.cached().await?;
         let networks = site.networks();
-        let mut vpcs: Vec<_> = networks.vpcs().map(|vpc| vpc_to_proto(vpc.clone(), &networks)).collect();
-        drop(networks);
-        vpcs.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(site::ListVpcsResponse { vpcs })
+        let page = Page::new("vpcs", &request.page_token, request.page_size);
+        let (vpcs, next_page_token) = page.select(networks.vpcs(), |vpc| vpc.name.clone())?;
+        let vpcs = vpcs.into_iter().map(|vpc| vpc_to_proto(vpc.clone(), &networks)).collect();
+        Ok(site::ListVpcsResponse { vpcs, next_page_token })
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use app::{
     act::JournalEntry,
-    ops::{WorkDetails, names_segments, reportable_facts},
+    ops::{OpError, WorkDetails, names_segments, reportable_facts},
 };
 use bmc::Access as Bmc;
 use fleet::{Dpu, Host, HostRecord, Instance, WorkOrder, network::changing_links};
@@ -13,14 +13,22 @@ use rules::Argument;
 use types::Timestamp;
 
 use super::summary::time_text;
+use crate::api::keyset::Page;
 
 pub(super) fn work_to_proto(WorkDetails { order, host, dpus, instance }: WorkDetails) -> site::WorkOrder {
     order_to_proto(&order, &host, &dpus, instance.as_ref(), Timestamp::now())
 }
 
-pub(super) fn open_work_to_proto(orders: &[(WorkOrder, Arc<HostRecord>)]) -> site::ListWorkResponse {
-    let now = Timestamp::now();
-    site::ListWorkResponse { orders: orders.iter().map(|(order, record)| work_of_record(order, record, now)).collect() }
+/// The requested page of open orders, the oldest first.
+pub(super) fn work_page(
+    orders: &[(WorkOrder, Arc<HostRecord>)],
+    request: &site::ListWorkRequest,
+) -> Result<site::ListWorkResponse, OpError> {
+    let (page, now) = (Page::new("work-orders", &request.page_token, request.page_size), Timestamp::now());
+    let (orders, next_page_token) =
+        page.select(orders, |(order, _)| (order.line.intended_at.micros(), order.line.number, order.host.to_string()))?;
+    let orders = orders.into_iter().map(|(order, record)| work_of_record(order, record, now)).collect();
+    Ok(site::ListWorkResponse { orders, next_page_token })
 }
 
 /// The open orders of a host.

@@ -25,7 +25,7 @@ pub(super) struct Pools {
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Pools, Status> {
     let from = filters.number("from")?;
-    let mut pools = sources.site.list_pools(Request::new(ListPoolsRequest {})).await?.into_inner().pools;
+    let mut pools = sources.site.list_pools(Request::new(ListPoolsRequest::default())).await?.into_inner().pools;
     pools.retain(|pool| {
         pool.pool.starts_with(filters.get("pool")) && ["", pool.vpc.as_str()].contains(&filters.get("vpc"))
     });

@@ -166,7 +166,12 @@ async fn a_revocation_ends_calls_streams_logins_and_the_tokens_made_with_it() {
         client.create_api_token(authorized(&parent, wanted("child", "operator", 0))).await.unwrap().into_inner();
     let last = client.create_api_token(authorized(&child.secret, wanted("grandchild", "viewer", 0))).await.unwrap();
     let last = last.into_inner().secret;
-    let tokens = client.list_api_tokens(authorized(&last, ())).await.unwrap().into_inner().tokens;
+    let tokens = client
+        .list_api_tokens(authorized(&last, site::ListApiTokensRequest::default()))
+        .await
+        .unwrap()
+        .into_inner()
+        .tokens;
     assert_eq!((tokens[0].name.as_str(), tokens[0].created_by.as_str()), ("child", "token:parent"));
     assert_eq!(tokens[0].expires_at, tokens[3].expires_at, "that of its parent");
 
@@ -208,7 +213,10 @@ async fn an_expired_token_is_refused_and_listed_and_frees_its_name() {
     let site = site_with("").await;
     let secret = operator(&site).create_api_token(wanted("brief", "viewer", 1)).await.unwrap().into_inner().secret;
     eventually("its expiry", async || lists_hosts(site.channel(None), &secret).await == Code::Unauthenticated).await;
-    assert!(operator(&site).list_api_tokens(()).await.unwrap().get_ref().tokens[0].expired);
+    assert!(
+        operator(&site).list_api_tokens(site::ListApiTokensRequest::default()).await.unwrap().get_ref().tokens[0]
+            .expired
+    );
     assert_eq!(lists_hosts(site.channel(None), &create(&site, "brief", "viewer").await).await, Code::Ok);
     site.daemon.stop().await;
 }
@@ -216,8 +224,16 @@ async fn an_expired_token_is_refused_and_listed_and_frees_its_name() {
 async fn tokens_and_their_last_use_outlast_a_restart_but_not_a_restore(database: &Database) {
     let dir = testbed::test_dir();
     let settings = |new_site| controller::Config { database: database.url.clone(), new_site, ..config(dir.path(), "") };
-    let listed =
-        async |daemon: &Daemon| daemon.operators().await.list_api_tokens(()).await.unwrap().into_inner().tokens;
+    let listed = async |daemon: &Daemon| {
+        daemon
+            .operators()
+            .await
+            .list_api_tokens(site::ListApiTokensRequest::default())
+            .await
+            .unwrap()
+            .into_inner()
+            .tokens
+    };
     let daemon = start(dir.path(), settings(true)).await;
     let secret = daemon.operators().await.create_api_token(wanted("a", "viewer", 0)).await.unwrap().into_inner().secret;
     assert_eq!(listed(&daemon).await[0].last_used_at, "");

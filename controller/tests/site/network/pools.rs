@@ -15,7 +15,8 @@ async fn pools_tell_what_is_held_and_what_is_forgotten() {
     let vpc = site.vpc("blue", &["10.20.0.0/29", "2001:db8::/64"]).await;
     site.create_instance(1, &vpc).await;
     let pools = async || {
-        let listed = site.operators.list_pools(Request::new(ListPoolsRequest {})).await.unwrap().into_inner().pools;
+        let listed =
+            site.operators.list_pools(Request::new(ListPoolsRequest::default())).await.unwrap().into_inner().pools;
         let row = |pool: proto::site::Pool| {
             let numbers = format!("{} {} {}", pool.capacity, pool.held, pool.forgotten);
             [pool.pool, pool.vpc, pool.family, pool.range, numbers].join(" ")

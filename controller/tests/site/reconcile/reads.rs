@@ -20,13 +20,13 @@ async fn lists_and_explanations_need_no_statement(database: &Database) {
     let (operators, before) = (&site.operators, site.store.load().statements());
     let listed = site.list_addresses().await.into_iter().map(|held| (held.address, !held.forgotten_at.is_empty()));
     assert_eq!(Vec::from_iter(listed), stored);
-    let pools = operators.list_pools(Request::new(site::ListPoolsRequest {})).await.unwrap().into_inner().pools;
+    let pools = operators.list_pools(Request::new(site::ListPoolsRequest::default())).await.unwrap().into_inner().pools;
     let of_addresses = pools.iter().filter(|pool| !pool.family.is_empty());
     assert_eq!(of_addresses.map(|pool| pool.held).sum::<u64>(), stored.len() as u64);
     assert_eq!((site.list_hosts().await.len(), site.list_dpus().await.len()), (2, 3));
     assert_eq!(site.explain(1).await.state, "Assigned/Ready");
     operators.list_work(Request::new(site::ListWorkRequest::default())).await.unwrap();
     operators.list_vpcs(Request::new(site::ListVpcsRequest::default())).await.unwrap();
-    operators.list_extension_services(Request::new(site::ListExtensionServicesRequest {})).await.unwrap();
+    operators.list_extension_services(Request::new(site::ListExtensionServicesRequest::default())).await.unwrap();
     assert_eq!(site.store.load().statements(), before);
 }
