@@ -2,9 +2,9 @@
 
 use std::{fs, process::Stdio};
 
-use controller::store::{BmcKey, Store};
 use proto::forge::ManagedHostNetworkConfigRequest;
 use serde_json::{Value, json};
+use store::{BmcKey, Store};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use crate::support::{acknowledgement, config, config_of, dpu, eventually, host, start};
