@@ -78,9 +78,12 @@ struct Arguments {
     /// With `--connected`: measure only the CPU time that idle streams add, with both sites running at once.
     #[arg(long, requires = "connected", conflicts_with = "outage")]
     steady_cpu: bool,
-    /// What `--steady-cpu` passes to its child process, which runs the polling site of the run with this index.
+    /// What `--steady-cpu` passes to its child process, which runs the first site of the run with this index.
     #[arg(long, hide = true, requires = "steady_cpu")]
-    polling_site: Option<usize>,
+    child_run: Option<usize>,
+    /// That site is the notified one.
+    #[arg(long, hide = true, requires = "child_run")]
+    child_notifies: bool,
     /// With `--connected`: how long no controller runs before the restart.
     #[arg(long, default_value_t = 0, value_name = "SECONDS", conflicts_with = "postgres")]
     outage: u64,

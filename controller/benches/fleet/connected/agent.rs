@@ -53,6 +53,16 @@ impl Log {
     }
 }
 
+/// When an agent's next regular pass begins.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Schedule {
+    /// A period after the end of the last pass, as in the real agent. Agents that waited for a busy controller stay
+    /// bunched from then on, which saves it wake-ups: its CPU time depends on its past.
+    FixedDelay,
+    /// At whole periods after the first pass, so that the agents stay evenly spread.
+    FixedRate,
+}
+
 pub(super) struct Agent {
     dialer: Dialer,
     index: usize,
@@ -77,13 +87,18 @@ impl Agent {
     }
 
     /// Runs from `first` on, until it is dropped.
-    pub(super) async fn run(mut self, first: Instant) {
+    pub(super) async fn run(mut self, first: Instant, schedule: Schedule) {
         tokio::time::sleep_until(first.into()).await;
         loop {
             if let Err(error) = self.pass_at_any_address().await {
                 *self.log.failures().entry(error.root_cause().to_string()).or_default() += 1;
             }
-            let regular = Instant::now() + self.period;
+            let regular = match schedule {
+                Schedule::FixedDelay => Instant::now() + self.period,
+                Schedule::FixedRate => {
+                    first + self.period.mul_f64(first.elapsed().div_duration_f64(self.period).floor() + 1.0)
+                }
+            };
             let due = self.settles_at.filter(|_| self.client.is_some()).map_or(regular, |at| at.min(regular));
             let _ = tokio::time::timeout_at(due.into(), self.notification()).await;
         }

@@ -19,7 +19,7 @@ use testbed::real::Postgres;
 use tokio::task::JoinSet;
 
 use self::{
-    agent::{Agent, Log, Seen},
+    agent::{Agent, Log, Schedule, Seen},
     dialer::Dialer,
 };
 use crate::{
@@ -58,9 +58,9 @@ pub(crate) async fn measure(arguments: &Arguments) -> Result<()> {
     }
     let mut runs =
         arguments.hosts.iter().flat_map(|hosts| arguments.program.iter().map(move |program| (*hosts, program)));
-    if let Some(index) = arguments.polling_site {
-        let (hosts, program) = runs.nth(index).context("--polling-site: there is no such run")?;
-        return paired::run_polling_site(arguments, program, hosts).await;
+    if let Some(index) = arguments.child_run {
+        let (hosts, program) = runs.nth(index).context("--child-run: there is no such run")?;
+        return paired::run_first_site(arguments, program, hosts).await;
     }
     for (index, (hosts, program)) in runs.enumerate() {
         if arguments.steady_cpu {
@@ -112,9 +112,10 @@ impl Site {
         daemon.start(false).await?;
 
         let (log, began, mut agents) = (Log::new(dialers.len()), Instant::now(), JoinSet::new());
+        let schedule = if arguments.steady_cpu { Schedule::FixedRate } else { Schedule::FixedDelay };
         for (index, dialer) in dialers.iter().enumerate() {
             let first = began + period.mul_f64(index as f64 / dialers.len() as f64);
-            agents.spawn(Agent::new(dialer.clone(), index, log.clone(), period).run(first));
+            agents.spawn(Agent::new(dialer.clone(), index, log.clone(), period).run(first, schedule));
         }
         let figures = Figures::new(format!("{hosts} hosts, {name}"));
         let site =
