@@ -1,10 +1,10 @@
 //! The HTTP API, as `curl` sees it.
 
-use std::{fs, process::Stdio};
+use std::{collections::BTreeSet, fs, process::Stdio, time::Duration};
 
 use proto::forge::ManagedHostNetworkConfigRequest;
 use serde_json::{Value, json};
-use store::{BmcKey, Store};
+use store::{Author, BmcKey, CanaryEnd, CanaryOutcome, CanaryPlan, Store, StoredCanary};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use crate::support::{acknowledgement, config, config_of, dpu, eventually, host, start};
@@ -234,6 +234,71 @@ async fn the_pages_of_a_list_add_up_to_the_whole_list() {
     }
     let token = curl.get("vpcs?page_size=1").await["next_page_token"].as_str().unwrap().to_owned();
     curl.send(&format!("GET tokens?page_token={token}"), &[]).await.is_error(400, "INVALID_ARGUMENT", "page_token");
+    daemon.stop().await;
+}
+
+/// Its message is its number.
+fn aborted_canary(number: i64, hash: &str) -> StoredCanary {
+    let (at, minute) = (types::Timestamp::now(), Duration::from_secs(60));
+    StoredCanary {
+        number,
+        hash: hash.to_owned(),
+        base: hash.to_owned(),
+        plan: CanaryPlan { selector: "rack=r0".into(), duration: minute, patience: minute, tolerated_percent: 0 },
+        hosts: BTreeSet::new(),
+        excused: BTreeSet::new(),
+        started_at: at,
+        author: "ada".into(),
+        message: number.to_string(),
+        end: Some(CanaryEnd { outcome: CanaryOutcome::Aborted, at, author: "ada".into(), reason: String::new() }),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pages_reach_the_oldest_activation_and_canary_and_each_deleted_host() {
+    let dir = testbed::test_dir();
+    start(dir.path(), config_of(dir.path(), 4, "")).await.stop().await;
+    let store = Store::open(&format!("sqlite:{}", dir.path().join("site.db").display())).await.unwrap();
+    let mut tx = store.write().await.unwrap();
+    for n in [3, 1, 4] {
+        tx.forget_host(&host(n)).await.unwrap();
+    }
+    let (hash, at) = (tx.pack_uses(1).await.unwrap().remove(0).hash, types::Timestamp::now());
+    for n in 1..=104 {
+        tx.set_author(Some(&Author { name: "ada".into(), reason: n.to_string(), ..Author::default() }));
+        tx.use_pack(&hash, at).await.unwrap();
+    }
+    for number in 1..=23 {
+        tx.put_canary(&aborted_canary(number, &hash)).await.unwrap();
+    }
+    tx.commit().await.unwrap();
+    drop(store);
+    let daemon = start(dir.path(), config_of(dir.path(), 4, "")).await;
+    let curl = Curl::new(&daemon.url(), "");
+    let texts = |entries: &[Value], field: &str| -> Vec<String> {
+        entries.iter().map(|entry| entry[field].as_str().unwrap().to_owned()).collect()
+    };
+    let down_from = |last: u32| (1..=last).rev().map(|n| n.to_string()).collect::<Vec<_>>();
+
+    let recent = curl.get("rule-packs").await;
+    for (query, size) in [("", 100), ("?page_size=7", 7), ("?page_size=4294967295", 100)] {
+        let packs = curl.pages(&format!("rule-pack-activations{query}"), "packs", size).await;
+        assert_eq!(texts(&packs, "message"), [down_from(104), vec![String::new()]].concat(), "{query}");
+        assert_eq!(json!(packs[..100]), recent["packs"], "{query}");
+        assert_eq!(packs.iter().filter(|pack| pack["in_force"] == true).count(), 1, "{query}");
+        let canaries = curl.pages(&format!("canaries{query}"), "canaries", size.min(20)).await;
+        assert_eq!(texts(&canaries, "message"), down_from(23), "{query}");
+        assert_eq!(json!(canaries[..20]), recent["canaries"], "{query}");
+    }
+    let deleted = curl.pages("deleted-hosts?page_size=2", "hosts", 2).await;
+    assert_eq!(texts(&deleted, "name"), ["host-1", "host-3", "host-4"]);
+    assert_eq!(json!(deleted), curl.get("deleted-hosts/all").await["hosts"]);
+
+    let token = curl.get("canaries").await["next_page_token"].as_str().unwrap().to_owned();
+    for (path, token) in [("rule-pack-activations", token.as_str()), ("deleted-hosts", &token), ("canaries", "canary-")]
+    {
+        curl.send(&format!("GET {path}?page_token={token}"), &[]).await.is_error(400, "INVALID_ARGUMENT", "page_token");
+    }
     daemon.stop().await;
 }
 

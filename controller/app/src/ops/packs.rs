@@ -12,6 +12,7 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::{OpError, invalid},
+    paging::{NumberedPage, PageSize},
 };
 use crate::{
     inventory::Selector,
@@ -24,10 +25,10 @@ const MAX_FILES: usize = 256;
 const MAX_BYTES: usize = 8 << 20;
 
 /// Limit for listed uses of packs.
-const MAX_USES: u32 = 100;
+const USES: PageSize = PageSize { default: 100, max: 100 };
 
 /// The same for canaries, each of which is read with its hosts.
-const MAX_CANARIES: u32 = 20;
+const CANARIES: PageSize = PageSize { default: 20, max: 20 };
 
 /// No other pack is accepted during a canary, so a mistyped time must not last for months.
 const MAX_CANARY_DURATION: Duration = Duration::from_secs(7 * 86_400);
@@ -37,7 +38,33 @@ impl Operations {
     pub async fn pack_history(&self, caller: &Caller) -> Result<(Vec<PackUse>, Vec<StoredCanary>), OpError> {
         caller.require(Permission::Read)?;
         let mut tx = self.store.read().await?;
-        Ok((tx.pack_uses(MAX_USES).await?, tx.canaries(MAX_CANARIES).await?))
+        Ok((tx.pack_uses(USES.default).await?, tx.canaries(CANARIES.default).await?))
+    }
+
+    /// A page of the activations of packs, newest first, and the next page's token.
+    pub async fn pack_activations(
+        &self,
+        caller: &Caller,
+        request: &site::ListRulePackActivationsRequest,
+    ) -> Result<(Vec<PackUse>, String), OpError> {
+        caller.require(Permission::Read)?;
+        let page = NumberedPage::parse("activation", &request.page_token, USES.of(request.page_size))?;
+        let mut uses = self.store.read().await?.pack_uses_before(page.before, page.rows()).await?;
+        let token = page.end(&mut uses, |(number, _)| *number);
+        Ok((uses.into_iter().map(|(_, used)| used).collect(), token))
+    }
+
+    /// A page of the canaries, newest first, and the next page's token.
+    pub async fn canaries(
+        &self,
+        caller: &Caller,
+        request: &site::ListCanariesRequest,
+    ) -> Result<(Vec<StoredCanary>, String), OpError> {
+        caller.require(Permission::Read)?;
+        let page = NumberedPage::parse("canary", &request.page_token, CANARIES.of(request.page_size))?;
+        let mut canaries = self.store.read().await?.canaries_before(page.before, page.rows()).await?;
+        let token = page.end(&mut canaries, |canary| canary.number);
+        Ok((canaries, token))
     }
 
     /// The hash and the files of the pack whose hash begins with `start`, or of the active one if that is empty.

@@ -1,5 +1,5 @@
-//! Page sizes, and the page tokens of lists that are ordered by a time and an id. A token is the position of its page's
-//! last entry, so it stays valid when entries come and go.
+//! Page sizes, and the page tokens of lists that are ordered by a time and an id, or by a number. A token is the position
+//! of its page's last entry, so it stays valid when entries come and go.
 
 use std::fmt::Display;
 
@@ -49,4 +49,36 @@ pub(super) fn end_page<T, Id: Display>(
     entries.truncate(size);
     let last = entries.last().filter(|_| has_more).map(position);
     last.map(|(at, id)| format!("{}_{id}", at.micros())).unwrap_or_default()
+}
+
+/// A requested page of a list whose entries are numbered, highest first.
+pub(super) struct NumberedPage {
+    /// A name that keeps the tokens of lists apart.
+    list: &'static str,
+    /// The number of the previous page's last entry.
+    pub(super) before: Option<i64>,
+    size: u32,
+}
+
+impl NumberedPage {
+    pub(super) fn parse(list: &'static str, token: &str, size: u32) -> Result<Self, OpError> {
+        let before = match token.split_once('-') {
+            None if token.is_empty() => None,
+            Some((name, number)) if name == list => Some(number.parse().map_err(|_| invalid_page_token())?),
+            _ => return Err(invalid_page_token()),
+        };
+        Ok(Self { list, before, size })
+    }
+
+    /// How many rows to read: one more than the page has, which shows whether another follows.
+    pub(super) fn rows(&self) -> u32 {
+        self.size.saturating_add(1)
+    }
+
+    /// As [`end_page`].
+    pub(super) fn end<T>(&self, entries: &mut Vec<T>, number: impl Fn(&T) -> i64) -> String {
+        let has_more = entries.len() > self.size as usize;
+        entries.truncate(self.size as usize);
+        entries.last().filter(|_| has_more).map(|last| format!("{}-{}", self.list, number(last))).unwrap_or_default()
+    }
 }

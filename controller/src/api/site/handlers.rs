@@ -22,7 +22,7 @@ use super::{
     host_watch::HostStream,
     hosts::{audit_events_to_proto, deleted_hosts_to_proto, history_to_proto},
     instances::instance_history_to_proto,
-    rule_packs::{facts_to_proto, files_to_proto, replay_to_proto, verdict_to_proto},
+    rule_packs::{canaries_to_proto, facts_to_proto, files_to_proto, replay_to_proto, verdict_to_proto},
     security_groups::group_to_proto,
     service::SiteService,
     summary::time_text,
@@ -98,6 +98,17 @@ impl Site for SiteService {
     async fn list_deleted_hosts(&self, request: Request<()>) -> SiteResult<site::DeletedHosts> {
         let caller = caller_of(&request);
         respond(self.ops.deleted_hosts(&caller).await.map(deleted_hosts_to_proto))
+    }
+
+    async fn list_deleted_host_page(
+        &self,
+        request: Request<site::DeletedHostPageRequest>,
+    ) -> SiteResult<site::DeletedHostPage> {
+        let (caller, request) = split(request);
+        let page = Page::new("deleted-hosts", &request.page_token, request.page_size);
+        let all = self.ops.deleted_hosts(&caller).await.map(deleted_hosts_to_proto);
+        let page = all.and_then(|all| page.select(all.hosts, |host| (host.name.clone(), host.machine_id.clone())));
+        respond(page.map(|(hosts, next_page_token)| site::DeletedHostPage { hosts, next_page_token }))
     }
 
     async fn label_host(&self, request: Request<site::LabelHostRequest>) -> SiteResult<site::HostLabels> {
@@ -439,7 +450,29 @@ impl Site for SiteService {
         request: Request<site::ListRulePacksRequest>,
     ) -> SiteResult<site::ListRulePacksResponse> {
         let caller = caller_of(&request);
-        respond(self.ops.pack_history(&caller).await.map(|(uses, canaries)| self.packs_to_proto(uses, canaries)))
+        respond(self.ops.pack_history(&caller).await.map(|(uses, canaries)| site::ListRulePacksResponse {
+            packs: self.packs_to_proto(uses, true),
+            canaries: canaries_to_proto(canaries),
+        }))
+    }
+
+    async fn list_rule_pack_activations(
+        &self,
+        request: Request<site::ListRulePackActivationsRequest>,
+    ) -> SiteResult<site::RulePackActivations> {
+        let (caller, request) = split(request);
+        respond(self.ops.pack_activations(&caller, &request).await.map(|(uses, next_page_token)| {
+            let packs = self.packs_to_proto(uses, request.page_token.is_empty());
+            site::RulePackActivations { packs, next_page_token }
+        }))
+    }
+
+    async fn list_canaries(&self, request: Request<site::ListCanariesRequest>) -> SiteResult<site::Canaries> {
+        let (caller, request) = split(request);
+        let page = self.ops.canaries(&caller, &request).await;
+        respond(
+            page.map(|(page, next_page_token)| site::Canaries { canaries: canaries_to_proto(page), next_page_token }),
+        )
     }
 
     async fn get_rule_pack(&self, request: Request<site::GetRulePackRequest>) -> SiteResult<site::RulePackFiles> {

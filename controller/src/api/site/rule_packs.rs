@@ -11,17 +11,13 @@ use store::{PackFile, PackUse, StoredCanary};
 use super::{canary::canary_to_proto, service::SiteService, summary::time_text};
 
 impl SiteService {
-    pub(super) fn packs_to_proto(
-        &self,
-        uses: Vec<PackUse>,
-        canaries: Vec<StoredCanary>,
-    ) -> site::ListRulePacksResponse {
-        let canaries = canaries.into_iter().map(CanaryProgress::of).map(canary_to_proto).collect();
+    /// Only the first page has the active pack: the same pack can have been active before.
+    pub(super) fn packs_to_proto(&self, uses: Vec<PackUse>, is_first_page: bool) -> Vec<site::RulePack> {
         let rules = self.packs.rules().current();
         let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         let (states, arms, gates) = rules.size();
         let view = |(index, used): (usize, PackUse)| {
-            let in_force = index == 0 && used.hash == rules.hash();
+            let in_force = is_first_page && index == 0 && used.hash == rules.hash();
             let mut pack = site::RulePack {
                 loaded_at: used.at.to_string(),
                 hash: used.hash,
@@ -36,8 +32,12 @@ impl SiteService {
             }
             pack
         };
-        site::ListRulePacksResponse { packs: uses.into_iter().enumerate().map(view).collect(), canaries }
+        uses.into_iter().enumerate().map(view).collect()
     }
+}
+
+pub(super) fn canaries_to_proto(canaries: Vec<StoredCanary>) -> Vec<site::Canary> {
+    canaries.into_iter().map(CanaryProgress::of).map(canary_to_proto).collect()
 }
 
 pub(super) fn files_to_proto(hash: String, files: Vec<PackFile>) -> site::RulePackFiles {

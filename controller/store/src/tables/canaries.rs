@@ -125,7 +125,13 @@ impl Tx {
 
     /// The last canaries, newest first.
     pub async fn canaries(&mut self, limit: u32) -> Result<Vec<StoredCanary>> {
-        let rows = sqlx::query("SELECT * FROM canaries ORDER BY number DESC LIMIT $1")
+        self.canaries_before(None, limit).await
+    }
+
+    /// The last canaries before the one with this number, if one is given; newest first.
+    pub async fn canaries_before(&mut self, number: Option<i64>, limit: u32) -> Result<Vec<StoredCanary>> {
+        let rows = sqlx::query("SELECT * FROM canaries WHERE number < $1 ORDER BY number DESC LIMIT $2")
+            .bind(number.unwrap_or(i64::MAX))
             .bind(i64::from(limit))
             .fetch_all(&mut *self.inner)
             .await

@@ -103,7 +103,13 @@ impl Tx {
 
     /// Which packs were activated when, newest first; the first is active.
     pub async fn pack_uses(&mut self, limit: u32) -> Result<Vec<PackUse>> {
-        let rows = sqlx::query("SELECT * FROM rule_pack_uses ORDER BY number DESC LIMIT $1")
+        Ok(self.pack_uses_before(None, limit).await?.into_iter().map(|(_, used)| used).collect())
+    }
+
+    /// The last activations before the one with this number, if one is given, each with its own number; newest first.
+    pub async fn pack_uses_before(&mut self, number: Option<i64>, limit: u32) -> Result<Vec<(i64, PackUse)>> {
+        let rows = sqlx::query("SELECT * FROM rule_pack_uses WHERE number < $1 ORDER BY number DESC LIMIT $2")
+            .bind(number.unwrap_or(i64::MAX))
             .bind(i64::from(limit))
             .fetch_all(&mut *self.inner)
             .await
@@ -111,7 +117,7 @@ impl Tx {
         let read = |row| {
             let row = Row(row);
             let (hash, author, message) = (row.text("hash")?, row.text("author")?, row.text("message")?);
-            Ok(PackUse { hash, at: row.timestamp("at")?, author, message })
+            Ok((row.int("number")?, PackUse { hash, at: row.timestamp("at")?, author, message }))
         };
         rows.iter().map(read).collect()
     }
