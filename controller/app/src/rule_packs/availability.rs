@@ -152,5 +152,8 @@ pub(super) fn describe_alert(host: &HostRecord, alert: &HealthAlert, classificat
     let target = alert.target.as_deref().map(|target| format!(" ({target})")).unwrap_or_default();
     let of = if dpus.is_empty() { String::new() } else { format!(" of DPU {}", dpus.join(", ")) };
     let colon = if alert.message.is_empty() { "" } else { ": " };
-    format!("alert {}{target}{of} has {classification}{colon}{}", alert.id, alert.message)
+    // A merged alert has a line from each of its sources, and DPUs often say the same.
+    let mut lines: Vec<&str> = alert.message.lines().collect();
+    lines.dedup();
+    format!("alert {}{target}{of} has {classification}{colon}{}", alert.id, lines.join("; "))
 }

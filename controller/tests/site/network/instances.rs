@@ -101,6 +101,7 @@ async fn an_unhealthy_host_is_given_to_whom_insists(database: &Database) {
         refusal.message().contains("alert HeartbeatTimeout has PreventAllocations: The DPU's agent has not reported"),
         "{refusal}"
     );
+    assert_eq!(refusal.message().matches("has not reported").count(), 1, "both DPUs say the same: {refusal}");
     request.allow_unhealthy_machine = true;
     site.allocate(request).await.unwrap();
 }
