@@ -119,8 +119,15 @@ async fn after_an_outage_dpus_get_time_to_reconnect_before_their_silence_is_reco
         assert!(is_looked_at_again, "{evaluated:?}");
     }
     assert_eq!(alerts().await, ["", ""]);
+    let not_allocatable = async || {
+        let request = site::ListHostsRequest { not_allocatable: true, ..Default::default() };
+        let hosts = site.operators.list_hosts(Request::new(request)).await.unwrap().into_inner().hosts;
+        hosts.into_iter().map(|host| host.name).collect::<Vec<_>>()
+    };
+    assert_eq!(not_allocatable().await, ["host-1", "host-2"], "each host has a silent DPU");
 
     site.report(healthy(&dpu(1, 1))).await.unwrap();
+    assert_eq!(not_allocatable().await, ["host-2"], "the report is enough");
     reconciler.listening_since(Timestamp::now().before(Duration::from_secs(120)));
     for n in [1, 2] {
         reconciler.evaluate(&host(n)).await.unwrap();
