@@ -11,7 +11,7 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
-    paging::{PageSize, end_page, parse_page_token},
+    paging::{PageSize, end_page, page_token, parse_page_token},
 };
 
 const AUDIT_PAGE: PageSize = PageSize { default: 50, max: 1_000 };
@@ -49,7 +49,7 @@ impl Operations {
         let before = parse_page_token(&request.page_token)?;
         let filter = AuditFilter { host: &request.host, author: &request.author, kind: &request.kind, since, before };
         let mut events = self.store.read_for_list().await?.audit_events(&filter, limit + 1).await?;
-        let next = end_page(&mut events, limit as usize, |event| (event.at, event.request_id.clone()));
+        let next = end_page(&mut events, limit, |event| page_token(event.at, &event.request_id));
         Ok((events, next))
     }
 

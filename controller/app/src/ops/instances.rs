@@ -10,7 +10,7 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::instance_id,
-    paging::{PageSize, end_page, invalid_page_token, parse_page_token},
+    paging::{PageSize, end_page, invalid_page_token, page_token, parse_page_token},
     tenant_view::{mask_secrets, tenant_view, terminated},
 };
 
@@ -63,7 +63,7 @@ impl Operations {
                 && matches(&filter, vpc, instance)
                 && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
         });
-        let next_page_token = end_page(&mut found, PAGE.of(request.page_size) as usize, |position| *position);
+        let next_page_token = end_page(&mut found, PAGE.of(request.page_size), |(at, id)| page_token(*at, id));
         let ids: Vec<_> = found.into_iter().map(|(_, id)| id.into()).collect();
         Ok(site::ListInstancesResponse { instances: self.find_instances(caller, &ids).await?, next_page_token })
     }

@@ -30,6 +30,11 @@ pub fn invalid_page_token() -> OpError {
     invalid("page_token", "is not the next_page_token of this list")
 }
 
+/// The token of a position, which [`parse_page_token`] reads.
+pub(super) fn page_token(at: Timestamp, id: impl Display) -> String {
+    format!("{}_{id}", at.micros())
+}
+
 /// The position in a token; `None` for the first page.
 pub(super) fn parse_page_token(token: &str) -> Result<Option<(Timestamp, &str)>, OpError> {
     if token.is_empty() {
@@ -40,15 +45,10 @@ pub(super) fn parse_page_token(token: &str) -> Result<Option<(Timestamp, &str)>,
 }
 
 /// Truncates entries to a page, and returns the token of the next one, which is empty if none was left over.
-pub(super) fn end_page<T, Id: Display>(
-    entries: &mut Vec<T>,
-    size: usize,
-    position: impl Fn(&T) -> (Timestamp, Id),
-) -> String {
-    let has_more = entries.len() > size;
-    entries.truncate(size);
-    let last = entries.last().filter(|_| has_more).map(position);
-    last.map(|(at, id)| format!("{}_{id}", at.micros())).unwrap_or_default()
+pub(super) fn end_page<T>(entries: &mut Vec<T>, size: u32, token: impl FnOnce(&T) -> String) -> String {
+    let has_more = entries.len() > size as usize;
+    entries.truncate(size as usize);
+    entries.last().filter(|_| has_more).map(token).unwrap_or_default()
 }
 
 /// A requested page of a list whose entries are numbered, highest first.
@@ -77,8 +77,6 @@ impl NumberedPage {
 
     /// As [`end_page`].
     pub(super) fn end<T>(&self, entries: &mut Vec<T>, number: impl Fn(&T) -> i64) -> String {
-        let has_more = entries.len() > self.size as usize;
-        entries.truncate(self.size as usize);
-        entries.last().filter(|_| has_more).map(|last| format!("{}-{}", self.list, number(last))).unwrap_or_default()
+        end_page(entries, self.size, |last| format!("{}-{}", self.list, number(last)))
     }
 }

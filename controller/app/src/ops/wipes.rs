@@ -14,7 +14,7 @@ use super::{
     error::OpError,
     fields::short_text,
     hardware::{check_known_disks, stored_hardware},
-    paging::{PageSize, invalid_page_token},
+    paging::{PageSize, end_page, invalid_page_token},
 };
 
 const PAGE: PageSize = PageSize { default: 500, max: 500 };
@@ -88,10 +88,8 @@ impl Operations {
         }
         let size = PAGE.of(request.page_size);
         let mut records = tx.wipe_records(&filter, size + 1).await?;
-        let has_more = records.len() > size as usize;
-        records.truncate(size as usize);
-        let next = records.last().filter(|_| has_more).map(|last| last.number.to_string());
-        Ok((records, next.unwrap_or_default()))
+        let next = end_page(&mut records, size, |last| last.number.to_string());
+        Ok((records, next))
     }
 
     /// Records that a disk has left its host, so that cleanings no longer fail for it. If it is reported again, it is new.
