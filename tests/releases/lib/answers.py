@@ -3,11 +3,13 @@
 import json
 from collections.abc import Iterable
 from typing import Any
+from urllib.parse import urlencode
 
+from .programs import get
 from .rpc import call, decoded, field, protocol
 from .site import Site, machine_id
 
-# Commands of sitectl, and `poll N` for the configuration of the DPU of host N.
+# Commands of sitectl, `poll N` for the configuration of the DPU of host N, and `GET PATH` for the HTTP API.
 QUESTIONS = [
     *(f"{what} list" for what in ("host", "instance", "vpc", "segment", "security-group", "extension-service")),
     *(f"{what} list" for what in ("address", "pool", "work")),
@@ -15,13 +17,20 @@ QUESTIONS = [
     *("instance show web", "instance show db", "instance history web", "health list host-3", "health list rack/r7"),
     *(f"host {verb} host-{host}" for host in (1, 2, 3) for verb in ("show", "history")),
     *(f"poll {host}" for host in (1, 2, 3, 4)),
+    *("token list", "host expected", "host wipes host-1"),
+    *(f"GET /{path}" for path in ("hosts", "hosts/host-1", "hosts/host-1/history", "deleted-hosts", "expected-hosts")),
+    *(f"GET /{path}" for path in ("instances", "vpcs", "vpcs/blue", "security-groups", "extension-services", "dpus")),
+    *(f"GET /{path}" for path in ("addresses", "pools", "racks/r7/health-reports", "search?query=host-2")),
 ]
+# Lists of which a client may hold the token of the second page during an upgrade.
+PAGED = ("hosts", "dpus", "instances", "vpcs", "addresses", "pools", "tokens")
 
 # In a frozen answer: the field has to be there, with any value.
 ANY = "(any)"
 # They depend on the time, on agents that are gone, or on the wording of rules.
 VOLATILE = {"outcome", "withheld", "gist", "trouble", "dpus_ready", "healthy", "above_sla", "arms", "facts", "gate"}
-VOLATILE |= {"results", "actions", "state_details", "action_error", "undeclared"}
+VOLATILE |= {"results", "actions", "state_details", "action_error", "undeclared", "next_page_token", "last_used_at"}
+VOLATILE |= {"waits_for"}
 
 
 def ask(site: Site, questions: Iterable[str]) -> dict[str, Any]:
@@ -29,6 +38,9 @@ def ask(site: Site, questions: Iterable[str]) -> dict[str, Any]:
     messages = protocol(site.grpc)[1]
 
     def answer(question: str) -> Any:
+        if question.startswith("GET "):
+            text = get(site.grpc, "/api/v1" + question.split()[1])
+            return "refused" if text is None else json.loads(text)
         if not question.startswith("poll "):
             return site.json(question)
         request = field(1, field(1, machine_id("d", int(question.split()[1])).encode()))
@@ -38,19 +50,28 @@ def ask(site: Site, questions: Iterable[str]) -> dict[str, Any]:
     return {question: answer(question) for question in questions}
 
 
+def second_pages(site: Site) -> list[str]:
+    """Questions with the tokens that this build gives out."""
+    first = ask(site, (f"GET /{path}?page_size=1" for path in PAGED))
+    tokens = {question: page["next_page_token"] for question, page in first.items() if isinstance(page, dict)}
+    return [f"{question}&{urlencode({'page_token': token})}" for question, token in tokens.items()]
+
+
 def without_volatile(question: str, value: Any, key: str = "") -> Any:
     if isinstance(value, list):
         return [without_volatile(question, one, key) for one in value]
     if not isinstance(value, dict):
         return value
     volatile = set(VOLATILE)
-    if question in ("host list", "host explain host-3") or key == "summary":
+    if question in ("host list", "host explain host-3") or key in ("summary", "hosts"):
         volatile |= {"reason"}
     if "explain" in question:
         volatile |= {"alerts"}
+    if "token" in question.split("?")[0]:
+        volatile |= {"expires_at"}
     if question.startswith("poll"):
         volatile |= {"status"}
-    if question.startswith("instance") and not key:
+    if question.startswith("instance") and not key or key == "instances":
         volatile |= {"state", "host_state", "synced", "network_synced"}
     return {name: ANY if name in volatile else without_volatile(question, one, name) for name, one in value.items()}
 

@@ -63,9 +63,11 @@ def until(test: Callable[[], object], failure: Callable[[], str], interval: floa
         time.sleep(interval)
 
 
-def get(address: str, path: str) -> str | None:
+def get(address: str, path: str, token: str = "") -> str | None:
     """The body of a page; None if it is refused."""
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    if token:
+        opener.addheaders.append(("Authorization", f"Bearer {token}"))
     try:
         with opener.open(f"http://{address}{path}", timeout=TIMEOUT) as answer:
             return str(answer.read().decode())

@@ -4,12 +4,14 @@ import json
 import re
 from typing import Any
 
+from . import http_api
 from .programs import BIN, ROOT, get, parsed, run
 from .rpc import protocol
 from .site import Site
 
 PAGES = ["fleet", "attention", "hosts", "hosts/host-1", "rules", "rules/source", "instances", "pools", "events"]
-PAGES += ["certificates"]
+PAGES += ["certificates", "dpus", "racks", "vpcs", "vpcs/blue", "security-groups", "security-groups/web", "work"]
+PAGES += ["instances/web", "search"]
 # They have no series on a frozen site, so only the program can show that they exist.
 IDLE_METRICS = ("hosts_above_sla", "work_orders_open", "dpu_certificate_expires_in_seconds")
 
@@ -74,11 +76,15 @@ def of_programs(rules: str = str(ROOT / "rules/managed_host")) -> set[str]:
     for command in ("check", "test"):
         lines |= keys(f"json rules {command}", parsed(run("sitectl", "rules", command, rules, "-o", "json")))
     program = (BIN / "site-controller").read_bytes()
+    # The discovery image has no options but these, and takes its settings from the kernel's command line.
+    flags = ("--help", "-h", "--version", "-V") if (BIN / "host-agent").exists() else ()
+    lines |= {f"cli host-agent {flag}" for flag in flags if run("host-agent", flag).returncode == 0}
+    lines |= {f"kernel argument {name.decode()}" for name in re.findall(rb"rackgate\.[a-z_0-9]+(?==)", program)}
     return lines | {f"metric {name} (in the program)" for name in IDLE_METRICS if name.encode() in program}
 
 
 def of_site(site: Site) -> set[str]:
-    lines = protocol(site.grpc)[0]
+    lines = protocol(site.grpc)[0] | http_api.surface(json.loads(get(site.grpc, "/api/v1/openapi.json") or "{}"))
     metrics = get(site.metrics, "/metrics") or ""
     lines |= {f"metric {name} {kind}" for name, kind in re.findall(r"(?m)^# TYPE (\S+) (\S+)", metrics)}
     for name, labels in re.findall(r"(?m)^(\w+)\{(.*)\} ", metrics):

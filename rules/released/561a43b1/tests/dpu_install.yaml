@@ -1,0 +1,96 @@
+# DPUs that the controller installs itself.
+dpus: 1
+base:
+  host.paired: true
+  site.attestation: false
+  site.bom_validation: false
+  site.dpf: false
+  site.dpu_install: true
+  site.infiniband: false
+  site.nvlink: false
+  site.spdm: false
+  site.supernics: false
+dpu:
+  bmc_firmware: BF-24.10-17
+cases:
+  - name: they are installed over Redfish
+    facts: { state.path: DpuDiscoveringState/EnableRshim }
+    expect:
+      go: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus
+      dpus: { dpu0: { does: [redfish.enable_rshim] } }
+  - name: secure boot stays as it is
+    facts: { state.path: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus }
+    dpu0: { secure_boot: disabled }
+    expect: { go: DPUInit/InstallDpuOs/InstallingBFB, dpus: { dpu0: { does: [] } } }
+  - name: unless the site wants it on
+    facts: { state.path: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus, site.dpu_secure_boot: true }
+    dpu0: { secure_boot: disabled }
+    expect: { go: DpuDiscoveringState/EnableSecureBoot/SetSecureBoot }
+
+  - name: "DPUInit: the BMC is told to install the controller's bundle"
+    facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }
+    expect:
+      go: DPUInit/InstallDpuOs/WaitForInstallComplete
+      dpus: { dpu0: { does: [{ name: redfish.install_dpu_bundle, dpus: [dpu0] }] } }
+  - name: "DPUInit: the BMC does not reach the boot server"
+    facts: { state.path: DPUInit/InstallDpuOs/WaitForInstallComplete }
+    dpu0: { install_task: running, installation_pending: true }
+    expect: { wait: has not asked the boot server }
+  - name: "DPUInit: the BMC downloads it"
+    facts: { state.path: DPUInit/InstallDpuOs/WaitForInstallComplete }
+    dpu0: { install_task: running, installation_pending: true, bundle_requested: true }
+    expect: { wait: to be installed }
+  - name: "DPUInit: a report of the former agent does not count, and the installer is not interrupted"
+    facts: { state.path: DPUInit/Init, state.elapsed: 3599 }
+    dpu0: { discovered_since_state_change: true, installation_pending: true }
+    expect: { wait: to report the id of this installation, dpus: { dpu0: { does: [] } } }
+  - name: "DPUInit: after an hour the DPU is restarted"
+    facts: { state.path: DPUInit/Init, state.elapsed: 3600 }
+    dpu0: { installation_pending: true }
+    expect: { wait: to recover it, dpus: { dpu0: { does: [redfish.restart_dpu] } } }
+  - name: "DPUInit: between restarts it says where to look"
+    facts: { state.path: DPUInit/Init, state.elapsed: 3700 }
+    dpu0: { installation_pending: true, reboot_age: 100 }
+    expect: { wait: journalctl }
+  - name: "DPUInit: the agent of this installation reports"
+    facts: { state.path: DPUInit/Init, state.elapsed: 600 }
+    dpu0: { discovered_since_state_change: true }
+    expect: { go: DPUInit/WaitingForPlatformPowercycle/Off }
+  - name: "DPUInit: a site that has stopped installing DPUs takes any report"
+    facts: { state.path: DPUInit/Init, state.elapsed: 600, site.dpu_install: false }
+    dpu0: { discovered_since_state_change: true, installation_pending: true }
+    expect: { go: DPUInit/WaitingForPlatformPowercycle/Off }
+
+  - name: "DPUReprovision: the BMC is told to install the controller's bundle"
+    facts: { state.path: DPUReprovision/InstallDpuOs/InstallingBFB }
+    expect:
+      go: DPUReprovision/InstallDpuOs/WaitForInstallComplete
+      dpus: { dpu0: { does: [{ name: redfish.install_dpu_bundle, dpus: [dpu0] }] } }
+  - name: "DPUReprovision: the BMC does not reach the boot server"
+    facts: { state.path: DPUReprovision/InstallDpuOs/WaitForInstallComplete }
+    dpu0: { install_task: running, installation_pending: true }
+    expect: { wait: has not asked the boot server }
+  - name: "DPUReprovision: the BMC downloads it"
+    facts: { state.path: DPUReprovision/InstallDpuOs/WaitForInstallComplete }
+    dpu0: { install_task: running, installation_pending: true, bundle_requested: true }
+    expect: { wait: to be installed }
+  - name: "DPUReprovision: a report of the former agent does not count, and the installer is not interrupted"
+    facts: { state.path: DPUReprovision/WaitingForNetworkInstall, state.elapsed: 3599 }
+    dpu0: { discovered_since_state_change: true, installation_pending: true }
+    expect: { wait: to report the id of this installation, dpus: { dpu0: { does: [] } } }
+  - name: "DPUReprovision: after an hour the DPU is restarted"
+    facts: { state.path: DPUReprovision/WaitingForNetworkInstall, state.elapsed: 3600 }
+    dpu0: { installation_pending: true }
+    expect: { wait: to recover it, dpus: { dpu0: { does: [redfish.restart_dpu] } } }
+  - name: "DPUReprovision: between restarts it says where to look"
+    facts: { state.path: DPUReprovision/WaitingForNetworkInstall, state.elapsed: 3700 }
+    dpu0: { installation_pending: true, reboot_age: 100 }
+    expect: { wait: journalctl }
+  - name: "DPUReprovision: the agent of this installation reports"
+    facts: { state.path: DPUReprovision/WaitingForNetworkInstall, state.elapsed: 600 }
+    dpu0: { discovered_since_state_change: true }
+    expect: { go: DPUReprovision/PoweringOffHost }
+  - name: "DPUReprovision: a site that has stopped installing DPUs takes any report"
+    facts: { state.path: DPUReprovision/WaitingForNetworkInstall, state.elapsed: 600, site.dpu_install: false }
+    dpu0: { discovered_since_state_change: true, installation_pending: true }
+    expect: { go: DPUReprovision/PoweringOffHost }
