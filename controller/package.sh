@@ -4,8 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ -z "${PROGRAMS:-}" ]; then
-    cargo build --release --locked --package controller --bins
-    PROGRAMS=${CARGO_TARGET_DIR:-target}/release
+    cargo build --profile dist --locked --package controller --bins
+    PROGRAMS=${CARGO_TARGET_DIR:-target}/dist
 fi
 # Where `[package.metadata.deb]` of Cargo.toml finds what is generated.
 stage=target/package/site-controller

@@ -75,5 +75,3 @@ pub(crate) async fn set_up_sqlite(connection: &mut AnyConnection) -> Result<(), 
     }
     Ok(())
 }
-
-pub(crate) static MIGRATOR: sqlx::migrate::Migrator = sqlx::migrate!("../migrations");

@@ -2,6 +2,7 @@
 
 mod batch;
 mod connections;
+mod migrator;
 mod counted;
 mod file;
 mod interference;
@@ -11,7 +12,8 @@ mod session;
 mod transaction;
 
 pub(crate) use batch::{BatchRow, BatchStatement};
-pub(crate) use connections::{MIGRATOR, TIMEOUT, is_file_reusable, postgres_pool, set_up_sqlite, sqlite_pool};
+pub(crate) use connections::{TIMEOUT, is_file_reusable, postgres_pool, set_up_sqlite, sqlite_pool};
+pub(crate) use migrator::MIGRATOR;
 pub use counted::DatabaseLoad;
 pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
 pub use interference::{CommitFate, Interference};

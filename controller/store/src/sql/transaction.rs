@@ -229,11 +229,4 @@ impl<'c> Executor<'c> for &'c mut SharedTransaction {
     {
         self.connection.inner.prepare_with(sql, parameters)
     }
-
-    fn describe<'e>(self, sql: SqlStr) -> SqlFuture<'e, sqlx::Describe<Any>>
-    where
-        'c: 'e,
-    {
-        self.connection.inner.describe(sql)
-    }
 }

@@ -14,15 +14,23 @@ RECIPE = HERE / "build-tenant-image"
 TENANT = CACHE / f"debian-{hashlib.sha256(RECIPE.read_bytes()).hexdigest()[:12]}.qcow2"
 
 
+def build_discovery(program: Path) -> None:
+    options: list[str | Path] = ["--kernel", "cloud", "--cache", CACHE / "cache", "--program", program]
+    subprocess.run([WORKSPACE / "agent/host/build-image", *options, DISCOVERY], check=True)
+
+
+def build_base() -> None:
+    """Fills the cache with Debian's part of the discovery image, which is the same around any program."""
+    build_discovery(Path("/bin/true"))
+
+
 def build(with_tenant: bool) -> None:
     """Builds the discovery image around this build of host-agent, and the tenant's image unless it is there."""
     subprocess.run([WORKSPACE / "tests/lab/install", "--boot", "--check"], check=True)
-    program = Path(os.environ["SITE_BIN_DIR"], "host-agent")
-    options: list[str | Path] = ["--kernel", "cloud", "--cache", CACHE / "cache", "--program", program]
     if built := os.environ.get("LAB_DISCOVERY_IMAGE"):
         shutil.copytree(built, DISCOVERY, dirs_exist_ok=True)
     else:
-        subprocess.run([WORKSPACE / "agent/host/build-image", *options, DISCOVERY], check=True)
+        build_discovery(Path(os.environ["SITE_BIN_DIR"], "host-agent"))
     if with_tenant and not TENANT.exists():
         print("Building the tenant's image, which takes some minutes the first time", flush=True)
         subprocess.run([RECIPE, TENANT], check=True)

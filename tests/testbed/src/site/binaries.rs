@@ -11,7 +11,8 @@ use anyhow::{Context as _, Result, bail};
 
 /// Environment variable with the directory of this workspace's programs, if they are built already.
 const BIN_DIR: &str = "SITE_BIN_DIR";
-const PACKAGES: [&str; 4] = ["controller", "agent", "host-agent", "testbed"];
+/// `features` has no program, but makes this the build that all other development commands share.
+const PACKAGES: [&str; 5] = ["controller", "agent", "host-agent", "testbed", "features"];
 
 /// Directory of this workspace's programs.
 #[derive(Debug, Clone)]
