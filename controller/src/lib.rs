@@ -1,11 +1,11 @@
-//! The daemon of a site: serves gRPC, the HTTP API, the web page and metrics, and runs the background tasks.
+//! The daemon of a site: serves gRPC, the HTTP API, the web page and metrics, and runs the drivers.
 //!
 //! A handler parses its request, calls one operation of the crate `app`, and converts the result. It opens no
 //! transaction and decides nothing. `docs/architecture.md` describes the crates below this one.
 //!
 //! ```text
 //! dev               a development site: `serve` with simulated machines around it
-//! serve             opens the site, starts tasks, serves, stops
+//! serve             opens the site, starts drivers, serves, stops
 //! metrics           for Prometheus
 //! ui                the web page
 //! boot              HTTP for hosts that boot from the network

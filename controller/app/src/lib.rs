@@ -3,6 +3,7 @@
 //! Operations store requests and reports. Only the reconciler moves hosts from state to state, as the rules decide.
 //!
 //! ```text
+//! drivers                 background work, and its runner
 //! management_dhcp         drives the DHCP server of BMCs and DPUs
 //! site                    the wiring of all this
 //! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
@@ -25,6 +26,7 @@ mod bmc_keys;
 pub mod boot;
 pub mod dpu_health;
 pub mod dpu_install;
+pub mod drivers;
 pub mod explanation;
 pub mod explore;
 pub mod facts;

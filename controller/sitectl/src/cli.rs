@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 
 use crate::{
-    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, events, extension_service, failure::Failure,
+    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service, failure::Failure,
     health, host, instance, lease, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
 };
 
@@ -65,6 +65,9 @@ pub(super) enum Command {
     /// DHCP leases of BMCs and DPUs
     #[command(subcommand)]
     Lease(lease::LeaseCommand),
+    /// The controller's background work
+    #[command(subcommand)]
+    Driver(driver::DriverCommand),
     /// Audit log: who changed what, and why
     Events(events::EventsArgs),
     /// The controller's web UI
@@ -189,6 +192,7 @@ mod tests {
             "work fail 3fa2b1c0 broken",
             "address list",
             "lease list host-1",
+            "driver list",
             "events --host host-1 --who ada --since 24h --limit 5",
             "host request host-1 reset --reason broken",
             "pki init oslo-1 --dir pki",

@@ -12,6 +12,7 @@ mod bmc_command;
 mod cli;
 mod connect;
 mod dpu;
+mod driver;
 mod events;
 mod explain;
 mod extension_service;
@@ -91,6 +92,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Token(command) => api_token::run(command, connect().await?, format).await,
         Command::Ui(command) => ui::run(command, connect().await?, format).await,
         Command::Lease(command) => lease::run(command, connect().await?, format).await,
+        Command::Driver(command) => driver::run(command, connect().await?, format).await,
         Command::Pool(command) => pool::run(command, connect().await?, format).await,
         Command::Rules(command) => rules::run(command, &cli.controller, format).await,
         Command::Backup(args) => backup::run_backup(args, &cli.controller, format).await,

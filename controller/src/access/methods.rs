@@ -76,6 +76,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/ListDeletedHosts"
         | "/site.Site/ListDpus"
         | "/site.Site/ListExpectedHosts"
+        | "/site.Site/ListDrivers"
         | "/site.Site/ListExtensionServices"
         | "/site.Site/ListFacts"
         | "/site.Site/ListHosts"

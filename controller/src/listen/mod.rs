@@ -23,5 +23,5 @@ pub(crate) use rated::Rated;
 pub(crate) use scrape::Scrapers;
 pub(crate) use stream::PeerInfo;
 pub use tls::TlsFault;
-pub(crate) use tls::TlsFiles;
+pub(crate) use tls::{Modified, TlsFiles};
 pub(crate) use truncate::truncate;

@@ -84,21 +84,12 @@ impl TlsFiles {
         self.current.load().end
     }
 
-    /// Reloads the files if one has changed since `known`, and returns their modification times. Open connections are
-    /// not affected.
-    pub(crate) fn reload_if_changed(&self, known: Modified) -> Modified {
-        let now = self.modified();
-        if now != known {
-            // If only some of the files were written yet, the next change triggers another try.
-            match self.check_expiry().and_then(|()| read(&self.files)) {
-                Ok(config) => {
-                    self.current.store(Arc::new(config));
-                    tracing::info!("the TLS files have changed: new connections use them");
-                }
-                Err(fault) => tracing::warn!(%fault, "the TLS files have changed, but are invalid and not used"),
-            }
-        }
-        now
+    /// Reads the files again. Open connections are not affected, and invalid files are not used.
+    pub(crate) fn reload(&self) -> Result<(), TlsFault> {
+        self.check_expiry()?;
+        self.current.store(Arc::new(read(&self.files)?));
+        tracing::info!("the TLS files have changed: new connections use them");
+        Ok(())
     }
 
     /// Modification times of the files.

@@ -2,13 +2,13 @@
 
 mod boot;
 mod calls;
+mod drivers;
 mod first_release;
 mod management_dhcp;
-mod task_runs;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use app::{ActiveRules, ReconcileCounters, Trouble, dpu_health::silence_limit};
+use app::{ActiveRules, ReconcileCounters, Trouble, dpu_health::silence_limit, drivers::DriverBoard};
 use axum::{
     http::{HeaderValue, header::CONTENT_TYPE},
     response::Response,
@@ -29,7 +29,6 @@ use crate::api::forge::Notifier;
 
 pub(crate) use boot::BootMetrics;
 pub(crate) use calls::Calls;
-pub(crate) use task_runs::{Heartbeat, TaskRuns};
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct InState {
@@ -65,7 +64,7 @@ pub(crate) struct Sources {
     pub(crate) counters: Arc<ReconcileCounters>,
     pub(crate) calls: Calls,
     pub(crate) boot: BootMetrics,
-    pub(crate) runs: TaskRuns,
+    pub(crate) drivers: DriverBoard,
     pub(crate) management: app::management::ManagementNetwork,
     /// `None` if notifications are turned off.
     pub(crate) notifier: Option<Notifier>,
@@ -108,7 +107,7 @@ pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Ti
 }
 
 async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
-    let Sources { store, network, rules, counters, calls, runs, .. } = sources;
+    let Sources { store, network, rules, counters, calls, .. } = sources;
     let now = Timestamp::now();
     let stats = store.stats(now.before(silence_limit(&rules.current()))).await?;
     certificates(registry, &stats, now);
@@ -129,7 +128,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     if let Some(notifier) = &sources.notifier {
         notifier.register(registry);
     }
-    runs.register(registry);
+    drivers::register(registry, &sources.drivers);
     Ok(())
 }
 

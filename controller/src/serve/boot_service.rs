@@ -1,4 +1,4 @@
-//! Sets up the boot service from the configuration, checks it, and starts its task `boot`.
+//! Sets up the boot service from the configuration, checks it, and starts its driver `boot`.
 
 use std::{path::Path, sync::Arc};
 
@@ -6,6 +6,7 @@ use app::{
     Site,
     boot::{BootService, GrpcServer},
     dpu_install::DpuInstaller,
+    drivers::Runner,
 };
 use fleet::{Boot, Config, network::SiteNetwork};
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
@@ -18,9 +19,9 @@ use x509_cert::{
 
 use super::{
     checked::Checked,
+    drivers::server,
     error::ServeError,
     sockets::{listen, local},
-    tasks::Tasks,
 };
 use crate::{
     boot::{BootFiles, BootState, dpu_router, router, serve_boot},
@@ -50,7 +51,7 @@ impl BootServer {
     }
 
     /// Answers for a site that has this service.
-    pub(super) fn start(self, tasks: &mut Tasks, site: &Site, metrics: BootMetrics) {
+    pub(super) fn start(self, runner: &mut Runner, site: &Site, metrics: BootMetrics) {
         let Self { listener, files, installer, service } = self;
         let state = BootState {
             ops: site.operations(),
@@ -63,9 +64,7 @@ impl BootServer {
         };
         let of_dpus = installer.map(|installer| dpu_router(state.clone(), installer));
         let router = router(state).merge(of_dpus.unwrap_or_default());
-        tasks.start("boot", |_| async move {
-            serve_boot(listener, router, metrics).await.map_err(|error| ServeError::Boot(error.to_string()))
-        });
+        runner.start(server("boot", listener, move |listener| serve_boot(listener, router.clone(), metrics.clone())));
     }
 }
 

@@ -7,7 +7,7 @@ use bmc::{Gate, Redfish, RedfishSettings, RedfishSetupError, VendorTables};
 use fleet::{Config, VirtualFunctions};
 use store::{LeaderLease, Store};
 
-use super::{error::ServeError, site_input::SiteInput, tasks::firmware_reload};
+use super::{error::ServeError, site_input::SiteInput};
 
 /// A new site is refused here for ambiguous values, before its database is created.
 pub(super) async fn read_site_file(config: &Config) -> Result<Option<SiteInput>, ServeError> {
@@ -20,7 +20,7 @@ pub(super) async fn read_site_file(config: &Config) -> Result<Option<SiteInput>,
 }
 
 pub(super) fn read_firmware(config: &Config) -> Result<Arc<Catalogue>, ServeError> {
-    firmware_reload::read(&config.firmware).map(Arc::new).map_err(ServeError::Firmware)
+    app::drivers::read_catalogue(&config.firmware).map(Arc::new).map_err(ServeError::Firmware)
 }
 
 pub(super) fn rule_settings(config: &Config) -> RuleSettings {

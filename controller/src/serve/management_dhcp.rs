@@ -1,4 +1,4 @@
-//! Checks and starts the DHCP service for BMCs and DPUs.
+//! Checks and opens the DHCP service for BMCs and DPUs.
 
 use app::{
     Site,
@@ -8,11 +8,7 @@ use app::{
 use fleet::{Config, ManagementDhcp, network::SiteNetwork};
 use store::Store;
 
-use super::{
-    checked::Checked,
-    error::ServeError,
-    tasks::{Tasks, management_dhcp},
-};
+use super::{checked::Checked, error::ServeError};
 
 /// Refuses an invalid template, and prefixes that overlap the site's pools. It needs no database.
 pub(super) fn check_settings(config: &Config, network: Option<&SiteNetwork>) -> Result<(), ServeError> {
@@ -50,18 +46,10 @@ pub(super) async fn check(config: &Config, network: Option<&SiteNetwork>) -> Opt
     Some(("management_dhcp", checked))
 }
 
-/// Starts the task, if the controller manages DHCP. It has to come before the reconciler.
-pub(super) async fn start(
-    tasks: &mut Tasks,
-    config: &Config,
-    site: &Site,
-    explorer: &Explorer,
-) -> Result<(), ServeError> {
-    let Some(settings) = &config.management_dhcp else { return Ok(()) };
-    let manager = DhcpManager::open(site, template(settings)?).await?.feeding(explorer.clone());
-    let (lead, interval) = (site.store().lead().clone(), settings.poll_interval());
-    tasks.start("management_dhcp", |heartbeat| management_dhcp::run(manager, lead, interval, heartbeat));
-    Ok(())
+/// The driver, if the controller manages DHCP. It has to be opened before the reconciler runs.
+pub(super) async fn open(config: &Config, site: &Site, explorer: &Explorer) -> Result<Option<DhcpManager>, ServeError> {
+    let Some(settings) = &config.management_dhcp else { return Ok(None) };
+    Ok(Some(DhcpManager::open(site, template(settings)?).await?.feeding(explorer.clone())))
 }
 
 fn template(settings: &ManagementDhcp) -> Result<KeaTemplate, ServeError> {

@@ -5,13 +5,16 @@ mod check;
 mod check_logins;
 mod checked;
 mod development;
+mod drivers;
 mod error;
 mod first_release;
 mod health;
+mod host_work;
 mod identities;
 mod import;
 mod inputs;
 mod management_dhcp;
+mod metrics_page;
 mod missing_services;
 mod new_site;
 mod only_leader;
@@ -20,13 +23,13 @@ mod rehearsal;
 mod site_input;
 mod sockets;
 mod standby;
-mod tasks;
+mod stop;
 mod upgrade;
 mod web_page;
 
 use std::{fs, future::Future, io, net::SocketAddr, num::NonZeroU32, path::Path, sync::Arc};
 
-use app::{Catalogue, DecisionLog, ReconcileSettings, Reconciler, Site};
+use app::{Catalogue, DecisionLog, ReconcileSettings, Reconciler, Site, drivers::Runner};
 use bmc::Redfish;
 use fleet::Config;
 use proto::site::site_server::SiteServer;
@@ -42,10 +45,7 @@ use self::{
     only_leader::OnlyLeader,
     open_site::OpenSite,
     sockets::{listen, local},
-    tasks::{
-        Stop, Tasks, canary, checkpoint, database_health, decisions, firmware_reload, host_work, memory, metrics_page,
-        notifications, renewals, rules_reload, tls_reload,
-    },
+    stop::Stop,
     web_page::WebPage,
 };
 use crate::{
@@ -54,7 +54,7 @@ use crate::{
         site::SiteService,
     },
     listen::{TlsFiles, accept, serve_grpc},
-    metrics::{BootMetrics, Calls, Sources, TaskRuns},
+    metrics::{BootMetrics, Calls, Sources},
     rest::gateway,
     ui::PageSources,
 };
@@ -94,13 +94,12 @@ pub(crate) async fn serve_as(
     }
     let (health, health_service) = tonic_health::server::health_reporter();
     let stop = stop_signal(stop, health.clone());
-    let (runs, calls) = (TaskRuns::default(), Calls::default());
-    let mut tasks = Tasks::new(runs.clone(), stop.clone());
+    let (mut runner, calls) = (Runner::default(), Calls::default());
     let open_sources = metrics_page::OpenSources::default();
     let opening = open_site::open(&config);
     let (OpenSite { site, lock, firmware }, listener) = if config.standby {
         let (first, listener) = standby::listen_twice(&config).await?;
-        start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?;
+        metrics_page::start(&mut runner, &config, &open_sources, tls.clone()).await?;
         health::set_serving(&health, false).await;
         notify_ready("standby");
         let health_only = Routes::new(health_service.clone());
@@ -136,19 +135,11 @@ pub(crate) async fn serve_as(
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
     }
     let explorer = app::explore::Explorer::new(&site, redfish.clone());
-    management_dhcp::start(&mut tasks, &config, &site, &explorer).await?;
-    tasks.start("discovery", |heartbeat| tasks::discovery::run(explorer.clone(), lead.clone(), heartbeat));
+    let dhcp = management_dhcp::open(&config, &site, &explorer).await?;
     let redfish = redfish.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
-    let reconciler = reconciler(&config, &site, firmware, redfish.clone(), &runs, log.clone());
+    let reconciler = reconciler(&config, &site, firmware, redfish.clone(), log.clone());
     let bmc_query = reconciler.bmc_query();
-    start_upkeep(&mut tasks, &config, &site, tls.clone(), &reconciler, &health);
-    if let Some(log) = log.clone() {
-        tasks.start("decisions", |heartbeat| decisions::run(log, lead.clone(), heartbeat));
-    }
     let notifier = NonZeroU32::new(config.notifications.per_second).map(|rate| Notifier::new(&site, rate));
-    if let Some(notifier) = notifier.clone().map(notifications::ClosedOnDrop) {
-        tasks.start("notifications", |heartbeat| notifications::run(notifier, lead.clone(), heartbeat));
-    }
     let (store, rules) = (site.store().clone(), Arc::clone(site.packs().rules()));
     let (counters, network) = (reconciler.counters(), site.network().cloned());
     let unprefixed = config.unprefixed_metrics.unwrap_or_default();
@@ -159,7 +150,7 @@ pub(crate) async fn serve_as(
         counters,
         calls: calls.clone(),
         boot: boot_metrics.clone(),
-        runs,
+        drivers: runner.board().clone(),
         management: site.management().clone(),
         notifier: notifier.clone(),
         unprefixed,
@@ -167,7 +158,7 @@ pub(crate) async fn serve_as(
     // Not before the site is open: the controller that this one waited for may have had the address.
     let metrics = match config.standby {
         true => None,
-        false => start_metrics(&mut tasks, &config, &open_sources, tls.clone()).await?,
+        false => metrics_page::start(&mut runner, &config, &open_sources, tls.clone()).await?,
     };
     let addresses = Addresses { grpc: address, page: page.as_ref().map(|page| page.entrance.address), metrics };
 
@@ -175,7 +166,7 @@ pub(crate) async fn serve_as(
     let incoming = accept(listener, tls.clone(), Arc::new(move |peer| admission.is_operator(peer)));
     let forge = ForgeService::of(&site)
         .signing(issuer)
-        .notifying(notifier)
+        .notifying(notifier.clone())
         .with_nico_agent(config.nico_agent.clone())
         .with_others(config.instances.fulfilled_by_others.clone())
         .with_virtual_functions(virtual_functions);
@@ -186,15 +177,25 @@ pub(crate) async fn serve_as(
         .with_page(page.as_ref().map(|page| page.entrance.clone()))
         .replaying(log.clone())
         .developing_in(development.as_ref().map(|development| development.directory.as_path()))
+        .with_drivers(runner.board().clone())
         .until(stop.receiver());
     if let Some(page) = page {
         let packs = Arc::clone(site.packs());
-        page.start(&mut tasks, PageSources::new(&config, operator.clone(), forge.clone(), store.clone(), packs));
+        page.start(&mut runner, PageSources::new(&config, operator.clone(), forge.clone(), store.clone(), packs));
     }
     if let Some(boot) = boot {
-        boot.start(&mut tasks, &site, boot_metrics);
+        boot.start(&mut runner, &site, boot_metrics);
     }
     health::set_serving(&health, true).await;
+    runner.open(&store);
+    let of_site = app::drivers::of_site(&site, &config, &reconciler, &explorer, log.as_ref());
+    for driver in of_site.into_iter().chain(drivers::of_daemon(&site, &health, tls.clone(), notifier)) {
+        runner.start(driver);
+    }
+    if let Some(dhcp) = dhcp {
+        runner.start(Box::new(dhcp));
+    }
+    let hosts = runner.board().entry("hosts");
     let routes = Routes::new(health_service)
         .add_service(reflection()?)
         .add_service(ForgeWire::new(forge))
@@ -217,8 +218,9 @@ pub(crate) async fn serve_as(
         }
         Ok(())
     };
-    let host_work = host_work::run(reconciler, lock, store.clone(), stop.clone(), drain);
-    let (lock, (), ()) = tokio::try_join!(host_work, serving, tasks.failed())?;
+    let host_work = host_work::run(reconciler, lock, store.clone(), stop.clone(), &config.timing, hosts);
+    let drivers = async { Ok(runner.run_until(stop.requested()).await?) };
+    let (lock, (), ()) = tokio::try_join!(host_work, serving, drivers)?;
     if lock.is_some()
         && let Err(error) = store.write_report_times().await
     {
@@ -234,7 +236,9 @@ pub(crate) async fn serve_as(
     }
     // A session that cannot be ended in time expires at its BMC.
     let _ = tokio::time::timeout(LOGOUT_LIMIT, redfish.end_sessions()).await;
-    tasks::login_file::before_stop(&store);
+    if let Err(fault) = store.repair_login_file() {
+        tracing::error!(%fault, "the login file cannot be rewritten: changed passwords may be lost");
+    }
     drop(lock);
     store.close().await;
     info!("stopped");
@@ -269,56 +273,12 @@ fn grow_by_small_pages() {
     let _ = rustix::thread::disable_transparent_huge_pages(true);
 }
 
-/// Starts the server of metrics and health checks, if there is to be one, and returns its address.
-async fn start_metrics(
-    tasks: &mut Tasks,
-    config: &Config,
-    sources: &metrics_page::OpenSources,
-    tls: Option<Arc<TlsFiles>>,
-) -> Result<Option<SocketAddr>, ServeError> {
-    let Some(wanted) = config.metrics_listen else { return Ok(None) };
-    let listener = listen(wanted).await?;
-    let address = local(&listener, wanted)?;
-    info!(%address, "metrics are served");
-    tasks.start("metrics", |heartbeat| metrics_page::run(listener, Arc::clone(sources), tls, heartbeat));
-    Ok(Some(address))
-}
-
-/// Starts the tasks that reload files and watch the database.
-fn start_upkeep(
-    tasks: &mut Tasks,
-    config: &Config,
-    site: &Site,
-    tls: Option<Arc<TlsFiles>>,
-    reconciler: &Reconciler,
-    health: &HealthReporter,
-) {
-    if let Some(tls) = tls {
-        tasks.start("tls", |heartbeat| tls_reload::run(tls, heartbeat));
-    }
-    tasks.start("rules", |heartbeat| rules_reload::run(Arc::clone(site.packs()), heartbeat));
-    tasks.start("canary", |heartbeat| canary::run(Arc::clone(site.packs()), site.store().clone(), heartbeat));
-    tasks.start("renewals", |heartbeat| renewals::run(site.store().clone(), site.dirty().clone(), heartbeat));
-    if config.firmware.catalogue.is_some() {
-        let (configured, updates) = (config.firmware.clone(), reconciler.firmware());
-        tasks.start("firmware", |heartbeat| firmware_reload::run(configured, updates, heartbeat));
-    }
-    tasks.start("database", |heartbeat| database_health::run(site.store().clone(), health.clone(), heartbeat));
-    if site.store().file().is_some() {
-        tasks.start("checkpoint", |heartbeat| checkpoint::run(site.store().clone(), heartbeat));
-    }
-    tasks.start("logins", |heartbeat| tasks::login_file::run(site.store().clone(), heartbeat));
-    let interval = config.timing.report_times();
-    tasks.start("memory", |heartbeat| memory::run(site.store().clone(), interval, heartbeat));
-}
-
-/// The reconciler of the site, with a heartbeat for the metrics.
+/// The reconciler of the site.
 fn reconciler(
     config: &Config,
     site: &Site,
     firmware: Arc<Catalogue>,
     redfish: Redfish,
-    runs: &TaskRuns,
     decisions: Option<Arc<DecisionLog>>,
 ) -> Reconciler {
     let settings = ReconcileSettings {
@@ -330,8 +290,7 @@ fn reconciler(
         dpu_install_url: config.dpu_install.as_ref().and(config.boot.as_ref()).map(|boot| boot.url.to_string()),
         ..site.reconcile_settings()
     };
-    let swept = runs.heartbeat("hosts");
-    site.reconciler(Arc::new(redfish), settings).on_sweep(move || swept.beat())
+    site.reconciler(Arc::new(redfish), settings)
 }
 
 /// The gRPC reflection service.

@@ -9,7 +9,7 @@ use tonic::service::Routes;
 use tower::Layer as _;
 use tracing::info;
 
-use super::{error::ServeError, only_leader::OnlyLeader, sockets::listen, tasks::Stop};
+use super::{error::ServeError, only_leader::OnlyLeader, sockets::listen, stop::Stop};
 use crate::{
     listen::{TlsFiles, accept, is_of_this_machine, serve_grpc},
     rest::gateway,

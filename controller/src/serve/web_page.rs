@@ -1,15 +1,16 @@
-//! Sets up the web page from the configuration, and starts its tasks: `ui`, and `ui_tls` for changed certificates.
+//! Sets up the web page from the configuration, and starts its drivers: `ui`, and `ui_tls` for changed certificates.
 
 use std::sync::Arc;
 
+use app::drivers::Runner;
 use fleet::Config;
 use tokio::net::TcpListener;
 use tracing::info;
 
 use super::{
+    drivers::{TlsReload, server},
     error::ServeError,
     sockets::{listen, local},
-    tasks::{Tasks, tls_reload},
 };
 use crate::{
     access::Gatekeeper,
@@ -56,13 +57,16 @@ impl WebPage {
         Ok(Some(Self { listener, tls, admission, entrance }))
     }
 
-    pub(super) fn start(self, tasks: &mut Tasks, sources: PageSources) {
+    pub(super) fn start(self, runner: &mut Runner, sources: PageSources) {
         let Self { listener, tls, admission, entrance } = self;
         info!(address = %entrance.address, tls = entrance.tls, "the page is served");
         if let Some(tls) = tls.clone() {
-            tasks.start("ui_tls", |heartbeat| tls_reload::run(tls, heartbeat));
+            runner.start(Box::new(TlsReload::new("ui_tls", tls)));
         }
         let router = ui::router(sources, admission);
-        tasks.start("ui", |_| async move { match serve_browsers(listener, tls, router).await {} });
+        runner.start(server("ui", listener, move |listener| {
+            let serving = serve_browsers(listener, tls.clone(), router.clone());
+            async { match serving.await {} }
+        }));
     }
 }

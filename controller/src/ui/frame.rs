@@ -9,7 +9,7 @@ use super::{command::Command, parts::clock, route::Route, view::View};
 
 const PRODUCT: &str = "Rackgate";
 
-const SECTIONS: [&str; 12] = [
+const SECTIONS: [&str; 13] = [
     "Fleet",
     "Attention",
     "Hosts",
@@ -22,6 +22,7 @@ const SECTIONS: [&str; 12] = [
     "Pools",
     "Events",
     "Certificates",
+    "Drivers",
 ];
 
 type Loaded<'a> = Result<&'a (dyn View + 'static), &'a Status>;

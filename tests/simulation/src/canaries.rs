@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use anyhow::{Result, ensure};
+use app::drivers::{CanaryWatch, Driver as _};
 use controller::store::{CanaryOutcome, StoredCanary};
 use proto::{
     MachineId,
@@ -77,7 +78,7 @@ impl Site {
             return Ok(());
         }
         let (packs, before) = (Arc::clone(&self.controller.packs), self.last_canary().await?);
-        let looked = self.call(async move { packs.watch_canary().await }).await?;
+        let looked = self.call(async move { CanaryWatch::new(packs).pass().await }).await?;
         self.busy.remove("rules");
         if looked.is_err() || self.controller.database.is_killed() {
             return Ok(());

@@ -8,7 +8,7 @@ use std::{
 
 use fleet::Lease;
 use store::{Store, StoreError};
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 use types::{MacAddress, Timestamp};
 
 use super::{
@@ -109,16 +109,19 @@ impl DhcpManager {
         Self { explorer: Some(explorer), ..self }
     }
 
-    /// Polls Kea once. A fault becomes the status, and is logged when it changes; the next poll tries again.
+    /// Polls Kea once. A fault becomes the status; the next poll tries again.
     pub async fn poll(&mut self) {
         let fault = self.try_poll().await.err();
-        if fault != self.network.status().fault {
-            match &fault {
-                Some(fault) => error!(fault, "management DHCP has a fault"),
-                None => info!("management DHCP works"),
-            }
-        }
         self.network.update_status(|status| status.fault = fault);
+    }
+
+    /// What the last poll has found wrong.
+    pub(crate) fn fault(&self) -> Option<String> {
+        self.network.status().fault
+    }
+
+    pub(crate) fn poll_interval(&self) -> Duration {
+        self.template.settings.poll_interval()
     }
 
     async fn try_poll(&mut self) -> Result<(), String> {
@@ -233,7 +236,7 @@ impl DhcpManager {
             return Err(fault.clone());
         }
         let loaded = self.load(plan).await;
-        let retry = Instant::now() + self.template.settings.poll_interval() * RETRY_POLLS;
+        let retry = Instant::now() + self.poll_interval() * RETRY_POLLS;
         self.refused = loaded.clone().err().map(|fault| (fault, retry));
         loaded
     }

@@ -431,6 +431,10 @@ impl Site for SiteService {
         respond(self.address_page(request.get_ref()).await)
     }
 
+    async fn list_drivers(&self, _: Request<site::ListDriversRequest>) -> SiteResult<site::ListDriversResponse> {
+        respond(Ok(super::drivers::list(&self.drivers)))
+    }
+
     async fn list_leases(&self, request: Request<site::ListLeasesRequest>) -> SiteResult<site::ListLeasesResponse> {
         respond(self.leases(request.get_ref()).await)
     }

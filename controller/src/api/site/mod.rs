@@ -6,6 +6,7 @@ mod bmcs;
 mod canary;
 mod discover;
 mod dpus;
+mod drivers;
 mod explain;
 mod extension_services;
 mod follow;

@@ -4,6 +4,7 @@ use std::{net::SocketAddr, sync::Arc};
 
 use app::{
     RulePacks,
+    drivers::DriverBoard,
     explore::Explorer,
     ops::Operations,
     reconcile::BmcQuery,
@@ -51,6 +52,7 @@ pub struct SiteService {
     pub(super) decisions: Option<Arc<DecisionLog>>,
     /// The directory of a development site; empty on a real one.
     pub(super) development: Arc<str>,
+    pub(super) drivers: DriverBoard,
     pub(super) stop: watch::Receiver<bool>,
 }
 
@@ -90,6 +92,7 @@ impl SiteService {
             page: None,
             decisions: None,
             development: Arc::default(),
+            drivers: DriverBoard::default(),
             stop,
         }
     }
@@ -127,6 +130,12 @@ impl SiteService {
     #[must_use]
     pub fn until(self, stop: watch::Receiver<bool>) -> Self {
         Self { stop, ..self }
+    }
+
+    /// Also lists the drivers of this board.
+    #[must_use]
+    pub fn with_drivers(self, drivers: DriverBoard) -> Self {
+        Self { drivers, ..self }
     }
 
     /// Also lets operators log in to the web page, if there is one.

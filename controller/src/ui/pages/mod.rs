@@ -3,6 +3,7 @@
 mod attention;
 mod certificates;
 mod dpus;
+mod drivers;
 mod events;
 mod fleet;
 mod host;
@@ -53,6 +54,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn
         ("pools", "") => Box::new(pools::load(sources, filters).await?),
         ("events", "") => Box::new(events::load(sources, filters).await?),
         ("certificates", "") => Box::new(certificates::load(sources, filters).await?),
+        ("drivers", "") => Box::new(drivers::load(sources).await?),
         _ => return Err(Status::not_found("There is no such page.")),
     };
     Ok(match sources.store.pause_notice() {

@@ -1,25 +1,32 @@
-//! Task `hosts`: runs the reconciler while this controller holds the leader lock.
+//! Runs the reconciler while this controller holds the leader lock. It is listed as the driver `hosts`, with each sweep
+//! as a pass, but has an event loop of its own, and a stop lets it finish.
 
 use std::time::Duration;
 
-use app::Reconciler;
+use app::{
+    Reconciler,
+    drivers::{BoardEntry, DriverState},
+};
+use fleet::Timing;
 use store::{LeaderLock, Store};
 use tracing::{error, info, warn};
 use types::Timestamp;
 
-use super::stop::Stop;
-use crate::serve::error::ServeError;
+use super::{error::ServeError, stop::Stop};
 
 /// Runs the reconciler until `stop`, and returns the lock; `None` if work was aborted after `drain`.
-pub(in crate::serve) async fn run(
+pub(super) async fn run(
     reconciler: Reconciler,
     lock: LeaderLock,
     store: Store,
     stop: Stop,
-    drain: Duration,
+    timing: &Timing,
+    entry: BoardEntry,
 ) -> Result<Option<LeaderLock>, ServeError> {
+    let (drain, sweep, swept) = (timing.drain(), timing.sweep(), entry.clone());
+    let reconciler = reconciler.on_sweep(move || swept.succeeded(Some(sweep)));
     tokio::select! {
-        lock = under_lock(reconciler, lock, &store, &stop) => lock.map(Some),
+        lock = under_lock(reconciler, lock, &store, &stop, &entry, sweep) => lock.map(Some),
         () = stop.drained(drain) => {
             warn!("host work was aborted after {} s: the journal says what was under way", drain.as_secs_f64());
             Ok(None)
@@ -33,13 +40,17 @@ async fn under_lock(
     mut lock: LeaderLock,
     store: &Store,
     stop: &Stop,
+    entry: &BoardEntry,
+    sweep: Duration,
 ) -> Result<LeaderLock, ServeError> {
     loop {
         reconciler.listening_since(Timestamp::now());
         let delay = lock.fencing_delay();
         let may_work = async {
             tokio::time::sleep(delay).await;
+            entry.held_back(DriverState::Paused);
             store.until_resumed().await;
+            entry.began(Some(sweep));
         };
         let working = async {
             tokio::select! {
@@ -52,6 +63,7 @@ async fn under_lock(
             () = working => return Ok(lock),
             fault = lock.lost() => fault,
         };
+        entry.held_back(DriverState::Standby);
         error!(%fault, "the lock on the database is lost: work on hosts is paused until it is reacquired");
         tokio::select! {
             () = stop.requested() => return Ok(lock),

@@ -1,7 +1,11 @@
-//! Task `metrics`: serves `/metrics` for Prometheus, and `/healthz` and `/readyz` for supervisors and load balancers.
+//! Driver `metrics`: serves `/metrics` for Prometheus, and `/healthz` and `/readyz` for supervisors and load balancers.
 
-use std::sync::{Arc, OnceLock};
+use std::{
+    net::SocketAddr,
+    sync::{Arc, OnceLock},
+};
 
+use app::drivers::Runner;
 use axum::{
     Router,
     extract::State,
@@ -10,30 +14,36 @@ use axum::{
     response::Response,
     routing::get,
 };
-use tokio::net::TcpListener;
-use tracing::error;
+use fleet::Config;
+use tracing::info;
 
+use super::{
+    drivers::server,
+    error::ServeError,
+    sockets::{listen, local},
+};
 use crate::{
     listen::{Scrapers, TlsFiles},
-    metrics::{self, Heartbeat, Sources},
-    serve::error::ServeError,
+    metrics::{self, Sources},
 };
 
 /// Set once the site is open; a standby has none.
-pub(in crate::serve) type OpenSources = Arc<OnceLock<Sources>>;
+pub(super) type OpenSources = Arc<OnceLock<Sources>>;
 
 const STANDBY: &str = "this controller is a standby\n";
 
-/// Serves the pages. If that fails, the controller continues without them.
-pub(in crate::serve) async fn run(
-    listener: TcpListener,
-    sources: OpenSources,
+/// Starts the server, if there is to be one, and returns its address.
+pub(super) async fn start(
+    runner: &mut Runner,
+    config: &Config,
+    sources: &OpenSources,
     tls: Option<Arc<TlsFiles>>,
-    heartbeat: Heartbeat,
-) -> Result<(), ServeError> {
-    let heartbeat = Arc::new(heartbeat);
+) -> Result<Option<SocketAddr>, ServeError> {
+    let Some(wanted) = config.metrics_listen else { return Ok(None) };
+    let (listener, entry) = (listen(wanted).await?, runner.board().entry("metrics"));
+    let address = local(&listener, wanted)?;
     let scrape = move |State(sources): State<OpenSources>| {
-        heartbeat.beat();
+        entry.served();
         let certificate_end = tls.as_deref().and_then(TlsFiles::certificate_end);
         async move {
             match metrics::render(sources.get(), certificate_end).await {
@@ -49,11 +59,12 @@ pub(in crate::serve) async fn run(
         .route("/readyz", get(readiness))
         // A connection has a time limit, which could otherwise end it within a later request.
         .layer(map_response(async |response: Response| ([(CONNECTION, "close")], response)))
-        .with_state(sources);
-    if let Err(error) = axum::serve(Scrapers::new(listener), router).await {
-        error!(%error, "metrics are no longer served");
-    }
-    Ok(())
+        .with_state(Arc::clone(sources));
+    runner.start(server("metrics", listener, move |listener| {
+        axum::serve(Scrapers::new(listener), router.clone()).into_future()
+    }));
+    info!(%address, "metrics are served");
+    Ok(Some(address))
 }
 
 async fn readiness(State(sources): State<OpenSources>) -> (StatusCode, &'static str) {

@@ -6,32 +6,28 @@ use tokio::sync::watch;
 
 /// The signal to stop the daemon. Clones share it.
 #[derive(Debug, Clone)]
-pub(in crate::serve) struct Stop(watch::Receiver<bool>);
+pub(super) struct Stop(watch::Receiver<bool>);
 
 impl Stop {
     /// The signal, and its sender.
-    pub(in crate::serve) fn new() -> (watch::Sender<bool>, Self) {
+    pub(super) fn new() -> (watch::Sender<bool>, Self) {
         let (sender, receiver) = watch::channel(false);
         (sender, Self(receiver))
     }
 
     /// The signal for other modules.
-    pub(in crate::serve) fn receiver(&self) -> watch::Receiver<bool> {
+    pub(super) fn receiver(&self) -> watch::Receiver<bool> {
         self.0.clone()
     }
 
-    pub(super) fn is_requested(&self) -> bool {
-        *self.0.borrow()
-    }
-
     /// Waits for it.
-    pub(in crate::serve) async fn requested(&self) {
+    pub(super) async fn requested(&self) {
         // The sender is gone only when the process ends.
         let _ = self.0.clone().wait_for(|stopped| *stopped).await;
     }
 
     /// Waits for it, and then until running work has to end.
-    pub(in crate::serve) async fn drained(&self, drain: Duration) {
+    pub(super) async fn drained(&self, drain: Duration) {
         self.requested().await;
         tokio::time::sleep(drain).await;
     }

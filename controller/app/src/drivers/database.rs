@@ -1,0 +1,136 @@
+//! The drivers that write to the database, or beside it, what calls have left for later.
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use store::{DirtyHosts, Store};
+
+use super::driver::{Driver, Needs, PassError, Schedule};
+use crate::rule_packs::DecisionLog;
+
+/// Copies SQLite's log to the database's file while writers go on.
+pub(super) struct Checkpoint {
+    store: Store,
+    /// The count of commits at the last pass, and at the last copy.
+    seen: u64,
+    copied: u64,
+}
+
+impl Checkpoint {
+    /// With so many commits between two passes, the log grows fast.
+    const BUSY: u64 = 4;
+    /// Otherwise so many are copied together, as most of them change the same pages.
+    const COMMITS: u64 = 256;
+
+    pub(super) fn new(store: Store) -> Self {
+        Self { seen: store.load().commits(), copied: 0, store }
+    }
+}
+
+#[async_trait]
+impl Driver for Checkpoint {
+    fn name(&self) -> &'static str {
+        "checkpoint"
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::every(Duration::from_millis(100))
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        let commits = self.store.load().commits();
+        if commits >= self.seen + Self::BUSY || commits >= self.copied + Self::COMMITS {
+            self.copied = commits;
+            self.store.checkpoint().await?;
+        }
+        self.seen = self.store.load().commits();
+        Ok(())
+    }
+}
+
+/// Writes the decisions that were recorded for replays.
+pub(super) struct Decisions(pub(super) Arc<DecisionLog>);
+
+#[async_trait]
+impl Driver for Decisions {
+    fn name(&self) -> &'static str {
+        "decisions"
+    }
+
+    fn schedule(&self) -> Schedule {
+        // A crash loses the records of this time.
+        Schedule::every(Duration::from_secs(5)).with_needs(Needs::Lead)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        // In a task of its own, which a shutdown does not cut off between taking the records and writing them.
+        let log = Arc::clone(&self.0);
+        let is_written = tokio::spawn(async move { log.flush().await }).await.map_err(PassError::other)?;
+        is_written.then_some(()).ok_or_else(|| PassError::other("decisions cannot be written to the database"))
+    }
+}
+
+/// Rewrites the login file if it is removed or changed, while its passwords are still in memory.
+pub(super) struct LoginFile(pub(super) Store);
+
+#[async_trait]
+impl Driver for LoginFile {
+    fn name(&self) -> &'static str {
+        "logins"
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::every(Duration::from_secs(1)).with_backoff(Duration::ZERO).with_needs(Needs::Lead)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        let store = self.0.clone();
+        let repaired = tokio::task::spawn_blocking(move || store.repair_login_file()).await;
+        repaired.map_err(PassError::other)?.map_err(|error| {
+            let risk = "changed passwords may be only in this process";
+            PassError::other(format!("the login file cannot be rewritten, and {risk}: {error}"))
+        })
+    }
+}
+
+/// At this interval, writes when DPUs last reported and when API tokens were last used, which calls record only in
+/// memory, and compares a sample of hosts with the database.
+pub(super) struct Memory(pub(super) Store, pub(super) Duration);
+
+#[async_trait]
+impl Driver for Memory {
+    fn name(&self) -> &'static str {
+        "memory"
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::every(self.1).with_needs(Needs::Lead)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        let (times, uses) = (self.0.write_report_times().await, self.0.write_token_uses().await);
+        // What differs is logged and counted where it is found.
+        let checked = self.0.check_cache().await;
+        Ok(times.and(checked).and(uses)?)
+    }
+}
+
+/// Gives instances their new versions, where a change of networks has touched too many to do it at once.
+pub(super) struct Renewals(pub(super) Store, pub(super) DirtyHosts);
+
+#[async_trait]
+impl Driver for Renewals {
+    fn name(&self) -> &'static str {
+        "renewals"
+    }
+
+    fn schedule(&self) -> Schedule {
+        // Each version costs a decision, and reports of its DPUs. Without a pause, these would take the time of all
+        // other calls.
+        Schedule::every(Duration::from_millis(200)).with_needs(Needs::Changes)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        Ok(self.0.renew_next_slice(&self.1).await?)
+    }
+}

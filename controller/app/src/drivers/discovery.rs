@@ -1,0 +1,49 @@
+//! Driver `discovery`.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::driver::{Driver, Needs, PassError, Schedule};
+use crate::explore::Explorer;
+
+/// The interval doubles from the first to the last while nothing is new, because each pass reads the waiting BMCs again.
+const FIRST_INTERVAL: Duration = Duration::from_secs(5);
+const LAST_INTERVAL: Duration = Duration::from_secs(120);
+/// Thousands of BMCs that do not answer take long.
+const TIME_LIMIT: Duration = Duration::from_secs(4 * 3600);
+
+/// Looks for expected hosts at their listed addresses and at those of the management DHCP's leases.
+pub(super) struct Discovery {
+    explorer: Explorer,
+    /// Since the last news.
+    passes: u32,
+}
+
+impl Discovery {
+    pub(super) fn new(explorer: Explorer) -> Self {
+        Self { explorer, passes: 0 }
+    }
+}
+
+#[async_trait]
+impl Driver for Discovery {
+    fn name(&self) -> &'static str {
+        "discovery"
+    }
+
+    fn schedule(&self) -> Schedule {
+        let interval = FIRST_INTERVAL.saturating_mul(2_u32.saturating_pow(self.passes.saturating_sub(1)));
+        Schedule::every(interval.min(LAST_INTERVAL)).with_needs(Needs::Lead).with_time_limit(TIME_LIMIT)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        self.passes = self.passes.saturating_add(1);
+        self.explorer.discover_listed().await.map(drop).map_err(PassError::other)
+    }
+
+    async fn woken(&mut self) {
+        self.explorer.wait(Duration::MAX).await;
+        self.passes = 0;
+    }
+}

@@ -1,0 +1,30 @@
+//! The list of the daemon's drivers.
+
+use std::sync::Arc;
+
+use app::{Site, drivers::Driver};
+use tonic_health::server::HealthReporter;
+
+use super::{database_health::DatabaseHealth, notifications::Notifications, rules_reload::RulesReload, tls_reload::TlsReload};
+use crate::{api::forge::Notifier, listen::TlsFiles};
+
+/// All but those of servers, which start with their sockets.
+pub(in crate::serve) fn of_daemon(
+    site: &Site,
+    health: &HealthReporter,
+    tls: Option<Arc<TlsFiles>>,
+    notifier: Option<Notifier>,
+) -> Vec<Box<dyn Driver>> {
+    let mut drivers: Vec<Box<dyn Driver>> = vec![Box::new(DatabaseHealth::new(site.store().clone(), health.clone()))];
+    if let Some(tls) = tls {
+        drivers.push(Box::new(TlsReload::new("tls", tls)));
+    }
+    if let Some(notifier) = notifier {
+        drivers.push(Box::new(Notifications::new(notifier)));
+    }
+    match RulesReload::new(Arc::clone(site.packs())) {
+        Ok(rules) => drivers.push(Box::new(rules)),
+        Err(error) => tracing::error!(%error, "cannot wait for SIGHUP: rules are reloaded by `sitectl rules apply` only"),
+    }
+    drivers
+}

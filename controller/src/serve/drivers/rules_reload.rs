@@ -1,0 +1,61 @@
+//! Driver `rules`.
+
+use std::{io, sync::Arc, time::Duration};
+
+use app::{
+    RulePacks,
+    drivers::{Driver, PassError, Schedule},
+};
+use async_trait::async_trait;
+use tokio::{
+    signal::unix::{Signal, SignalKind, signal},
+    time::{Instant, timeout},
+};
+use tracing::{info, warn};
+
+/// Several signals in quick succession count as one: rules are reloaded once there was none for this long.
+const QUIET: Duration = Duration::from_millis(200);
+/// Longest wait for that.
+const MAX_WAIT: Duration = Duration::from_secs(2);
+
+/// Reloads the rules directory on SIGHUP.
+pub(in crate::serve) struct RulesReload {
+    packs: Arc<RulePacks>,
+    sighups: Signal,
+}
+
+impl RulesReload {
+    /// Installs the signal's handler.
+    pub(in crate::serve) fn new(packs: Arc<RulePacks>) -> io::Result<Self> {
+        Ok(Self { packs, sighups: signal(SignalKind::hangup())? })
+    }
+}
+
+#[async_trait]
+impl Driver for RulesReload {
+    fn name(&self) -> &'static str {
+        "rules"
+    }
+
+    fn schedule(&self) -> Schedule {
+        // The dry run over a large site yields to all other work.
+        Schedule::WHEN_WOKEN.with_time_limit(Duration::from_secs(3600))
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        let verdict = self.packs.reload().await?;
+        if verdict.applied {
+            info!(hash = verdict.hash, "rules were reloaded");
+        } else {
+            let faults = verdict.faults.join("\n\n");
+            warn!(refusal = verdict.refusal.unwrap_or_default(), "the rules were not changed\n{faults}");
+        }
+        Ok(())
+    }
+
+    async fn woken(&mut self) {
+        self.sighups.recv().await;
+        let latest = Instant::now() + MAX_WAIT;
+        while timeout(QUIET, self.sighups.recv()).await.is_ok() && Instant::now() < latest {}
+    }
+}
