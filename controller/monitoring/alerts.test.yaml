@@ -10,8 +10,9 @@ tests:
   - {series: site_controller_certificate_expires_in_seconds, values: 2000000x90}
   - {series: site_controller_database_writable, values: 1x90}
   - {series: site_controller_site_paused, values: 0x90}
-  - {series: 'site_controller_task_last_run_timestamp_seconds{task="hosts"}', values: 0+60x90}
-  - {series: 'site_controller_task_last_run_timestamp_seconds{task="rules"}', values: 0x90}
+  - {series: 'site_controller_task_overdue_seconds{task="hosts"}', values: 0x90}
+  # Kea is restarted.
+  - {series: 'site_controller_task_overdue_seconds{task="management_dhcp"}', values: 0x50 0+60x5 0x30}
   - {series: site_controller_memory_differences_total, values: 3x90}
   - {series: site_controller_dpus, values: 8x90}
   # A DPU reboots.
@@ -44,7 +45,8 @@ tests:
   - {series: site_controller_certificate_expires_in_seconds, values: 86400x90}
   - {series: site_controller_database_writable, values: 0x90}
   - {series: site_controller_site_paused, values: 1x90}
-  - {series: 'site_controller_task_last_run_timestamp_seconds{task="hosts"}', values: 0x90}
+  - {series: 'site_controller_task_overdue_seconds{task="hosts"}', values: 0+60x90}
+  - {series: 'site_controller_task_overdue_seconds{task="discovery"}', values: 0+60x90}
   - {series: site_controller_memory_differences_total, values: 0x60 1x30}
   - {series: site_controller_dpus, values: 8x90}
   - {series: site_controller_dpus_up, values: 6x90}
@@ -60,7 +62,7 @@ tests:
     - {labels: '{alertname="SiteControllerDown"}', value: 1}
     - {labels: '{alertname="SiteControllerDatabaseNotWritable"}', value: 1}
     - {labels: '{alertname="SitePaused"}', value: 1}
-    - {labels: '{alertname="SiteControllerTaskHangs"}', value: 1}
+    - {labels: '{alertname="SiteControllerTaskHangs"}', value: 2}
     - {labels: '{alertname="SiteControllerMemoryDiffered"}', value: 1}
     - {labels: '{alertname="DpusSilent"}', value: 1}
     - {labels: '{alertname="DpusAhead"}', value: 1}
@@ -70,6 +72,11 @@ tests:
     - {labels: '{alertname="HostsWithheld"}', value: 1}
     - {labels: '{alertname="WorkNotDone"}', value: 1}
     - {labels: '{alertname="RulesStale"}', value: 1}
+  - expr: count by (task, severity) (ALERTS{alertname="SiteControllerTaskHangs"})
+    eval_time: 16m
+    exp_samples:
+    - {labels: '{task="hosts",severity="critical"}', value: 1}
+    - {labels: '{task="discovery",severity="warning"}', value: 1}
   alert_rule_test:
   - alertname: DpusSilent
     eval_time: 20m

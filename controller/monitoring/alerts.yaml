@@ -27,11 +27,13 @@ groups:
       summary: The site is paused, because its database was restored
       description: "`sitectl resume --dry-run` shows the DPUs that have not confirmed the restored state."
   - alert: SiteControllerTaskHangs
-    expr: time() - site_controller_task_last_run_timestamp_seconds{task=~"hosts|database|memory|logins"} > 900
-    labels: {severity: critical}
+    expr: site_controller_task_overdue_seconds > 900
+    labels:
+      severity: '{{ if match "^(hosts|database|memory|logins)$" $labels.task }}critical{{ else }}warning{{ end }}'
     annotations:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollertaskhangs
-      summary: The controller's background task {{ $labels.task }} has not run for {{ $value | humanizeDuration }}
+      summary: The controller's driver {{ $labels.task }} has failed or hung for {{ $value | humanizeDuration }}
+      description: "`sitectl driver list` shows its last run and its error."
   - alert: SiteControllerMemoryDiffered
     expr: increase(site_controller_memory_differences_total[1h]) > 0
     labels: {severity: warning}

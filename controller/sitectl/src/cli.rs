@@ -3,8 +3,9 @@
 use clap::{Parser, Subcommand};
 
 use crate::{
-    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service, failure::Failure,
-    health, host, instance, lease, output::Format, pki, pool, rules, security_group, segment, ui, vpc, work,
+    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
+    failure::Failure, health, host, instance, lease, output::Format, pki, pool, rules, security_group, segment, ui,
+    vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.

@@ -15,6 +15,7 @@ mod costs_of_changes;
 mod daemon;
 mod discover;
 mod discovery_image;
+mod drivers;
 mod files;
 mod fuzz;
 mod hardware;

@@ -117,7 +117,8 @@ mod tests {
 
     #[test]
     fn failures_double_the_pause_up_to_a_limit_and_never_shorten_it() {
-        let pauses = |schedule: Schedule| [0, 1, 2, 3, u32::MAX].map(|failures| schedule.pause(failures).unwrap().as_secs());
+        let pauses =
+            |schedule: Schedule| [0, 1, 2, 3, u32::MAX].map(|failures| schedule.pause(failures).unwrap().as_secs());
         let second = Schedule::every(Duration::from_secs(1));
         assert_eq!(pauses(second), [1, 2, 4, 5, 5]);
         assert_eq!(pauses(second.with_backoff(Duration::ZERO)), [1; 5]);

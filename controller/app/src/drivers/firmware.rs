@@ -62,7 +62,8 @@ impl Driver for FirmwareReload {
                     tracing::info!("the firmware catalogue has changed and is active");
                 }
                 Err(fault) => {
-                    let refusal = self.refusal.insert(format!("the changed catalogue of firmware is not used: {fault}"));
+                    let refusal =
+                        self.refusal.insert(format!("the changed catalogue of firmware is not used: {fault}"));
                     self.updates.refuse_change(refusal.clone());
                 }
             }

@@ -1,6 +1,6 @@
 //! Records the decisions that have changed something, with the facts that they were made on, for replays.
 //!
-//! The reconciler only adds text to memory. A background task compresses it and writes it in one transaction for all
+//! The reconciler only adds text to memory. A driver compresses it and writes it in one transaction for all
 //! hosts. What does not fit into memory meanwhile is counted, not kept: no host ever waits for its record.
 
 use std::{

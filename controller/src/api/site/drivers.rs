@@ -5,7 +5,8 @@ use proto::site;
 
 pub(super) fn list(board: &DriverBoard) -> site::ListDriversResponse {
     let view = |(name, status): (&str, DriverStatus)| {
-        let (last_error_at, last_error) = status.last_error.map(|(at, text)| (at.to_string(), text)).unwrap_or_default();
+        let (last_error_at, last_error) =
+            status.last_error.map(|(at, text)| (at.to_string(), text)).unwrap_or_default();
         site::Driver {
             name: name.to_owned(),
             state: status.state.name().to_owned(),

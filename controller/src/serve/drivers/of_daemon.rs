@@ -5,7 +5,9 @@ use std::sync::Arc;
 use app::{Site, drivers::Driver};
 use tonic_health::server::HealthReporter;
 
-use super::{database_health::DatabaseHealth, notifications::Notifications, rules_reload::RulesReload, tls_reload::TlsReload};
+use super::{
+    database_health::DatabaseHealth, notifications::Notifications, rules_reload::RulesReload, tls_reload::TlsReload,
+};
 use crate::{api::forge::Notifier, listen::TlsFiles};
 
 /// All but those of servers, which start with their sockets.
@@ -24,7 +26,9 @@ pub(in crate::serve) fn of_daemon(
     }
     match RulesReload::new(Arc::clone(site.packs())) {
         Ok(rules) => drivers.push(Box::new(rules)),
-        Err(error) => tracing::error!(%error, "cannot wait for SIGHUP: rules are reloaded by `sitectl rules apply` only"),
+        Err(error) => {
+            tracing::error!(%error, "cannot wait for SIGHUP: rules are reloaded by `sitectl rules apply` only")
+        }
     }
     drivers
 }

@@ -33,7 +33,8 @@ impl Driver for Server {
     }
 
     async fn pass(&mut self) -> Result<(), PassError> {
-        let listener = self.listener.as_fd().try_clone_to_owned().and_then(|socket| TcpListener::from_std(socket.into()));
+        let listener =
+            self.listener.as_fd().try_clone_to_owned().and_then(|socket| TcpListener::from_std(socket.into()));
         (self.serve)(listener.map_err(PassError::other)?).await.map_err(PassError::other)?;
         Err(PassError::other("the server has ended"))
     }
@@ -64,6 +65,9 @@ mod tests {
         }));
         assert_eq!(peers.recv().await.unwrap(), client.local_addr().unwrap());
         let status = &runner.board().all()["ui"];
-        assert_eq!((status.state.name(), &*status.last_error.as_ref().unwrap().1), ("running", "panicked: the first time"));
+        assert_eq!(
+            (status.state.name(), &*status.last_error.as_ref().unwrap().1),
+            ("running", "panicked: the first time")
+        );
     }
 }

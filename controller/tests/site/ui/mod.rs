@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// All pages that every site has.
-const PAGES: [&str; 15] = [
+const PAGES: [&str; 16] = [
     "fleet",
     "fleet?top=Assigned",
     "attention",
@@ -36,6 +36,7 @@ const PAGES: [&str; 15] = [
     "pools",
     "events",
     "certificates",
+    "drivers",
 ];
 
 /// Text that would run as a script, end an attribute, and turn the text after it around.
