@@ -88,6 +88,29 @@ fn each_crate_of_the_controller_lacks_what_it_must_not_know() {
 }
 
 #[test]
+fn all_development_commands_share_one_set_of_features() {
+    let features = |dependency: &toml::Value| -> Vec<toml::Value> {
+        dependency.get("features").and_then(toml::Value::as_array).cloned().unwrap_or_default()
+    };
+    let (shared, workspace) = (manifest("tests/features"), manifest("."));
+    let mut lacking = Vec::new();
+    for member in members().iter().filter(|member| *member != "tests/features") {
+        let manifest = manifest(member);
+        assert!(manifest["dev-dependencies"].get("features").is_some(), "{member} needs `features` for its tests");
+        let tables = ["dependencies", "dev-dependencies"].iter().filter_map(|table| manifest.get(*table)?.as_table());
+        for (name, dependency) in tables.flatten() {
+            let is_ours = workspace["workspace"]["dependencies"][name].get("path").is_some();
+            let is_shared = match shared["dependencies"].get(name).map(features) {
+                Some(offered) => features(dependency).iter().all(|feature| offered.contains(feature)),
+                None => is_ours && features(dependency).is_empty(),
+            };
+            lacking.extend((!is_shared).then(|| format!("{name} = {dependency}, of {member}")));
+        }
+    }
+    assert!(lacking.is_empty(), "tests/features/Cargo.toml lacks:\n{}", lacking.join("\n"));
+}
+
+#[test]
 fn nothing_in_fleet_awaits() {
     let names = Crate::read(&root().join("controller/fleet/src/lib.rs"), |path| fs::read_to_string(path).ok()).names();
     assert!(names.contains("HostRecord") && !names.contains("await"));

@@ -19,7 +19,8 @@ const READING: [&str; 9] = ["replay", "list", "show", "explain", "status", "hist
 /// The test has started the site, and it runs in a build of the checkout.
 fn is_done_already(step: &Step) -> bool {
     let command = step.command.split(" #").next().unwrap_or_default().trim_end();
-    command.starts_with("cargo ") || ["tests/run", "site-controller dev"].contains(&command)
+    let builds = command.starts_with("cargo ") && !command.starts_with("cargo sitectl ");
+    builds || ["tests/run", "site-controller dev"].contains(&command)
 }
 
 /// Whether the command succeeded, and what it printed.
@@ -27,6 +28,7 @@ async fn execute(dev: &DevSite, step: &Step) -> Result<(bool, String)> {
     let script = step.command.replace("http://127.0.0.1:1080", &dev.metrics());
     let script = script.replace("http://127.0.0.1:1081", &dev.page());
     let script = script.replace("http://127.0.0.1:1079/api/", &format!("{}/api/", dev.url()));
+    let script = script.replace("cargo sitectl ", "sitectl ");
     let mut shell = dev.command("bash");
     shell.args(["-o", "pipefail", "-c", &format!("exec 2>&1\n{script}")]).env("DEV", dev.directory());
     let output = tokio::process::Command::from(shell).stdin(Stdio::null()).kill_on_drop(true).output().await?;
