@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fleet::{ApplyMode, Dpu, HostRecord};
-use rules::RuleSet;
+use rules::{Argument, Decision, RuleSet};
 use types::Timestamp;
 
 use crate::facts::AGENT_SOURCE;
@@ -16,6 +16,18 @@ const DEFAULT_SILENCE_LIMIT: Duration = Duration::from_secs(300);
 pub fn silence_limit(rules: &RuleSet) -> Duration {
     let seconds = rules.timeout("dpu_up_threshold").and_then(|seconds| u64::try_from(seconds).ok());
     seconds.map_or(DEFAULT_SILENCE_LIMIT, Duration::from_secs)
+}
+
+/// The classifications of the `HeartbeatTimeout` alerts that a decision records, of DPUs or of a discovery image. An
+/// action without classifications removes its alert.
+pub(crate) fn silence_classifications(decision: &Decision) -> Vec<&str> {
+    let Decision::Wait(wait) = decision else { return Vec::new() };
+    let actions = wait.actions.iter().chain(wait.dpus.iter().flat_map(|step| &step.actions));
+    let classes = actions.filter_map(|action| match (action.args.get("probe")?, action.args.get("classifications")?) {
+        (Argument::Text(probe), Argument::Texts(classes)) if &**probe == "HeartbeatTimeout" => Some(classes.iter()),
+        _ => None,
+    });
+    classes.flatten().map(|class| &**class).collect()
 }
 
 /// How many of a host's DPUs do not count as reporting.

@@ -5,8 +5,10 @@ use std::{
     time::Duration,
 };
 
-use rules::{Action, Argument, Decision, RuleSet};
+use rules::{Decision, RuleSet};
 use types::Timestamp;
+
+use crate::dpu_health::silence_classifications;
 
 /// Several periods of an agent, so that it can fail to connect more than once.
 const GRACE_PERIOD: Duration = Duration::from_secs(120);
@@ -25,9 +27,7 @@ impl StartGrace {
 
     /// How long a decision is deferred, if it records a `HeartbeatTimeout` within the grace period.
     pub(super) fn defers(&self, decision: &Decision, rules: &RuleSet, now: Timestamp) -> Option<Duration> {
-        let Decision::Wait(wait) = decision else { return None };
-        let mut actions = wait.actions.iter().chain(wait.dpus.iter().flat_map(|step| &step.actions));
-        if !actions.any(records_silence) {
+        if silence_classifications(decision).is_empty() {
             return None;
         }
         let began = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
@@ -35,10 +35,4 @@ impl StartGrace {
         let period = limits.map(Duration::from_secs).fold(GRACE_PERIOD, Duration::min);
         Some(period.saturating_sub(now.since(began))).filter(|left| !left.is_zero())
     }
-}
-
-/// Without classifications, the action removes the alert.
-fn records_silence(action: &Action) -> bool {
-    matches!(action.args.get("probe"), Some(Argument::Text(probe)) if &**probe == "HeartbeatTimeout")
-        && matches!(action.args.get("classifications"), Some(Argument::Texts(classes)) if !classes.is_empty())
 }

@@ -4,6 +4,8 @@ use fleet::HostRecord;
 use rules::{Decision, Prevented, RuleSet, Snapshot};
 use types::HealthAlert;
 
+use crate::dpu_health::silence_classifications;
+
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
 
@@ -67,7 +69,7 @@ pub(super) fn availability(
     allow_unhealthy: bool,
 ) -> Availability {
     let blocker = blocker(rules, host, &snapshot, allow_unhealthy);
-    match (by_decisions(rules, snapshot), blocker) {
+    match (by_decisions(rules, snapshot, allow_unhealthy), blocker) {
         (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
         (_, Some(Blocker::Uncleaned)) => Availability::Busy(UNCLEANED.to_owned()),
         (by_rules, _) => by_rules,
@@ -112,8 +114,25 @@ fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unheal
     alert.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
 }
 
-/// Whether the rules would accept an instance on the host now, regardless of its health.
-fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot) -> Availability {
+/// The decision for a host without an instance. An alert about silence can stay due for minutes after a start, and hides
+/// all later arms meanwhile. If it would not prevent the allocation, the snapshot is changed so that nobody is silent.
+fn decision_past_silence(rules: &RuleSet, snapshot: &mut Snapshot, allow_unhealthy: bool) -> Decision {
+    let prevents = |class: &str| rules.classifications_preventing(Prevented::Allocation).any(|known| known == class);
+    let hear_dpus: fn(&mut Snapshot) = |host| host.dpus.iter_mut().for_each(|dpu| dpu.observed_at = Some(host.now));
+    let hear_image: fn(&mut Snapshot) = |host| host.host.scout_seen_at = Some(host.now);
+    let mut decision = rules.decision(snapshot);
+    for hear in [hear_dpus, hear_image] {
+        let classes = silence_classifications(&decision);
+        if !classes.is_empty() && (allow_unhealthy || !classes.into_iter().any(prevents)) {
+            hear(snapshot);
+            decision = rules.decision(snapshot);
+        }
+    }
+    decision
+}
+
+/// Whether the rules would accept an instance on the host now, regardless of the alerts that it has.
+fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, allow_unhealthy: bool) -> Availability {
     if snapshot.instance.present {
         return Availability::Busy("it has an instance".to_owned());
     }
@@ -122,7 +141,7 @@ fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot) -> Availability {
         true => Availability::Unallocatable(Blocker::Rules(reason)),
         false => Availability::Busy(reason),
     };
-    let idle = match rules.decision(&snapshot) {
+    let idle = match decision_past_silence(rules, &mut snapshot, allow_unhealthy) {
         Decision::Wait(wait) => wait,
         Decision::Go(go) => return Availability::Busy(format!("it is leaving {state} for {}", go.to)),
         Decision::Error(fault) => return refused(true, format!("it is in state {state}: {}", fault.reason)),

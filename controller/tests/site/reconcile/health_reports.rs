@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use controller::{Evaluated, Timestamp};
+use controller::{
+    Evaluated, Timestamp,
+    store::{Event, EventKind},
+};
 use proto::{
     forge::{self, forge_server::Forge as _},
     health,
@@ -97,16 +100,21 @@ async fn an_agent_that_stops_after_a_harmless_alert_makes_its_host_unallocatable
     assert!(why.starts_with("alert HeartbeatTimeout"), "{why}");
 }
 
-#[tokio::test]
-async fn after_an_outage_dpus_get_time_to_reconnect_before_their_silence_is_recorded() {
-    let site = ManagedSite::start(2, "Ready").await;
+/// Hosts in this state, after a start. Their DPUs last reported ten minutes ago.
+async fn after_an_outage(state: &str) -> ManagedSite {
+    let site = ManagedSite::start(2, state).await;
     for n in [1, 2] {
         for (_, mut seen) in site.record(n).await.observations {
             seen.observed_at = Timestamp::now().before(Duration::from_secs(600));
             site.write(async |tx| tx.put_observation(&seen).await.unwrap()).await;
         }
     }
-    let site = site.reopen().await;
+    site.reopen().await
+}
+
+#[tokio::test]
+async fn after_an_outage_dpus_get_time_to_reconnect_before_their_silence_is_recorded() {
+    let site = after_an_outage("Ready").await;
     let reconciler = site.reconciler(settings());
     let alerts = async || site.list_hosts().await.into_iter().map(|host| host.alerts.join(" ")).collect::<Vec<_>>();
     reconciler.listening_since(Timestamp::now());
@@ -133,4 +141,46 @@ async fn after_an_outage_dpus_get_time_to_reconnect_before_their_silence_is_reco
         reconciler.evaluate(&host(n)).await.unwrap();
     }
     assert_eq!(alerts().await, ["", "HeartbeatTimeout"]);
+}
+
+#[tokio::test]
+async fn silence_that_is_not_recorded_yet_prevents_only_what_its_alert_would() {
+    let site = after_an_outage("Ready").await;
+    let vpc = site.create_vpc().await;
+    let request = |n, allow_unhealthy_machine| forge::InstanceAllocationRequest {
+        allow_unhealthy_machine,
+        ..allocation(n, vec![interface(&vpc.prefixes[0])])
+    };
+    for n in [1, 2] {
+        let at = Timestamp::now().before(Duration::from_secs(86_400));
+        let seen = Event { kind: EventKind::Seen, at, arguments: Default::default() };
+        site.write(async |tx| tx.put_event(&host(n), &seen).await.unwrap()).await;
+    }
+    let reconciler = site.reconciler(settings());
+    reconciler.listening_since(Timestamp::now());
+    reconciler.evaluate(&host(1)).await.unwrap();
+    let refused = site.allocate(request(1, false)).await.unwrap_err();
+    assert!(refused.message().contains("A DPU's agent has fallen silent"), "{refused}");
+    site.allocate(request(1, true)).await.unwrap();
+
+    // The alert about a discovery image keeps no tenant off.
+    site.acknowledge_all(2).await;
+    assert!(site.explain(2).await.reason.contains("The discovery image has fallen silent"));
+    site.allocate(request(2, false)).await.unwrap();
+
+    reconciler.listening_since(Timestamp::now().before(Duration::from_secs(120)));
+    for _ in 0..4 {
+        reconciler.evaluate(&host(1)).await.unwrap();
+    }
+    assert!(site.state(1).await.starts_with("Assigned/"), "{}", site.state(1).await);
+    assert!(alerts(&site).await.contains(&"HeartbeatTimeout".to_owned()));
+}
+
+#[tokio::test]
+async fn silence_that_is_not_recorded_yet_hides_no_other_reason_for_a_refusal() {
+    let site = after_an_outage("HostInit/WaitingForDiscovery").await;
+    let mut request = allocation(1, vec![interface(&site.create_vpc().await.prefixes[0])]);
+    request.allow_unhealthy_machine = true;
+    let refused = site.allocate(request).await.unwrap_err();
+    assert!(refused.message().contains("in which the rules take no instance"), "{refused}");
 }
