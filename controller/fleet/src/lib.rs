@@ -22,8 +22,8 @@ mod records;
 pub mod search;
 
 pub use cache::{
-    ApiTokens, CacheWriter, ChangedDpus, DueBatches, Networks, PoolChange, RackReports, SiteCache, SiteStats,
-    SiteUpdate, UnknownHost, Used, used_by,
+    ApiTokens, CacheWriter, ChangedDpus, Collection, DueBatches, Networks, PoolChange, RackReports, SiteCache,
+    SiteStats, SiteUpdate, UnknownHost, Used, used_by,
 };
 pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,

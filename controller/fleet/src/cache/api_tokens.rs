@@ -2,72 +2,56 @@
 
 use std::{
     collections::HashMap,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use arc_swap::ArcSwap;
 use types::Timestamp;
 
+use super::collection::Collection;
 use crate::records::ApiToken;
 
 /// The site's API tokens. Only the times of their last use are newer here than in the database.
 #[derive(Debug, Default)]
-pub struct ApiTokens(ArcSwap<HashMap<String, Entry>>);
-
-#[derive(Debug)]
-struct Entry {
-    token: Arc<ApiToken>,
-    /// The last use that this process has seen, in microseconds; 0 for none.
-    used_at: Arc<AtomicU64>,
-}
-
-impl Entry {
-    /// The last use, if the database does not have it yet.
-    fn unwritten_use(&self) -> Option<Timestamp> {
-        let used_at = Timestamp::from_micros(self.used_at.load(Ordering::Relaxed));
-        (used_at > self.token.last_used_at.unwrap_or_default()).then_some(used_at)
-    }
+pub struct ApiTokens {
+    /// The tokens by hash, as the database has them.
+    pub stored: Collection<ApiToken>,
+    /// The last uses that this process has seen, by hash.
+    uses: Mutex<HashMap<String, Timestamp>>,
 }
 
 impl ApiTokens {
+    fn uses(&self) -> MutexGuard<'_, HashMap<String, Timestamp>> {
+        self.uses.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The token with this hash, which may have expired.
     pub fn get(&self, hash: &str) -> Option<Arc<ApiToken>> {
-        self.0.load().get(hash).map(|entry| Arc::clone(&entry.token))
+        self.stored.get(hash).pop()
     }
 
     /// All tokens by name, each with its last use.
     pub fn all(&self) -> Vec<ApiToken> {
-        let current = |entry: &Entry| ApiToken {
-            last_used_at: entry.unwritten_use().or(entry.token.last_used_at),
-            ..ApiToken::clone(&entry.token)
+        let uses = self.uses().clone();
+        let current = |token: Arc<ApiToken>| ApiToken {
+            last_used_at: uses.get(&token.hash).copied().max(token.last_used_at),
+            ..Arc::unwrap_or_clone(token)
         };
-        let mut tokens: Vec<_> = self.0.load().values().map(current).collect();
+        let mut tokens: Vec<_> = self.stored.all().into_iter().map(current).collect();
         tokens.sort_by(|one, other| one.name.cmp(&other.name));
         tokens
     }
 
     /// Records a use of a token.
     pub fn note_use(&self, hash: &str, now: Timestamp) {
-        if let Some(entry) = self.0.load().get(hash) {
-            entry.used_at.fetch_max(now.micros(), Ordering::Relaxed);
+        if self.get(hash).is_some() {
+            self.uses().entry(hash.to_owned()).and_modify(|last| *last = now.max(*last)).or_insert(now);
         }
     }
 
     /// The last uses that the database does not have yet, with the hashes of their tokens.
     pub fn unwritten_uses(&self) -> Vec<(String, Timestamp)> {
-        self.0.load().iter().filter_map(|(hash, entry)| Some((hash.clone(), entry.unwritten_use()?))).collect()
-    }
-
-    /// Takes the tokens of the database, and keeps the recorded uses of those that remain.
-    pub(super) fn replace(&self, tokens: Vec<ApiToken>) {
-        let former = self.0.load_full();
-        let entry = |token: ApiToken| {
-            let used_at = former.get(&token.hash).map(|entry| Arc::clone(&entry.used_at)).unwrap_or_default();
-            (token.hash.clone(), Entry { token: Arc::new(token), used_at })
-        };
-        self.0.store(Arc::new(tokens.into_iter().map(entry).collect()));
+        let mut uses = self.uses();
+        uses.retain(|hash, at| self.get(hash).is_some_and(|token| token.last_used_at < Some(*at)));
+        Vec::from_iter(uses.clone())
     }
 }

@@ -4,6 +4,7 @@
 
 mod api_tokens;
 mod changes;
+mod collection;
 mod hosts;
 mod instance_users;
 mod kept_answers;
@@ -16,6 +17,7 @@ mod writer;
 
 pub use api_tokens::ApiTokens;
 pub use changes::ChangedDpus;
+pub use collection::Collection;
 pub use instance_users::{Used, used_by};
 pub use networks::{DueBatches, Networks};
 pub use pools::PoolChange;

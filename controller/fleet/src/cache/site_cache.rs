@@ -15,13 +15,13 @@ use std::{
     },
 };
 
-use arc_swap::ArcSwap;
 use proto::MachineId;
 use types::Timestamp;
 
 use super::{
     api_tokens::ApiTokens,
     changes::{ChangeLog, ChangedDpus},
+    collection::Collection,
     hosts::CachedHosts,
     instance_users::Used,
     kept_answers::KeptAnswers,
@@ -46,8 +46,10 @@ pub struct SiteCache {
     pub(super) hosts: RwLock<CachedHosts>,
     pub(super) networks: RwLock<Networks>,
     pub(super) pools: RwLock<CachedPools>,
-    pub(super) racks: RwLock<RackReports>,
-    pub(super) services: ArcSwap<Vec<ExtensionService>>,
+    /// Health reports by rack, in the order of their sources.
+    pub racks: Collection<AppliedReport>,
+    /// The versions of extension services, by id.
+    pub services: Collection<ExtensionService>,
     /// API tokens.
     pub api_tokens: ApiTokens,
     /// Encoded answers to polls.
@@ -279,12 +281,14 @@ impl SiteCache {
 
     /// The health reports on a rack, by source.
     pub fn rack_reports(&self, rack: &str) -> Vec<AppliedReport> {
-        self.racks.read().unwrap_or_else(PoisonError::into_inner).get(rack).cloned().unwrap_or_default()
+        self.racks.get(rack).into_iter().map(Arc::unwrap_or_clone).collect()
     }
 
-    /// All extension services by name, the oldest version first.
+    /// Copies of all extension services by name, the oldest version first.
     pub fn services(&self) -> Arc<Vec<ExtensionService>> {
-        self.services.load_full()
+        let mut all: Vec<_> = self.services.all().into_iter().map(Arc::unwrap_or_clone).collect();
+        all.sort_by_cached_key(|service| (service.name.clone(), service.version.number()));
+        Arc::new(all)
     }
 
     /// The records of the hosts that have open work orders, in any order.

@@ -1,6 +1,7 @@
 //! The writing half of the cache.
 
 use std::{
+    collections::BTreeMap,
     ops::Deref,
     sync::{
         Arc, Mutex, PoisonError,
@@ -13,6 +14,7 @@ use types::Timestamp;
 
 use super::{
     changes::Changes,
+    collection::Collection,
     networks::DueBatches,
     pools::PoolChange,
     site_cache::{RackReports, SiteCache},
@@ -22,7 +24,7 @@ use crate::{
     records::{ApiToken, ExtensionService, HostRecord, SecurityGroup, Vpc},
 };
 
-/// Changed data, as it will be after the commit.
+/// Changed data, as it will be after the commit. A [`Collection`] needs no field here: see [`CacheWriter::publish_rows`].
 #[derive(Debug, Default)]
 pub struct SiteUpdate {
     /// `None` for hosts that are deleted.
@@ -109,19 +111,12 @@ impl CacheWriter {
             let mut pools = self.pools.write().unwrap_or_else(PoisonError::into_inner);
             changed.held.into_iter().for_each(|change| pools.apply(change));
         }
-        for (rack, reports) in changed.racks {
-            let mut racks = self.racks.write().unwrap_or_else(PoisonError::into_inner);
-            if reports.is_empty() {
-                racks.remove(&rack)
-            } else {
-                racks.insert(rack, reports)
-            };
-        }
+        self.racks.replace(changed.racks);
         if let Some(services) = changed.services {
-            self.services.store(Arc::new(services));
+            self.services.replace_all(services, |service| service.id.to_string());
         }
         if let Some(tokens) = changed.api_tokens {
-            self.api_tokens.replace(tokens);
+            self.api_tokens.stored.replace_all(tokens, |token| token.hash.clone());
         }
         let (mut known, hosts) = (self.write(), changed.hosts.len());
         for (host, record) in changed.hosts {
@@ -136,6 +131,12 @@ impl CacheWriter {
             Some(due) => networks().due = due,
             None => changed.renewed.iter().for_each(|batch| drop(networks().due.remove(batch))),
         }
+    }
+
+    /// Replaces the rows of some keys in a collection. Called in the order of the commits.
+    pub fn publish_rows<R>(&self, collection: fn(&SiteCache) -> &Collection<R>, changed: BTreeMap<String, Vec<R>>) {
+        self.revision.fetch_add(1, Ordering::Relaxed);
+        collection(self).replace(changed);
     }
 
     /// The hosts to compare with the database next, in turns.

@@ -31,7 +31,9 @@ impl Tx {
     pub(crate) async fn mark_restored(&mut self, now: Timestamp) -> Result<()> {
         let removed = sqlx::query("DELETE FROM enrolment_tokens").execute(&mut *self.inner).await;
         removed.map_err(failed("removing enrolment tokens"))?;
-        self.delete_api_tokens().await?;
+        for token in self.api_tokens().await? {
+            self.delete_api_token(&token).await?;
+        }
         let of_hosts = sqlx::query("DELETE FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
         of_hosts.execute(&mut *self.inner).await.map_err(failed("removing the tokens of discovery images"))?;
         self.fail_restored_installations(now).await?;

@@ -10,7 +10,15 @@ use uuid::Uuid;
 use crate::{
     error::{Result, failed},
     sql::{Row, micros},
-    writer::{Store, Tx},
+    writer::{CachedTable, Store, Tx},
+};
+
+pub(super) const API_TOKENS: CachedTable<ApiToken> = CachedTable {
+    name: "api_tokens",
+    key: "hash",
+    order: "created_at, name",
+    read: read_token,
+    collection: |site| &site.api_tokens.stored,
 };
 
 /// The secret of an API token.
@@ -50,14 +58,11 @@ impl fmt::Debug for TokenSecret {
 impl Tx {
     /// All API tokens, the oldest first.
     pub async fn api_tokens(&mut self) -> Result<Vec<ApiToken>> {
-        let query = sqlx::query("SELECT * FROM api_tokens ORDER BY created_at, name");
-        let rows = query.fetch_all(&mut *self.inner).await.map_err(failed("reading API tokens"))?;
-        rows.iter().map(|row| read_token(&Row(row))).collect()
+        API_TOKENS.rows(self, None).await
     }
 
     /// Stores a token that has not been used, under a name that is free.
     pub async fn add_api_token(&mut self, token: &ApiToken) -> Result<()> {
-        self.touched.api_tokens = true;
         sqlx::query(
             "INSERT INTO api_tokens (name, hash, role, actions, created_by, parent, created_at, expires_at) \
              VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
@@ -70,7 +75,7 @@ impl Tx {
         .bind(token.parent.clone())
         .bind(micros(token.created_at))
         .bind(micros(token.expires_at))
-        .execute(&mut *self.inner)
+        .execute(API_TOKENS.changing(self, &token.hash))
         .await
         .map_err(failed("storing an API token"))?;
         Ok(())
@@ -78,16 +83,8 @@ impl Tx {
 
     /// Deletes a token.
     pub async fn delete_api_token(&mut self, token: &ApiToken) -> Result<()> {
-        self.touched.api_tokens = true;
         let query = sqlx::query("DELETE FROM api_tokens WHERE hash = $1").bind(token.hash.clone());
-        query.execute(&mut *self.inner).await.map_err(failed("deleting an API token"))?;
-        Ok(())
-    }
-
-    /// Deletes all tokens.
-    pub(crate) async fn delete_api_tokens(&mut self) -> Result<()> {
-        self.touched.api_tokens = true;
-        sqlx::query("DELETE FROM api_tokens").execute(&mut *self.inner).await.map_err(failed("deleting API tokens"))?;
+        query.execute(API_TOKENS.changing(self, &token.hash)).await.map_err(failed("deleting an API token"))?;
         Ok(())
     }
 }
@@ -100,11 +97,13 @@ impl Store {
             return Ok(());
         }
         let mut tx = self.write().await?;
-        tx.touched.api_tokens = true;
         for (hash, at) in uses {
             let query =
-                sqlx::query("UPDATE api_tokens SET last_used_at = $1 WHERE hash = $2").bind(micros(at)).bind(hash);
-            query.execute(&mut *tx.inner).await.map_err(failed("writing when API tokens were used"))?;
+                sqlx::query("UPDATE api_tokens SET last_used_at = $1 WHERE hash = $2").bind(micros(at)).bind(&hash);
+            query
+                .execute(API_TOKENS.changing(&mut tx, &hash))
+                .await
+                .map_err(failed("writing when API tokens were used"))?;
         }
         tx.commit().await
     }

@@ -99,17 +99,16 @@ impl Tx {
         let freed =
             sqlx::query("DELETE FROM addresses WHERE address = $1 AND forgotten_at IS NOT NULL RETURNING address")
                 .bind(address.to_string())
-                .fetch_all(&mut *self.inner)
+                .fetch_all(self.changing_forgotten(None))
                 .await
                 .map_err(failed(doing))?;
         self.released(&freed)?;
-        self.touched.forgotten = true;
         let numbers = sqlx::query(
             "DELETE FROM pool_numbers WHERE forgotten_at IS NOT NULL \
              AND NOT EXISTS (SELECT 1 FROM addresses WHERE addresses.owner = pool_numbers.owner) \
              RETURNING pool, number",
         )
-        .fetch_all(&mut *self.inner)
+        .fetch_all(self.changing_forgotten(None))
         .await
         .map_err(failed(doing))?;
         self.released_numbers(&numbers)?;
@@ -126,29 +125,26 @@ impl Tx {
     }
 
     async fn hold_of(&mut self, owner: &str) -> Result<()> {
-        self.touched.forgotten = true;
-        for statement in [
-            "UPDATE addresses SET forgotten_at = $1 WHERE owner = $2",
-            "UPDATE pool_numbers SET forgotten_at = $1 WHERE owner = $2",
-        ] {
-            sqlx::query(statement)
-                .bind(micros(Timestamp::now()))
-                .bind(owner)
-                .execute(self.changing_of(owner))
-                .await
-                .map_err(failed("reserving a machine's addresses"))?;
-        }
-        Ok(())
+        self.set_forgotten_at(owner, Some(Timestamp::now())).await
     }
 
     /// Gives a machine that comes back its former addresses and numbers.
     pub(crate) async fn remember(&mut self, owner: &MachineId) -> Result<()> {
-        self.touched.forgotten = true;
-        let statements = [
-            "UPDATE addresses SET forgotten_at = NULL WHERE owner = $1",
-            "UPDATE pool_numbers SET forgotten_at = NULL WHERE owner = $1",
-        ];
-        self.run_all(DOING, &statements, owner.as_str()).await.map(drop)
+        self.set_forgotten_at(owner.as_str(), None).await
+    }
+
+    async fn set_forgotten_at(&mut self, owner: &str, at: Option<Timestamp>) -> Result<()> {
+        for statement in [
+            "UPDATE addresses SET forgotten_at = $1 WHERE owner = $2",
+            "UPDATE pool_numbers SET forgotten_at = $1 WHERE owner = $2",
+        ] {
+            let query = sqlx::query(statement).bind(at.map(micros)).bind(owner);
+            query
+                .execute(self.changing_forgotten(Some(owner)))
+                .await
+                .map_err(failed("reserving a machine's addresses"))?;
+        }
+        Ok(())
     }
 
     /// Runs the statements. Returns how many rows the last one changed.

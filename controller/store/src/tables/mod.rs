@@ -5,6 +5,7 @@ mod addresses;
 mod api_tokens;
 mod audit_events;
 mod bmc_keys;
+mod cached;
 mod canaries;
 mod decision_batches;
 mod dpus;

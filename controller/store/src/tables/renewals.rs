@@ -49,8 +49,7 @@ impl Tx {
         let ids = instances.iter().filter(|instance| !due.contains(&instance.id));
         let ids: Vec<_> = ids.map(|instance| instance.id.to_string()).collect();
         let row = |(number, ids): (i64, &[String])| ADD.row(ids.join(" ")).int(number).text(cause).text(&author);
-        self.touched.renewals = true;
-        self.inner.write_all(&(next..).zip(ids.chunks(BATCH_SIZE)).map(row).collect::<Vec<_>>()).await
+        self.changing_renewals(None).write_all(&(next..).zip(ids.chunks(BATCH_SIZE)).map(row).collect::<Vec<_>>()).await
     }
 
     /// The instances whose networks have changed since their present versions.
@@ -65,7 +64,7 @@ impl Tx {
         let oldest = sqlx::query("SELECT * FROM due_renewals ORDER BY number LIMIT 1");
         let Some(row) = oldest.fetch_optional(&mut *self.inner).await.map_err(failed(DOING))? else {
             // So that memory hears of it.
-            self.touched.renewals = true;
+            self.changing_renewals(None);
             return Ok(());
         };
         let (row, mut instances) = (Row(&row), Vec::new());
@@ -74,9 +73,8 @@ impl Tx {
         }
         self.renew_instances(instances, &row.text("cause")?, &row.text("author")?, Timestamp::now()).await?;
         let number = row.int("number")?;
-        self.touched.renewed.push(number);
         let done = sqlx::query("DELETE FROM due_renewals WHERE number = $1").bind(number);
-        done.execute(&mut *self.inner).await.map(drop).map_err(failed(DOING))
+        done.execute(self.changing_renewals(Some(number))).await.map(drop).map_err(failed(DOING))
     }
 }
 

@@ -125,7 +125,7 @@ impl Store {
                 touched: group.finished.touched,
                 ..self.new_tx(TxConnection::Own(group.connection), Some(group.cache))
             };
-            let changed = tx.read_changes().await?;
+            let (changed, rows) = tx.read_changes().await?;
             if self.server().is_some() {
                 tx.log_changes(&changed).await?;
             }
@@ -134,10 +134,11 @@ impl Store {
             tx.commit().await?;
             #[cfg(test)]
             tests::die_if_told("after the commit");
-            Ok::<_, StoreError>(changed)
+            Ok::<_, StoreError>((changed, rows))
         };
         match self.writing.noted(done.await) {
-            Ok(changed) => {
+            Ok((changed, rows)) => {
+                rows.publish(&cache);
                 // The former records are freed where no writer waits for that.
                 let former: Vec<_> = changed.hosts.iter().filter_map(|(host, _)| cache.host(host)).collect();
                 cache.publish(changed, Timestamp::now());

@@ -9,6 +9,7 @@
 
 mod author;
 mod begin;
+mod cached_table;
 mod commit;
 mod commit_group;
 mod handle;
@@ -23,6 +24,7 @@ mod writing;
 
 pub use author::Author;
 pub(crate) use begin::BEGIN_ON_SERVER;
+pub(crate) use cached_table::{AnyCachedTable, CachedTable};
 pub(crate) use handle::{Backend, file_of, text, without_password};
 pub use handle::{Replica, Store};
 pub(crate) use in_use::{Item, Ranges, Space, address_of, bits, count, next_free, set};

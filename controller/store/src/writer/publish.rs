@@ -9,7 +9,13 @@ use fleet::{Address, CacheWriter, HostRecord, PoolChange, SiteCache, SiteStats, 
 use proto::MachineId;
 use types::Timestamp;
 
-use super::{commit_group::WritePermit, handle::Store, touched::Parts, tx::Tx};
+use super::{
+    cached_table::{ChangedRows, Compared},
+    commit_group::WritePermit,
+    handle::Store,
+    touched::Parts,
+    tx::Tx,
+};
 use crate::error::Result;
 
 /// Hosts with their records; `None` for those that are not in the database.
@@ -64,11 +70,16 @@ impl Store {
     }
 
     /// Compares some hosts in memory, their addresses, and the VPCs and security groups of their instances, with the
-    /// database, which is right if they differ. Each call compares others. Returns how many differed.
+    /// database, which is right if they differ. Each call compares others, and all of the cached tables. Returns how many
+    /// differed.
     pub async fn check_cache(&self) -> Result<usize> {
+        // Writers do not wait while whole tables are read, so what differs then is compared again in their absence.
+        let site = self.cached().await?;
+        let suspects = self.read().await?.changed_rows(&site, Compared::All).await?.keys;
         let mut permit = self.write_permit().await?;
         let cache = self.cached_for_writer(&mut permit).await?;
         let (mut tx, sample) = (self.read().await?, cache.next_to_check(CHECK_BATCH_SIZE));
+        let rows = tx.changed_rows(&cache, Compared::Only(&suspects)).await?;
         let hosts = tx.differences(&cache, &sample).await?;
         let addresses = tx.differing_addresses(&cache, &sample).await?;
         let mut stored = SiteUpdate { hosts, ..tx.differing_networks(&cache, &sample).await? };
@@ -80,14 +91,17 @@ impl Store {
         let hosts: Vec<_> = stored.hosts.iter().map(|(host, _)| host.clone()).collect();
         let vpcs: Vec<_> = stored.vpcs.iter().map(|(vpc, _)| *vpc).collect();
         let groups: Vec<_> = stored.groups.iter().map(|(group, _)| group.clone()).collect();
-        let differing = hosts.len() + vpcs.len() + groups.len() + addresses.len();
+        let differing = hosts.len() + vpcs.len() + groups.len() + addresses.len() + rows.keys.len();
         if differing == 0 {
             return Ok(0);
         }
         let names = hosts.iter().map(MachineId::as_str).collect::<Vec<_>>();
-        tracing::error!(hosts = ?names, ?vpcs, ?groups, ?addresses, "these differed from the database, and were read again");
+        // Without the keys, among which are the hashes of tokens.
+        let tables: BTreeSet<_> = rows.keys.iter().map(|(table, _)| *table).collect();
+        tracing::error!(hosts = ?names, ?vpcs, ?groups, ?addresses, ?tables, "these differed from the database, and were read again");
         (0..differing).for_each(|_| self.load.count_difference());
         cache.publish(stored, Timestamp::now());
+        rows.publish(&cache);
         drop(permit);
         // So that standbys read them again, too.
         let mut tx = self.write().await?;
@@ -121,46 +135,44 @@ impl Tx {
         Ok(cache)
     }
 
-    /// Adds the rest to that, once: security groups, counts of pools, reports on racks, extension services, API
-    /// tokens, due renewals, and the times of reports.
+    /// Adds the rest to that, once: security groups, counts of pools, due renewals, the cached tables, and the times of
+    /// reports.
     pub(crate) async fn complete(&mut self, cache: &CacheWriter) -> Result<()> {
         let rest = SiteUpdate {
             groups: self.security_groups().await?.into_iter().map(|group| (group.name.clone(), Some(group))).collect(),
             held: self.numbers_and_forgotten().await?,
-            racks: self.all_rack_reports().await?,
-            services: Some(self.extension_services().await?),
-            api_tokens: Some(self.api_tokens().await?),
             due: Some(self.due_renewals().await?),
             ..SiteUpdate::default()
         };
         cache.publish(rest, Timestamp::now());
+        self.changed_rows(cache, Compared::All).await?.publish(cache);
         self.read_report_times(cache).await
     }
 
     /// Reads what this transaction has changed, as it will be after the commit.
-    pub(crate) async fn read_changes(&mut self) -> Result<SiteUpdate> {
-        let Some(cache) = self.cache.clone() else { return Ok(SiteUpdate::default()) };
+    pub(crate) async fn read_changes(&mut self) -> Result<(SiteUpdate, ChangedRows)> {
+        let Some(cache) = self.cache.clone() else { return Ok(Default::default()) };
         let hosts = self.changed_hosts(&cache).await?;
         let vpcs = std::mem::take(&mut self.touched.vpcs);
         let vpcs = self.stored_vpcs(vpcs).await?;
-        let (groups, racks) = (self.changed_groups().await?, self.changed_racks().await?);
+        let groups = self.changed_groups().await?;
+        let keys = std::mem::take(&mut self.touched.rows);
+        let rows = self.changed_rows(&cache, Compared::Only(&keys)).await?;
         let mut held = std::mem::take(&mut self.touched.held);
         if self.touched.forgotten {
             held.push(self.all_forgotten().await?);
         }
-        let services = if self.touched.services { Some(self.extension_services().await?) } else { None };
-        let api_tokens = if self.touched.api_tokens { Some(self.api_tokens().await?) } else { None };
         let due = if self.touched.renewals { Some(self.due_renewals().await?) } else { None };
         let renewed = std::mem::take(&mut self.touched.renewed);
-        let changed = SiteUpdate { hosts, vpcs, groups, held, racks, services, api_tokens, due, renewed };
+        let changed = SiteUpdate { hosts, vpcs, groups, held, due, renewed, ..SiteUpdate::default() };
         #[cfg(debug_assertions)]
         {
             // So that tests count what a release build does.
             let load = self.inner.count_in(Arc::default());
-            self.check_unchanged(&cache, &changed).await?;
+            self.check_unchanged(&cache, &changed, &rows).await?;
             self.inner.count_in(load);
         }
-        Ok(changed)
+        Ok((changed, rows))
     }
 
     pub(crate) async fn stored_vpcs(&mut self, ids: BTreeSet<VpcId>) -> Result<Vec<(VpcId, Option<Vpc>)>> {
@@ -198,10 +210,10 @@ impl Tx {
         Ok(changed)
     }
 
-    /// Finds statements that change a host or VPC without [`Tx::changing`] or its like: compares changed hosts as a whole,
-    /// one that should not have changed, and the VPCs.
+    /// Finds statements that change what is cached without [`Tx::changing`] or its like: compares changed hosts as a whole,
+    /// one that should not have changed, the VPCs, the security groups and the cached tables.
     #[cfg(debug_assertions)]
-    async fn check_unchanged(&mut self, cache: &CacheWriter, changed: &SiteUpdate) -> Result<()> {
+    async fn check_unchanged(&mut self, cache: &CacheWriter, changed: &SiteUpdate, rows: &ChangedRows) -> Result<()> {
         let is_changed = |host: &MachineId| changed.hosts.iter().any(|(changed, _)| changed == host);
         let others: Vec<MachineId> = cache.next_to_check(1).into_iter().filter(|host| !is_changed(host)).collect();
         for (host, record) in changed.hosts.iter().take(CHECK_BATCH_SIZE) {
@@ -214,6 +226,14 @@ impl Tx {
         let is_changed = |vpc: &Vpc| changed.vpcs.iter().any(|(changed, _)| *changed == vpc.id);
         let unnoticed = self.vpcs().await?.into_iter().find(|vpc| !is_changed(vpc) && !known(vpc));
         debug_assert!(unnoticed.is_none(), "a statement changed a VPC unnoticed: {unnoticed:?}");
+        let known = |group: &fleet::SecurityGroup| cache.networks().group(&group.name) == Some(group);
+        let is_changed = |name: &String| changed.groups.iter().any(|(changed, _)| changed == name);
+        let unnoticed =
+            self.security_groups().await?.into_iter().find(|group| !is_changed(&group.name) && !known(group));
+        debug_assert!(unnoticed.is_none(), "a statement changed a security group unnoticed: {unnoticed:?}");
+        let differing = self.changed_rows(cache, Compared::All).await?.keys;
+        let unnoticed = Vec::from_iter(differing.difference(&rows.keys));
+        debug_assert!(unnoticed.is_empty(), "a statement changed a cached table unnoticed: {unnoticed:?}");
         Ok(())
     }
 

@@ -25,6 +25,9 @@ bitflags::bitflags! {
     }
 }
 
+/// The name of a cached table, and a key in it.
+pub(super) type RowKey = (&'static str, String);
+
 /// What a transaction has changed.
 #[derive(Debug, Default)]
 pub(crate) struct Touched {
@@ -33,20 +36,16 @@ pub(crate) struct Touched {
     pub(crate) vpcs: BTreeSet<VpcId>,
     /// Names of security groups.
     pub(crate) groups: BTreeSet<String>,
-    /// Racks whose health reports have changed.
-    pub(crate) racks: BTreeSet<String>,
-    /// Whether extension services have changed.
-    pub(crate) services: bool,
-    /// Whether API tokens have changed.
-    pub(crate) api_tokens: bool,
+    /// Rows of cached tables.
+    pub(super) rows: BTreeSet<RowKey>,
     /// Whether new versions of instances have become due.
-    pub(crate) renewals: bool,
+    pub(super) renewals: bool,
     /// Numbers of the batches of those that are done.
-    pub(crate) renewed: Vec<i64>,
+    pub(super) renewed: Vec<i64>,
     /// Addresses and numbers, in order.
     pub(crate) held: Vec<PoolChange>,
     /// Whether addresses or numbers of forgotten owners have changed.
-    pub(crate) forgotten: bool,
+    pub(super) forgotten: bool,
 }
 
 impl Touched {
@@ -54,9 +53,7 @@ impl Touched {
         other.machines.into_iter().for_each(|(machine, parts)| self.add(machine, parts));
         self.vpcs.append(&mut other.vpcs);
         self.groups.append(&mut other.groups);
-        self.racks.append(&mut other.racks);
-        self.services |= other.services;
-        self.api_tokens |= other.api_tokens;
+        self.rows.append(&mut other.rows);
         self.renewals |= other.renewals;
         self.renewed.append(&mut other.renewed);
         self.held.append(&mut other.held);

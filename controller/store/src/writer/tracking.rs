@@ -119,4 +119,18 @@ impl Tx {
         self.touched.groups.insert(name.to_owned());
         &mut self.inner
     }
+
+    /// The connection for a statement that changes addresses or numbers of forgotten owners, or of this one, who is being
+    /// forgotten or comes back.
+    pub(crate) fn changing_forgotten(&mut self, owner: Option<&str>) -> &mut SharedTransaction {
+        self.touched.forgotten = true;
+        self.changing_of(owner.unwrap_or_default())
+    }
+
+    /// The connection for a statement that ends one batch of due renewals, or otherwise changes any.
+    pub(crate) fn changing_renewals(&mut self, ended: Option<i64>) -> &mut SharedTransaction {
+        self.touched.renewals |= ended.is_none();
+        self.touched.renewed.extend(ended);
+        &mut self.inner
+    }
 }

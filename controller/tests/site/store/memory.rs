@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use controller::{
     Timestamp,
-    store::{Finding, SecurityGroup, Store},
+    store::{AppliedReport, ApplyMode, Finding, HealthReport, SecurityGroup, Store},
 };
 use tokio::time::{sleep, timeout};
 
@@ -15,6 +15,7 @@ on_each_database! {
     written_times_of_reports_survive_a_crash_others_are_older,
     a_host_that_another_process_changed_is_read_again,
     so_are_the_vpc_and_the_group_of_an_instance,
+    cached_tables_follow_commits_and_are_compared_with_the_database,
     what_is_not_committed_is_never_seen_in_memory,
     a_caller_that_goes_away_leaves_memory_and_database_the_same,
     counts_that_follow_changes_are_those_of_a_fresh_start,
@@ -94,6 +95,38 @@ async fn so_are_the_vpc_and_the_group_of_an_instance(database: &Database) {
     tx.set_vpc_security_group(blue.id, None).await.unwrap();
     tx.commit().await.unwrap();
     assert_eq!((stateful().await, checks().await, stateful().await), (Some(true), (1, 0), None));
+}
+
+async fn cached_tables_follow_commits_and_are_compared_with_the_database(database: &Database) {
+    let store = Store::open(&database.url).await.unwrap();
+    let report = |source: &str| AppliedReport {
+        mode: ApplyMode::Merge,
+        report: HealthReport { source: source.into(), ..HealthReport::default() },
+    };
+    let reports = async |store: &Store| {
+        let site = store.cached().await.unwrap();
+        ["r1", "r2", "r3"].map(|rack| site.rack_reports(rack))
+    };
+    let mut tx = store.write().await.unwrap();
+    for (rack, source) in [("r1", "power"), ("r1", "leak"), ("r2", "leak")] {
+        tx.put_rack_report(rack, &report(source)).await.unwrap();
+    }
+    assert_eq!(reports(&store).await, [[], [], []]);
+    tx.commit().await.unwrap();
+    store.write().await.unwrap().remove_rack_report("r1", "leak").await.unwrap();
+    let committed = [vec![report("leak"), report("power")], vec![report("leak")], vec![]];
+    let other = Store::open(&database.url).await.unwrap();
+    assert_eq!([reports(&store).await, reports(&other).await], [committed.clone(), committed.clone()]);
+
+    let mut tx = other.write().await.unwrap();
+    tx.remove_rack_report("r1", "power").await.unwrap();
+    tx.remove_rack_report("r2", "leak").await.unwrap();
+    tx.put_rack_report("r3", &report("leak")).await.unwrap();
+    tx.commit().await.unwrap();
+    assert_eq!(reports(&store).await, committed);
+    assert_eq!((store.check_cache().await.unwrap(), store.check_cache().await.unwrap()), (3, 0));
+    let changed = [vec![report("leak")], vec![], vec![report("leak")]];
+    assert_eq!([reports(&store).await, reports(&other).await], [changed.clone(), changed]);
 }
 
 async fn what_is_not_committed_is_never_seen_in_memory(database: &Database) {
