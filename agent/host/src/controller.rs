@@ -1,6 +1,11 @@
 //! The connection to the controller: the CA, enrolment, and the calls of a discovery image.
 
-use std::{fs, time::Duration};
+use std::{
+    fs,
+    sync::mpsc::{self, RecvTimeoutError},
+    thread,
+    time::Duration,
+};
 
 use anyhow::{Context, Result};
 use data_encoding::HEXLOWER;
@@ -8,7 +13,8 @@ use proto::forge::{self, forge_agent_control_response::Action, forge_client::For
 use sha2::{Digest, Sha256};
 use tokio::runtime::Runtime;
 use tonic::{
-    Code, Request, Response, Status,
+    Code, Request, Status,
+    client::GrpcService,
     metadata::MetadataValue,
     transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
 };
@@ -16,29 +22,93 @@ use types::MachineId;
 
 use crate::{
     arguments::Admin,
+    blocking::finish,
     http,
-    machine::{Machine, RUN, log},
+    machine::{Machine, RUN},
 };
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause before a failed call is repeated.
 pub(crate) const RETRY_SECS: u64 = 5;
+/// The longest pause between polls. After a task it is shorter, as the next one tends to follow soon.
+pub(crate) const POLL_SECS: u64 = 30;
 
-/// What an image tells the controller.
+/// What an image asks or tells the controller.
 #[derive(Debug, Clone)]
-pub(crate) enum Report {
+#[non_exhaustive]
+pub enum Call {
+    /// It asks for its task.
+    Task,
+    /// It has booted.
     Booted,
+    /// The host's hardware.
     Inventory(Box<forge::MachineDiscoveryInfo>),
+    /// It has sent the inventory that was ordered.
     Discovered,
+    /// The result of a cleaning.
     Cleaned(Box<forge::MachineCleanupInfo>),
+    /// The result of a validation.
     Validated(forge::MachineValidationCompletedRequest),
+    /// A fault, for people.
     Error(String),
+}
+
+/// The response to a [`Call`]. Only that to [`Call::Task`] has an action.
+pub type Answer = Result<Option<Action>, Status>;
+
+impl Call {
+    /// Makes the call for the host `id`.
+    ///
+    /// # Errors
+    /// The status of the controller or the transport.
+    pub async fn send<T>(self, mut client: ForgeClient<T>, id: &MachineId) -> Answer
+    where
+        T: GrpcService<tonic::body::Body, ResponseBody = tonic::body::Body>,
+    {
+        let machine_id = Some(id.into());
+        match self {
+            Self::Task => {
+                let response = client.forge_agent_control(forge::ForgeAgentControlRequest { machine_id }).await?;
+                return Ok(response.into_inner().action);
+            }
+            Self::Booted => {
+                client.reboot_completed(forge::MachineRebootCompletedRequest { machine_id }).await.map(drop)
+            }
+            Self::Inventory(request) => client.discover_machine(*request).await.map(drop),
+            Self::Discovered => {
+                client.discovery_completed(forge::MachineDiscoveryCompletedRequest { machine_id }).await.map(drop)
+            }
+            Self::Cleaned(request) => client.cleanup_machine_completed(*request).await.map(drop),
+            Self::Validated(request) => client.machine_validation_completed(request).await.map(drop),
+            Self::Error(error) => {
+                let request = forge::ForgeScoutErrorReport { machine_id, machine_interface_id: None, error };
+                client.report_forge_scout_error(request).await.map(drop)
+            }
+        }
+        .map(|()| None)
+    }
 }
 
 /// The controller, as an image sees it.
 pub(crate) trait Controller {
-    fn task(&mut self) -> Result<Option<Action>, Status>;
-    fn report(&mut self, report: Report) -> Result<(), Status>;
+    async fn call(&mut self, call: Call) -> Answer;
+
+    /// Waits before the next call.
+    async fn pause(&mut self, seconds: u64);
+
+    /// Runs a wipe; `None` if it crashes. It can take hours, so the polls go on as a sign of life.
+    async fn await_wipe<T: Send>(&mut self, wipe: impl FnOnce() -> T + Send) -> Option<T> {
+        let (sender, receiver) = mpsc::channel();
+        thread::scope(|scope| {
+            scope.spawn(move || sender.send(wipe()));
+            loop {
+                match receiver.recv_timeout(Duration::from_secs(POLL_SECS)) {
+                    Err(RecvTimeoutError::Timeout) => drop(finish(self.call(Call::Task))),
+                    result => break result.ok(),
+                }
+            }
+        })
+    }
 }
 
 /// Whether the controller has judged the request, so that repeating it is of no use.
@@ -84,7 +154,7 @@ impl Connection {
             let Some(issued) = anonymous.redeem(machine, token) else { return Ok(None) };
             let pem = [issued.public_key, issued.issuing_ca, issued.private_key].join(&b'\n');
             fs::write(&file, pem).context("cannot store the certificate")?;
-            log("enrolled");
+            machine.log("enrolled");
         }
         let pem = fs::read(&file).context("cannot read the certificate")?;
         Self::new(admin, Some(tls.identity(Identity::from_pem(&pem, &pem)))).map(Some)
@@ -108,10 +178,10 @@ impl Connection {
                 value.set_sensitive(true);
                 request.metadata_mut().insert_bin(key, value);
             }
-            match self.call(async |mut client| client.renew_machine_certificate(request).await) {
-                Ok(response) => return response.machine_certificate,
+            match self.with_client(async |mut client| client.renew_machine_certificate(request).await) {
+                Ok(response) => return response.into_inner().machine_certificate,
                 Err(status) => {
-                    log(format_args!("cannot enrol: {}", describe(&status)));
+                    machine.log(format_args!("cannot enrol: {}", describe(&status)));
                     machine.pause(RETRY_SECS);
                     if is_denied(&status) {
                         return None;
@@ -121,9 +191,9 @@ impl Connection {
         }
     }
 
-    fn call<T>(
+    fn with_client<T>(
         &mut self,
-        call: impl AsyncFnOnce(ForgeClient<Channel>) -> Result<Response<T>, Status>,
+        call: impl AsyncFnOnce(ForgeClient<Channel>) -> Result<T, Status>,
     ) -> Result<T, Status> {
         let (endpoint, channel) = (&self.endpoint, &mut self.channel);
         let result = self.runtime.block_on(async {
@@ -134,41 +204,18 @@ impl Connection {
         if result.is_err() {
             self.channel = None;
         }
-        result.map(Response::into_inner)
+        result
     }
 }
 
 impl Controller for Connection {
-    fn task(&mut self) -> Result<Option<Action>, Status> {
-        let request = forge::ForgeAgentControlRequest { machine_id: Some((&self.id).into()) };
-        Ok(self.call(async |mut client| client.forge_agent_control(request).await)?.action)
+    async fn call(&mut self, call: Call) -> Answer {
+        let id = self.id.clone();
+        self.with_client(async |client| call.send(client, &id).await)
     }
 
-    fn report(&mut self, report: Report) -> Result<(), Status> {
-        let machine_id = Some(proto::common::MachineId::from(&self.id));
-        match report {
-            Report::Booted => {
-                let request = forge::MachineRebootCompletedRequest { machine_id };
-                self.call(async |mut client| client.reboot_completed(request).await).map(drop)
-            }
-            Report::Inventory(request) => {
-                self.call(async |mut client| client.discover_machine(*request).await).map(drop)
-            }
-            Report::Discovered => {
-                let request = forge::MachineDiscoveryCompletedRequest { machine_id };
-                self.call(async |mut client| client.discovery_completed(request).await).map(drop)
-            }
-            Report::Cleaned(request) => {
-                self.call(async |mut client| client.cleanup_machine_completed(*request).await).map(drop)
-            }
-            Report::Validated(request) => {
-                self.call(async |mut client| client.machine_validation_completed(request).await).map(drop)
-            }
-            Report::Error(error) => {
-                let request = forge::ForgeScoutErrorReport { machine_id, machine_interface_id: None, error };
-                self.call(async |mut client| client.report_forge_scout_error(request).await).map(drop)
-            }
-        }
+    async fn pause(&mut self, seconds: u64) {
+        thread::sleep(Duration::from_secs(seconds));
     }
 }
 
@@ -176,17 +223,19 @@ impl Controller for Connection {
 fn fetch_ca(machine: &Machine, boot: &str, sha256: &str) -> Option<Vec<u8>> {
     loop {
         match http::request(machine, &format!("{boot}/ca.pem"), None) {
-            Ok(response) if response.status != 200 => log(format_args!("cannot get the CA: HTTP {}", response.status)),
+            Ok(response) if response.status != 200 => {
+                machine.log(format_args!("cannot get the CA: HTTP {}", response.status))
+            }
             Ok(response) if HEXLOWER.encode(&Sha256::digest(&response.body)) == sha256 => {
                 response.set_clock(machine);
                 return Some(response.body);
             }
             Ok(_) => {
-                log("the boot service's CA does not match rackgate.ca_sha256");
+                machine.log("the boot service's CA does not match rackgate.ca_sha256");
                 machine.pause(60);
                 return None;
             }
-            Err(error) => log(format_args!("cannot get the CA: {error:#}")),
+            Err(error) => machine.log(format_args!("cannot get the CA: {error:#}")),
         }
         machine.pause(RETRY_SECS);
     }

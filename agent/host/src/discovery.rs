@@ -1,11 +1,6 @@
 //! The image on the admin network: reports the boot, and carries out the controller's tasks.
 
-use std::{
-    fs,
-    sync::mpsc::{self, RecvTimeoutError},
-    thread,
-    time::Duration,
-};
+use std::fs;
 
 use proto::{
     forge::{
@@ -18,38 +13,36 @@ use proto::{
 use types::MachineId;
 
 use crate::{
-    controller::{Controller, RETRY_SECS, Report, describe, is_denied, is_final},
+    controller::{Call, Controller, POLL_SECS, RETRY_SECS, describe, is_denied, is_final},
     disks, inventory,
-    machine::{Machine, RUN, log, shortened},
+    machine::{Machine, RUN, shortened},
     pci, validation, wipe,
 };
 
-/// The longest pause between polls. After a task it is shorter, as the next one tends to follow soon.
-const POLL_SECS: u64 = 30;
 /// After so many denied polls in a row, the host restarts to get a new token.
 const MAX_DENIED_POLLS: u64 = 20;
 const MAX_ERROR_BYTES: usize = 1000;
 
 /// Works until the controller no longer accepts this image's certificate.
-pub(crate) fn serve(machine: &Machine, controller: &mut impl Controller, id: &MachineId) {
+pub(crate) async fn serve(machine: &Machine, controller: &mut impl Controller, id: &MachineId) {
     let mut session = Session { machine, controller, id, reported_disks: Vec::new() };
-    session.announce();
+    session.announce().await;
     let (mut idle_polls, mut denied_polls) = (0, 0);
     while denied_polls < MAX_DENIED_POLLS {
-        match session.controller.task() {
+        match session.controller.call(Call::Task).await {
             Ok(task) => {
                 denied_polls = 0;
-                idle_polls = if session.carry_out(task) { 0 } else { idle_polls + 1 };
-                machine.pause((1 + idle_polls / 4).min(POLL_SECS));
+                idle_polls = if session.carry_out(task).await { 0 } else { idle_polls + 1 };
+                session.controller.pause((1 + idle_polls / 4).min(POLL_SECS)).await;
             }
             Err(status) => {
-                log(format_args!("cannot get a task: {}", describe(&status)));
+                machine.log(format_args!("cannot get a task: {}", describe(&status)));
                 denied_polls = if is_denied(&status) { denied_polls + 1 } else { 0 };
-                machine.pause(if is_final(&status) { POLL_SECS } else { RETRY_SECS });
+                session.controller.pause(if is_final(&status) { POLL_SECS } else { RETRY_SECS }).await;
             }
         }
     }
-    log("restarting to get a new certificate");
+    machine.log("restarting to get a new certificate");
 }
 
 struct Session<'a, C> {
@@ -62,73 +55,66 @@ struct Session<'a, C> {
 
 impl<C: Controller> Session<'_, C> {
     /// Reports the hardware, and the boot unless an earlier process has.
-    fn announce(&mut self) {
-        self.send_inventory();
+    async fn announce(&mut self) {
+        self.send_inventory().await;
         let marker = self.machine.path(RUN).join("boot-reported");
-        if !marker.exists() && self.deliver(&Report::Booted) {
-            log("reported the boot");
+        if !marker.exists() && self.deliver(&Call::Booted).await {
+            self.machine.log("reported the boot");
             if let Err(error) = fs::write(marker, "") {
-                log(format_args!("cannot record that the boot is reported: {error}"));
+                self.machine.log(format_args!("cannot record that the boot is reported: {error}"));
             }
         }
     }
 
     /// Returns whether a task was completed.
-    fn carry_out(&mut self, task: Option<Action>) -> bool {
+    async fn carry_out(&mut self, task: Option<Action>) -> bool {
         match task {
-            Some(Action::Discovery(_)) => self.send_inventory() && self.deliver(&Report::Discovered),
+            Some(Action::Discovery(_)) => self.send_inventory().await && self.deliver(&Call::Discovered).await,
             Some(Action::Reset(_)) => {
-                self.send_inventory();
-                let report = Report::Cleaned(Box::new(self.clean()));
-                self.deliver(&report)
+                self.send_inventory().await;
+                let report = Call::Cleaned(Box::new(self.clean().await));
+                self.deliver(&report).await
             }
             Some(Action::MachineValidation(run)) => {
                 let faults = validation::faults(self.machine);
-                log(format_args!("validation found {} faults", faults.len()));
-                self.deliver(&Report::Validated(forge::MachineValidationCompletedRequest {
+                self.machine.log(format_args!("validation found {} faults", faults.len()));
+                self.deliver(&Call::Validated(forge::MachineValidationCompletedRequest {
                     machine_id: Some(self.id.into()),
                     machine_validation_error: (!faults.is_empty())
                         .then(|| shortened(&faults.join("; "), MAX_ERROR_BYTES)),
                     validation_id: run.validation_id,
                 }))
+                .await
             }
             Some(Action::Measure(_)) => {
-                self.deliver(&Report::Error("this discovery image cannot do measured boot".to_owned()));
-                self.machine.pause(POLL_SECS);
+                self.deliver(&Call::Error("this discovery image cannot do measured boot".to_owned())).await;
+                self.controller.pause(POLL_SECS).await;
                 false
             }
             _ => {
                 if disks::fingerprint(self.machine) != self.reported_disks {
-                    self.send_inventory();
+                    self.send_inventory().await;
                 }
                 false
             }
         }
     }
 
-    fn send_inventory(&mut self) -> bool {
+    async fn send_inventory(&mut self) -> bool {
         disks::settle(self.machine);
         self.reported_disks = disks::fingerprint(self.machine);
-        self.deliver(&Report::Inventory(Box::new(forge::MachineDiscoveryInfo {
+        self.deliver(&Call::Inventory(Box::new(forge::MachineDiscoveryInfo {
             machine_id: Some(self.id.into()),
             discovery_data: Some(forge::machine_discovery_info::DiscoveryData::Info(inventory::collect(self.machine))),
             ..Default::default()
         })))
+        .await
     }
 
-    /// Wipes all disks. That can take hours, so the polls go on as a sign of life.
-    fn clean(&mut self) -> forge::MachineCleanupInfo {
+    /// Wipes all disks.
+    async fn clean(&mut self) -> forge::MachineCleanupInfo {
         let machine = self.machine;
-        let (sender, receiver) = mpsc::channel();
-        let wiped = thread::scope(|scope| {
-            scope.spawn(move || sender.send(wipe::all(machine)));
-            loop {
-                match receiver.recv_timeout(Duration::from_secs(POLL_SECS)) {
-                    Err(RecvTimeoutError::Timeout) => drop(self.controller.task()),
-                    result => break result.ok(),
-                }
-            }
-        });
+        let wiped = self.controller.await_wipe(|| wipe::all(machine)).await;
         let hidden = pci::storage_without_driver(machine);
         let failed =
             !hidden.is_empty() || wiped.as_ref().is_none_or(|disks| disks.iter().any(|disk| !disk.error.is_empty()));
@@ -145,11 +131,11 @@ impl<C: Controller> Session<'_, C> {
     }
 
     /// Repeats a report until the controller has judged it; returns whether it was accepted.
-    fn deliver(&mut self, report: &Report) -> bool {
+    async fn deliver(&mut self, report: &Call) -> bool {
         loop {
-            let Err(status) = self.controller.report(report.clone()) else { return true };
-            log(format_args!("a report has failed: {}", describe(&status)));
-            self.machine.pause(RETRY_SECS);
+            let Err(status) = self.controller.call(report.clone()).await else { return true };
+            self.machine.log(format_args!("a report has failed: {}", describe(&status)));
+            self.controller.pause(RETRY_SECS).await;
             if is_final(&status) {
                 return false;
             }
@@ -165,7 +151,11 @@ mod tests {
     use tonic::Status;
 
     use super::*;
-    use crate::fake::{Host, ID, fails};
+    use crate::{
+        blocking::finish,
+        controller::Answer,
+        fake::{Host, ID, fails},
+    };
 
     /// Gives out its tasks, and then denies all polls.
     #[derive(Default)]
@@ -173,30 +163,31 @@ mod tests {
         tasks: VecDeque<Result<Action, Status>>,
         /// The responses to the first results of a cleaning.
         refusals: Vec<Status>,
-        accepted: Vec<Report>,
+        accepted: Vec<Call>,
     }
 
     impl Controller for Scripted {
-        fn task(&mut self) -> Result<Option<Action>, Status> {
-            self.tasks.pop_front().unwrap_or_else(|| Err(Status::permission_denied("revoked"))).map(Some)
-        }
-
-        fn report(&mut self, report: Report) -> Result<(), Status> {
-            if matches!(report, Report::Cleaned(_))
+        async fn call(&mut self, call: Call) -> Answer {
+            if matches!(call, Call::Task) {
+                return self.tasks.pop_front().unwrap_or_else(|| Err(Status::permission_denied("revoked"))).map(Some);
+            }
+            if matches!(call, Call::Cleaned(_))
                 && let Some(status) = self.refusals.pop()
             {
                 return Err(status);
             }
-            self.accepted.push(report);
-            Ok(())
+            self.accepted.push(call);
+            Ok(None)
         }
+
+        async fn pause(&mut self, _: u64) {}
     }
 
     /// The kinds of the accepted reports, and the reports.
-    fn served(host: &Host, tasks: Vec<Result<Action, Status>>, refusals: Vec<Status>) -> (String, Vec<Report>) {
+    fn served(host: &Host, tasks: Vec<Result<Action, Status>>, refusals: Vec<Status>) -> (String, Vec<Call>) {
         let mut controller = Scripted { tasks: tasks.into(), refusals, ..Default::default() };
-        serve(&host.machine(|_| fails(1, "unsupported")), &mut controller, &ID.parse().unwrap());
-        let kind = |report: &Report| format!("{report:?}").split('(').next().unwrap().to_owned();
+        finish(serve(&host.machine(|_| fails(1, "unsupported")), &mut controller, &ID.parse().unwrap()));
+        let kind = |report: &Call| format!("{report:?}").split('(').next().unwrap().to_owned();
         (controller.accepted.iter().map(kind).collect::<Vec<_>>().join(" "), controller.accepted)
     }
 
@@ -227,7 +218,7 @@ mod tests {
         let refusals = vec![Status::unavailable("down"), Status::unknown("connection reset"), Status::internal("disk")];
         let (kinds, reports) = served(&host, vec![Ok(Action::Reset(task::Reset {}))], refusals);
         assert_eq!(kinds, "Inventory Booted Inventory Cleaned");
-        let Some(Report::Cleaned(cleaned)) = reports.last() else { panic!() };
+        let Some(Call::Cleaned(cleaned)) = reports.last() else { panic!() };
         assert_eq!(cleaned.result(), CleanupResult::Ok);
         assert_eq!(cleaned.wipe.as_ref().unwrap().disks[0].disk.as_ref().unwrap().serial, "S1");
         assert_eq!(host.ran("sg_sanitize --quick --crypto").len(), 1);
@@ -245,7 +236,7 @@ mod tests {
         let host = host();
         host.pci("0000:18:00.0", "0x010400", "0x1000", "0x10e2");
         let (_, reports) = served(&host, vec![Ok(Action::Reset(task::Reset {}))], vec![]);
-        let Some(Report::Cleaned(cleaned)) = reports.last() else { panic!() };
+        let Some(Call::Cleaned(cleaned)) = reports.last() else { panic!() };
         assert_eq!(cleaned.result(), CleanupResult::Error);
         assert!(cleaned.hdd.as_ref().unwrap().message.contains("0000:18:00.0"));
     }

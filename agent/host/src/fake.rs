@@ -11,19 +11,12 @@ use std::{
 use tempfile::TempDir;
 
 use crate::machine::{Machine, Output, System};
+pub(crate) use crate::machine::{fails, prints};
 
 pub(crate) const ID: &str = "fm100hs0123456789abcdefghijklmnopqrstuv0123456789abcdefghij";
 /// Not a whole number of blocks of 4 KiB.
 pub(crate) const DISK_BYTES: u64 = (1 << 20) + 512;
 const OLD_DATA: &[u8; 8] = b"TENANT!!";
-
-pub(crate) fn prints(stdout: impl Into<Vec<u8>>) -> Output {
-    Output { status: Some(0), stdout: stdout.into(), stderr: String::new() }
-}
-
-pub(crate) fn fails(status: i32, stderr: &str) -> Output {
-    Output { status: Some(status), stdout: Vec::new(), stderr: stderr.to_owned() }
-}
 
 /// Its clones share the directory.
 #[derive(Clone)]

@@ -4,7 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result};
 
-use crate::machine::{Machine, log};
+use crate::machine::Machine;
 
 /// The clock is set if it differs from the server's by more than this.
 const CLOCK_TOLERANCE_SECS: u64 = 30;
@@ -37,7 +37,7 @@ impl Response {
         if server.abs_diff(seconds(SystemTime::now())) > CLOCK_TOLERANCE_SECS
             && let Err(error) = machine.run("date", &["-u", "-s", &format!("@{server}")])
         {
-            log(format_args!("cannot set the clock: {error:#}"));
+            machine.log(format_args!("cannot set the clock: {error:#}"));
         }
     }
 }

@@ -13,36 +13,87 @@ use types::{
 };
 
 use crate::{
-    disks, http, install,
-    machine::{Machine, log, shortened},
+    blocking::finish,
+    disks, http,
+    install::{self, Failure},
+    machine::{Machine, shortened},
 };
 
 const PAUSE_SECS: u64 = 5;
 
+/// The metadata service, as an image sees it.
+pub(crate) trait Service {
+    async fn task(&self) -> Result<Task>;
+
+    /// Returns the HTTP status.
+    async fn send(&self, report: &Report) -> Result<u16>;
+
+    /// Waits before the next request.
+    async fn pause(&self, seconds: u64);
+
+    /// Runs [`install::run`], and sends its [`progress`] meanwhile.
+    async fn install(&self, task: &Install) -> Result<(), Failure>;
+}
+
 /// Works until the host has to restart.
-pub(crate) fn serve(machine: &Machine, metadata: &str, mac: MacAddress) {
-    let service = Service { machine, metadata };
+pub(crate) async fn serve(machine: &Machine, service: &impl Service) {
     loop {
-        match service.task() {
+        match service.task().await {
             Ok(Task::Reboot) => return,
-            Ok(Task::ReportBoot) => service.deliver(&Report::Booted),
-            Ok(Task::Install(task)) => service.deliver(&service.install(&task, mac)),
-            Ok(Task::Wait) => machine.pause(PAUSE_SECS),
+            Ok(Task::ReportBoot) => deliver(machine, service, &Report::Booted).await,
+            Ok(Task::Install(task)) => {
+                disks::settle(machine);
+                let attempt = task.attempt;
+                let report = match service.install(&task).await {
+                    Ok(()) => Report::Installed { attempt },
+                    Err(Failure { cause, detail }) => {
+                        Report::Failed { attempt, cause, detail: shortened(&detail, 400) }
+                    }
+                };
+                deliver(machine, service, &report).await;
+            }
+            Ok(Task::Wait) => service.pause(PAUSE_SECS).await,
             Err(error) => {
-                log(format_args!("cannot get a task: {error:#}"));
-                machine.pause(PAUSE_SECS);
+                machine.log(format_args!("cannot get a task: {error:#}"));
+                service.pause(PAUSE_SECS).await;
             }
         }
     }
 }
 
-struct Service<'a> {
-    machine: &'a Machine,
-    metadata: &'a str,
+/// Repeats a report until the controller has judged it.
+async fn deliver(machine: &Machine, service: &impl Service, report: &Report) {
+    machine.log(format_args!("reporting {report:?}"));
+    loop {
+        match service.send(report).await {
+            Ok(200..300) => return service.pause(1).await,
+            Ok(status @ (429 | 500..)) => machine.log(format_args!("the report has failed: HTTP {status}")),
+            Ok(status) => {
+                machine.log(format_args!("the report is refused: HTTP {status}"));
+                return service.pause(PAUSE_SECS).await;
+            }
+            Err(error) => machine.log(format_args!("the report has failed: {error:#}")),
+        }
+        service.pause(PAUSE_SECS).await;
+    }
 }
 
-impl Service<'_> {
-    fn task(&self) -> Result<Task> {
+/// How far an installation is.
+pub(crate) fn progress(machine: &Machine, attempt: u64, step: Step) -> Report {
+    let (done_bytes, total_bytes) = if step == Step::Downloading { install::downloaded(machine) } else { (0, None) };
+    Report::Progress { attempt, step, done_bytes, total_bytes }
+}
+
+/// The metadata service at a URL.
+pub(crate) struct Curl<'a> {
+    pub(crate) machine: &'a Machine,
+    pub(crate) metadata: &'a str,
+    /// The port that the host has booted from.
+    pub(crate) mac: MacAddress,
+}
+
+impl Service for Curl<'_> {
+    async fn task(&self) -> Result<Task> {
         let response = http::request(self.machine, &format!("{}{TASK_PATH}", self.metadata), None)?;
         ensure!(response.status == 200, "HTTP {}", response.status);
         response.set_clock(self.machine);
@@ -50,52 +101,33 @@ impl Service<'_> {
         serde_json::from_slice(&response.body).map_err(|_| anyhow::anyhow!("the response is not a task"))
     }
 
-    fn send(&self, report: &Report) -> Result<u16> {
+    async fn send(&self, report: &Report) -> Result<u16> {
         let url = format!("{}{REPORT_PATH}", self.metadata);
         Ok(http::request(self.machine, &url, Some(&serde_json::to_string(report)?))?.status)
     }
 
-    /// Repeats a report until the controller has judged it.
-    fn deliver(&self, report: &Report) {
-        log(format_args!("reporting {report:?}"));
-        loop {
-            match self.send(report) {
-                Ok(200..300) => return self.machine.pause(1),
-                Ok(status @ (429 | 500..)) => log(format_args!("the report has failed: HTTP {status}")),
-                Ok(status) => {
-                    log(format_args!("the report is refused: HTTP {status}"));
-                    return self.machine.pause(PAUSE_SECS);
-                }
-                Err(error) => log(format_args!("the report has failed: {error:#}")),
-            }
-            self.machine.pause(PAUSE_SECS);
-        }
+    async fn pause(&self, seconds: u64) {
+        self.machine.pause(seconds);
     }
 
-    fn install(&self, task: &Install, mac: MacAddress) -> Report {
-        disks::settle(self.machine);
-        let attempt = task.attempt;
+    async fn install(&self, task: &Install) -> Result<(), Failure> {
         let (sender, steps) = mpsc::channel();
-        let result = thread::scope(|scope| {
-            scope.spawn(move || self.report_progress(attempt, &steps));
-            install::run(self.machine, task, self.metadata, mac, move |step| {
-                log(format_args!("installation: {step:?}"));
+        thread::scope(|scope| {
+            scope.spawn(move || self.report_progress(task.attempt, &steps));
+            finish(install::run(self.machine, task, self.metadata, self.mac, move |step| {
                 sender.send(step).ok();
-            })
-        });
-        match result {
-            Ok(()) => Report::Installed { attempt },
-            Err(failure) => Report::Failed { attempt, cause: failure.cause, detail: shortened(&failure.detail, 400) },
-        }
+                async {}
+            }))
+        })
     }
+}
 
+impl Curl<'_> {
     /// Reports the first step at once, and the current one every few seconds, until the sender is dropped.
     fn report_progress(&self, attempt: u64, steps: &mpsc::Receiver<Step>) {
         let Ok(mut step) = steps.recv() else { return };
         loop {
-            let (done_bytes, total_bytes) =
-                if step == Step::Downloading { install::downloaded(self.machine) } else { (0, None) };
-            self.send(&Report::Progress { attempt, step, done_bytes, total_bytes }).ok();
+            finish(self.send(&progress(self.machine, attempt, step))).ok();
             let next = Instant::now() + Duration::from_secs(PAUSE_SECS);
             loop {
                 match steps.recv_timeout(next.saturating_duration_since(Instant::now())) {
@@ -133,7 +165,8 @@ mod tests {
             Some((status, body)) => prints(format!("HTTP/1.1 {status} X\r\n\r\n{body}")),
             None => fails(52, "Empty reply from server"),
         });
-        serve(&machine, "http://dpu", "02:00:5e:00:00:01".parse().unwrap());
+        let mac = "02:00:5e:00:00:01".parse().unwrap();
+        finish(serve(&machine, &Curl { machine: &machine, metadata: "http://dpu", mac }));
         assert_eq!(host.ran(r#"http://dpu/latest/boot/report --json {"report":"booted"}"#).len(), 4);
         assert_eq!(host.ran("").len(), 9);
         assert!(host.has_old_data("sda"));

@@ -1,6 +1,7 @@
 //! The files, programs and pauses of the machine that the agent runs on.
 
 use std::{
+    collections::BTreeSet,
     fmt::Display,
     fs,
     io::{self, Write},
@@ -23,10 +24,32 @@ pub(crate) struct Output {
     pub(crate) stderr: String,
 }
 
-/// Runs programs and passes time.
-pub(crate) trait System: Sync {
+#[cfg(any(test, feature = "simulated"))]
+pub(crate) fn prints(stdout: impl Into<Vec<u8>>) -> Output {
+    Output { status: Some(0), stdout: stdout.into(), stderr: String::new() }
+}
+
+#[cfg(any(test, feature = "simulated"))]
+pub(crate) fn fails(status: i32, stderr: &str) -> Output {
+    Output { status: Some(status), stdout: Vec::new(), stderr: stderr.to_owned() }
+}
+
+/// Runs programs, passes time, shows sysfs and procfs, and has the console.
+pub(crate) trait System: Send + Sync {
     fn run(&self, program: &str, arguments: &[&str]) -> io::Result<Output>;
     fn pause(&self, time: Duration);
+
+    fn read(&self, file: &Path) -> Option<Vec<u8>> {
+        fs::read(file).ok()
+    }
+
+    fn list(&self, directory: &Path) -> BTreeSet<String> {
+        names_in(directory)
+    }
+
+    fn log(&self, message: &str) {
+        log(message);
+    }
 }
 
 struct Linux;
@@ -75,15 +98,12 @@ impl Machine {
 
     /// A file's trimmed text; empty if it cannot be read, as sysfs omits what a device does not tell.
     pub(crate) fn text(&self, relative: impl AsRef<Path>) -> String {
-        String::from_utf8_lossy(&fs::read(self.path(relative)).unwrap_or_default()).trim().to_owned()
+        String::from_utf8_lossy(&self.system.read(&self.path(relative)).unwrap_or_default()).trim().to_owned()
     }
 
     /// The sorted names in a directory; none if it does not exist.
     pub(crate) fn names(&self, relative: impl AsRef<Path>) -> Vec<String> {
-        let entries = fs::read_dir(self.path(relative)).into_iter().flatten().flatten();
-        let mut names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-        names.sort();
-        names
+        self.system.list(&self.path(relative)).into_iter().collect()
     }
 
     /// A size of `/proc/meminfo`, in bytes.
@@ -114,6 +134,17 @@ impl Machine {
     pub(crate) fn pause(&self, seconds: u64) {
         self.system.pause(Duration::from_secs(seconds));
     }
+
+    /// Writes a line to the console.
+    pub(crate) fn log(&self, message: impl Display) {
+        self.system.log(&message.to_string());
+    }
+}
+
+/// The names in a directory of the file system.
+pub(crate) fn names_in(directory: &Path) -> BTreeSet<String> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
 }
 
 /// A text as one printable line of at most `bytes`. The controller refuses a report with a text that is too long.
@@ -123,7 +154,7 @@ pub(crate) fn shortened(text: &str, bytes: usize) -> String {
     line
 }
 
-/// Writes a line to the console. A console that cannot be written must not stop a wipe.
-pub(crate) fn log(message: impl Display) {
+/// Writes a line to the real console. A console that cannot be written must not stop a wipe.
+pub fn log(message: impl Display) {
     let _ = writeln!(io::stderr(), "host-agent: {}", types::one_line(&message.to_string()));
 }

@@ -10,10 +10,7 @@ use sha2::{Digest, Sha256};
 use types::installer::FailureCause;
 
 use super::failure::{Failure, mebibytes};
-use crate::{
-    http,
-    machine::{Machine, log},
-};
+use crate::{http, machine::Machine};
 
 /// Has the files of one attempt.
 pub(super) const DIRECTORY: &str = "run/install";
@@ -51,7 +48,7 @@ pub(super) fn fetch(machine: &Machine, url: &str) -> Result<(), Failure> {
         if !may_pass || tries == TRIES {
             return Err(Failure::new(FailureCause::Download, reason));
         }
-        log(format_args!("the download has failed: {reason}"));
+        machine.log(format_args!("the download has failed: {reason}"));
         machine.pause(10);
     }
 }

@@ -24,7 +24,7 @@ impl Failure {
         Self::new(FailureCause::Disk, detail)
     }
 
-    pub(super) fn other(detail: impl Display) -> Self {
+    pub(crate) fn other(detail: impl Display) -> Self {
         Self::new(FailureCause::Other, detail)
     }
 }

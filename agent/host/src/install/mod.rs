@@ -15,38 +15,39 @@ use types::{
     installer::{FailureCause, Install, Step},
 };
 
-pub(crate) use self::download::downloaded;
-use self::{
-    failure::{Failure, mebibytes},
-    image::Image,
-};
+pub(crate) use self::{download::downloaded, failure::Failure};
+use self::{failure::mebibytes, image::Image};
 use crate::{
     disks::{self, Volume},
-    machine::{Machine, log},
+    machine::Machine,
 };
 
-/// Calls `begin` at the start of each step. `metadata` and `mac` are for the installed system's cloud-init.
-pub(crate) fn run(
+/// Awaits `announce` at the start of each step. `metadata` and `mac` are for the installed system's cloud-init.
+pub(crate) async fn run<F: Future<Output = ()>>(
     machine: &Machine,
     task: &Install,
     metadata: &str,
     mac: MacAddress,
-    begin: impl Fn(Step),
+    announce: impl Fn(Step) -> F,
 ) -> Result<(), Failure> {
+    let begin = |step: Step| {
+        machine.log(format_args!("installation: {step:?}"));
+        announce(step)
+    };
     let directory = machine.path(download::DIRECTORY);
     if directory.exists() {
         fs::remove_dir_all(&directory).map_err(Failure::other)?;
     }
     fs::create_dir(&directory).map_err(Failure::other)?;
-    begin(Step::Downloading);
+    begin(Step::Downloading).await;
     download::fetch(machine, &task.url)?;
 
-    begin(Step::Verifying);
+    begin(Step::Verifying).await;
     download::verify(machine, &task.sha256)?;
     let image = Image::inspect(machine)?;
     let device = machine.device(&choose(volumes(machine), &image)?.name);
 
-    begin(Step::Writing);
+    begin(Step::Writing).await;
     let file = machine.argument(download::FILE);
     let arguments = ["convert", "-n", "-t", "none", "-f", image.format, "-O", "raw", &file, &device];
     machine.run("qemu-img", &arguments).map_err(|error| {
@@ -55,11 +56,13 @@ pub(crate) fn run(
     })?;
     fs::remove_dir_all(&directory).map_err(Failure::other)?;
 
-    begin(Step::Configuring);
+    begin(Step::Configuring).await;
     let loader = system::prepare(machine, &device, metadata, mac)?;
     machine.run("sync", &[&device]).map_err(Failure::disk)?;
     match boot_entry::create(machine, &device, &loader) {
-        Err(error) if loader.has_fallback => log(format_args!("the disk has to boot without a boot entry: {error:#}")),
+        Err(error) if loader.has_fallback => {
+            machine.log(format_args!("the disk has to boot without a boot entry: {error:#}"))
+        }
         result => result.map_err(|error| Failure::other(format_args!("cannot create a UEFI boot entry: {error:#}")))?,
     }
     Ok(())

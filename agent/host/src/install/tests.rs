@@ -8,7 +8,10 @@ use sha2::{Digest, Sha256};
 use types::installer::{FailureCause, Install};
 
 use super::failure::Failure;
-use crate::fake::{Host, fails, prints};
+use crate::{
+    blocking::finish,
+    fake::{Host, fails, prints},
+};
 
 const URL: &str = "https://user:secret@images.example/disk?signature=secret";
 const PARTITIONS: &str = r#"{"partitiontable": {"label": "gpt", "partitions": [
@@ -79,7 +82,7 @@ fn install(host: &Host, download: Result<Vec<u8>, (i32, &'static str)>, sha256: 
         (["efibootmgr", ..], _) => prints(ENTRIES),
         _ => prints(""),
     });
-    let result = super::run(&machine, &task, "http://dpu", "02:00:5E:00:00:01".parse().unwrap(), |_| ());
+    let result = finish(super::run(&machine, &task, "http://dpu", "02:00:5E:00:00:01".parse().unwrap(), |_| async {}));
     assert!(host.ran("secret").is_empty() && !format!("{result:?}").contains("secret"), "{result:?}");
     result
 }

@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 
 use super::method::{Method, Sanitize};
-use crate::machine::{Machine, log, shortened};
+use crate::machine::{Machine, shortened};
 
 /// Secure erase needs a password, and removes it. It is fixed, so that a drive can be unlocked after a power cut.
 const PASSWORD: &str = "rackgate";
@@ -79,7 +79,7 @@ fn security(machine: &Machine, device: &str, command: &str) -> Result<()> {
 fn remove_password(machine: &Machine, device: &str) {
     for command in ["--security-unlock", "--security-disable"] {
         if let Err(error) = security(machine, device, command) {
-            log(format_args!("{device}: {command}: {error:#}"));
+            machine.log(format_args!("{device}: {command}: {error:#}"));
         }
     }
 }

@@ -15,7 +15,7 @@ use self::method::{Method, Sanitize};
 use crate::{
     blocks::{Blocks, Markers},
     disks::{self, Disk, Interface, Volume},
-    machine::{Machine, log, shortened},
+    machine::{Machine, shortened},
 };
 
 /// The controller's limit for a disk's error.
@@ -38,7 +38,7 @@ pub(crate) fn all(machine: &Machine) -> Vec<DiskWipe> {
 fn wipe(machine: &Machine, disk: &Disk) -> DiskWipe {
     let mut result = DiskWipe { disk: Some(disk.describe(machine)), ..Default::default() };
     let mut errors = Vec::new();
-    let say = |message: &str| log(format_args!("disk {} ({}): {message}", disk.serial, disk.name));
+    let say = |message: &str| machine.log(format_args!("disk {} ({}): {message}", disk.serial, disk.name));
     let methods = prepare(machine, disk).unwrap_or_else(|error| {
         errors.push(format!("{error:#}"));
         say(&format!("{error:#}"));

@@ -4,11 +4,7 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 
 use super::method::{Method, Sanitize};
-use crate::{
-    disks::Disk,
-    machine::{Machine, log},
-    nvme::Identity,
-};
+use crate::{disks::Disk, machine::Machine, nvme::Identity};
 
 /// Four hours; nvme-cli's default is too short for some drives.
 const FORMAT_TIMEOUT: &str = "--timeout=14400000";
@@ -45,7 +41,7 @@ fn merge_namespaces(machine: &Machine, disk: &Disk, identity: Identity) -> Resul
     if identity.can_format_cryptographically()
         && let Err(error) = format(machine, disk, true)
     {
-        log(format_args!("{}: cannot format the old namespaces: {error:#}", disk.name));
+        machine.log(format_args!("{}: cannot format the old namespaces: {error:#}", disk.name));
     }
     for id in allocated {
         machine.run("nvme", &["delete-ns", &device, &format!("--namespace-id={id}")])?;

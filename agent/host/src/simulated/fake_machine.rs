@@ -1,0 +1,176 @@
+//! A machine whose programs are answered from memory, and whose drives are small files.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use proto::machine_discovery::DiscoveryInfo;
+
+use super::hardware::{self, DRIVE_BYTES, DRIVES, VOLUME_BYTES};
+use crate::{
+    inventory,
+    machine::{Machine, Output, RUN, System, fails, names_in, prints},
+};
+
+/// An image whose URL has this in it is not found.
+const MISSING_IMAGE: &str = "missing";
+const PARTITIONS: &str = r#"{"partitiontable": {"partitions": [
+    {"node": "p1", "type": "C12A7328-F81F-11D2-BA4B-00A0C93EC93B"},
+    {"node": "p2", "type": "0FC63DAF-8483-4772-8E79-3D69D8477DE4"}]}}"#;
+/// The files in those partitions.
+const SYSTEM: [&str; 3] = ["EFI/BOOT/BOOTX64.EFI", "EFI/BOOT/BOOTAA64.EFI", "etc/cloud/cloud.cfg"];
+
+/// What can be wrong with a [`FakeMachine`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Fault {
+    /// The kernel does not show the first drive.
+    HiddenDrive,
+    /// The first drive fails every command.
+    BrokenDrive,
+    /// The first drive only claims to erase.
+    LyingDrive,
+    /// A download gives other bytes than the server has.
+    CorruptDownload,
+}
+
+/// A server with two processors, eight GPUs, a DPU and two NVMe drives. Its clones are the same machine.
+#[derive(Debug, Clone)]
+pub struct FakeMachine {
+    root: PathBuf,
+    serial: String,
+    files: Arc<BTreeMap<String, String>>,
+    fault: Arc<Mutex<Option<Fault>>>,
+}
+
+/// The file that every URL gives.
+pub(super) fn disk_image() -> Vec<u8> {
+    [&[0; 512][..], b"EFI PART", &[1; VOLUME_BYTES - 520]].concat()
+}
+
+impl FakeMachine {
+    /// The host with the machine id `id`, which boots over the NIC `mac`. Without a `serial`, it has one that follows from
+    /// its id. From its first boot on, it has files in `directory`.
+    #[must_use]
+    pub fn new(directory: PathBuf, id: &str, serial: &str, mac: &str) -> Self {
+        let tag = id.get(id.len().saturating_sub(6)..).unwrap_or_default().to_uppercase();
+        let serial = if serial.is_empty() { format!("SIM{tag}") } else { serial.to_owned() };
+        let files = Arc::new(hardware::files(&tag, &serial, mac).into_iter().collect());
+        Self { root: directory, serial, files, fault: Arc::default() }
+    }
+
+    /// What its image reports of it. That needs no boot.
+    #[must_use]
+    pub fn inventory(&self) -> DiscoveryInfo {
+        inventory::collect(&self.machine())
+    }
+
+    /// Begins or ends a fault.
+    pub fn set_fault(&self, fault: Option<Fault>) {
+        *self.fault.lock().unwrap_or_else(PoisonError::into_inner) = fault;
+    }
+
+    /// Writes somebody's data to all drives.
+    ///
+    /// # Errors
+    /// If their files cannot be written.
+    pub fn fill(&self) -> io::Result<()> {
+        fs::create_dir_all(self.root.join("dev"))?;
+        self.volumes().try_for_each(|volume| fs::write(volume, [0xda; VOLUME_BYTES]))
+    }
+
+    /// Whether all drives are erased.
+    #[must_use]
+    pub fn is_blank(&self) -> bool {
+        self.volumes().all(|volume| fs::read(volume).is_ok_and(|bytes| bytes == [0; VOLUME_BYTES]))
+    }
+
+    /// Whether a drive has a downloaded image.
+    #[must_use]
+    pub fn has_image(&self) -> bool {
+        self.volumes().any(|volume| fs::read(volume).is_ok_and(|bytes| bytes == disk_image()))
+    }
+
+    /// Empties its memory. At the first boot, its drives have a previous owner's data.
+    pub(super) fn boot(&self) -> io::Result<Machine> {
+        let memory = self.root.join(RUN);
+        if memory.exists() { fs::remove_dir_all(&memory) } else { self.fill() }?;
+        fs::create_dir(memory)?;
+        Ok(self.machine())
+    }
+
+    fn machine(&self) -> Machine {
+        Machine::new(self.root.clone(), Box::new(self.clone()))
+    }
+
+    fn volumes(&self) -> impl Iterator<Item = PathBuf> {
+        DRIVES.iter().map(|drive| self.root.join(format!("dev/{drive}n1")))
+    }
+
+    fn has(&self, fault: Fault) -> bool {
+        *self.fault.lock().unwrap_or_else(PoisonError::into_inner) == Some(fault)
+    }
+
+    /// The key in `files` of a path; `None` for one in the file system.
+    fn key<'a>(&self, path: &'a Path) -> Option<&'a str> {
+        path.strip_prefix(&self.root).ok().filter(|path| !path.starts_with(RUN))?.to_str()
+    }
+}
+
+impl System for FakeMachine {
+    fn run(&self, program: &str, arguments: &[&str]) -> io::Result<Output> {
+        let first_drive = self.root.join("dev").join(DRIVES[0]);
+        let is_for_first = arguments.iter().any(|word| word.starts_with(&*first_drive.to_string_lossy()));
+        match (program, arguments) {
+            // To smartctl, that status means a failing disk.
+            _ if is_for_first && self.has(Fault::BrokenDrive) => return Ok(fails(8, "Input/output error")),
+            ("nvme", ["id-ctrl", ..]) => {
+                // TNVMCAP, and SANICAP with cryptographic erase.
+                return Ok(prints([&[0; 280][..], &DRIVE_BYTES.to_le_bytes(), &[0; 40], &[1], &[0; 3767]].concat()));
+            }
+            ("nvme", ["sanitize-log", ..]) => return Ok(prints([0xff, 0xff, 1, 0])),
+            ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::LyingDrive) => {}
+            ("nvme", ["sanitize", drive, ..]) => fs::write(format!("{drive}n1"), [0; VOLUME_BYTES])?,
+            ("curl", ["--config", config, ..]) if fs::read_to_string(config)?.contains(MISSING_IMAGE) => {
+                return Ok(Output { stdout: b"404".to_vec(), ..fails(22, "") });
+            }
+            ("curl", [_, _, "--output", file, ..]) => {
+                fs::write(file, &disk_image()[usize::from(self.has(Fault::CorruptDownload))..])?;
+            }
+            ("qemu-img", ["convert", .., file, volume]) => drop(fs::copy(file, volume)?),
+            ("sfdisk", ["--json", ..]) => return Ok(prints(PARTITIONS)),
+            ("mount", [.., target]) => {
+                for file in SYSTEM.map(|file| Path::new(target).join(file)) {
+                    file.parent().map_or(Ok(()), fs::create_dir_all)?;
+                    fs::write(file, "")?;
+                }
+            }
+            ("efibootmgr", _) => return Ok(prints("BootOrder: 0000\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
+            ("blockdev" | "dmidecode" | "sfdisk" | "smartctl" | "sync" | "umount", _) => {}
+            _ => return Err(io::ErrorKind::NotFound.into()),
+        }
+        Ok(prints(""))
+    }
+
+    fn pause(&self, _: Duration) {}
+
+    fn read(&self, file: &Path) -> Option<Vec<u8>> {
+        self.key(file).map_or_else(|| fs::read(file).ok(), |key| self.files.get(key).map(|text| text.clone().into()))
+    }
+
+    fn list(&self, directory: &Path) -> BTreeSet<String> {
+        let Some(key) = self.key(directory) else { return names_in(directory) };
+        let start = format!("{key}/");
+        let names =
+            self.files.range(start.clone()..).map_while(|(path, _)| path.strip_prefix(&start)?.split('/').next());
+        names.filter(|name| !(name.starts_with(DRIVES[0]) && self.has(Fault::HiddenDrive))).map(str::to_owned).collect()
+    }
+
+    fn log(&self, message: &str) {
+        tracing::info!(serial = self.serial, "{message}");
+    }
+}

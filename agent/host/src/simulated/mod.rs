@@ -1,0 +1,16 @@
+//! The real steps on a fake machine, for simulated hosts.
+//!
+//! An [`Image`] has no thread, clock or network of its own. It runs until its next [`Request`], which its owner carries
+//! out; dropping it is a power cut. A [`FakeMachine`] answers its programs, and keeps its drives between boots.
+
+mod fake_machine;
+mod hardware;
+mod image;
+#[cfg(test)]
+mod tests;
+
+pub use self::{
+    fake_machine::{FakeMachine, Fault},
+    image::{Image, Request},
+};
+pub use crate::controller::{Answer, Call};
