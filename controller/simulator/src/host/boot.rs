@@ -1,5 +1,5 @@
-//! A booted host: its discovery image gets its task from the controller and reports it as done. The BMC's service
-//! starts it. On a site with the boot service, it boots what the rules say, and reports its hardware and its wipes.
+//! A booted host: its firmware learns what to boot, and the steps of `host-agent` then run on a fake machine. Its BMC
+//! starts and ends it. On a site with the boot service, it boots what the rules say, and reports its hardware and its wipes.
 
 use std::{
     fs,
@@ -9,81 +9,70 @@ use std::{
 };
 
 use anyhow::{Context as _, Result};
+use host_agent::simulated::{Call, FakeMachine, Image, Request};
 use proto::{
-    common::MachineId,
-    forge::{
-        ForgeAgentControlRequest, MachineCleanupInfo, MachineDiscoveryCompletedRequest, MachineRebootCompletedRequest,
-        MachineValidationCompletedRequest, forge_agent_control_response::Action, forge_client::ForgeClient,
-    },
+    MachineId,
+    forge::forge_client::ForgeClient,
     site::{HostDetail, HostRef, site_client::SiteClient},
 };
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
-use tracing::{info, warn};
+use tracing::warn;
 
-use super::{
-    bmc::{Bmc, BootedAs},
-    hardware::{inventory_report, wipe_report},
-    relayed::{Relay, RelayedImage},
-    vendor_bmc::VendorBmc,
-};
+use super::{relayed::Relay, vendor::Vendor, vendor_bmc::VendorBmc, vendor_power::Power};
 
+/// Directory of the hosts' fake machines, beside the file with the controller's address.
+const MACHINES: &str = "fake-machines";
 /// Time limit for a call to the controller.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
-/// Number of attempts to reach the controller.
-const ATTEMPTS: u32 = 600;
+/// Interval at which a host looks whether its self-test has ended.
+const SELF_TEST_POLL: Duration = Duration::from_millis(20);
 
-/// Boots the system. After its boot time, a host reports to the controller until the next power change.
-pub(super) async fn boot(bmc: Arc<Bmc>, generation: u64) {
-    sleep(bmc.boot).await;
-    if !bmc.is_up(generation) {
-        return;
-    }
-    let Some(booted) = bmc.host.clone() else { return };
-    let mut failures = 0;
-    let mut host = BootedHost { booted, system: System::Firmware };
-    while failures < ATTEMPTS && bmc.with(|state| state.generation) == generation {
-        if !bmc.faults().silent {
-            match host.look().await {
-                Ok(Next::Again) => failures = 0,
-                Ok(Next::TenantRuns) => return,
-                Err(error) => {
-                    failures += 1;
-                    warn!("{}: {error:#}", host.booted.host);
-                }
-            }
-        }
-        sleep(host.booted.poll).await;
-    }
+/// Identity of a booted host, and the controller that it reports to.
+struct BootedAs {
+    host: String,
+    /// File with the address of the controller.
+    controller_file: PathBuf,
+    /// Interval at which it requests its task.
+    poll: Duration,
 }
 
 impl VendorBmc {
     /// Puts a host behind this BMC. `boot_time` after each restart, it reports as `host`, a name or machine id, to the
     /// controller whose address is in `controller_file`, and asks for its task at the interval `poll`.
     pub fn attach_host(&self, host: String, controller_file: PathBuf, boot_time: Duration, poll: Duration) {
-        tokio::spawn(boot_of_vendor(self.clone(), BootedAs { host, controller_file, poll }, boot_time));
+        let (vendor, booted) = (Arc::clone(&self.vendor), BootedAs { host, controller_file, poll });
+        let mut power = vendor.power.subscribe();
+        tokio::spawn(async move {
+            let mut changed = power.changed().await;
+            while changed.is_ok() {
+                let boots = *power.borrow_and_update();
+                changed = tokio::select! {
+                    biased;
+                    changed = power.changed() => changed,
+                    () = boot(&vendor, &booted, boot_time), if boots => power.changed().await,
+                };
+            }
+        });
     }
 }
 
-/// Boots the host of a vendor's BMC whenever the BMC starts it.
-pub(super) async fn boot_of_vendor(bmc: VendorBmc, booted: BootedAs, time: Duration) {
-    let mut boots = bmc.boots();
+/// Boots a host, which then reports to the controller until its tenant's system runs.
+async fn boot(vendor: &Vendor, booted: &BootedAs, time: Duration) {
+    sleep(time).await;
+    while vendor.power_state() == Power::PoweringOn {
+        sleep(SELF_TEST_POLL).await;
+    }
+    let mut host = BootedHost { booted, system: System::Firmware };
     loop {
-        if boots == bmc.boots() {
-            sleep(booted.poll).await;
-            continue;
-        }
-        boots = bmc.boots();
-        sleep(time).await;
-        let mut host = BootedHost { booted: booted.clone(), system: System::Firmware };
-        while boots == bmc.boots() {
+        if !vendor.bmc_faults().silent {
             match host.look().await {
                 Ok(Next::Again) => {}
-                Ok(Next::TenantRuns) => break,
+                Ok(Next::TenantRuns) => return,
                 Err(error) => warn!("{}: {error:#}", booted.host),
             }
-            sleep(booted.poll).await;
         }
+        sleep(booted.poll).await;
     }
 }
 
@@ -97,19 +86,19 @@ enum Next {
 enum System {
     /// It has yet to learn what to boot.
     Firmware,
-    /// The discovery image, which has reported that it is up.
-    Discovery { reports_hardware: bool },
+    /// The discovery image, with the host's identity.
+    Discovery(Image, MachineId),
     /// The site's image without an identity, on a host with an instance.
-    Relayed(RelayedImage),
+    Relayed { image: Image, has_reported: bool },
 }
 
 /// A booted host.
-struct BootedHost {
-    booted: BootedAs,
+struct BootedHost<'a> {
+    booted: &'a BootedAs,
     system: System,
 }
 
-impl BootedHost {
+impl BootedHost<'_> {
     /// One turn of whatever runs on the host.
     async fn look(&mut self) -> Result<Next> {
         let address = controller_address(&self.booted.controller_file)?;
@@ -117,92 +106,83 @@ impl BootedHost {
         let channel = timeout(CALL_TIMEOUT, endpoint.connect()).await??;
         let name = HostRef { host: self.booted.host.clone() };
         let host = SiteClient::new(channel.clone()).get_host(name.clone()).await?.into_inner();
-        if let System::Discovery { reports_hardware } = self.system {
-            return self.do_task(&host, channel, reports_hardware).await;
-        }
-        let choice = SiteClient::new(channel.clone()).explain_host(name).await?.into_inner().boots;
-        let (target, relay) = (choice.as_ref().map(|choice| choice.target.as_str()), Relay::of(&host, channel.clone()));
-        if let System::Relayed(image) = &mut self.system {
-            // A simulated host can boot before the release that restarted it is stored.
-            let restarts = match relay {
-                Some(mut relay) => image.work(&mut relay, target == Some("discovery")).await?,
-                None => true,
-            };
-            if restarts {
-                self.system = System::Firmware;
-            }
-            return Ok(Next::Again);
-        }
-        let state = host.summary.as_ref().map_or("", |summary| summary.state.as_str());
-        match (target, relay) {
-            (Some("disk"), None) => Ok(Next::TenantRuns),
-            (Some("disk"), Some(mut relay)) => relay.phone_home().await.map(|()| Next::TenantRuns),
-            (Some("discovery" | "installer"), Some(mut relay)) => {
-                if relay.boots_image().await? {
-                    self.system = System::Relayed(RelayedImage::default());
+        let choice = match self.system {
+            System::Discovery(..) => None,
+            _ => SiteClient::new(channel.clone()).explain_host(name).await?.into_inner().boots,
+        };
+        let (target, mut relay) =
+            (choice.as_ref().map(|choice| choice.target.as_str()), Relay::of(&host, channel.clone()));
+        let forge = ForgeClient::new(channel);
+        if matches!(self.system, System::Firmware) {
+            let summary = host.summary.clone().unwrap_or_default();
+            let id: MachineId = summary.machine_id.parse()?;
+            match (target, &mut relay) {
+                (Some("disk"), None) => return Ok(Next::TenantRuns),
+                (Some("disk"), Some(relay)) => return relay.phone_home().await.map(|()| Next::TenantRuns),
+                (Some("discovery" | "installer"), Some(relay)) => {
+                    if relay.boots_image().await? {
+                        let image = Image::installer(&self.machine(&host))?;
+                        self.system = System::Relayed { image, has_reported: false };
+                    }
+                    return Ok(Next::Again);
                 }
-                Ok(Next::Again)
-            }
-            (Some("nothing"), Some(_)) if awaits_restart_for_tenant(state) => Ok(Next::Again),
-            // Without the boot service, or without `boots` in the rules, the site's own boot server goes by the state.
-            _ => {
-                let up = MachineRebootCompletedRequest { machine_id: Some(machine_id(&host)) };
-                ForgeClient::new(channel.clone()).reboot_completed(up).await?;
-                self.says("rebooted");
-                if boots_tenant(state) {
+                (Some("nothing"), Some(_)) if awaits_restart_for_tenant(&summary.state) => return Ok(Next::Again),
+                // Without the boot service, or without `boots` in the rules, the site's own boot server goes by the state.
+                _ if boots_tenant(&summary.state) => {
+                    Call::Booted.send(forge, &id).await?;
                     return Ok(Next::TenantRuns);
                 }
-                let reports_hardware = target == Some("discovery");
-                self.system = System::Discovery { reports_hardware };
-                self.discover(&host, channel.clone(), reports_hardware).await?;
-                self.do_task(&host, channel, reports_hardware).await
+                _ => {
+                    // A site that knows the disks accepts no report without them.
+                    let reports_hardware = target == Some("discovery") || host.hardware.is_some();
+                    let image = Image::discovery(&self.machine(&host), id.clone(), reports_hardware)?;
+                    self.system = System::Discovery(image, id);
+                }
             }
         }
-    }
-
-    /// The discovery image asks for its task, and does it.
-    async fn do_task(&self, host: &HostDetail, channel: Channel, reports_hardware: bool) -> Result<Next> {
-        let (mut forge, id) = (ForgeClient::new(channel.clone()), machine_id(host));
-        let machine_id = Some(id.clone());
-        let asks = ForgeAgentControlRequest { machine_id: machine_id.clone() };
-        match forge.forge_agent_control(asks).await?.into_inner().action {
-            Some(Action::Discovery(_)) => self.discover(host, channel, reports_hardware).await?,
-            Some(Action::Reset(_)) => {
-                // A site that knows the disks accepts no report without them.
-                let wipe = (reports_hardware || host.hardware.is_some()).then(|| wipe_report(&id));
-                forge.cleanup_machine_completed(MachineCleanupInfo { machine_id, wipe, ..Default::default() }).await?;
-                self.says("cleaned");
-            }
-            Some(Action::MachineValidation(run)) => {
-                let validation_id = run.validation_id;
-                let passed =
-                    MachineValidationCompletedRequest { machine_id, validation_id, machine_validation_error: None };
-                forge.machine_validation_completed(passed).await?;
-                self.says("validated");
-            }
-            _ => {}
+        if self.system.work(&forge, relay, target == Some("discovery")).await? {
+            self.system = System::Firmware;
         }
         Ok(Next::Again)
     }
 
-    async fn discover(&self, host: &HostDetail, channel: Channel, reports_hardware: bool) -> Result<()> {
-        let (mut forge, id) = (ForgeClient::new(channel), machine_id(host));
-        if reports_hardware {
-            let serial = host.summary.as_ref().map_or("", |summary| summary.serial.as_str());
-            forge.discover_machine(inventory_report(&id, serial, &host.mac)).await?;
-        }
-        forge.discovery_completed(MachineDiscoveryCompletedRequest { machine_id: Some(id) }).await?;
-        self.says("discovered");
-        Ok(())
-    }
-
-    fn says(&self, what: &str) {
-        info!("{}: reported {what}", self.booted.host);
+    fn machine(&self, host: &HostDetail) -> FakeMachine {
+        let (id, serial) = host.summary.as_ref().map_or(("", ""), |summary| (&summary.machine_id, &summary.serial));
+        FakeMachine::new(self.booted.controller_file.with_file_name(MACHINES).join(id), id, serial, &host.mac)
     }
 }
 
-fn machine_id(host: &HostDetail) -> MachineId {
-    MachineId { id: host.summary.as_ref().map(|summary| summary.machine_id.clone()).unwrap_or_default() }
+impl System {
+    /// Carries out the requests of an image until it pauses or begins a step. Tells whether the host restarts.
+    async fn work(
+        &mut self,
+        forge: &ForgeClient<Channel>,
+        mut relay: Option<Relay>,
+        is_discovery: bool,
+    ) -> Result<bool> {
+        loop {
+            match (&mut *self, &mut relay) {
+                (Self::Discovery(image, id), _) => match image.go_on() {
+                    Request::Controller(call, answer) => answer.send(call.send(forge.clone(), id).await)?,
+                    Request::Wipe => {}
+                    other => return Ok(matches!(other, Request::Restart)),
+                },
+                (Self::Relayed { image, has_reported }, Some(relay)) => match image.go_on() {
+                    Request::Relayed(report, answer) => {
+                        *has_reported |= report.is_some();
+                        answer.send(relay.send(report.as_ref()).await?)?;
+                    }
+                    // A simulated host can boot before the controller has recorded its restart, and then has to ask again.
+                    Request::Pause if is_discovery && !*has_reported => {
+                        return relay.boots_image().await.map(|_| false);
+                    }
+                    other => return Ok(matches!(other, Request::Restart)),
+                },
+                // A simulated host can boot before the release that restarted it is stored.
+                _ => return Ok(true),
+            }
+        }
+    }
 }
 
 /// Whether the shipped rules let a host with an instance wait in its firmware in this state.

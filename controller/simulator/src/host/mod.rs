@@ -1,7 +1,6 @@
-//! Simulated hosts and BMCs: each BMC is a Redfish service on its own port. A restart boots a host that gets its task
-//! from the controller and reports it as done, like the discovery image of a site.
+//! Simulated hosts and BMCs: each BMC is a Redfish service on its own port, with the behaviour of a profile. A restart
+//! boots a host that runs the steps of the discovery image on a fake machine.
 
-mod bmc;
 mod boot;
 mod config;
 mod described;
@@ -10,7 +9,6 @@ mod identity;
 mod moved;
 mod new_firmware;
 mod profile;
-mod redfish;
 mod relayed;
 mod serve;
 mod vendor;
@@ -20,13 +18,14 @@ mod vendor_faults;
 mod vendor_firmware;
 mod vendor_log;
 mod vendor_post;
+mod vendor_power;
 mod vendor_service;
 
-pub use bmc::{BmcFaults, BmcView, Power};
 pub use boot::controller_address;
 pub use config::{SimHostConfig, SystemConfig};
 pub use hardware::{inventory_report, wipe_report};
 pub use identity::DpuCard;
 pub use serve::{SimBmc, serve_bmcs};
 pub use vendor_bmc::VendorBmc;
-pub use vendor_faults::VendorFaults;
+pub use vendor_faults::{BmcFaults, VendorFaults};
+pub use vendor_power::{BmcView, Power};

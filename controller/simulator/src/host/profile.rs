@@ -8,8 +8,11 @@ use serde_json::Value;
 
 use super::vendor_log::EventLog;
 
+/// The profile of a BMC without a vendor.
+pub(super) const PLAIN: &str = "plain";
+
 /// Profiles by vendor.
-const PROFILES: [(&str, &str); 12] = [
+const PROFILES: [(&str, &str); 13] = [
     ("dell", include_str!("vendors/dell.yaml")),
     ("hpe", include_str!("vendors/hpe.yaml")),
     ("lenovo", include_str!("vendors/lenovo.yaml")),
@@ -22,6 +25,7 @@ const PROFILES: [(&str, &str); 12] = [
     ("supermicro-gb300", include_str!("vendors/supermicro-gb300.yaml")),
     ("bluefield", include_str!("vendors/bluefield.yaml")),
     ("generic", include_str!("vendors/generic.yaml")),
+    (PLAIN, include_str!("vendors/plain.yaml")),
 ];
 
 /// MAC address of the boot NIC in the profiles' files.
@@ -58,6 +62,8 @@ pub(super) struct Profile {
     /// What is different while the machine boots.
     #[serde(default)]
     pub(super) self_test: SelfTest,
+    /// Properties that the system shows while it is off.
+    pub(super) shows_when_off: Option<Value>,
     /// Which settings make up its lockdown, if it has one.
     pub(super) lock: Option<Lock>,
     pub(super) system: String,
@@ -65,6 +71,12 @@ pub(super) struct Profile {
     pub(super) reset: String,
     /// Supported reset types.
     pub(super) resets: Vec<String>,
+    /// `On` does nothing to a system that is on, nor `PowerCycle` to one that is off.
+    #[serde(default)]
+    pub(super) skips_idle_resets: bool,
+    /// The system has `LastResetTime`.
+    #[serde(default)]
+    pub(super) shows_last_reset: bool,
     /// Path of the action that changes the UEFI password.
     pub(super) password: Option<String>,
     /// That action only sets a first password.

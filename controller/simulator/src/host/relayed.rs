@@ -1,7 +1,6 @@
-//! A host with an instance, on a site with the boot service. It calls the controller as its DPU would relay it, and
-//! downloads nothing.
+//! A host with an instance, on a site with the boot service. It calls the controller as its DPU would relay it.
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use proto::{
     common::{InstanceId, MachineId},
     forge::{
@@ -10,26 +9,14 @@ use proto::{
     },
     site::HostDetail,
 };
-use tonic::transport::Channel;
-use types::installer::{FailureCause, Install, Report, Step, Task};
-
-/// An image whose URL has this in it is not found.
-const MISSING_IMAGE: &str = "missing";
-const IMAGE_BYTES: u64 = 400_000_000;
+use tonic::{Status, transport::Channel};
+use types::installer::Report;
 
 /// The way from a host through its primary DPU to the controller.
 pub(super) struct Relay {
     forge: ForgeClient<Channel>,
     dpu: MachineId,
     instance: InstanceId,
-}
-
-/// What the site's image has done since it started.
-#[derive(Default)]
-pub(super) struct RelayedImage {
-    has_reported_boot: bool,
-    /// Steps of the installation that it has reported.
-    steps: usize,
 }
 
 impl Relay {
@@ -61,11 +48,15 @@ impl Relay {
         Ok(())
     }
 
-    async fn report(&mut self, report: &Report) -> Result<()> {
-        self.call(Resource::Report, serde_json::to_vec(report)?).await.map(drop)
+    /// Sends a report of the site's image, or without one asks for its task.
+    pub(super) async fn send(&mut self, report: Option<&Report>) -> Result<Result<String, Status>> {
+        Ok(match report {
+            Some(report) => self.call(Resource::Report, serde_json::to_vec(report)?).await,
+            None => self.call(Resource::Task, Vec::new()).await,
+        })
     }
 
-    async fn call(&mut self, resource: Resource, content: Vec<u8>) -> Result<String> {
+    async fn call(&mut self, resource: Resource, content: Vec<u8>) -> Result<String, Status> {
         let request = RelayedBootRequest {
             dpu_machine_id: Some(self.dpu.clone()),
             instance_id: Some(self.instance.clone()),
@@ -73,42 +64,5 @@ impl Relay {
             content,
         };
         Ok(self.forge.relay_boot_request(request).await?.into_inner().content)
-    }
-}
-
-impl RelayedImage {
-    /// Asks for its task and does a step of it. Tells whether the host restarts.
-    pub(super) async fn work(&mut self, relay: &mut Relay, is_discovery: bool) -> Result<bool> {
-        let task = relay.call(Resource::Task, Vec::new()).await?;
-        match serde_json::from_str(&task).context("the image's task")? {
-            Task::Reboot => return Ok(true),
-            Task::ReportBoot => {
-                relay.report(&Report::Booted).await?;
-                self.has_reported_boot = true;
-            }
-            Task::Install(install) => {
-                relay.report(&self.progress(&install)).await?;
-                self.steps += 1;
-            }
-            // A simulated host can boot before the controller has recorded its restart, and then has to ask again.
-            Task::Wait if is_discovery && !self.has_reported_boot => {
-                relay.boots_image().await?;
-            }
-            Task::Wait => {}
-        }
-        Ok(false)
-    }
-
-    fn progress(&self, install: &Install) -> Report {
-        let attempt = install.attempt;
-        if install.url.contains(MISSING_IMAGE) {
-            return Report::Failed { attempt, cause: FailureCause::Download, detail: "HTTP status 404".to_owned() };
-        }
-        match [Step::Downloading, Step::Writing].get(self.steps) {
-            Some(&step) => {
-                Report::Progress { attempt, step, done_bytes: IMAGE_BYTES / 2, total_bytes: Some(IMAGE_BYTES) }
-            }
-            None => Report::Installed { attempt },
-        }
     }
 }

@@ -1,31 +1,22 @@
 //! Starts BMCs: one in this process, for tests of the controller's parts, or a rack of them with their hosts, as the
 //! program `sim-host`.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    sync::{Arc, Mutex, atomic::Ordering},
-    time::Duration,
-};
+use std::{collections::BTreeMap, fs, future, time::Duration};
 
 use anyhow::{Context as _, Result};
-use tokio::{net::TcpListener, task::JoinSet};
 
 use super::{
-    bmc::{Bmc, BmcFaults, BootedAs, FaultSource, Power, locked},
-    boot::{boot, boot_of_vendor},
     config::SimHostConfig,
-    redfish::router,
+    profile::{PLAIN, Profile},
     vendor_bmc::VendorBmc,
+    vendor_faults::BmcFaults,
+    vendor_power::Power,
 };
 
-/// A simulated BMC on a loopback port of this process. Its system boots at once, and no host reports from it. It runs
-/// until the runtime that started it ends.
+/// A BMC with the profile `plain`, on a loopback port of this process. Its system boots at once, and no host reports
+/// from it. It runs until the runtime that started it ends.
 #[derive(Debug, Clone)]
-pub struct SimBmc {
-    url: String,
-    bmc: Arc<Bmc>,
-}
+pub struct SimBmc(VendorBmc);
 
 impl SimBmc {
     /// Starts a BMC.
@@ -33,100 +24,79 @@ impl SimBmc {
     /// # Errors
     /// If no port is available.
     pub async fn start(faults: BmcFaults) -> Result<Self> {
-        let (listener, url) = listen(0).await?;
-        let bmc = Arc::new(Bmc::new("simulated", None, Duration::ZERO, FaultSource::Memory(Mutex::new(faults))));
-        let service = router(Arc::clone(&bmc));
-        tokio::spawn(async move { axum::serve(listener, service).await });
-        Ok(Self { url, bmc })
+        let bmc = Self(VendorBmc::start(PLAIN).await?);
+        bmc.set_faults(|own| *own = faults);
+        Ok(bmc)
     }
 
     /// Where clients reach it.
     #[must_use]
     pub fn url(&self) -> &str {
-        &self.url
+        self.0.url()
     }
 
     /// Changes its faults.
     pub fn set_faults(&self, change: impl FnOnce(&mut BmcFaults)) {
-        if let FaultSource::Memory(faults) = &self.bmc.faults {
-            change(&mut locked(faults));
-        }
+        self.0.vendor.with(|state| change(&mut state.bmc_faults));
     }
 
     /// Executed resets, oldest first.
     #[must_use]
     pub fn resets(&self) -> Vec<String> {
-        self.bmc.view().resets
+        self.0.vendor.view().resets
     }
 
     /// Executes a reset without a request.
     pub fn reset(&self, kind: &str) {
-        self.bmc.reset(kind);
+        self.0.vendor.reset(kind).ok();
     }
 
     /// Whether the system is off.
     #[must_use]
     pub fn is_off(&self) -> bool {
-        self.bmc.view().power == Power::Off
+        self.0.vendor.view().power == Power::Off
     }
 
     /// Turns the system off, like its power button.
     pub fn turn_off(&self) {
-        self.bmc.turn_off();
+        self.0.vendor.turn_off();
     }
 
     /// Number of received requests.
     #[must_use]
     pub fn requests(&self) -> usize {
-        self.bmc.requests.load(Ordering::Relaxed)
+        self.0.requests()
     }
 }
 
-/// Serves all BMCs until one of them fails.
+/// Serves all BMCs for ever.
 ///
 /// # Errors
-/// If a port or the address file is unavailable, or a server ends.
+/// If a port or the address file is unavailable, or a vendor is unknown.
 pub async fn serve_bmcs(config: &SimHostConfig) -> Result<()> {
-    let mut servers = JoinSet::new();
     let mut addresses = BTreeMap::new();
+    let [boot_time, poll] = [config.boot_secs, config.poll_secs].map(Duration::from_secs_f64);
     for (system, settings) in &config.systems {
-        let host = settings.host.clone().map(|host| BootedAs {
-            host,
-            controller_file: config.controller_file.clone(),
-            poll: Duration::from_secs_f64(config.poll_secs),
-        });
-        let boot_time = Duration::from_secs_f64(config.boot_secs);
-        if !settings.vendor.is_empty() {
-            let bmc = VendorBmc::start_at(&settings.vendor, &settings.mac, settings.port).await;
-            let bmc = bmc.with_context(|| format!("BMC of {system}"))?;
-            addresses.insert(system.clone(), bmc.url().to_owned());
-            if let Some(host) = host {
-                tokio::spawn(boot_of_vendor(bmc, host, boot_time));
+        let is_plain = settings.vendor.is_empty();
+        let profile = Profile::of(if is_plain { PLAIN } else { &settings.vendor }, &settings.mac);
+        let faults = config.faults.join(format!("{system}.toml"));
+        let bmc = async { VendorBmc::listen(profile?, ([127, 0, 0, 1], settings.port).into(), Some(faults)).await };
+        let bmc = bmc.await.with_context(|| format!("BMC of {system}"))?;
+        addresses.insert(system.clone(), bmc.url().to_owned());
+        if let Some(host) = &settings.host {
+            bmc.attach_host(host.clone(), config.controller_file.clone(), boot_time, poll);
+        }
+        if is_plain {
+            bmc.set_faults(|faults| faults.boot_secs = config.boot_secs);
+            if config.boots_at_start {
+                // Only its host starts: the BMC has seen no reset.
+                bmc.vendor.power.send_replace(true);
             }
-            continue;
         }
-        let (listener, url) = listen(settings.port).await.with_context(|| format!("BMC of {system}"))?;
-        addresses.insert(system.clone(), url);
-        let faults = FaultSource::File(config.faults.join(format!("{system}.toml")));
-        let bmc = Arc::new(Bmc::new(system, host, boot_time, faults));
-        if config.boots_at_start {
-            tokio::spawn(boot(bmc.clone(), 0));
-        }
-        servers.spawn(async move { axum::serve(listener, router(bmc)).await });
     }
     let file = &config.address_file;
     let unfinished = file.with_extension("part");
     fs::write(&unfinished, serde_json::to_string_pretty(&addresses)?)?;
     fs::rename(&unfinished, file).with_context(|| format!("write {}", file.display()))?;
-    while let Some(ended) = servers.join_next().await {
-        ended??;
-    }
-    Ok(())
-}
-
-/// A loopback port and its URL; 0 chooses a free port.
-async fn listen(port: u16) -> Result<(TcpListener, String)> {
-    let listener = TcpListener::bind(("127.0.0.1", port)).await?;
-    let url = format!("http://{}", listener.local_addr()?);
-    Ok((listener, url))
+    future::pending().await
 }

@@ -3,18 +3,20 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex},
+    fs,
+    path::PathBuf,
+    sync::{Arc, Mutex, PoisonError},
     time::{Instant, SystemTime},
 };
 
 use serde_json::{Value, json};
+use tokio::sync::watch;
 
 use super::{
-    bmc::locked,
     described::{link, merge},
     new_firmware::NewFirmware,
     profile::Profile,
-    vendor_faults::VendorFaults,
+    vendor_faults::{BmcFaults, VendorFaults},
 };
 use crate::{BMC_PASSWORD, BMC_USER, passwords::note_password};
 
@@ -42,6 +44,10 @@ pub(super) struct VendorState {
     /// The body of the last change at each path.
     pub(super) bodies: BTreeMap<String, Value>,
     pub(super) faults: VendorFaults,
+    pub(super) bmc_faults: BmcFaults,
+    /// Executed resets, oldest first, and the number of refused ones.
+    pub(super) resets: Vec<String>,
+    pub(super) refused_resets: u32,
     /// Running firmware updates, by the path of their task.
     pub(super) updates: BTreeMap<String, NewFirmware>,
     /// Firmware that waits for a restart.
@@ -53,11 +59,15 @@ pub(super) struct VendorState {
 #[derive(Debug)]
 pub(super) struct Vendor {
     pub(super) profile: Profile,
+    /// Changes whenever the system begins to boot (true) or is turned off.
+    pub(super) power: watch::Sender<bool>,
+    /// A file, possibly missing, in which a test in another process writes the [`BmcFaults`].
+    fault_file: Option<PathBuf>,
     state: Mutex<VendorState>,
 }
 
 impl Vendor {
-    pub(super) fn new(profile: Profile) -> Self {
+    pub(super) fn new(profile: Profile, fault_file: Option<PathBuf>) -> Self {
         let mut resources = profile.resources.clone();
         for (path, settings) in &profile.settings {
             resources.entry(path.clone()).or_insert_with(|| json!({ "@odata.id": path }));
@@ -87,15 +97,27 @@ impl Vendor {
             changes: Vec::new(),
             bodies: BTreeMap::new(),
             faults: VendorFaults::default(),
+            bmc_faults: BmcFaults::default(),
+            resets: Vec::new(),
+            refused_resets: 0,
             updates: BTreeMap::new(),
             staged: Vec::new(),
             bundle_url: None,
         };
-        Self { profile, state: Mutex::new(state) }
+        Self { profile, power: watch::Sender::new(true), fault_file, state: Mutex::new(state) }
     }
 
     pub(super) fn with<T>(&self, change: impl FnOnce(&mut VendorState) -> T) -> T {
-        change(&mut locked(&self.state))
+        // After a panic, the failed test reports its own reason.
+        change(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(super) fn bmc_faults(&self) -> BmcFaults {
+        let Some(file) = &self.fault_file else { return self.with(|state| state.bmc_faults.clone()) };
+        toml::from_str(&fs::read_to_string(file).unwrap_or_default()).unwrap_or_else(|error| {
+            eprintln!("{}: {error}", file.display());
+            BmcFaults::default()
+        })
     }
 
     /// Whether the lockdown is on and refuses changes at this path.
@@ -272,23 +294,5 @@ impl Vendor {
                 members.sort_by_key(|link| link["@odata.id"].as_str().and_then(place).unwrap_or(usize::MAX));
             }
         });
-    }
-
-    /// Executes a reset of this type; false if it is not supported.
-    pub(super) fn reset(&self, kind: &str) -> bool {
-        if !self.profile.resets.iter().any(|known| known == kind) {
-            return false;
-        }
-        match kind {
-            _ if self.with(|state| VendorFaults::next(&mut state.faults.ignored_resets)) => {}
-            "ForceOff" | "GracefulShutdown" => self.with(|state| {
-                state.boot_began = None;
-                if let Some(system) = state.resources.get_mut(&self.profile.system) {
-                    system["PowerState"] = "Off".into();
-                }
-            }),
-            _ => self.begin_boot(),
-        }
-        true
     }
 }

@@ -1,6 +1,32 @@
-//! Faults of a vendor's BMC as data, for tests with tables of faults.
+//! Faults of a BMC as data, for tests with tables of faults.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+
+/// Faults of a BMC's responses and its system's power, which may change at any time. In a file, they are TOML.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct BmcFaults {
+    /// Every request is refused, with 503.
+    pub down: bool,
+    /// No request gets a response.
+    pub hangs: bool,
+    /// Delay of every response in seconds.
+    pub slow_secs: f64,
+    /// Number of resets that are refused, from the start of the simulation.
+    pub refuse_resets: u32,
+    /// Resets wait while this is set, and are then executed.
+    pub holds_resets: bool,
+    /// It reports that it has no power cycle, like iLO and XCC.
+    pub lacks_power_cycle: bool,
+    /// A system that is off is reported as powering off.
+    pub never_quite_off: bool,
+    /// It reports only the power state: neither the last reset nor the supported reset types.
+    pub terse: bool,
+    /// The system never comes up.
+    pub never_boots: bool,
+    /// The host comes up but does not report.
+    pub silent: bool,
+}
 
 /// Faults of a vendor's BMC.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]

@@ -19,10 +19,14 @@ impl Vendor {
                 system["PowerState"] = "On".into();
             }
         });
+        self.power.send_replace(true);
         self.end_boot_if_due();
     }
 
     pub(super) fn end_boot_if_due(&self) {
+        if !self.is_booting() || self.bmc_faults().never_boots {
+            return;
+        }
         let ended = self.with(|state| {
             let takes = Duration::from_secs_f64(state.faults.boot_secs);
             state.boot_began.take_if(|began| began.elapsed() >= takes)

@@ -2,6 +2,7 @@
 
 use std::{
     net::SocketAddr,
+    path::PathBuf,
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -24,7 +25,8 @@ use super::{
     profile::{EtagRule, PROFILE_MAC, Profile},
     vendor::{Vendor, VendorState},
     vendor_bmc::VendorBmc,
-    vendor_faults::VendorFaults,
+    vendor_faults::{BmcFaults, VendorFaults},
+    vendor_power::ResetError,
 };
 
 /// The password on every machine's label.
@@ -53,7 +55,11 @@ impl VendorBmc {
     /// # Errors
     /// If there is no profile of the vendor, or the address is not available.
     pub async fn start_on(vendor: &str, mac: &str, address: SocketAddr) -> Result<Self> {
-        let vendor = Arc::new(Vendor::new(Profile::of(vendor, mac)?));
+        Self::listen(Profile::of(vendor, mac)?, address, None).await
+    }
+
+    pub(super) async fn listen(profile: Profile, address: SocketAddr, fault_file: Option<PathBuf>) -> Result<Self> {
+        let vendor = Arc::new(Vendor::new(profile, fault_file));
         let listener = TcpListener::bind(address).await?;
         let url = format!("http://{}", listener.local_addr()?);
         let service = Router::new().fallback(serve).with_state(Arc::clone(&vendor));
@@ -66,24 +72,37 @@ async fn serve(State(vendor): State<Arc<Vendor>>, request: Request) -> Response 
     let (head, body) = request.into_parts();
     let Ok(body) = axum::body::to_bytes(body, 64 << 20).await else { return broken_off() };
     let path = head.uri.path().trim_end_matches('/').to_owned();
+    if path == "/sim" {
+        return Json(vendor.view()).into_response();
+    }
     let is_moved = vendor.with(|state| state.faults.moved);
     let (path, body) = if is_moved { (moved::inner(&path), moved::request(&body)) } else { (path, body) };
     vendor.with(|state| state.requests += 1);
-    let slow = vendor.with(|state| state.faults.slow_secs);
-    tokio::time::sleep(Duration::from_secs_f64(slow)).await;
+    let faults = vendor.bmc_faults();
+    if faults.hangs {
+        std::future::pending::<()>().await;
+    }
+    let slow = faults.slow_secs + vendor.with(|state| state.faults.slow_secs);
+    if slow > 0.0 {
+        tokio::time::sleep(Duration::from_secs_f64(slow)).await;
+    }
+    if faults.down {
+        return refusal(StatusCode::SERVICE_UNAVAILABLE, "ServiceShuttingDown", "The service is shutting down.");
+    }
     if vendor.with(|state| state.faults.gone || VendorFaults::next(&mut state.faults.drops)) {
         return broken_off();
     }
     let holds =
         |state: &mut VendorState| state.faults.holds_changes.as_ref().is_some_and(|end| path.ends_with(end.as_str()));
+    let holds_reset = || path == vendor.profile.reset && vendor.bmc_faults().holds_resets;
     let mut held = None;
-    while head.method != Method::GET && vendor.with(holds) {
+    while head.method != Method::GET && (vendor.with(holds) || holds_reset()) {
         held.get_or_insert_with(|| vendor.with(|state| Arc::clone(&state.held)));
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     drop(held);
     vendor.end_boot_if_due();
-    let answer = answer(&vendor, &head.method, &path, &head.headers, &body);
+    let answer = answer(&vendor, &head.method, &path, &head.headers, &body, &faults);
     if head.method != Method::GET && answer.status().is_success() && vendor.goes_with(&path) {
         return broken_off();
     }
@@ -102,7 +121,14 @@ fn broken_off() -> Response {
     Body::from_stream(broken).into_response()
 }
 
-fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, body: &Bytes) -> Response {
+fn answer(
+    vendor: &Vendor,
+    method: &Method,
+    path: &str,
+    headers: &HeaderMap,
+    body: &Bytes,
+    faults: &BmcFaults,
+) -> Response {
     let refuse = |status: StatusCode, id: &str, message: &str| {
         vendor.with(|state| state.refused.push(format!("{method} {path}: {message}")));
         refusal(status, id, message)
@@ -140,6 +166,8 @@ fn answer(vendor: &Vendor, method: &Method, path: &str, headers: &HeaderMap, bod
         vendor.look_at_update(path);
         let (resource, tag) = vendor.with(|state| (state.resources.get(path).cloned(), state.tags));
         let resource = resource.map(|resource| described(path, &vendor.shown(path, resource)));
+        let resource = resource
+            .map(|whole| if path == vendor.profile.system { vendor.shown_system(whole, faults) } else { whole });
         let resource = resource.map(|whole| vendor.with(|state| crate::mutated_json(whole, &state.faults.mutations)));
         return match (resource, vendor.profile.etag) {
             (None, _) => refuse(StatusCode::NOT_FOUND, "ResourceMissingAtURI", "There is no such resource."),
@@ -290,9 +318,15 @@ type Refusal = (StatusCode, &'static str, &'static str);
 
 fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> {
     if path == vendor.profile.reset {
-        let kind = body["ResetType"].as_str().unwrap_or_default();
-        let unknown = (StatusCode::BAD_REQUEST, "ActionParameterNotSupported", "Unknown ResetType.");
-        return if vendor.reset(kind) { Ok(StatusCode::NO_CONTENT.into_response()) } else { Err(unknown) };
+        return match vendor.reset(body["ResetType"].as_str().unwrap_or_default()) {
+            Ok(()) => Ok(StatusCode::NO_CONTENT.into_response()),
+            Err(ResetError::Refused) => {
+                Err((StatusCode::SERVICE_UNAVAILABLE, "ServiceTemporarilyUnavailable", "Try again later."))
+            }
+            Err(ResetError::Unknown) => {
+                Err((StatusCode::BAD_REQUEST, "ActionParameterNotSupported", "Unknown ResetType."))
+            }
+        };
     }
     if Some(path) == vendor.profile.password.as_deref() {
         let (old, new) = (body["OldPassword"].as_str(), body["NewPassword"].as_str());
@@ -306,6 +340,9 @@ fn post(vendor: &Vendor, path: &str, body: &Value) -> Result<Response, Refusal> 
     }
     if Some(path) == vendor.profile.jobs.as_deref() {
         return Ok(started(&vendor.start_job("Configure: BIOS.Setup.1-1", true)));
+    }
+    if path.ends_with("/UpdateService.SimpleUpdate") && body["ImageURI"].as_str().is_none_or(str::is_empty) {
+        return Err((StatusCode::BAD_REQUEST, "ActionParameterMissing", "ImageURI is missing."));
     }
     let is_dpu_image = body["Targets"][0].as_str().is_some_and(|target| target.ends_with("/DPU_OS"));
     if path.ends_with("/Actions/UpdateService.SimpleUpdate") && vendor.profile.updates.is_some() && !is_dpu_image {
