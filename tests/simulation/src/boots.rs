@@ -20,7 +20,7 @@ impl Site {
         if !self.is_same_boot(at, boots) || system == System::None {
             return Ok(());
         }
-        self.hosts[at].system = system;
+        (self.hosts[at].system, self.hosts[at].image) = (system, None);
         if system == System::Tenant {
             return self.boot_disk(at).await;
         }

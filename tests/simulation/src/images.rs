@@ -1,18 +1,13 @@
-//! What runs on hosts: the discovery image, which works for the controller, or the tenant's system.
+//! What runs on hosts: the site's image, whose steps are those of `host-agent` on a fake machine, or the tenant's system.
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
-use proto::{
-    common::MachineId,
-    forge::{
-        ForgeAgentControlRequest, MachineCleanupInfo, MachineDiscoveryCompletedRequest, MachineRebootCompletedRequest,
-        forge_agent_control_response::Action, forge_server::Forge as _, machine_cleanup_info::CleanupResult,
-    },
-};
-use tonic::Request;
+use anyhow::{Result, bail, ensure};
+use host_agent::simulated::{Answer, Call, Fault, Image, Request};
+use proto::forge::{MachineCleanupInfo, forge_client::ForgeClient, forge_server::ForgeServer};
+use types::installer::Report;
 
-use crate::{machines::System, site::Site};
+use crate::{bmc::Machine, machines::System, site::Site};
 
 impl Site {
     /// A host has booted, or its discovery image asks for work.
@@ -40,8 +35,7 @@ impl Site {
     pub(crate) async fn run_system(&mut self, at: usize) -> Result<()> {
         match self.hosts[at].system {
             System::None => Ok(()),
-            System::Discovery => self.discovery_image(at).await,
-            System::Relayed => self.relayed_image(at).await,
+            System::Discovery | System::Relayed => self.run_image(at).await,
             System::Tenant => {
                 self.hosts[at].next_look += Duration::from_secs(3_600);
                 Ok(())
@@ -59,73 +53,79 @@ impl Site {
             return Ok(());
         }
         host.late_cleanup = false;
-        let (what, forge) = (format!("an old report that {} is cleaned", host.name), self.controller.forge.clone());
-        let clean = MachineCleanupInfo { machine_id: Some((&host.id).into()), ..Default::default() };
-        self.request(&what, async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await
+        let what = format!("an old report that {} is cleaned", host.name);
+        let (id, forge) = (host.id.clone(), ForgeClient::new(ForgeServer::new(self.controller.forge.clone())));
+        let clean =
+            Call::Cleaned(Box::new(MachineCleanupInfo { machine_id: Some((&id).into()), ..Default::default() }));
+        self.request(&what, async move { clean.send(forge, &id).await.map(tonic::Response::new) }).await
     }
 
-    async fn discovery_image(&mut self, at: usize) -> Result<()> {
-        let (boots, name) = (self.hosts[at].boots, self.hosts[at].name.clone());
-        let id = MachineId::from(&self.hosts[at].id);
-        let machine_id = || Some(id.clone());
-        if !self.hosts[at].announced {
-            let up = MachineRebootCompletedRequest { machine_id: machine_id() };
-            let forge = self.controller.forge.clone();
-            let answer = self.call(async move { forge.reboot_completed(Request::new(up)).await }).await?;
-            self.hosts[at].announced = answer.is_ok();
-            let Ok(_) = answer else { return Ok(()) };
-        }
-        let (forge, asks) = (self.controller.forge.clone(), ForgeAgentControlRequest { machine_id: machine_id() });
-        let answer = self.call(async move { forge.forge_agent_control(Request::new(asks)).await }).await?;
-        let Ok(answer) = answer else { return Ok(()) };
-        let forge = self.controller.forge.clone();
-        match answer.into_inner().action {
-            // Restarted meanwhile: that image is gone.
-            _ if !self.is_same_boot(at, boots) => {}
-            Some(Action::Discovery(_)) => {
-                if self.has_boot_service {
-                    let (forge, inventory) = (forge.clone(), simulator::inventory_report(&id, "", &self.specs[at].mac));
-                    if self.call(async move { forge.discover_machine(Request::new(inventory)).await }).await?.is_err() {
-                        return Ok(());
+    /// Carries out the image's requests until it pauses. A restart of the host ends it between any two.
+    async fn run_image(&mut self, at: usize) -> Result<()> {
+        let host = &mut self.hosts[at];
+        let (boots, system) = (host.boots, host.system);
+        let mut image = match host.image.take() {
+            Some(image) => image,
+            None if system == System::Relayed => Image::installer(&host.machine)?,
+            None => Image::discovery(&host.machine, host.id.clone(), self.has_boot_service)?,
+        };
+        let mut next = None;
+        while self.is_same_boot(at, boots) && self.hosts[at].system == system {
+            match next.take().unwrap_or_else(|| image.go_on()) {
+                Request::Controller(call, answer) => answer.send(self.image_calls(at, call).await?)?,
+                Request::Relayed(report, answer) => {
+                    answer.send(self.image_asks_dpu(at, report.as_ref()).await?)?;
+                    // A step of an installation can take its time.
+                    if matches!(report, Some(Report::Progress { .. })) && self.chance(15) {
+                        break;
                     }
                 }
-                let found = MachineDiscoveryCompletedRequest { machine_id: machine_id() };
-                let done = self.call(async move { forge.discovery_completed(Request::new(found)).await }).await?;
-                self.say(&format!("{name} reports its inventory"), &format!("{:?}", done.map(drop)));
+                Request::Wipe => next = Some(self.wipe(at, &mut image).await?),
+                Request::Install(step) => next = Some(self.install(at, step, &mut image).await?),
+                Request::Pause => break,
+                Request::Restart => self.machines.with(&self.hosts[at].bmc, Machine::restart_itself),
+                other => bail!("the simulation does not know {other:?}"),
             }
-            Some(Action::Reset(_)) => {
-                let clean = self.wipe(at, &id).await?;
-                let what = format!(
-                    "{name} is cleaned: {}",
-                    if self.hosts[at].disk.is_none() { "no data is left" } else { "in vain" }
-                );
-                let done = self.call(async move { forge.cleanup_machine_completed(Request::new(clean)).await }).await?;
-                self.say(&what, &format!("{:?}", done.map(drop)));
-            }
-            _ => {}
         }
+        self.hosts[at].image = Some(image);
         Ok(())
     }
 
-    /// Wipes a host's disks, or fails to. It never hits a tenant, nor a host that was taken over and has had none.
-    async fn wipe(&mut self, at: usize, id: &MachineId) -> Result<MachineCleanupInfo> {
+    async fn image_calls(&mut self, at: usize, call: Call) -> Result<Answer> {
+        let host = &self.hosts[at];
+        let what = match call {
+            Call::Discovered => Some("reports its inventory"),
+            Call::Cleaned(_) if host.machine.is_blank() => Some("is cleaned: no data is left"),
+            Call::Cleaned(_) => Some("is cleaned: in vain"),
+            _ => None,
+        };
+        let (id, forge) = (host.id.clone(), ForgeClient::new(ForgeServer::new(self.controller.forge.clone())));
+        let answer = self.call(call.send(forge, &id)).await?;
+        if let Some(what) = what {
+            let detail = answer.as_ref().err().map_or("", tonic::Status::message);
+            self.say(&format!("{} {what}", self.hosts[at].name), detail);
+        }
+        Ok(answer)
+    }
+
+    /// Lets the image wipe, and looks at the drives. It never hits a tenant, nor a host that was taken over and has had none.
+    async fn wipe(&mut self, at: usize, image: &mut Image) -> Result<Request> {
         self.read_truth().await?;
         let host = &self.hosts[at];
         let has_tenant = self.truth.host(&host.id).is_some_and(|record| record.instance.is_some());
         ensure!(!has_tenant, "{} is wiped while it has a tenant", host.name);
         ensure!(host.is_new || host.rented.is_some(), "{} was taken over, and is wiped", host.name);
-        let wipe = self.has_boot_service.then(|| simulator::wipe_report(id));
-        let mut report = MachineCleanupInfo { machine_id: Some(id.clone()), wipe, ..Default::default() };
-        if !self.fails(15) {
+        host.machine.fill()?;
+        // Only a site that knows the disks can notice that one is overlooked.
+        let overlooked = if self.has_boot_service { Fault::HiddenDrive } else { Fault::BrokenDrive };
+        let fault = [overlooked, overlooked, Fault::BrokenDrive, Fault::LyingDrive][self.rng.usize(..4)];
+        let fault = self.fails(20).then_some(fault);
+        let next = self.hosts[at].go_on_with(fault, image);
+        if self.hosts[at].machine.is_blank() {
             (self.hosts[at].disk, self.hosts[at].installed) = (None, None);
             self.hosts[at].late_cleanup = self.fails(80);
             self.count("hosts wiped");
-        } else if let Some(wipe) = &mut report.wipe {
-            // The image overlooks a disk, and reports success.
-            wipe.disks.pop();
-        } else {
-            report.set_result(CleanupResult::Error);
         }
-        Ok(report)
+        Ok(next)
     }
 }

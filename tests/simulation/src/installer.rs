@@ -1,6 +1,7 @@
 //! The site's image on a tenant's network: it installs the tenant's disk image or reports its boot, through the DPU.
 
 use anyhow::{Result, ensure};
+use host_agent::simulated::{self, Fault, Image};
 use proto::{
     common::InstanceId,
     forge::{
@@ -8,62 +9,69 @@ use proto::{
         relayed_boot_request::Resource,
     },
 };
-use tonic::Request;
-use types::installer::{FailureCause, Report, Task};
+use tonic::{Request, Status};
+use types::installer::{Report, Step};
 
-use crate::{bmc::Machine, site::Site};
+use crate::site::Site;
 
 impl Site {
-    /// The image asks for its task, and does it.
-    pub(crate) async fn relayed_image(&mut self, at: usize) -> Result<()> {
-        let boots = self.hosts[at].boots;
-        let instance = self.primary_config(at).and_then(|(_, config)| config.instance_id.clone());
-        let (Some(instance), Some(task)) = (instance, self.relay(at, Resource::Task, Vec::new()).await?) else {
-            return Ok(());
+    /// The image sends a report, or without one asks for its task.
+    pub(crate) async fn image_asks_dpu(
+        &mut self,
+        at: usize,
+        report: Option<&Report>,
+    ) -> Result<Result<String, Status>> {
+        let Some(report) = report else {
+            let instance = self.primary_config(at).and_then(|(_, config)| config.instance_id.clone());
+            self.hosts[at].works_for = instance.unwrap_or_default().value;
+            return self.relay(at, Resource::Task, Vec::new()).await;
         };
-        if !self.is_same_boot(at, boots) {
-            return Ok(());
-        }
-        let report = match serde_json::from_str(&task)? {
-            Task::Wait => return Ok(()),
-            Task::Reboot => {
-                self.machines.with(&self.hosts[at].bmc, Machine::restart_itself);
-                return Ok(());
-            }
-            Task::ReportBoot => Report::Booted,
-            Task::Install(install) => self.install(at, instance.value, install.attempt).await?,
-        };
-        let answer = self.relay(at, Resource::Report, serde_json::to_vec(&report)?).await?;
+        let answer = self.relay(at, Resource::Report, serde_json::to_vec(report)?).await?;
         let what = match report {
+            Report::Booted => "its boot",
+            Report::Progress { .. } => return Ok(answer),
             Report::Installed { .. } => "its installation",
             Report::Failed { .. } => "a failed installation",
-            _ => "its boot",
         };
-        self.say(&format!("{} reports {what}", self.hosts[at].name), if answer.is_some() { "" } else { "in vain" });
-        Ok(())
+        self.say(&format!("{} reports {what}", self.hosts[at].name), if answer.is_ok() { "" } else { "in vain" });
+        Ok(answer)
     }
 
-    /// An installer runs once: never over a system that the tenant has used.
-    async fn install(&mut self, at: usize, instance: String, attempt: u64) -> Result<Report> {
+    /// Lets the image do a step of an installation. An installer runs once: never over a system that the tenant has used.
+    pub(crate) async fn install(&mut self, at: usize, step: Step, image: &mut Image) -> Result<simulated::Request> {
         self.read_truth().await?;
-        let (fails, tenant) = (self.fails(15), self.tenants.get(&instance).cloned());
+        let fault = match step {
+            Step::Downloading => self.fails(4).then_some(Fault::CorruptDownload),
+            Step::Verifying => None,
+            Step::Writing | Step::Configuring => self.fails(6).then_some(Fault::BrokenDrive),
+        };
         let host = &mut self.hosts[at];
+        let instance = host.works_for.clone();
         ensure!(host.has_run.as_ref() != Some(&instance), "{} is installed again over its tenant's system", host.name);
-        host.disk = tenant;
-        host.installed = (!fails).then_some(instance);
-        if fails {
-            return Ok(Report::Failed { attempt, cause: FailureCause::Disk, detail: String::new() });
+        if step == Step::Writing {
+            (host.disk, host.installed) = (self.tenants.get(&instance).cloned(), None);
+            host.machine.fill()?;
         }
-        self.count("images installed");
-        Ok(Report::Installed { attempt })
+        let next = host.go_on_with(fault, image);
+        if matches!(next, simulated::Request::Relayed(Some(Report::Installed { .. }), _)) {
+            ensure!(host.machine.has_image(), "{} reports an installation that is on no drive", host.name);
+            host.installed = Some(instance);
+            self.count("images installed");
+        }
+        Ok(next)
     }
 
-    /// The answer to a request that the host's primary DPU relays; `None` if it does not, or the request is refused.
-    pub(crate) async fn relay(&mut self, at: usize, resource: Resource, content: Vec<u8>) -> Result<Option<String>> {
+    /// The answer to a request that the host's primary DPU relays.
+    pub(crate) async fn relay(
+        &mut self,
+        at: usize,
+        resource: Resource,
+        content: Vec<u8>,
+    ) -> Result<Result<String, Status>> {
         let Some((dpu, config)) =
             self.primary_config(at).filter(|(dpu, config)| self.relays(*dpu) && !config.use_admin_network)
         else {
-            return Ok(None);
+            return Ok(Err(Status::unavailable("no DPU relays it")));
         };
         let request = RelayedBootRequest {
             dpu_machine_id: Some((&self.dpus[dpu].id).into()),
@@ -73,8 +81,10 @@ impl Site {
         };
         let forge = self.controller.forge.clone();
         match self.call(async move { forge.relay_boot_request(Request::new(request)).await }).await? {
-            Ok(answer) => Ok(Some(answer.into_inner().content)),
-            Err(status) => self.refused(&format!("a boot request of {}", self.hosts[at].name), &status).map(|()| None),
+            Ok(answer) => Ok(Ok(answer.into_inner().content)),
+            Err(status) => {
+                self.refused(&format!("a boot request of {}", self.hosts[at].name), &status).map(|()| Err(status))
+            }
         }
     }
 

@@ -1,6 +1,8 @@
 //! A whole site in one process, one thread and simulated time, which searches for a way to break the safety rules.
 //!
-//! The agents and the controller's core are the real ones. NVUE, DHCP, hosts, BMCs, tenants and operators are models.
+//! The agents, the steps of hosts' images and the controller's core are the real ones. NVUE, DHCP, hosts, BMCs, tenants
+//! and operators are models.
+//!
 //! One operation runs at a time, chosen by a seed, and others come between where it begins a transaction, calls a BMC or
 //! runs a command, so that a seed always tells the same story.
 //!

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use host_agent::simulated::{FakeMachine, Fault, Image, Request};
 use proto::{
     MachineId,
     forge::{DpuNetworkStatus, NetworkConfigNotification},
@@ -89,14 +90,16 @@ pub(crate) enum System {
 }
 
 /// A host.
-#[derive(Debug)]
 pub(crate) struct Host {
     pub(crate) id: MachineId,
     pub(crate) name: String,
     pub(crate) bmc: String,
     pub(crate) system: System,
-    /// The image has said that it is up.
-    pub(crate) announced: bool,
+    pub(crate) machine: FakeMachine,
+    /// The site's image, from its first turn after a boot.
+    pub(crate) image: Option<Image>,
+    /// The instance for which the image has last got a task through the DPU.
+    pub(crate) works_for: String,
     /// The tenant or previous owner whose data is on its disks.
     pub(crate) disk: Option<String>,
     /// It was added as a new machine, not taken over.
@@ -119,4 +122,14 @@ pub(crate) struct Host {
     pub(crate) next_look: Duration,
     /// The count of faults that lose events when this controller last evaluated it.
     pub(crate) lost_events: Option<u64>,
+}
+
+impl Host {
+    /// Lets its image go on, with a fault until the next request.
+    pub(crate) fn go_on_with(&self, fault: Option<Fault>, image: &mut Image) -> Request {
+        self.machine.set_fault(fault);
+        let next = image.go_on();
+        self.machine.set_fault(None);
+        next
+    }
 }

@@ -12,6 +12,7 @@ use std::{
 use anyhow::{Context as _, Result, ensure};
 use controller::network::SiteNetwork;
 use fastrand::Rng;
+use host_agent::simulated::FakeMachine;
 use proto::{
     forge::DpuNetworkStatus,
     site::{AddHostsRequest, HostSpec, site_server::Site as _},
@@ -110,7 +111,14 @@ impl Site {
             name: testbed::host_name(n),
             bmc: format!("http://host-{n}"),
             system: System::Discovery,
-            announced: false,
+            machine: FakeMachine::new(
+                storage.dir().join(testbed::host_name(n)),
+                testbed::host_id(n).as_str(),
+                "",
+                &described.hosts[n - 1].mac,
+            ),
+            image: None,
+            works_for: String::new(),
             disk: is_new(n).then(|| "a previous owner".to_owned()),
             is_new: is_new(n),
             installed: None,
@@ -152,7 +160,7 @@ impl Site {
                 cut_until: Duration::ZERO,
             })
         });
-        let dpus = dpus.collect::<Result<_>>()?;
+        let (hosts, dpus) = (hosts.collect(), dpus.collect::<Result<_>>()?);
         let mut site = Self {
             clock,
             // With few faults hosts get far; with many, faults meet.
@@ -164,7 +172,7 @@ impl Site {
             has_boot_service,
             controller,
             machines,
-            hosts: hosts.collect(),
+            hosts,
             dpus,
             mail: Vec::new(),
             tenants: BTreeMap::new(),

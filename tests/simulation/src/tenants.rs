@@ -119,7 +119,12 @@ impl Site {
     /// Tenants whose network a DPU refuses for good ask for one without that function, or release the instance.
     /// A release that such a network holds up is repeated.
     pub(crate) async fn leave_refused_networks(&mut self) -> Result<()> {
-        let waiting = self.truth.hosts.iter().filter(|host| host.life.state.as_str() == "Assigned/WaitingForDpusToUp");
+        let waiting = self.truth.hosts.iter().filter(|host| match host.life.state.as_str() {
+            "Assigned/WaitingForDpusToUp" => true,
+            // A DPU that has fallen back to the admin network relays no report of the image.
+            "Assigned/BootingWithDiscoveryImage" => host.observations.values().any(|seen| seen.network_error.is_some()),
+            _ => false,
+        });
         let released =
             waiting.filter_map(|host| host.instance.as_ref().filter(|one| one.deletion_requested_at.is_some()));
         for id in released.map(|instance| instance.id.into()).collect::<Vec<InstanceId>>() {

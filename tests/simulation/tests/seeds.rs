@@ -26,11 +26,14 @@ fn the_usual_seeds_break_no_rule_of_safety() {
 
 #[test]
 fn a_seed_always_tells_the_same_story() {
-    let plan = Plan::new(7, 150);
-    let (one, other) = (plan.simulate(), plan.simulate());
-    assert_eq!(one.story.len(), other.story.len());
-    assert_eq!(one.hash, other.hash);
-    assert_ne!(one.hash, Plan::new(8, 150).simulate().hash);
+    let [odd, even] = [7, 8].map(|seed| {
+        let plan = Plan::new(seed, 150);
+        let (one, other) = (plan.simulate(), plan.simulate());
+        assert_eq!(one.story.len(), other.story.len());
+        assert_eq!(one.hash, other.hash);
+        one.hash
+    });
+    assert_ne!(odd, even);
 }
 
 #[test]
