@@ -144,8 +144,8 @@ cases:
       state.path: WaitingForCleanup/HostCleanup
       state.notes: { cleaning_for: ingestion }
       host.cleaned_since_state_change: true
-    expect: { go: BomValidating/UpdatingInventory, does: [], notes: { cleaning_for: ingestion } }
-  - name: with the UEFI password, once the wiped disks are reported
+    expect: { go: HostInit/WaitingForDiscovery, does: [], notes: {} }
+  - name: a wiped host that the rules of 561a43b1 have sent to the inventory continues its initialization
     facts:
       state.path: BomValidating/UpdatingInventory
       state.notes: { cleaning_for: ingestion }
@@ -169,7 +169,7 @@ cases:
     facts:
       state.path: WaitingForCleanup/CreateBossVolume/LockHost
       state.notes: { cleaning_for: ingestion }
-    expect: { go: BomValidating/UpdatingInventory, does: [], notes: { cleaning_for: ingestion } }
+    expect: { go: HostInit/WaitingForDiscovery, does: [], notes: {} }
   - name: a new host that has missed its wipe gets it before a tenant
     facts: { state.path: Ready, host.is_new: true }
     expect: { go: WaitingForCleanup/Init }

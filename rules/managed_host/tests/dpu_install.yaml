@@ -13,16 +13,19 @@ base:
 dpu:
   bmc_firmware: BF-24.10-17
 cases:
-  - name: they are installed over Redfish
-    facts: { state.path: DpuDiscoveringState/EnableRshim }
-    expect:
-      go: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus
-      dpus: { dpu0: { does: [redfish.enable_rshim] } }
   - name: secure boot stays as it is
+    facts: { state.path: DpuDiscoveringState/EnableRshim }
+    expect: { go: DPUInit/InstallDpuOs/InstallingBFB, dpus: { dpu0: { does: [redfish.enable_rshim] } } }
+  - name: also on a DPU that the rules of 561a43b1 have sent to its check
     facts: { state.path: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus }
     dpu0: { secure_boot: disabled }
     expect: { go: DPUInit/InstallDpuOs/InstallingBFB, dpus: { dpu0: { does: [] } } }
-  - name: unless the site wants it on
+  - name: a site that wants secure boot has it checked
+    facts: { state.path: DpuDiscoveringState/EnableRshim, site.dpu_secure_boot: true }
+    expect:
+      go: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus
+      dpus: { dpu0: { does: [redfish.enable_rshim] } }
+  - name: and turned on
     facts: { state.path: DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus, site.dpu_secure_boot: true }
     dpu0: { secure_boot: disabled }
     expect: { go: DpuDiscoveringState/EnableSecureBoot/SetSecureBoot }

@@ -1,6 +1,6 @@
 //! With the boot service, a new host is wiped before its first tenant, and no other host is.
 
-use controller::ReconcileSettings;
+use controller::{Proposal, ReconcileSettings, read_pack_dir};
 use sqlx::Connection as _;
 
 use crate::support::{Database, ManagedSite, bare_site, host, settings, shipped_pack};
@@ -35,10 +35,42 @@ async fn a_new_host_is_wiped_once_after_its_discovery(database: &Database) {
     site.evaluate(with_boot_service()).await;
     assert_eq!(site.state(1).await, "WaitingForCleanup/HostCleanup");
     assert!(is_new(&site, 1).await);
-    assert_eq!(after_report(&site, "cleaned", with_boot_service).await, "BomValidating/UpdatingInventory");
+    assert_eq!(after_report(&site, "cleaned", with_boot_service).await, DISCOVERY);
     assert!(!is_new(&site, 1).await);
     assert_eq!(after_report(&site, "discovered", with_boot_service).await, AFTER_DISCOVERY);
     assert_eq!(site.bmc(1).resets(), Vec::<String>::new(), "the wipe needs no boot of its own");
+}
+
+/// A host in this state under the rules of 561a43b1, which have a detour after the first wipe and one for DPUs.
+async fn with_detours(state: &str) -> ManagedSite {
+    ManagedSite::of_pack(Database::sqlite(), testbed::workspace().join("rules/released/561a43b1"), 1, state, 0).await
+}
+
+async fn upgrade_rules(site: &ManagedSite) {
+    let proposal = Proposal { files: read_pack_dir(&shipped_pack()).unwrap(), force: true, ..Proposal::default() };
+    let verdict = site.packs.apply(proposal).await.unwrap();
+    assert!(verdict.applied, "{verdict:?}");
+}
+
+#[tokio::test]
+async fn a_wiped_host_on_the_detour_of_older_rules_continues_its_initialization() {
+    let site = with_detours(DISCOVERY).await;
+    site.event("bmc.vendor", &[("value", "hpe")]).await.unwrap();
+    assert_eq!(after_report(&site, "discovered", with_boot_service).await, "WaitingForCleanup/Init");
+    site.evaluate(with_boot_service()).await;
+    assert_eq!(after_report(&site, "cleaned", with_boot_service).await, "BomValidating/UpdatingInventory");
+    upgrade_rules(&site).await;
+    site.evaluate(with_boot_service()).await;
+    assert_eq!(after_report(&site, "discovered", with_boot_service).await, AFTER_DISCOVERY);
+}
+
+#[tokio::test]
+async fn dpus_on_the_detour_of_older_rules_are_installed() {
+    let site = with_detours("DpuDiscoveringState/EnableSecureBoot/CheckSecureBootStatus").await;
+    upgrade_rules(&site).await;
+    let switches = rules::Site { dpu_install: true, dpu_secure_boot: false, ..with_boot_service().site };
+    site.evaluate(ReconcileSettings { site: switches, ..settings() }).await;
+    assert_eq!(site.state(1).await, "DPUInit/InstallDpuOs/InstallingBFB");
 }
 
 #[tokio::test]
