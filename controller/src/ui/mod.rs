@@ -10,6 +10,7 @@ mod census;
 mod command;
 mod frame;
 mod index;
+mod list;
 mod live;
 mod map_cache;
 mod order;

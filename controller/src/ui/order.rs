@@ -4,7 +4,10 @@ pub(super) use fleet::natural_key;
 use maud::{Markup, html};
 use tonic::Status;
 
-use super::route::Filters;
+use super::{
+    parts::{ROWS, next_row},
+    route::Filters,
+};
 
 /// The columns by which a list can be sorted, the default first.
 pub(super) type Columns = &'static [&'static str];
@@ -27,12 +30,21 @@ impl Order {
         }
     }
 
-    /// Sorts a short list by the text of each row in the chosen column.
-    pub(super) fn sort<T>(self, rows: &mut [T], text: impl Fn(&T) -> String) {
+    /// Sorts a short list by the text of each row in the chosen column. Returns the rows of the page that `filters` ask
+    /// for, and `from` of the next page.
+    pub(super) fn page<T>(
+        self,
+        mut rows: Vec<T>,
+        filters: &Filters,
+        text: impl Fn(&T) -> String,
+    ) -> Result<(Vec<T>, String), Status> {
+        let from = filters.number("from")?;
         rows.sort_by_cached_key(|row| natural_key(&text(row)));
         if self.is_descending {
             rows.reverse();
         }
+        let next = next_row(from, rows.len());
+        Ok((rows.into_iter().skip(from).take(ROWS).collect(), next))
     }
 
     /// A link for each column. That of the chosen one reverses the order.

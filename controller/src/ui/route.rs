@@ -59,11 +59,6 @@ impl Filters {
         part.is_empty() || text.to_lowercase().contains(&part.to_lowercase())
     }
 
-    /// Those fields of a form whose filters are given: links set them, and the form shows them only then.
-    pub(super) fn given<const N: usize>(&self, fields: [Field; N]) -> Vec<Field> {
-        fields.into_iter().filter(|(name, ..)| !self.get(name).is_empty()).collect()
-    }
-
     /// A filter's value as a number; 0 if it is not given.
     pub(super) fn number(&self, name: &str) -> Result<usize, Status> {
         match self.get(name) {

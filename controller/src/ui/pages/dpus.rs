@@ -11,12 +11,13 @@ use types::Timestamp;
 
 use crate::ui::{
     index::IndexEntry,
+    list::{Layout, List, Note, Row},
     order::{Columns, Order},
-    parts::{ago, badge, clipped, filter_form, host_link, next_page, rack_link, table},
+    parts::{ago, badge, clipped, host_link, rack_link},
     route::Filters,
     runbooks::{runbook, runbook_link},
     sources::PageSources,
-    view::{View, unavailable},
+    view::unavailable,
 };
 
 const COLUMNS: Columns = &["name", "rack", "report", "agent"];
@@ -24,22 +25,15 @@ const COLUMNS: Columns = &["name", "rack", "report", "agent"];
 /// Alerts that are shown of each DPU.
 const MAX_ALERTS: usize = 4;
 
+/// Counts of the whole site.
 #[derive(Serialize)]
-pub(super) struct Dpus {
-    dpus: Vec<ListedDpu>,
-    /// In the whole site.
+pub(super) struct Counts {
     total: u64,
     not_reporting: u64,
-    /// `from` of the next page.
-    next: String,
-    #[serde(skip)]
-    filters: Filters,
-    #[serde(skip)]
-    order: Order,
 }
 
 #[derive(Serialize)]
-struct ListedDpu {
+pub(super) struct ListedDpu {
     name: String,
     host: String,
     rack: String,
@@ -55,7 +49,7 @@ struct ListedDpu {
     alerts: Vec<String>,
 }
 
-pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Dpus, Status> {
+pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedDpu>, Status> {
     let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
     let only_silent = match filters.get("status") {
         "" => false,
@@ -74,9 +68,9 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Dpus
         let record = is_wanted.then(|| cache.current(&entry.machine))??;
         Some(ListedDpu::new(&record, record.dpu(&entry.machine)?, since)).filter(|dpu| !(only_silent && dpu.reporting))
     };
-    let (dpus, next) = index.page(order, filters.position(), row).await;
-    let not_reporting = stats.dpus.saturating_sub(stats.dpus_heard);
-    Ok(Dpus { dpus, total: stats.dpus, not_reporting, next, filters, order })
+    let (rows, next) = index.page(order, filters.position(), row).await;
+    let summary = Counts { total: stats.dpus, not_reporting: stats.dpus.saturating_sub(stats.dpus_heard) };
+    Ok(List { rows, summary, next, filters, order })
 }
 
 /// With `silent_since`, only the DPUs that have not reported since then.
@@ -121,8 +115,21 @@ impl ListedDpu {
             alerts: alerts.take(MAX_ALERTS).map(|alert| clipped(&alert.id, 64)).collect(),
         }
     }
+}
 
-    fn html(&self, now: Timestamp) -> Markup {
+impl Row for ListedDpu {
+    const LAYOUT: Layout = Layout {
+        path: "/dpus",
+        title: "DPUs",
+        key: "dpus",
+        heads: &["DPU", "Host", "Rack", "Last report", "Agent", "Status"],
+        fields: &[("name", "Name", "host-1"), ("rack", "Rack", "r7"), ("status", "Status", "")],
+        none: "There is no such DPU.",
+    };
+
+    type Summary = Counts;
+
+    fn cells(&self, now: Timestamp) -> Markup {
         let (tone, status) = match (self.reporting, self.healthy) {
             (false, _) => ("bad", "not reporting"),
             (true, false) => ("bad", "not healthy"),
@@ -142,29 +149,18 @@ impl ListedDpu {
             }
         }
     }
-}
 
-impl View for Dpus {
-    fn title(&self) -> String {
-        if self.filters.get("status").is_empty() { "DPUs" } else { "DPUs not reporting" }.to_owned()
+    fn title(filters: &Filters) -> &'static str {
+        if filters.get("status").is_empty() { Self::LAYOUT.title } else { "DPUs not reporting" }
     }
 
-    fn html(&self, now: Timestamp) -> Markup {
-        let mut fields = vec![("name", "Name", "host-1"), ("rack", "Rack", "r7")];
-        fields.extend(self.filters.given([("status", "Status", "")]));
-        let heads = ["DPU", "Host", "Rack", "Last report", "Agent", "Status"];
-        html! {
-            (filter_form("/dpus", &self.filters, &fields))
+    fn note(List { summary, .. }: &List<Self>) -> Note {
+        Note::AboveTable(html! {
             p {
-                a href="/dpus" { (self.total) " in the site" } ", "
-                a href="/dpus?status=silent" { (self.not_reporting) " not reporting" } ". "
-                @if self.not_reporting > 0 { (runbook("DpusSilent")) }
+                a href="/dpus" { (summary.total) " in the site" } ", "
+                a href="/dpus?status=silent" { (summary.not_reporting) " not reporting" } ". "
+                @if summary.not_reporting > 0 { (runbook("DpusSilent")) }
             }
-            section {
-                (self.order.links("/dpus", &self.filters))
-                (table(&heads, self.dpus.iter().map(|dpu| dpu.html(now)), "There is no such DPU."))
-            }
-            (next_page("/dpus", &self.filters, &self.next))
-        }
+        })
     }
 }

@@ -14,33 +14,33 @@ use crate::{
     api::site_status,
     ui::{
         index::IndexEntry,
+        list::{Layout, List, Row},
         order::{Columns, Order},
-        parts::{
-            ago, clipped, filter_form, host_link, next_page, rack_link, state_link, table, tenant_link, trouble_badge,
-        },
+        parts::{ago, clipped, host_link, rack_link, state_link, tenant_link, trouble_badge},
         route::Filters,
         sources::PageSources,
         urgency::{is_planned, planned_badge},
-        view::{View, unavailable},
+        view::unavailable,
     },
 };
 
 const COLUMNS: Columns = &["name", "state", "entered", "rack", "tenant"];
 
 #[derive(Serialize)]
-pub(super) struct Hosts {
-    hosts: Vec<HostSummary>,
-    /// The names of those with planned work.
-    planned: BTreeSet<String>,
-    /// `from` of the next page.
-    next: String,
+#[serde(transparent)]
+pub(super) struct ListedHost {
+    host: HostSummary,
     #[serde(skip)]
-    filters: Filters,
-    #[serde(skip)]
-    order: Order,
+    is_planned: bool,
 }
 
-pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Hosts, Status> {
+#[derive(Serialize)]
+pub(super) struct Summary {
+    /// The names of the listed hosts with planned work.
+    planned: BTreeSet<String>,
+}
+
+pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedHost>, Status> {
     let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
     let request = ListHostsRequest {
         state_prefix: filters.get("state").to_owned(),
@@ -53,11 +53,11 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Host
     let row = |entry: &IndexEntry| {
         let record = cache.host(&entry.machine).filter(|record| filters.allows("rack", rack_of(record)))?;
         let host = sources.site.matching(&filter, &cache, &record)?;
-        Some((is_planned(&host, &record), host))
+        Some(ListedHost { is_planned: is_planned(&host, &record), host })
     };
     let (rows, next) = index.page(order, filters.position(), row).await;
-    let planned = rows.iter().filter(|(is_planned, _)| *is_planned).map(|(_, host)| host.name.clone()).collect();
-    Ok(Hosts { hosts: rows.into_iter().map(|(_, host)| host).collect(), planned, next, filters, order })
+    let planned = rows.iter().filter(|row| row.is_planned).map(|row| row.host.name.clone()).collect();
+    Ok(List { rows, summary: Summary { planned }, next, filters, order })
 }
 
 fn rack_of(record: &HostRecord) -> &str {
@@ -75,37 +75,37 @@ fn entries(cache: &SiteCache, column: &str) -> Vec<IndexEntry> {
     cache.after("").map(|record| IndexEntry::new(value(&record), &record.host.name, &record.host.id)).collect()
 }
 
-impl View for Hosts {
-    fn title(&self) -> String {
-        "Hosts".to_owned()
-    }
+impl Row for ListedHost {
+    const LAYOUT: Layout = Layout {
+        path: "/hosts",
+        title: "Hosts",
+        key: "hosts",
+        heads: &["Host", "State", "Entered", "Rack", "Tenant", "DPUs ready", "Reason"],
+        fields: &[
+            ("state", "State", "Assigned"),
+            ("selector", "Selector", "name=host-1 or rack=r7"),
+            ("rack", "Rack", ""),
+            ("tenant", "Tenant", ""),
+        ],
+        none: "There is no such host.",
+    };
 
-    fn html(&self, now: Timestamp) -> Markup {
-        let row = |host: &HostSummary| {
-            html! {
-                td { (host_link(&host.name)) }
-                td { (state_link(&host.state)) }
-                td { (ago(&host.state_since, now)) }
-                td { (rack_link(&host.rack)) }
-                td { (tenant_link(&host.tenant)) }
-                td.number { (host.dpus_ready) "/" (host.dpus) }
-                td.text {
-                    @if self.planned.contains(&host.name) { (planned_badge()) " " }
-                    @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
-                    (clipped(if host.withheld.is_empty() { &host.reason } else { &host.withheld }, 240))
-                }
-            }
-        };
-        let mut fields = vec![("state", "State", "Assigned"), ("selector", "Selector", "name=host-1 or rack=r7")];
-        fields.extend(self.filters.given([("rack", "Rack", ""), ("tenant", "Tenant", "")]));
-        let heads = ["Host", "State", "Entered", "Rack", "Tenant", "DPUs ready", "Reason"];
+    type Summary = Summary;
+
+    fn cells(&self, now: Timestamp) -> Markup {
+        let host = &self.host;
         html! {
-            (filter_form("/hosts", &self.filters, &fields))
-            section {
-                (self.order.links("/hosts", &self.filters))
-                (table(&heads, self.hosts.iter().map(row), "There is no such host."))
+            td { (host_link(&host.name)) }
+            td { (state_link(&host.state)) }
+            td { (ago(&host.state_since, now)) }
+            td { (rack_link(&host.rack)) }
+            td { (tenant_link(&host.tenant)) }
+            td.number { (host.dpus_ready) "/" (host.dpus) }
+            td.text {
+                @if self.is_planned { (planned_badge()) " " }
+                @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
+                (clipped(if host.withheld.is_empty() { &host.reason } else { &host.withheld }, 240))
             }
-            (next_page("/hosts", &self.filters, &self.next))
         }
     }
 }

@@ -8,30 +8,20 @@ use types::Timestamp;
 
 use crate::ui::{
     index::IndexEntry,
+    list::{Layout, List, Row},
     order::{Columns, Order},
-    parts::{ago, clipped, filter_form, host_link, instance_link, next_page, state_link, table, tenant_link, vpc_link},
+    parts::{ago, clipped, host_link, instance_link, state_link, tenant_link, vpc_link},
     route::Filters,
     sources::PageSources,
     tenant_view::TenantView,
-    view::{View, unavailable},
+    view::unavailable,
 };
 
 const COLUMNS: Columns = &["host", "name", "tenant", "created"];
 
-#[derive(Serialize)]
-pub(super) struct Instances {
-    instances: Vec<ListedInstance>,
-    /// `from` of the next page.
-    next: String,
-    #[serde(skip)]
-    filters: Filters,
-    #[serde(skip)]
-    order: Order,
-}
-
 /// Without the instance's config, which can have the tenant's secrets.
 #[derive(Serialize)]
-struct ListedInstance {
+pub(super) struct ListedInstance {
     id: InstanceId,
     name: String,
     tenant: String,
@@ -44,7 +34,7 @@ struct ListedInstance {
     created_at: String,
 }
 
-pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Instances, Status> {
+pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedInstance>, Status> {
     let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
     let build = move |cache: &SiteCache| entries(cache, order.column);
     let index = sources.indexes.get(("instances", order.column), &cache, build).await?;
@@ -56,11 +46,11 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Inst
             && filters.is_in("name", &instance.metadata.name);
         is_wanted.then(|| listed(&record, instance, &cache.networks(), &filters))?
     };
-    let (mut instances, next) = index.page(order, filters.position(), row).await;
-    for instance in &mut instances {
+    let (mut rows, next) = index.page(order, filters.position(), row).await;
+    for instance in &mut rows {
         instance.seen = TenantView::of(&sources.forge, instance.id).await?;
     }
-    Ok(Instances { instances, next, filters, order })
+    Ok(List { rows, summary: (), next, filters, order })
 }
 
 fn entries(cache: &SiteCache, column: &str) -> Vec<IndexEntry> {
@@ -100,35 +90,34 @@ fn listed(record: &HostRecord, instance: &Instance, networks: &Networks, filters
     })
 }
 
-impl View for Instances {
-    fn title(&self) -> String {
-        "Instances".to_owned()
-    }
+impl Row for ListedInstance {
+    const LAYOUT: Layout = Layout {
+        path: "/instances",
+        title: "Instances",
+        key: "instances",
+        heads: &["Instance", "Tenant", "The tenant sees", "Host", "State of the host", "VPC", "Addresses", "Created"],
+        fields: &[
+            ("tenant", "Tenant", "acme"),
+            ("name", "Name", "web"),
+            ("vpc", "VPC", ""),
+            ("group", "Security group", ""),
+            ("rack", "Rack", ""),
+        ],
+        none: "There is no such instance.",
+    };
 
-    fn html(&self, now: Timestamp) -> Markup {
-        let row = |instance: &ListedInstance| {
-            html! {
-                td { (instance_link(&instance.id.to_string(), &instance.name)) }
-                td { (tenant_link(&instance.tenant)) }
-                td.text { (instance.seen.html()) }
-                td { (host_link(&instance.host)) }
-                td { (state_link(&instance.host_state)) }
-                td { @for vpc in &instance.vpcs { (vpc_link(vpc)) " " } }
-                td { (clipped(&instance.addresses.join(", "), 120)) }
-                td { (ago(&instance.created_at, now)) }
-            }
-        };
-        let heads =
-            ["Instance", "Tenant", "The tenant sees", "Host", "State of the host", "VPC", "Addresses", "Created"];
-        let mut fields = vec![("tenant", "Tenant", "acme"), ("name", "Name", "web")];
-        fields.extend(self.filters.given([("vpc", "VPC", ""), ("group", "Security group", ""), ("rack", "Rack", "")]));
+    type Summary = ();
+
+    fn cells(&self, now: Timestamp) -> Markup {
         html! {
-            (filter_form("/instances", &self.filters, &fields))
-            section {
-                (self.order.links("/instances", &self.filters))
-                (table(&heads, self.instances.iter().map(row), "There is no such instance."))
-            }
-            (next_page("/instances", &self.filters, &self.next))
+            td { (instance_link(&self.id.to_string(), &self.name)) }
+            td { (tenant_link(&self.tenant)) }
+            td.text { (self.seen.html()) }
+            td { (host_link(&self.host)) }
+            td { (state_link(&self.host_state)) }
+            td { @for vpc in &self.vpcs { (vpc_link(vpc)) " " } }
+            td { (clipped(&self.addresses.join(", "), 120)) }
+            td { (ago(&self.created_at, now)) }
         }
     }
 }

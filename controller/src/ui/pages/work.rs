@@ -9,28 +9,18 @@ use types::Timestamp;
 use crate::ui::{
     command::Command,
     index::IndexEntry,
+    list::{Layout, List, Note, Row},
     order::{Columns, Order},
-    parts::{ago, badge, clipped, filter_form, host_link, next_page, span, table, timestamp},
+    parts::{ago, badge, clipped, host_link, span, timestamp},
     route::Filters,
     sources::PageSources,
-    view::{View, unavailable},
+    view::unavailable,
 };
 
 const COLUMNS: Columns = &["offered", "action", "host", "deadline"];
 
 #[derive(Serialize)]
-pub(super) struct WorkOrders {
-    orders: Vec<ListedOrder>,
-    /// `from` of the next page.
-    next: String,
-    #[serde(skip)]
-    filters: Filters,
-    #[serde(skip)]
-    order: Order,
-}
-
-#[derive(Serialize)]
-struct ListedOrder {
+pub(super) struct ListedOrder {
     id: String,
     action: String,
     host: String,
@@ -41,7 +31,7 @@ struct ListedOrder {
     progress: String,
 }
 
-pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<WorkOrders, Status> {
+pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedOrder>, Status> {
     let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
     let index = sources.indexes.get(("work", order.column), &cache, move |cache| entries(cache, order.column)).await?;
     let now = Timestamp::now();
@@ -58,8 +48,8 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Work
             progress: clipped(&work.progress, 240),
         })
     };
-    let (orders, next) = index.page(order, filters.position(), row).await;
-    Ok(WorkOrders { orders, next, filters, order })
+    let (rows, next) = index.page(order, filters.position(), row).await;
+    Ok(List { rows, summary: (), next, filters, order })
 }
 
 fn entries(cache: &SiteCache, column: &str) -> Vec<IndexEntry> {
@@ -79,38 +69,36 @@ fn entries(cache: &SiteCache, column: &str) -> Vec<IndexEntry> {
     entries
 }
 
-impl View for WorkOrders {
-    fn title(&self) -> String {
-        "Work orders".to_owned()
+impl Row for ListedOrder {
+    const LAYOUT: Layout = Layout {
+        path: "/work",
+        title: "Work orders",
+        key: "orders",
+        heads: &["Action", "Host", "Offered", "Expires", "Status", "Id"],
+        fields: &[("action", "Action", "dpf"), ("host", "Host", "host-1")],
+        none: "There is no such open work order.",
+    };
+
+    type Summary = ();
+
+    fn cells(&self, now: Timestamp) -> Markup {
+        html! {
+            td { code { (self.action) } }
+            td { (host_link(&self.host)) }
+            td { (ago(&self.offered_at, now)) }
+            td.number { "in " (span(timestamp(&self.deadline).unwrap_or_default().since(now))) }
+            td.text {
+                @match &self.holder {
+                    Some(holder) => { (badge("used", "taken")) " by " (holder) " " (self.progress) }
+                    None => { (badge("late", "offered")) " waits for a service" }
+                }
+            }
+            td { code { (self.id) } }
+        }
     }
 
-    fn html(&self, now: Timestamp) -> Markup {
-        let row = |work: &ListedOrder| {
-            html! {
-                td { code { (work.action) } }
-                td { (host_link(&work.host)) }
-                td { (ago(&work.offered_at, now)) }
-                td.number { "in " (span(timestamp(&work.deadline).unwrap_or_default().since(now))) }
-                td.text {
-                    @match &work.holder {
-                        Some(holder) => { (badge("used", "taken")) " by " (holder) " " (work.progress) }
-                        None => { (badge("late", "offered")) " waits for a service" }
-                    }
-                }
-                td { code { (work.id) } }
-            }
-        };
-        let heads = ["Action", "Host", "Offered", "Expires", "Status", "Id"];
-        html! {
-            (filter_form("/work", &self.filters, &[("action", "Action", "dpf"), ("host", "Host", "host-1")]))
-            section {
-                (self.order.links("/work", &self.filters))
-                (table(&heads, self.orders.iter().map(row), "There is no such open work order."))
-                @if let Some(first) = self.orders.first() {
-                    (Command::new("work show").argument(&first.id).html("Show an order with its arguments"))
-                }
-            }
-            (next_page("/work", &self.filters, &self.next))
-        }
+    fn note(list: &List<Self>) -> Note {
+        let Some(first) = list.rows.first() else { return Note::None };
+        Note::BelowTable(Command::new("work show").argument(&first.id).html("Show an order with its arguments"))
     }
 }

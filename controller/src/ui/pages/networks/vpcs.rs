@@ -10,11 +10,12 @@ use types::Timestamp;
 use crate::{
     api::site::vpc_to_proto,
     ui::{
+        list::{Layout, List, Note, Row},
         order::{Columns, Order, natural_key},
-        parts::{ROWS, clipped, filter_form, group_link, next_page, next_row, table, tenant_link, vpc_link},
+        parts::{clipped, group_link, tenant_link, vpc_link},
         route::{Filters, link},
         sources::PageSources,
-        view::{View, unavailable},
+        view::unavailable,
     },
 };
 
@@ -24,18 +25,7 @@ const COLUMNS: Columns = &["name", "tenant", "vni"];
 const MAX_PEERS: usize = 8;
 
 #[derive(Serialize)]
-pub(in crate::ui::pages) struct Vpcs {
-    vpcs: Vec<ListedVpc>,
-    /// `from` of the next page.
-    next: String,
-    #[serde(skip)]
-    filters: Filters,
-    #[serde(skip)]
-    order: Order,
-}
-
-#[derive(Serialize)]
-pub(super) struct ListedVpc {
+pub(in crate::ui::pages) struct ListedVpc {
     #[serde(flatten)]
     pub(super) vpc: Vpc,
     instances: usize,
@@ -63,9 +53,8 @@ impl ListedVpc {
     }
 }
 
-pub(in crate::ui::pages) async fn load(sources: &PageSources, filters: Filters) -> Result<Vpcs, Status> {
+pub(in crate::ui::pages) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedVpc>, Status> {
     let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
-    let from = filters.number("from")?;
     let is_wanted = |vpc: &&fleet::Vpc| {
         filters.is_in("name", &vpc.name)
             && filters.allows("tenant", &vpc.tenant)
@@ -76,44 +65,41 @@ pub(in crate::ui::pages) async fn load(sources: &PageSources, filters: Filters) 
         "vni" => vpc.vni.to_string(),
         _ => vpc.name.clone(),
     };
-    let mut all: Vec<_> = cache.networks().vpcs().filter(is_wanted).map(|vpc| (position(vpc), vpc.id)).collect();
-    order.sort(&mut all, |(position, _)| position.clone());
-    let vpcs = all.iter().skip(from).take(ROWS).filter_map(|(_, id)| ListedVpc::read(&cache, *id)).collect();
-    Ok(Vpcs { vpcs, next: next_row(from, all.len()), filters, order })
+    let all: Vec<_> = cache.networks().vpcs().filter(is_wanted).map(|vpc| (position(vpc), vpc.id)).collect();
+    let (page, next) = order.page(all, &filters, |(position, _)| position.clone())?;
+    let rows = page.into_iter().filter_map(|(_, id)| ListedVpc::read(&cache, id)).collect();
+    Ok(List { rows, summary: (), next, filters, order })
 }
 
-impl View for Vpcs {
-    fn title(&self) -> String {
-        "VPCs".to_owned()
+impl Row for ListedVpc {
+    const LAYOUT: Layout = Layout {
+        path: "/vpcs",
+        title: "VPCs",
+        key: "vpcs",
+        heads: &["VPC", "Tenant", "Prefixes", "VNI", "Instances", "Security group", "Peers"],
+        fields: &[("name", "Name", "blue"), ("tenant", "Tenant", "acme"), ("group", "Security group", "")],
+        none: "There is no such VPC.",
+    };
+
+    type Summary = ();
+
+    fn cells(&self, _: Timestamp) -> Markup {
+        let vpc = &self.vpc;
+        html! {
+            td { (vpc_link(&vpc.name)) }
+            td { (tenant_link(&vpc.tenant_organization_id)) }
+            td { (clipped(&self.prefixes(), 120)) }
+            td.number { (vpc.vni) }
+            td.number { (self.instances_link()) }
+            td { (group_link(&vpc.security_group)) }
+            td {
+                @for peer in vpc.peers.iter().take(MAX_PEERS) { (vpc_link(peer)) " " }
+                @if vpc.peers.len() > MAX_PEERS { "and " (vpc.peers.len() - MAX_PEERS) " more" }
+            }
+        }
     }
 
-    fn html(&self, _: Timestamp) -> Markup {
-        let row = |listed: &ListedVpc| {
-            let vpc = &listed.vpc;
-            html! {
-                td { (vpc_link(&vpc.name)) }
-                td { (tenant_link(&vpc.tenant_organization_id)) }
-                td { (clipped(&listed.prefixes(), 120)) }
-                td.number { (vpc.vni) }
-                td.number { (listed.instances_link()) }
-                td { (group_link(&vpc.security_group)) }
-                td {
-                    @for peer in vpc.peers.iter().take(MAX_PEERS) { (vpc_link(peer)) " " }
-                    @if vpc.peers.len() > MAX_PEERS { "and " (vpc.peers.len() - MAX_PEERS) " more" }
-                }
-            }
-        };
-        let heads = ["VPC", "Tenant", "Prefixes", "VNI", "Instances", "Security group", "Peers"];
-        let mut fields = vec![("name", "Name", "blue"), ("tenant", "Tenant", "acme")];
-        fields.extend(self.filters.given([("group", "Security group", "")]));
-        html! {
-            (filter_form("/vpcs", &self.filters, &fields))
-            section {
-                (self.order.links("/vpcs", &self.filters))
-                (table(&heads, self.vpcs.iter().map(row), "There is no such VPC."))
-            }
-            (next_page("/vpcs", &self.filters, &self.next))
-            p { a href="/security-groups" { "All security groups" } }
-        }
+    fn note(_: &List<Self>) -> Note {
+        Note::AtEnd(html! { p { a href="/security-groups" { "All security groups" } } })
     }
 }
