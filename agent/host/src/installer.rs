@@ -171,4 +171,20 @@ mod tests {
         assert_eq!(host.ran("").len(), 9);
         assert!(host.has_old_data("sda"));
     }
+
+    #[test]
+    fn an_installation_reports_its_progress_and_then_its_end() {
+        let host = Host::new();
+        let mut tasks = vec![r#"{"task":"reboot"}"#, r#"{"task":"install","attempt":3,"url":"http://x","sha256":""}"#];
+        let machine = host.machine(move |line| match line {
+            _ if line.contains("--config") => fails(60, ""),
+            _ if line.contains(TASK_PATH) => prints(format!("HTTP/1.1 200 OK\r\n\r\n{}", tasks.pop().unwrap())),
+            _ => prints("HTTP/1.1 200 OK\r\n\r\n"),
+        });
+        let mac = "02:00:5e:00:00:01".parse().unwrap();
+        finish(serve(&machine, &Curl { machine: &machine, metadata: "http://dpu", mac }));
+        let reports = host.ran(REPORT_PATH);
+        assert!(reports[0].contains(r#""report":"progress","attempt":3,"step":"downloading""#), "{reports:?}");
+        assert!(reports.last().unwrap().contains(r#""report":"failed","attempt":3,"cause":"download""#), "{reports:?}");
+    }
 }

@@ -26,11 +26,14 @@ mod wipe;
 
 use anyhow::{Result, bail};
 
-pub use crate::machine::log;
 use crate::{
     arguments::{Arguments, Network},
     blocking::finish,
     machine::Machine,
+};
+pub use crate::{
+    controller::{Answer, Call},
+    machine::log,
 };
 
 /// Works on this machine until it has to restart, and restarts it.

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
-use host_agent::simulated::{Answer, Call, Fault, Image, Request};
+use host_agent::{
+    Answer, Call,
+    simulated::{Fault, Image, Request},
+};
 use proto::forge::{MachineCleanupInfo, forge_client::ForgeClient, forge_server::ForgeServer};
 use types::installer::Report;
 

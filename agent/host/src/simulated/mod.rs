@@ -13,4 +13,3 @@ pub use self::{
     fake_machine::{FakeMachine, Fault},
     image::{Image, Request},
 };
-pub use crate::controller::{Answer, Call};

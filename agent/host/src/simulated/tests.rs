@@ -7,8 +7,8 @@ use proto::forge::{
 use tempfile::TempDir;
 use types::installer::{FailureCause, Install, Report, Task};
 
-use super::{Call, FakeMachine, Fault, Image, Request};
-use crate::fake::ID;
+use super::{FakeMachine, Fault, Image, Request};
+use crate::{Call, fake::ID};
 
 fn machine(directory: &TempDir, fault: Option<Fault>) -> FakeMachine {
     let machine = FakeMachine::new(directory.path().join("host"), ID, "", "02:00:5e:00:00:01");

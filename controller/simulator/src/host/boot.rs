@@ -9,7 +9,10 @@ use std::{
 };
 
 use anyhow::{Context as _, Result};
-use host_agent::simulated::{Call, FakeMachine, Image, Request};
+use host_agent::{
+    Call,
+    simulated::{FakeMachine, Image, Request},
+};
 use proto::{
     MachineId,
     forge::forge_client::ForgeClient,
