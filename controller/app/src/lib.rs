@@ -19,11 +19,13 @@
 //! management              the leases of BMCs and DPUs, and which BMCs are being explored
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
+//! change                  the transaction in which operations, the inventory and rule packs commit
 //! ```
 
 pub mod act;
 mod bmc_keys;
 pub mod boot;
+mod change;
 pub mod dpu_health;
 pub mod dpu_install;
 pub mod drivers;

@@ -39,7 +39,7 @@ pub(crate) async fn run(args: EventsArgs, mut controller: Controller, format: Fo
         kind: args.kind,
         since_seconds,
         limit: args.limit,
-        page_token: String::new(),
+        ..ListActsRequest::default()
     };
     let failure = controller.failure();
     let answer = controller.site.list_acts(request).await.map_err(failure)?.into_inner();

@@ -5,7 +5,6 @@ mod call;
 pub(crate) mod forge;
 mod health_reports;
 mod issuer;
-mod keyset;
 pub(crate) mod site;
 
 pub(crate) use call::site_status;

@@ -172,7 +172,14 @@ async fn a_list_links_to_its_next_page_and_keeps_its_filter() {
 
     let events = curl.pages("audit-events?limit=2", "acts", 2).await;
     assert!(events.len() == 5 && json!(events) == curl.get("audit-events").await["acts"], "{events:?}");
+    assert_eq!(curl.pages("audit-events?page_size=2", "acts", 2).await, events);
+    assert_eq!(curl.pages("audit-events?page_size=1&limit=4", "acts", 1).await, events);
+    // The plain tokens of an earlier release.
+    let token = format!("1_{}", uuid::Uuid::nil());
+    assert_eq!(curl.get(&format!("instances?page_token={token}")).await, curl.get("instances").await);
     let mut paged = curl.pages("addresses?page_size=4", "addresses", 4).await;
+    let rest = curl.get(&format!("addresses?page_token={}", paged[2]["address"].as_str().unwrap())).await;
+    assert_eq!(rest["addresses"], json!(paged[3..]));
     let mut all = curl.get("addresses-by-pool").await["addresses"].as_array().unwrap().clone();
     [&mut paged, &mut all].into_iter().for_each(|list| list.sort_by_key(Value::to_string));
     assert!(paged.len() > 8 && paged == all, "{paged:?}");
@@ -290,6 +297,12 @@ async fn pages_reach_the_oldest_activation_and_canary_and_each_deleted_host() {
         assert_eq!(texts(&canaries, "message"), down_from(23), "{query}");
         assert_eq!(json!(canaries[..20]), recent["canaries"], "{query}");
     }
+    // The plain tokens of an earlier release.
+    for (path, list) in
+        [("canaries?page_token=canary-3", "canaries"), ("rule-pack-activations?page_token=activation-3", "packs")]
+    {
+        assert_eq!(curl.get(path).await[list].as_array().unwrap().len(), 2, "{path}");
+    }
     let deleted = curl.pages("deleted-hosts?page_size=2", "hosts", 2).await;
     assert_eq!(texts(&deleted, "name"), ["host-1", "host-3", "host-4"]);
     assert_eq!(json!(deleted), curl.get("deleted-hosts/all").await["hosts"]);
@@ -346,6 +359,9 @@ async fn each_mistake_has_its_status_and_names_its_cause() {
         ("GET vpcs?page_token=x", 400, "INVALID_ARGUMENT", "page_token"),
         ("GET hosts?order=rack&page_token=host-1", 400, "INVALID_ARGUMENT", "page_token"),
         ("GET hosts?page_token=r1%0Ahost-1", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET hosts?page_token=garbage", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET dpus?page_token=garbage", 400, "INVALID_ARGUMENT", "page_token"),
+        ("GET wipes?page_token=garbage", 400, "INVALID_ARGUMENT", "page_token"),
         ("GET hosts/%ff", 400, "INVALID_ARGUMENT", "host: expected UTF-8"),
         ("GET hosts?page_size=-1", 400, "INVALID_ARGUMENT", "page_size: expected an integer"),
         ("GET hosts?above_limit=maybe", 400, "INVALID_ARGUMENT", "above_limit: expected true or false"),

@@ -35,6 +35,7 @@ async fn pages_have_each_wanted_host_once() {
     let (_, token) = hosts(&site, "", 2, String::new()).await;
     site.forget_host(2).await;
     assert_eq!(hosts(&site, "", 2, token).await.0, "34", "the last host of a page may go");
+    assert_eq!(hosts(&site, "", 2, "host-2".to_owned()).await.0, "34", "the name of a deleted host is a token");
 }
 
 #[tokio::test]
@@ -57,6 +58,9 @@ async fn pages_follow_an_order() {
         }
         assert_eq!(names, expected, "{order}");
     }
+    let plain = ListHostsRequest { order: "state".into(), page_token: "Failed\nhost-3".into(), ..Default::default() };
+    let rest = site.operators.list_hosts(Request::new(plain)).await.unwrap().into_inner().hosts;
+    assert_eq!(Vec::from_iter(rest.iter().map(|host| &host.name)), ["host-4"]);
 }
 
 #[tokio::test]
@@ -84,7 +88,9 @@ async fn a_page_ends_after_twenty_hosts_for_each_place() {
     site.add(&new_hosts(25)[1..]).await;
     // The last one by name.
     site.put_in_state(&host(9), "Failed").await;
-    assert_eq!(hosts(&site, "Failed", 1, String::new()).await, (String::new(), "host-4".to_owned()));
+    let (none, token) = hosts(&site, "Failed", 1, String::new()).await;
+    assert_eq!((none.as_str(), hosts(&site, "", 1, token.clone()).await.0.as_str()), ("", "5"));
+    assert_eq!(hosts(&site, "Failed", 1, token).await, ("9".to_owned(), String::new()));
     assert_eq!(hosts(&site, "Failed", 1, "host-4".to_owned()).await, ("9".to_owned(), String::new()));
 }
 
@@ -96,7 +102,9 @@ async fn dpus_are_listed_by_page_or_by_any_machine_of_their_host() {
         site.operators.list_dpus(Request::new(request)).await.map(tonic::Response::into_inner)
     };
     let second = list("", "").await.unwrap().next_page_token;
-    for (machine, token) in [("", &*second), ("host-2", ""), ("host-2-dpu1", ""), (dpu(2, 0).as_str(), "")] {
+    for (machine, token) in
+        [("", &*second), ("", "host-1"), ("host-2", ""), ("host-2-dpu1", ""), (dpu(2, 0).as_str(), "")]
+    {
         let names: Vec<_> = list(machine, token).await.unwrap().dpus.into_iter().map(|dpu| dpu.name).collect();
         assert_eq!(names, ["host-2-dpu0", "host-2-dpu1"], "{machine}");
     }

@@ -68,6 +68,30 @@ async fn a_commit_records_its_author_and_marks_the_hosts_that_changed() {
     assert_eq!(found, expected);
 }
 
+#[tokio::test]
+async fn added_hosts_are_audited_and_marked_like_any_change() {
+    let database = Database::sqlite();
+    let site = TestSite::start(&database.url).await;
+    let (ops, dirty) = operations(&site, &shipped_pack());
+    let bmc = site::BmcSpec {
+        url: "https://127.0.0.7:1".into(),
+        username: "root".into(),
+        password: "unused".into(),
+        ..Default::default()
+    };
+    let new = site::HostSpec {
+        machine_id: Some((&host(7)).into()),
+        name: "host-7".into(),
+        bmc: Some(bmc),
+        ..Default::default()
+    };
+    assert_eq!(ops.add_hosts(&operator(), &[new]).await.unwrap().added, 1);
+    assert_eq!(dirty.take().await, [host(7)]);
+    let (events, _) = ops.audit_events(&operator(), &site::ListActsRequest::default()).await.unwrap();
+    let found: Vec<_> = events.iter().map(|event| [&event.author, &event.reason, &event.host, &event.what]).collect();
+    assert_eq!(found, [["ada", "a test", "host-7", "added hosts: 1 new, 0 known"]]);
+}
+
 on_each_database!(pages_of_audit_events_miss_and_repeat_none_while_more_are_added);
 
 async fn pages_of_audit_events_miss_and_repeat_none_while_more_are_added(database: &Database) {
@@ -83,6 +107,9 @@ async fn pages_of_audit_events_miss_and_repeat_none_while_more_are_added(databas
     ops.set_quarantine(&ada, &host(1), None).await.unwrap();
     let request = site::ListActsRequest { limit: 2, page_token, ..Default::default() };
     let (second, end) = ops.audit_events(&ada, &request).await.unwrap();
+    // The plain token of an earlier release.
+    let page_token = format!("{}_{}", first[1].at.micros(), first[1].request_id);
+    assert_eq!(ops.audit_events(&ada, &site::ListActsRequest { page_token, ..request }).await.unwrap().0, second);
     assert_eq!(([first, second].concat(), end.as_str()), (all, ""));
 }
 
@@ -199,5 +226,8 @@ fn handlers_and_pages_open_no_transaction_and_operations_write_in_one_place() {
     for folder in ["src/api", "src/ui"] {
         assert_eq!(files_naming(&controller.join(folder), &transactions), [""; 0], "{folder}");
     }
-    assert_eq!(files_naming(&controller.join("app/src/ops"), &writes), ["context.rs"]);
+    // Recorded decisions are no change of the site.
+    for (folder, files) in [("ops", &[][..]), ("inventory", &[]), ("rule_packs", &["decision_log.rs"])] {
+        assert_eq!(files_naming(&controller.join("app/src").join(folder), &writes), files, "{folder}");
+    }
 }

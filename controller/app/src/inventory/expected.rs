@@ -12,7 +12,7 @@ use store::{Added, Author, ExpectedHost, Store, StoreError};
 use types::Timestamp;
 
 use super::{completion::bmc_address, shared_addresses::refuse_shared};
-use crate::site_file::is_expected;
+use crate::{change::ChangeContext, site_file::is_expected};
 
 /// The expected hosts among checked descriptions, by their provisional ids.
 pub struct ExpectedEntries(HashMap<MachineId, HostSpec>);
@@ -125,12 +125,19 @@ pub async fn expect_hosts(
     author: Option<&Author>,
     specs: &[HostSpec],
 ) -> Result<Vec<Added>, StoreError> {
-    let plan = plan_expected(store, specs).await?;
+    expect_hosts_in(ChangeContext::new(store, author), specs).await
+}
+
+/// [`expect_hosts`] in one change, unless all are stored as described.
+pub(crate) async fn expect_hosts_in(
+    changes: ChangeContext<'_, '_>,
+    specs: &[HostSpec],
+) -> Result<Vec<Added>, StoreError> {
+    let plan = plan_expected(changes.store, specs).await?;
     if plan.iter().all(|change| *change == Added::Unchanged) {
         return Ok(plan);
     }
-    let mut tx = store.write().await?;
-    tx.set_author(author);
+    let mut tx = changes.begin().await?;
     let stored = tx.expected_hosts().await?;
     let (plan, replaced) = compare(&stored, specs)?;
     for host in replaced {

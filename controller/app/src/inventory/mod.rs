@@ -19,10 +19,11 @@ use self::{
     known::{KnownMachines, ToDo},
     shared_addresses::refuse_shared,
 };
-use crate::network::give_dpu_addresses;
+use crate::{change::ChangeContext, network::give_dpu_addresses};
 
 pub use completion::complete_known;
 pub(crate) use completion::{bmc_address, is_same_bmc};
+pub(crate) use expected::expect_hosts_in;
 pub use expected::{ExpectedEntries, expect_hosts, plan_expected};
 pub use selector::Selector;
 
@@ -85,10 +86,20 @@ pub async fn add_hosts_under(
     hosts: &[NewHost],
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
-    let (mut tx, site_before) = store.write_alone().await?;
-    tx.set_author(author);
+    add_hosts_in(ChangeContext::new(store, author), rules, site, hosts, now).await
+}
+
+/// [`add_hosts_under`], with one change for each batch.
+pub(crate) async fn add_hosts_in(
+    changes: ChangeContext<'_, '_>,
+    rules: Option<RulesOf<'_>>,
+    site: Option<&SiteNetwork>,
+    hosts: &[NewHost],
+    now: Timestamp,
+) -> Result<AddedHosts, StoreError> {
+    let (mut tx, site_before) = changes.begin_alone().await?;
     // After a restore, DPUs that the backup lacks may still use the addresses that look free.
-    let site = site.filter(|_| store.paused_since().is_none());
+    let site = site.filter(|_| changes.store.paused_since().is_none());
     if let Some(rules) = rules {
         hosts.iter().try_for_each(|new| check_dpus_in_time(rules, &site_before, new))?;
     }
@@ -118,8 +129,7 @@ pub async fn add_hosts_under(
         if place > 0 {
             tx.commit().await?;
             info!(added = place * BATCH_SIZE, of = new.len(), "hosts are being added");
-            tx = store.write().await?;
-            tx.set_author(author);
+            tx = changes.begin().await?;
         }
         tx.add_new_hosts(batch, now).await?;
         tx.describe(if place == 0 { described(batch.len() + returned, updated) } else { described(batch.len(), 0) });
@@ -137,7 +147,7 @@ pub async fn add_hosts_under(
 /// # Errors
 /// The same.
 pub async fn plan_hosts(rules: RulesOf<'_>, store: &Store, hosts: &[NewHost]) -> Result<Vec<Added>, StoreError> {
-    let (mut tx, site) = store.write_alone().await?;
+    let (mut tx, site) = ChangeContext::new(store, None).begin_alone().await?;
     hosts.iter().try_for_each(|new| check_dpus_in_time(rules, &site, new))?;
     let differing: Vec<&NewHost> = hosts.iter().filter(|new| !tx.is_described(new, &site)).collect();
     refuse_shared(&site, &differing)?;
@@ -192,7 +202,7 @@ pub async fn give_missing_addresses(store: &Store, site: &SiteNetwork, now: Time
     if store.paused_since().is_some() {
         return Ok(());
     }
-    let (mut tx, known) = store.write_alone().await?;
+    let (mut tx, known) = ChangeContext::new(store, None).begin_alone().await?;
     let lacks = |has: DpuNumbers| {
         has.loopback.is_none()
             || has.admin_address.is_none()

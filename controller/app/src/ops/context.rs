@@ -1,20 +1,21 @@
 //! What all operations work with, and the one way in which they change the site.
 
-use std::{
-    collections::BTreeSet,
-    ops::{Deref, DerefMut},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
-use store::{DirtyHosts, Store, Tx};
+use store::{Author, DirtyHosts, Store};
 
 use super::{
     caller::{Caller, Role},
     error::OpError,
     host_claims::HostClaims,
 };
-use crate::{boot::BootService, management::ManagementNetwork, rule_packs::RuleQueries};
+use crate::{
+    boot::BootService,
+    change::{self, ChangeContext},
+    management::ManagementNetwork,
+    rule_packs::RuleQueries,
+};
 
 /// The operations of a site. Clones share their state.
 #[derive(Clone)]
@@ -120,53 +121,22 @@ impl Operations {
 
     /// Begins a change that a paused site accepts too: one that repairs the site, or only stores a report or a request.
     pub(super) async fn begin_even_if_paused(&self, caller: &Caller) -> Result<Change<'_>, OpError> {
-        // Also if an operation requires the wrong permission.
-        if *caller.role() == Role::Viewer {
-            return Err(OpError::PermissionDenied(format!("{caller} changes nothing")));
-        }
-        let mut tx = self.store.write().await?;
-        tx.set_author(caller.author());
-        Ok(Change { tx, dirty: &self.dirty })
+        Ok(self.changes(caller)?.begin().await?.with_error())
+    }
+
+    /// For an operation that takes several changes. A paused site accepts them.
+    pub(super) fn changes<'c>(&self, caller: &'c Caller) -> Result<ChangeContext<'_, 'c>, OpError> {
+        Ok(ChangeContext::new(&self.store, author_of_change(caller)?).with_dirty(&self.dirty))
     }
 }
 
-/// The write transaction of an operation. It is rolled back when dropped without [`Change::commit`].
-pub(super) struct Change<'a> {
-    tx: Tx,
-    dirty: &'a DirtyHosts,
-}
+/// The write transaction of an operation.
+pub(super) type Change<'a> = change::Change<'a, OpError>;
 
-impl Change<'_> {
-    /// Lets its rows be written together with those of other callers. For the most frequent changes.
-    pub(super) fn batched(mut self) -> Self {
-        self.tx.batch_rows();
-        self
+/// On whose behalf a caller changes the site. A viewer is refused, also if an operation requires the wrong permission.
+pub(super) fn author_of_change(caller: &Caller) -> Result<Option<&Author>, OpError> {
+    if *caller.role() == Role::Viewer {
+        return Err(OpError::PermissionDenied(format!("{caller} changes nothing")));
     }
-
-    /// Commits with the audit event of the caller, and has the reconciler decide every host that has changed.
-    pub(super) async fn commit(self) -> Result<(), OpError> {
-        let hosts = self.tx.hosts_to_reconcile();
-        self.tx.commit().await?;
-        self.dirty.mark_many(hosts);
-        Ok(())
-    }
-
-    /// Ends without a change or an audit event, once what it has read is committed.
-    pub(super) async fn confirm(self) -> Result<(), OpError> {
-        Ok(self.tx.confirm().await?)
-    }
-}
-
-impl Deref for Change<'_> {
-    type Target = Tx;
-
-    fn deref(&self) -> &Tx {
-        &self.tx
-    }
-}
-
-impl DerefMut for Change<'_> {
-    fn deref_mut(&mut self) -> &mut Tx {
-        &mut self.tx
-    }
+    Ok(caller.author())
 }

@@ -11,7 +11,7 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
-    paging::{PageSize, end_page, page_token, parse_page_token},
+    paging::{Page, PageSize, invalid_page_token, time_and_id},
 };
 
 const AUDIT_PAGE: PageSize = PageSize { default: 50, max: 1_000 };
@@ -45,11 +45,17 @@ impl Operations {
             0 => Timestamp::default(),
             seconds => Timestamp::now().before(Duration::from_secs(seconds)),
         };
-        let limit = AUDIT_PAGE.of(request.limit);
-        let before = parse_page_token(&request.page_token)?;
+        let size = if request.page_size == 0 { request.limit } else { request.page_size };
+        let page = Page::new("audit-events", &request.page_token, AUDIT_PAGE.of(size));
+        let before = page.after_or_plain(time_and_id::<String>)?;
+        let before = before.as_ref().map(|(at, id)| (*at, id.as_str()));
+        // PostgreSQL takes no text with a NUL.
+        if before.is_some_and(|(_, id)| id.contains('\0')) {
+            return Err(invalid_page_token());
+        }
         let filter = AuditFilter { host: &request.host, author: &request.author, kind: &request.kind, since, before };
-        let mut events = self.store.read_for_list().await?.audit_events(&filter, limit + 1).await?;
-        let next = end_page(&mut events, limit, |event| page_token(event.at, &event.request_id));
+        let mut events = self.store.read_for_list().await?.audit_events(&filter, page.rows()).await?;
+        let next = page.end(&mut events, |event| (event.at, event.request_id.clone()));
         Ok((events, next))
     }
 

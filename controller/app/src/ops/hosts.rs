@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     inventory::{
-        AddedHosts, ExpectedEntries, add_hosts_under, complete_known, expect_hosts, plan_expected, plan_hosts,
+        AddedHosts, ExpectedEntries, add_hosts_in, complete_known, expect_hosts_in, plan_expected, plan_hosts,
         state_hint,
     },
     site_file::{check_entries, check_new_addresses},
@@ -31,19 +31,10 @@ impl Operations {
         // Nothing is written if these are refused.
         plan_expected(&self.store, &expected).await?;
         let rules_of = |record: &HostRecord| self.queries.rules().of(record);
-        let mut counts = add_hosts_under(
-            Some(&rules_of),
-            caller.author(),
-            &self.store,
-            self.network.as_deref(),
-            &hosts,
-            Timestamp::now(),
-        )
-        .await?;
-        // Many hosts take several transactions, which the inventory commits itself.
-        self.dirty.mark_many(hosts.into_iter().map(|host| host.id));
+        let (changes, network) = (self.changes(caller)?, self.network.as_deref());
+        let mut counts = add_hosts_in(changes, Some(&rules_of), network, &hosts, Timestamp::now()).await?;
         if !expected.is_empty() {
-            expect_hosts(&self.store, caller.author(), &expected).await?.into_iter().for_each(|one| counts.count(one));
+            expect_hosts_in(changes, &expected).await?.into_iter().for_each(|one| counts.count(one));
         }
         Ok(counts)
     }

@@ -10,7 +10,7 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::instance_id,
-    paging::{PageSize, end_page, invalid_page_token, page_token, parse_page_token},
+    paging::{Page, PageSize, time_and_id},
     tenant_view::{mask_secrets, tenant_view, terminated},
 };
 
@@ -48,9 +48,8 @@ impl Operations {
         request: &site::ListInstancesRequest,
     ) -> Result<site::ListInstancesResponse, OpError> {
         caller.require(Permission::ReadInstances)?;
-        let after: Option<(Timestamp, InstanceId)> = parse_page_token(&request.page_token)?
-            .map(|(at, id)| id.parse().map(|id| (at, id)).map_err(|_| invalid_page_token()))
-            .transpose()?;
+        let page = Page::new("instances", &request.page_token, PAGE.of(request.page_size));
+        let after = page.after_or_plain(time_and_id::<InstanceId>)?;
         let cache = self.store.cached().await?;
         let missing = || StoreError::missing("VPC", request.vpc.escape_default());
         let vpc = (!request.vpc.is_empty())
@@ -63,7 +62,7 @@ impl Operations {
                 && matches(&filter, vpc, instance)
                 && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
         });
-        let next_page_token = end_page(&mut found, PAGE.of(request.page_size), |(at, id)| page_token(*at, id));
+        let next_page_token = page.end(&mut found, |position| *position);
         let ids: Vec<_> = found.into_iter().map(|(_, id)| id.into()).collect();
         Ok(site::ListInstancesResponse { instances: self.find_instances(caller, &ids).await?, next_page_token })
     }

@@ -2,7 +2,7 @@
 //! admission, versions and permissions are decided here and nowhere else.
 //!
 //! An operation takes its [`Caller`], requires a [`Permission`] of it, and returns an [`OpError`]. One that changes the
-//! site does so between `Operations::begin` and `Change::commit`, in `context`: these respect the pause after a
+//! site does so between `Operations::begin`, in `context`, and `Change::commit`: these respect the pause after a
 //! restore, record the audit event, and hand the changed hosts to the reconciler. Operations never move a host to
 //! another state; the rules do.
 //!
@@ -80,5 +80,5 @@ pub use fields::{check_length, dpu_id, instance_id, machine_id, optional_version
 pub use health::StoredReport;
 pub use history::HostDetails;
 pub use hosts::host_labels;
-pub use paging::{PageSize, invalid_page_token};
+pub use paging::{Page, PageSize, invalid_page_token};
 pub use work::{WorkDetails, names_segments, reportable_facts};

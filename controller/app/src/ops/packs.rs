@@ -1,6 +1,4 @@
 //! Applies, rolls back, lists and replays rule packs, and starts and ends their canaries.
-//!
-//! [`RulePacks`] commits these changes itself, because the database and the rules in memory have to switch together.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,9 +8,9 @@ use types::Timestamp;
 
 use super::{
     caller::{Caller, Permission},
-    context::Operations,
+    context::{Operations, author_of_change},
     error::{OpError, invalid},
-    paging::{NumberedPage, PageSize},
+    paging::{Page, PageSize},
 };
 use crate::{
     inventory::Selector,
@@ -48,8 +46,9 @@ impl Operations {
         request: &site::ListRulePackActivationsRequest,
     ) -> Result<(Vec<PackUse>, String), OpError> {
         caller.require(Permission::Read)?;
-        let page = NumberedPage::parse("activation", &request.page_token, USES.of(request.page_size))?;
-        let mut uses = self.store.read().await?.pack_uses_before(page.before, page.rows()).await?;
+        let page = Page::new("activations", &request.page_token, USES.of(request.page_size));
+        let before = page.after_or_plain(|token| token.strip_prefix("activation-")?.parse().ok())?;
+        let mut uses = self.store.read().await?.pack_uses_before(before, page.rows()).await?;
         let token = page.end(&mut uses, |(number, _)| *number);
         Ok((uses.into_iter().map(|(_, used)| used).collect(), token))
     }
@@ -61,8 +60,9 @@ impl Operations {
         request: &site::ListCanariesRequest,
     ) -> Result<(Vec<StoredCanary>, String), OpError> {
         caller.require(Permission::Read)?;
-        let page = NumberedPage::parse("canary", &request.page_token, CANARIES.of(request.page_size))?;
-        let mut canaries = self.store.read().await?.canaries_before(page.before, page.rows()).await?;
+        let page = Page::new("canaries", &request.page_token, CANARIES.of(request.page_size));
+        let before = page.after_or_plain(|token| token.strip_prefix("canary-")?.parse().ok())?;
+        let mut canaries = self.store.read().await?.canaries_before(before, page.rows()).await?;
         let token = page.end(&mut canaries, |canary| canary.number);
         Ok((canaries, token))
     }
@@ -97,7 +97,7 @@ impl Operations {
         request: site::ApplyRulesRequest,
     ) -> Result<Verdict, OpError> {
         caller.require(Permission::Operate)?;
-        Ok(packs.apply_as(caller.author(), proposal(request)?).await?)
+        Ok(packs.apply_as(author_of_change(caller)?, proposal(request)?).await?)
     }
 
     /// The same for a pack that was active before.
@@ -110,7 +110,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let files = packs.files_of(&request.hash).await?;
         let proposal = Proposal { files, dry_run: request.dry_run, force: request.force, onto: String::new() };
-        Ok(packs.apply_as(caller.author(), proposal).await?)
+        Ok(packs.apply_as(author_of_change(caller)?, proposal).await?)
     }
 
     /// Checks a pack and, unless it is a dry run, lets it decide the selected hosts.
@@ -141,7 +141,7 @@ impl Operations {
         let parsed = selector.parse::<Selector>().map_err(|error| invalid("selector", error))?;
         let proposal = proposal(rules.ok_or_else(|| invalid("rules", "is missing"))?)?;
         let plan = CanaryPlan { selector, duration, patience, tolerated_percent };
-        Ok(packs.start_canary(caller.author(), proposal, &parsed, plan).await?)
+        Ok(packs.start_canary(author_of_change(caller)?, proposal, &parsed, plan).await?)
     }
 
     /// How the running canary is doing, or how the last one ended.
@@ -161,7 +161,7 @@ impl Operations {
         outcome: CanaryOutcome,
     ) -> Result<CanaryProgress, OpError> {
         caller.require(Permission::Operate)?;
-        packs.end_canary(caller.author(), outcome).await?;
+        packs.end_canary(author_of_change(caller)?, outcome).await?;
         self.canary(caller, packs).await
     }
 

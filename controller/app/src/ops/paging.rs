@@ -1,8 +1,9 @@
-//! Page sizes, and the page tokens of lists that are ordered by a time and an id, or by a number. A token is the position
-//! of its page's last entry, so it stays valid when entries come and go.
+//! Keyset pagination. A token holds the name of its list and the key of its page's last entry, so it stays valid when
+//! entries come and go.
 
-use std::fmt::Display;
-
+use data_encoding::BASE64URL_NOPAD;
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::json;
 use types::Timestamp;
 
 use super::error::{OpError, invalid};
@@ -30,53 +31,122 @@ pub fn invalid_page_token() -> OpError {
     invalid("page_token", "is not the next_page_token of this list")
 }
 
-/// The token of a position, which [`parse_page_token`] reads.
-pub(super) fn page_token(at: Timestamp, id: impl Display) -> String {
-    format!("{}_{id}", at.micros())
-}
-
-/// The position in a token; `None` for the first page.
-pub(super) fn parse_page_token(token: &str) -> Result<Option<(Timestamp, &str)>, OpError> {
-    if token.is_empty() {
-        return Ok(None);
-    }
-    let (micros, id) = token.split_once('_').filter(|_| !token.contains('\0')).ok_or_else(invalid_page_token)?;
-    Ok(Some((Timestamp::from_micros(micros.parse().map_err(|_| invalid_page_token())?), id)))
-}
-
-/// Truncates entries to a page, and returns the token of the next one, which is empty if none was left over.
-pub(super) fn end_page<T>(entries: &mut Vec<T>, size: u32, token: impl FnOnce(&T) -> String) -> String {
-    let has_more = entries.len() > size as usize;
-    entries.truncate(size as usize);
-    entries.last().filter(|_| has_more).map(token).unwrap_or_default()
-}
-
-/// A requested page of a list whose entries are numbered, highest first.
-pub(super) struct NumberedPage {
-    /// A name that keeps the tokens of lists apart.
+/// A requested page of a list.
+#[derive(Debug, Clone, Copy)]
+pub struct Page<'a> {
     list: &'static str,
-    /// The number of the previous page's last entry.
-    pub(super) before: Option<i64>,
+    token: &'a str,
     size: u32,
 }
 
-impl NumberedPage {
-    pub(super) fn parse(list: &'static str, token: &str, size: u32) -> Result<Self, OpError> {
-        let before = match token.split_once('-') {
-            None if token.is_empty() => None,
-            Some((name, number)) if name == list => Some(number.parse().map_err(|_| invalid_page_token())?),
-            _ => return Err(invalid_page_token()),
-        };
-        Ok(Self { list, before, size })
+impl<'a> Page<'a> {
+    /// `list` is a name that keeps the tokens of lists apart. A size of 0 requests all entries.
+    #[must_use]
+    pub fn new(list: &'static str, token: &'a str, size: u32) -> Self {
+        Self { list, token, size }
     }
 
-    /// How many rows to read: one more than the page has, which shows whether another follows.
-    pub(super) fn rows(&self) -> u32 {
-        self.size.saturating_add(1)
+    /// The key of the previous page's last entry; `None` for the first page.
+    pub fn after<K: DeserializeOwned>(self) -> Result<Option<K>, OpError> {
+        self.after_or_plain(|_| None)
     }
 
-    /// As [`end_page`].
-    pub(super) fn end<T>(&self, entries: &mut Vec<T>, number: impl Fn(&T) -> i64) -> String {
-        end_page(entries, self.size, |last| format!("{}-{}", self.list, number(last)))
+    /// [`Page::after`] for a list whose tokens were plain text in an earlier release: `plain` reads the key in one of those.
+    pub fn after_or_plain<K: DeserializeOwned>(
+        self,
+        plain: impl FnOnce(&str) -> Option<K>,
+    ) -> Result<Option<K>, OpError> {
+        if self.token.is_empty() {
+            return Ok(None);
+        }
+        let json = BASE64URL_NOPAD.decode(self.token.as_bytes()).unwrap_or_default();
+        match serde_json::from_slice::<(String, K)>(&json) {
+            Ok((list, key)) if list == self.list => Ok(Some(key)),
+            _ => plain(self.token).map(Some).ok_or_else(invalid_page_token),
+        }
+    }
+
+    /// The token of the page that follows the entry with this key.
+    pub fn token_after(self, key: impl Serialize) -> String {
+        BASE64URL_NOPAD.encode(json!([self.list, key]).to_string().as_bytes())
+    }
+
+    /// How many entries to read for [`Page::end`]: one more than the page has, which shows whether another follows.
+    #[must_use]
+    pub fn rows(self) -> u32 {
+        if self.size == 0 { u32::MAX } else { self.size.saturating_add(1) }
+    }
+
+    /// Truncates the entries that follow the previous page, and returns the next page's token, which is empty if none was
+    /// left over.
+    pub fn end<T, K: Serialize>(self, entries: &mut Vec<T>, key: impl FnOnce(&T) -> K) -> String {
+        if !(1..entries.len()).contains(&(self.size as usize)) {
+            return String::new();
+        }
+        entries.truncate(self.size as usize);
+        entries.last().map(|last| self.token_after(key(last))).unwrap_or_default()
+    }
+
+    /// Its entries out of all in any order, sorted by their keys, which have to be unique; and the next page's token.
+    pub fn select<T, K: Ord + Serialize + DeserializeOwned>(
+        self,
+        entries: impl IntoIterator<Item = T>,
+        mut key: impl FnMut(&T) -> K,
+    ) -> Result<(Vec<T>, String), OpError> {
+        let (after, rows) = (self.after::<K>()?, self.rows() as usize);
+        let keyed = entries.into_iter().map(|entry| (key(&entry), entry));
+        let mut rest: Vec<_> = keyed.filter(|(key, _)| after.as_ref().is_none_or(|after| key > after)).collect();
+        if rows < rest.len() {
+            rest.select_nth_unstable_by(rows, |one, other| one.0.cmp(&other.0));
+            rest.truncate(rows);
+        }
+        rest.sort_unstable_by(|one, other| one.0.cmp(&other.0));
+        let mut entries = rest.into_iter().map(|(_, entry)| entry).collect();
+        let token = self.end(&mut entries, key);
+        Ok((entries, token))
+    }
+}
+
+/// The key in a plain token of the form `MICROSECONDS_ID`.
+pub(super) fn time_and_id<I: std::str::FromStr>(token: &str) -> Option<(Timestamp, I)> {
+    let (micros, id) = token.split_once('_')?;
+    Some((Timestamp::from_micros(micros.parse().ok()?), id.parse().ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn page(entries: &[u32], token: &str, size: u32) -> (Vec<u32>, String) {
+        Page::new("numbers", token, size).select(entries.iter().copied(), |entry| *entry).unwrap()
+    }
+
+    #[test]
+    fn pages_of_any_size_have_each_entry_once_and_in_order() {
+        let entries = [10, 9, 100, 1, 2, 30];
+        for (size, pages) in [(0, 1), (1, 6), (2, 3), (4, 2), (6, 1), (u32::MAX, 1)] {
+            let mut all = vec![page(&entries, "", size)];
+            while let Some((_, token)) = all.last().filter(|(_, token)| !token.is_empty()) {
+                all.push(page(&entries, token, size));
+            }
+            assert_eq!(all.len(), pages, "{size}");
+            assert_eq!(all.into_iter().flat_map(|(entries, _)| entries).collect::<Vec<_>>(), [1, 2, 9, 10, 30, 100]);
+        }
+        assert_eq!(page(&[], "", 1), (vec![], String::new()));
+    }
+
+    #[test]
+    fn a_token_outlives_its_entry() {
+        let (_, token) = page(&[2, 4, 6, 8], "", 2);
+        assert_eq!(page(&[1, 2, 3, 5, 6], &token, 2), (vec![5, 6], String::new()));
+    }
+
+    #[test]
+    fn a_truncated_token_and_that_of_another_list_are_refused() {
+        let (_, token) = page(&[1, 2], "", 1);
+        for (list, token) in [("others", token.as_str()), ("numbers", &token[..8]), ("numbers", "ü")] {
+            let error = Page::new(list, token, 1).select([1_u32, 2], |entry| *entry).unwrap_err();
+            assert_eq!(error.to_string(), invalid_page_token().to_string());
+        }
     }
 }

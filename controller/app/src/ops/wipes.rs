@@ -14,7 +14,7 @@ use super::{
     error::OpError,
     fields::short_text,
     hardware::{check_known_disks, stored_hardware},
-    paging::{PageSize, end_page, invalid_page_token},
+    paging::{Page, PageSize},
 };
 
 const PAGE: PageSize = PageSize { default: 500, max: 500 };
@@ -64,11 +64,11 @@ impl Operations {
         let given = |field: &str, text: &str| {
             short_text(field, text.trim()).map(|text| Some(text).filter(|text| !text.is_empty()))
         };
-        let before = given("page_token", &request.page_token)?.map(|token| token.parse::<u64>()).transpose();
+        let page = Page::new("wipes", request.page_token.trim(), PAGE.of(request.page_size));
         let mut filter = WipeFilter {
             serial: given("serial", &request.serial)?,
             instance: given("instance_id", &request.instance_id)?.map(|id| id.to_lowercase()),
-            before: before.map_err(|_| invalid_page_token())?,
+            before: page.after_or_plain(|token| token.parse().ok())?,
             ..WipeFilter::default()
         };
         let mut tx = self.store.read_for_list().await?;
@@ -86,9 +86,8 @@ impl Operations {
                 Err(error) => return Err(OpError::Store(error)),
             }
         }
-        let size = PAGE.of(request.page_size);
-        let mut records = tx.wipe_records(&filter, size + 1).await?;
-        let next = end_page(&mut records, size, |last| last.number.to_string());
+        let mut records = tx.wipe_records(&filter, page.rows()).await?;
+        let next = page.end(&mut records, |last| last.number);
         Ok((records, next))
     }
 

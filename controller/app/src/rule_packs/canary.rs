@@ -111,8 +111,7 @@ impl RulePacks {
         files: Vec<PackFile>,
         mut stored: StoredCanary,
     ) -> Result<(), StoreError> {
-        let (mut tx, site) = self.store.write_alone().await?;
-        tx.set_author(author.as_ref());
+        let (mut tx, site) = self.changes(author.as_ref()).begin_alone().await?;
         stored.number = tx.canaries(1).await?.pop().map_or(1, |last| last.number + 1);
         tx.describe(format!("started a canary of rules {:.12} on `{}`", stored.hash, stored.plan.selector));
         tx.put_pack(&StoredPack { hash: stored.hash.clone(), files, stored_at: stored.started_at }).await?;
@@ -135,8 +134,7 @@ impl RulePacks {
     ) -> Result<(), CanaryError> {
         let choice = self.rules.choice();
         let canary = choice.canary.as_ref().filter(|canary| canary.is_running()).ok_or(CanaryError::NotRunning)?;
-        let (mut tx, site) = self.store.write_alone().await?;
-        tx.set_author(author.as_ref());
+        let (mut tx, site) = self.changes(author.as_ref()).begin_alone().await?;
         let rules = Arc::clone(&canary.rules);
         if outcome == CanaryOutcome::Promoted {
             let stranded = stranded_by(&site, &rules);

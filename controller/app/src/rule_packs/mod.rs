@@ -144,8 +144,7 @@ impl RulePacks {
         }
         if rules.hash() == self.rules.current().hash() {
             // The same rules may have other tests.
-            let mut tx = self.store.write().await?;
-            tx.set_author(author);
+            let mut tx = self.changes(author).begin().await?;
             let (hash, files) = (rules.hash().to_owned(), proposal.files);
             tx.describe(format!("activated rules {hash:.12}"));
             tx.put_pack(&StoredPack { hash, files, stored_at: Timestamp::now() }).await?;
@@ -171,8 +170,7 @@ impl RulePacks {
         rules: Arc<RuleSet>,
         files: Vec<PackFile>,
     ) -> Result<Stranded, StoreError> {
-        let (mut tx, site) = self.store.write_alone().await?;
-        tx.set_author(author.as_ref());
+        let (mut tx, site) = self.changes(author.as_ref()).begin_alone().await?;
         let stranded = stranded_by(&site, &rules);
         if !stranded.is_empty() {
             return Ok(stranded);

@@ -17,6 +17,7 @@ use super::{
     running_canary::Canary,
     shipped::{ShippedPack, missing_corrections},
 };
+use crate::change::ChangeContext;
 
 /// Why a controller cannot start with rules.
 #[derive(Debug, thiserror::Error)]
@@ -97,7 +98,7 @@ impl RulePacks {
                     && used.first().is_some_and(|hash| hash == first_release::HASH)
                 {
                     warn!("{}", first_release::REPLACED);
-                    let mut tx = store.write().await?;
+                    let mut tx = ChangeContext::new(&store, None).begin().await?;
                     keep(&mut tx, rules, files.clone()).await?;
                     tx.commit().await?;
                 }
@@ -119,7 +120,7 @@ impl RulePacks {
             (Some(last), Err(error)) => (last, Some(Err(error))),
             (None, Ok(fresh)) => {
                 let (rules, files) = fresh.map_or_else(|| built_in(&settings.options), Ok)?;
-                let mut tx = store.write().await?;
+                let mut tx = ChangeContext::new(&store, None).begin().await?;
                 keep(&mut tx, &rules, files).await?;
                 tx.commit().await?;
                 (rules, None)
@@ -198,8 +199,7 @@ impl RulePacks {
 
     /// Ends a canary that decides no host in this process.
     async fn revert_unstarted(&self, running: &StoredCanary, why: &str) -> Result<StoredCanary, StoreError> {
-        let mut tx = self.store.write().await?;
-        tx.set_author(Some(&Author::controller(why)));
+        let mut tx = self.changes(Some(&Author::controller(why))).begin().await?;
         let ended = super::canary::store_end(&mut tx, running, CanaryOutcome::Reverted).await?;
         tx.commit().await?;
         Ok(ended)
@@ -228,7 +228,7 @@ async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<Rule
     if !failing.is_empty() {
         return Err(refuse(format!("{} of their own tests fail:\n{}", failing.len(), failing.join("\n"))));
     }
-    let (mut tx, site) = store.write_alone().await?;
+    let (mut tx, site) = ChangeContext::new(store, None).begin_alone().await?;
     let stranded = stranded_by(&site, &rules);
     if !stranded.is_empty() {
         let hosts: Vec<String> = stranded.iter().map(|(host, state)| format!("{host} in {state}")).collect();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet::SiteCache;
-use store::{Author, StoreError, Tx};
+use store::{Author, StoreError};
 use tracing::warn;
 use types::Timestamp;
 
@@ -12,8 +12,14 @@ use super::{
     handle::{LastCommit, RulePacks, Turn},
     touched::touched_hosts,
 };
+use crate::change::{Change, ChangeContext};
 
 impl RulePacks {
+    /// Changes of packs and canaries on behalf of an author.
+    pub(super) fn changes<'a>(&self, author: Option<&'a Author>) -> ChangeContext<'_, 'a> {
+        ChangeContext::new(&self.store, author).with_dirty(&self.dirty)
+    }
+
     /// Waits for other changes to end. Afterwards the database says the same as memory.
     pub(super) async fn turn(&self) -> Result<Turn, StoreError> {
         let mut turn = Arc::clone(&self.permit).lock_owned().await;
@@ -24,12 +30,12 @@ impl RulePacks {
         Ok(turn)
     }
 
-    /// Commits a transaction that stores `choice`, and marks the hosts that it touches. Transitions of hosts also use write
+    /// Commits a change that stores `choice`, and marks the hosts that it touches. Transitions of hosts also use write
     /// transactions, so none is decided by one rule set and committed under another.
     pub(super) async fn switch(
         &self,
         mut turn: Turn,
-        tx: Tx,
+        tx: Change<'_>,
         site: &SiteCache,
         choice: PackChoice,
     ) -> Result<(), StoreError> {
@@ -49,13 +55,12 @@ impl RulePacks {
     async fn undo_in_database(&self) -> Result<(), StoreError> {
         let choice = self.rules.choice();
         let running = choice.canary.as_ref().map(|canary| &canary.stored).filter(|stored| stored.end.is_none());
-        let mut tx = self.store.write().await?;
+        let mut tx = self.changes(Some(&Author::controller("the database did not confirm it"))).begin().await?;
         let has_active = tx.pack_uses(1).await?.pop().is_some_and(|last| last.hash == choice.active.hash());
         if has_active && tx.canaries(1).await?.pop().filter(|last| last.end.is_none()).as_ref() == running {
             return tx.confirm().await;
         }
         warn!("a change of rules that failed is in the database, and is undone there");
-        tx.set_author(Some(&Author::controller("the database did not confirm it")));
         tx.describe("undid the last change of rules");
         if !has_active {
             tx.use_pack(choice.active.hash(), Timestamp::now()).await?;

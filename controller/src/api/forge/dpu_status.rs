@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use app::{
     facts::AGENT_SOURCE,
-    ops::{Caller, OpError, dpu_id, instance_id, invalid, optional_version},
+    ops::{Caller, OpError, Page, dpu_id, instance_id, invalid, optional_version},
 };
 use fleet::{Observation, ObservationDetails};
 use ipnet::IpNet;
@@ -12,7 +12,6 @@ use proto::{forge, health};
 use types::{HealthReport, Timestamp};
 
 use super::service::ForgeService;
-use crate::api::keyset::Page;
 
 /// Limit for interfaces, DHCP requests and services in one report.
 const MAX_ENTRIES: usize = 1_000;

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use app::ops::{OpError, PageSize, invalid, invalid_page_token};
+use app::ops::{OpError, Page, PageSize, invalid};
 use fleet::{
     Address, SiteCache,
     network::{PoolUse, pool_uses},
@@ -10,7 +10,6 @@ use fleet::{
 use proto::site;
 
 use super::{service::SiteService, summary::time_text};
-use crate::api::keyset::Page;
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 10_000 };
 
@@ -24,13 +23,12 @@ impl SiteService {
     }
 
     pub(super) async fn address_page(&self, request: &site::AddressPageRequest) -> Result<site::AddressPage, OpError> {
-        let token = Some(&request.page_token).filter(|token| !token.is_empty());
-        let after = token.map(|token| token.parse().map_err(|_| invalid_page_token())).transpose()?;
-        let size = PAGE.of(request.page_size);
+        let page = Page::new("addresses", &request.page_token, PAGE.of(request.page_size));
+        let after = page.after_or_plain(|token| token.parse().ok())?;
         let site = self.ops.cached().await?;
-        let mut rest = site.addresses_after(after);
-        let addresses: Vec<_> = rest.by_ref().take(size as usize).map(|held| address_to_proto(&site, held)).collect();
-        let next_page_token = rest.next().and(addresses.last()).map(|last| last.address.clone()).unwrap_or_default();
+        let mut addresses = site.addresses_after(after).take(page.rows() as usize).collect();
+        let next_page_token = page.end(&mut addresses, |last: &Address| last.address);
+        let addresses = addresses.into_iter().map(|held| address_to_proto(&site, held)).collect();
         Ok(site::AddressPage { addresses, next_page_token })
     }
 

@@ -5,7 +5,7 @@ use fleet::{Dpu, HostRecord};
 use proto::site;
 use store::StoreError;
 
-use super::{page::page, service::SiteService, summary};
+use super::{service::SiteService, summary};
 
 impl SiteService {
     pub(super) async fn dpu(&self, id_or_name: &str) -> Result<site::DpuStatus, OpError> {
@@ -25,7 +25,8 @@ impl SiteService {
             let dpus = of_host(&cache.find_machine(&request.host).ok_or_else(missing)?);
             return Ok(site::ListDpusResponse { dpus, ..site::ListDpusResponse::default() });
         }
-        let (hosts, next_page_token) = page(&cache, (&request.page_token, request.page_size), |_| true, of_host).await;
+        let view = |record: &HostRecord| cache.current(&record.host.id).as_ref().map(of_host);
+        let (hosts, next_page_token) = self.page_by_name(&cache, &request.page_token, request.page_size, view).await?;
         Ok(site::ListDpusResponse { dpus: hosts.into_iter().flatten().collect(), next_page_token })
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use app::{
     inventory::AddedHosts,
-    ops::{IssuedToken, OpError, StoredReport, host_labels, invalid},
+    ops::{IssuedToken, OpError, Page, StoredReport, host_labels, invalid},
 };
 use fleet::{AppliedReport, Networks};
 use proto::site::{self, site_server::Site};
@@ -36,7 +36,6 @@ use crate::{
         call::{caller_of, site_status, split},
         health_reports::reports_to_proto,
         issuer::no_issuer,
-        keyset::Page,
     },
 };
 

@@ -2,15 +2,14 @@
 
 use std::{str::FromStr, sync::Arc};
 
-use app::ops::{OpError, invalid, invalid_page_token};
+use app::ops::{OpError, Page, invalid};
 use fleet::{HostRecord, SiteCache};
 use proto::site;
 
-use super::{
-    host_filter::HostFilter,
-    page::{SCANNED_PER_ENTRY, page_of},
-    service::SiteService,
-};
+use super::{host_filter::HostFilter, service::SiteService};
+
+/// Hosts that are looked at for each entry of a page, so that a search for a few costs no more on a large site.
+const SCANNED_PER_ENTRY: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum HostOrder {
@@ -35,7 +34,7 @@ impl FromStr for HostOrder {
 }
 
 impl HostOrder {
-    /// A host's position in the order, which is also the token of the page after it.
+    /// A host's position in the order.
     fn key(self, record: &HostRecord) -> String {
         let name = &record.host.name;
         match self {
@@ -46,18 +45,23 @@ impl HostOrder {
         }
     }
 
-    /// Whether a token has the form of this order's keys.
-    fn accepts(self, token: &str) -> bool {
-        token.is_empty() || token.contains('\n') == (self != Self::Name)
+    /// The name of the list in this order.
+    fn list(self) -> &'static str {
+        match self {
+            Self::Name => "hosts",
+            Self::State => "hosts-by-state",
+            Self::Rack => "hosts-by-rack",
+            Self::Since => "hosts-by-since",
+        }
     }
 
     /// The hosts that a page can look at, in order, and one more.
-    async fn after(self, site: &SiteCache, filter: &HostFilter, token: &str, size: usize) -> Vec<Arc<HostRecord>> {
+    async fn after(self, site: &SiteCache, filter: &HostFilter, last: &str, size: usize) -> Vec<Arc<HostRecord>> {
         let mut hosts = Vec::new();
         for record in site.after("") {
             tokio::task::consume_budget().await;
             let key = filter.may_match(&record).then(|| self.key(&record));
-            hosts.extend(key.filter(|key| key.as_str() > token).map(|key| (key, record)));
+            hosts.extend(key.filter(|key| key.as_str() > last).map(|key| (key, record)));
         }
         let max = size.saturating_mul(SCANNED_PER_ENTRY).saturating_add(1);
         if size > 0 && max < hosts.len() {
@@ -74,15 +78,54 @@ impl SiteService {
         let site = self.ops.cached().await?;
         let (filter, order) = (self.host_filter(&request)?, request.order.parse::<HostOrder>()?);
         let (token, size) = (request.page_token.as_str(), request.page_size);
-        if !order.accepts(token) {
-            return Err(invalid_page_token());
-        }
         let view = |record: &HostRecord| self.matching(&filter, &site, record);
-        let key = |record: &HostRecord| order.key(record);
-        let (hosts, next_page_token) = match order {
-            HostOrder::Name => page_of(site.after(token), size, key, view).await,
-            _ => page_of(order.after(&site, &filter, token, size as usize).await.into_iter(), size, key, view).await,
+        let (hosts, next_page_token) = if order == HostOrder::Name {
+            self.page_by_name(&site, token, size, view).await?
+        } else {
+            let page = Page::new(order.list(), token, size);
+            let last = page.after_or_plain(|token| token.contains('\n').then(|| token.to_owned()))?.unwrap_or_default();
+            let hosts = order.after(&site, &filter, &last, size as usize).await;
+            scan(hosts.into_iter(), size, |record| page.token_after(order.key(record)), view).await
         };
         Ok(site::ListHostsResponse { hosts, next_page_token })
     }
+
+    /// A page of views of the hosts by name, and the next page's token. The name of a host, which may be deleted, is a
+    /// token, too.
+    pub(super) async fn page_by_name<T>(
+        &self,
+        site: &SiteCache,
+        token: &str,
+        size: u32,
+        view: impl Fn(&HostRecord) -> Option<T>,
+    ) -> Result<(Vec<T>, String), OpError> {
+        let page = Page::new(HostOrder::Name.list(), token, size);
+        let last: String = match page.after_or_plain(|name| site.has_name(name).then(|| name.to_owned())) {
+            Ok(last) => last.unwrap_or_default(),
+            Err(error) => self.ops.deleted_host_error(token).await.map(|_| token.to_owned()).ok_or(error)?,
+        };
+        Ok(scan(site.after(&last), size, |record| page.token_after(&record.host.name), view).await)
+    }
+}
+
+/// Views of the next `size` wanted hosts, or of all for 0, and the `token` of the last one that was looked at, if more
+/// follow. `view` has none for those that are not wanted.
+async fn scan<T>(
+    hosts: impl Iterator<Item = Arc<HostRecord>>,
+    size: u32,
+    token: impl Fn(&HostRecord) -> String,
+    view: impl Fn(&HostRecord) -> Option<T>,
+) -> (Vec<T>, String) {
+    let (mut views, mut last, size) = (Vec::new(), None::<Arc<HostRecord>>, size as usize);
+    for (searched, record) in hosts.enumerate() {
+        // DPUs must not wait for a long list.
+        tokio::task::consume_budget().await;
+        let view = view(&record);
+        if size > 0 && ((view.is_some() && views.len() == size) || searched == size.saturating_mul(SCANNED_PER_ENTRY)) {
+            return (views, last.as_deref().map(token).unwrap_or_default());
+        }
+        views.extend(view);
+        last = Some(record);
+    }
+    (views, String::new())
 }

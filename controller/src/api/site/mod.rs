@@ -17,7 +17,6 @@ mod host_watch;
 mod hosts;
 mod instances;
 mod leases;
-mod page;
 mod page_login;
 mod results;
 mod rule_packs;

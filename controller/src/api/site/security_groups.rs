@@ -1,13 +1,12 @@
 //! Lists security groups.
 
-use app::ops::OpError;
+use app::ops::{OpError, Page};
 use fleet::{SecurityGroup, SecurityRule};
 use proto::site;
 use serde::Serialize;
 use store::StoreError;
 
 use super::service::SiteService;
-use crate::api::keyset::Page;
 
 impl SiteService {
     pub(super) async fn group(&self, name: &str) -> Result<site::SecurityGroup, OpError> {

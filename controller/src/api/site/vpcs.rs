@@ -1,12 +1,11 @@
 //! Lists VPCs with their segments.
 
-use app::ops::OpError;
+use app::ops::{OpError, Page};
 use fleet::{Networks, Vpc, VpcPrefix};
 use proto::site;
 use store::StoreError;
 
 use super::service::SiteService;
-use crate::api::keyset::Page;
 
 impl SiteService {
     pub(super) async fn vpc(&self, id_or_name: &str) -> Result<site::Vpc, OpError> {

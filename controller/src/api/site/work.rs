@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use app::{
     act::JournalEntry,
-    ops::{OpError, WorkDetails, names_segments, reportable_facts},
+    ops::{OpError, Page, WorkDetails, names_segments, reportable_facts},
 };
 use bmc::Access as Bmc;
 use fleet::{Dpu, Host, HostRecord, Instance, WorkOrder, network::changing_links};
@@ -13,7 +13,6 @@ use rules::Argument;
 use types::Timestamp;
 
 use super::summary::time_text;
-use crate::api::keyset::Page;
 
 pub(super) fn work_to_proto(WorkDetails { order, host, dpus, instance }: WorkDetails) -> site::WorkOrder {
     order_to_proto(&order, &host, &dpus, instance.as_ref(), Timestamp::now())

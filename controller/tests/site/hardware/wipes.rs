@@ -191,6 +191,9 @@ async fn records_name_the_tenant_and_outlive_the_host(database: &Database) {
 
     let first = records(&site, site::ListWipesRequest { page_size: 3, ..of_first_host() }).await;
     let rest = records(&site, site::ListWipesRequest { page_token: first.next_page_token, ..of_first_host() }).await;
+    // The plain token of an earlier release, which is the number of a record.
+    let oldest = records(&site, site::ListWipesRequest { page_token: "2".into(), ..Default::default() }).await;
+    assert_eq!(oldest.wipes.len(), 1);
     assert_eq!(([first.wipes, rest.wipes].concat(), rest.next_page_token), (all, String::new()));
     assert_eq!(site.store.read().await.unwrap().hardware(&host(1)).await.unwrap(), None);
     let unknown = site::ListWipesRequest { host: "host-9".into(), ..Default::default() };

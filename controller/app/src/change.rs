@@ -1,0 +1,96 @@
+//! The one way in which operations, the inventory and rule packs change the site: the commit records the audit event of
+//! the author, and hands the changed hosts to the reconciler.
+
+use std::{
+    marker::PhantomData,
+    ops::{Deref, DerefMut},
+    sync::Arc,
+};
+
+use fleet::SiteCache;
+use store::{Author, DirtyHosts, Store, StoreError, Tx};
+
+/// Where changes are made, and on whose behalf.
+#[derive(Clone, Copy)]
+pub(crate) struct ChangeContext<'a, 'b> {
+    pub(crate) store: &'a Store,
+    dirty: Option<&'a DirtyHosts>,
+    author: Option<&'b Author>,
+}
+
+impl<'a, 'b> ChangeContext<'a, 'b> {
+    /// Without an author there is no audit event. No host is marked, as before the reconciler has started.
+    pub(crate) fn new(store: &'a Store, author: Option<&'b Author>) -> Self {
+        Self { store, dirty: None, author }
+    }
+
+    /// Marks the hosts that change there.
+    pub(crate) fn with_dirty(self, dirty: &'a DirtyHosts) -> Self {
+        Self { dirty: Some(dirty), ..self }
+    }
+
+    /// Begins a change.
+    pub(crate) async fn begin(self) -> Result<Change<'a>, StoreError> {
+        Ok(self.change(self.store.write().await?))
+    }
+
+    /// Begins a change in a transaction of its own, with the site in memory as this transaction finds it.
+    pub(crate) async fn begin_alone(self) -> Result<(Change<'a>, Arc<SiteCache>), StoreError> {
+        let (tx, site) = self.store.write_alone().await?;
+        Ok((self.change(tx), site))
+    }
+
+    fn change(self, mut tx: Tx) -> Change<'a> {
+        tx.set_author(self.author);
+        Change { tx, dirty: self.dirty, error: PhantomData }
+    }
+}
+
+/// A write transaction whose commit fails with `E`. It is rolled back when dropped without [`Change::commit`].
+pub(crate) struct Change<'a, E = StoreError> {
+    tx: Tx,
+    dirty: Option<&'a DirtyHosts>,
+    error: PhantomData<fn() -> E>,
+}
+
+impl<'a, E: From<StoreError>> Change<'a, E> {
+    /// Has its commit fail with the error of the code that holds it.
+    pub(crate) fn with_error<F>(self) -> Change<'a, F> {
+        Change { tx: self.tx, dirty: self.dirty, error: PhantomData }
+    }
+
+    /// Lets its rows be written together with those of other callers. For the most frequent changes.
+    pub(crate) fn batched(mut self) -> Self {
+        self.tx.batch_rows();
+        self
+    }
+
+    /// Commits with the audit event of the author, and has the reconciler decide every host that has changed.
+    pub(crate) async fn commit(self) -> Result<(), E> {
+        let hosts = self.tx.hosts_to_reconcile();
+        self.tx.commit().await?;
+        if let Some(dirty) = self.dirty {
+            dirty.mark_many(hosts);
+        }
+        Ok(())
+    }
+
+    /// Ends without a change or an audit event, once what it has read is committed.
+    pub(crate) async fn confirm(self) -> Result<(), E> {
+        Ok(self.tx.confirm().await?)
+    }
+}
+
+impl<E> Deref for Change<'_, E> {
+    type Target = Tx;
+
+    fn deref(&self) -> &Tx {
+        &self.tx
+    }
+}
+
+impl<E> DerefMut for Change<'_, E> {
+    fn deref_mut(&mut self) -> &mut Tx {
+        &mut self.tx
+    }
+}
