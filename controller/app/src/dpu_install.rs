@@ -8,8 +8,10 @@ use std::{
 
 use data_encoding::BASE64;
 use fleet::config::{DpuInstall, VirtualFunctions};
-use minijinja::{Environment, UndefinedBehavior, context};
+use minijinja::{Environment, context};
 use types::{Timestamp, read_document};
+
+use crate::templates::{Dialect, Sources, TemplateError, Templates};
 
 const BF_CFG: (&str, &str) = ("bf.cfg.j2", include_str!("../../../templates/dpu-install/bf.cfg.j2"));
 const SCRIPT: (&str, &str) = ("dpu-install.sh", include_str!("../../../templates/dpu-install/dpu-install.sh"));
@@ -17,6 +19,9 @@ const UNIT: (&str, &str) = ("dpu-install.service", include_str!("../../../templa
 
 /// The limit of NVIDIA's installer for `bf.cfg`.
 const MAX_BYTES: u64 = 128 << 10;
+
+const DIALECT: Dialect =
+    Dialect { fuel: 2_000_000, trims_blocks: false, keeps_trailing_newline: false, extend: add_filters };
 
 /// One installation of one DPU.
 pub struct Installation<'a> {
@@ -40,7 +45,9 @@ pub struct DpuInstaller {
     authorized_keys: String,
     script: String,
     unit: String,
-    templates: Environment<'static>,
+    templates: Templates,
+    /// The files of the site's directory that replace no template.
+    ignored: Vec<TemplateError>,
 }
 
 impl DpuInstaller {
@@ -57,18 +64,11 @@ impl DpuInstaller {
         ] {
             check_file(path, format).map_err(|error| unreadable(key, path, &error))?;
         }
-        let read = |key, path: &Path| {
-            let text = read_document(path, MAX_BYTES).map_err(|error| unreadable(key, path, &error))?;
-            Ok::<_, String>(text.replace("\r\n", "\n"))
-        };
-        if let Some(directory) = &files.templates {
-            directory.read_dir().map_err(|error| unreadable("templates", directory, &error))?;
-        }
-        let template = |(name, built_in): (&str, &str)| {
-            let own = files.templates.as_ref().map(|directory| directory.join(name)).filter(|path| path.exists());
-            own.map_or_else(|| Ok(built_in.to_owned()), |path| read("templates", &path))
-        };
-        let keys = files.authorized_keys.as_ref().map(|path| read("authorized_keys", path)).transpose()?;
+        let invalid = |error| format!("dpu_install.templates: {error}");
+        let Sources { mut texts, ignored } =
+            Sources::read(&[BF_CFG, SCRIPT, UNIT], files.templates.as_deref(), MAX_BYTES).map_err(invalid)?;
+        let read = |path| read_document(path, MAX_BYTES).map_err(|error| unreadable("authorized_keys", path, &error));
+        let keys = files.authorized_keys.as_deref().map(read).transpose()?;
         if keys.as_ref().is_some_and(|keys| keys.contains("PRIVATE KEY")) {
             return Err("dpu_install.authorized_keys: has a private key; name the file that ends in .pub".to_owned());
         }
@@ -79,13 +79,19 @@ impl DpuInstaller {
             virtual_functions: functions.count(),
             agent_config: files.read_agent_config().map_err(|error| format!("dpu_install.agent_config: {error}"))?,
             authorized_keys: keys.unwrap_or_default(),
-            script: template(SCRIPT)?,
-            unit: template(UNIT)?,
-            templates: environment(template(BF_CFG)?).map_err(|error| format!("dpu_install.templates: {error}"))?,
+            script: texts.remove(SCRIPT.0).unwrap_or_default(),
+            unit: texts.remove(UNIT.0).unwrap_or_default(),
+            templates: Templates::parse(&DIALECT, texts).map_err(invalid)?,
+            ignored,
         };
         let trial = Installation { name: "dpu", machine_id: "id", id: "id", token: "token" };
         installer.bf_cfg(&trial, Timestamp::now()).map_err(|error| format!("dpu_install: {error}"))?;
         Ok(installer)
+    }
+
+    /// A warning for each file in `dpu_install.templates` that replaces no template.
+    pub fn template_warnings(&self) -> impl Iterator<Item = String> {
+        self.ignored.iter().map(|ignored| format!("dpu_install.templates: ignoring {ignored}"))
     }
 
     /// NVIDIA's bundle.
@@ -121,8 +127,7 @@ impl DpuInstaller {
             virtual_functions => self.virtual_functions,
             now => now.since_epoch().as_secs(),
         };
-        let rendered = self.templates.get_template(BF_CFG.0).and_then(|template| template.render(values));
-        let text = rendered.map_err(|error| error.to_string())? + "\n";
+        let text = self.templates.render(BF_CFG.0, values).map_err(|error| error.cause)? + "\n";
         if text.len() as u64 > MAX_BYTES {
             return Err(format!("bf.cfg has {} bytes, and NVIDIA's installer takes {MAX_BYTES}", text.len()));
         }
@@ -130,15 +135,9 @@ impl DpuInstaller {
     }
 }
 
-fn environment(bf_cfg: String) -> Result<Environment<'static>, minijinja::Error> {
-    let mut templates = Environment::new();
-    templates.set_undefined_behavior(UndefinedBehavior::Strict);
-    // With it, errors would hold the template's values, and so the token.
-    templates.set_debug(false);
+fn add_filters(templates: &mut Environment<'static>) {
     templates.add_filter("base64", |text: &str| BASE64.encode(text.as_bytes()));
     templates.add_filter("shell", |text: &str| format!("'{}'", text.replace('\'', r"'\''")));
-    templates.add_template_owned(BF_CFG.0, bf_cfg)?;
-    Ok(templates)
 }
 
 /// Refuses what a failed download leaves, and a file that does not begin as its `format` does.

@@ -16,6 +16,7 @@
 //! boot                    the iPXE script that a host gets
 //! bmc_keys                which TLS keys of BMCs are trusted
 //! dpu_install             renders what is appended to a DPU's bundle
+//! templates               reads and renders the templates of scripts, `bf.cfg` and Kea
 //! management              the leases of BMCs and DPUs, and which BMCs are being explored
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
@@ -47,6 +48,7 @@ pub mod site;
 pub mod site_file;
 pub mod ssh_key;
 pub mod state_map;
+mod templates;
 pub mod trouble;
 
 pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};

@@ -42,7 +42,7 @@ impl BootServer {
         let Some(settings) = &config.boot else { return Ok(None) };
         let network = site.network().map(Arc::as_ref);
         let (service, files, installer) = open(config, settings, network, grpc_port)?;
-        for warning in warnings(config, settings, &files, network) {
+        for warning in warnings(config, settings, (&service, &files, installer.as_ref()), network) {
             warn!("{warning}");
         }
         let listener = listen(settings.listen).await?;
@@ -79,9 +79,14 @@ pub(super) fn check(config: &Config, network: Option<&SiteNetwork>) -> Vec<Check
     match open(config, settings, network, config.listen.port()) {
         Ok((service, files, installer)) => {
             let fine = format!("hosts boot from {}, and images call {}", service.url(), service.controller_url());
-            let warnings = warnings(config, settings, &files, network).into_iter().map(Checked::Warning);
+            let warnings = warnings(config, settings, (&service, &files, installer.as_ref()), network);
             let dpus = installer.map(|installer| format!("DPUs are installed from {}", installer.bundle().display()));
-            [fine].into_iter().chain(dpus).map(Checked::Fine).chain(warnings).collect()
+            [fine]
+                .into_iter()
+                .chain(dpus)
+                .map(Checked::Fine)
+                .chain(warnings.into_iter().map(Checked::Warning))
+                .collect()
         }
         Err(error) => vec![Checked::Wrong(error)],
     }
@@ -135,9 +140,15 @@ fn check_no_secrets(config: &Config, directory: &Path) -> Result<(), ServeError>
     }
 }
 
-/// What keeps hosts from booting, but not the controller from starting.
-fn warnings(config: &Config, settings: &Boot, files: &BootFiles, network: Option<&SiteNetwork>) -> Vec<String> {
+/// What keeps hosts from booting as they should, but not the controller from starting.
+fn warnings(
+    config: &Config,
+    settings: &Boot,
+    (service, files, installer): (&BootService, &BootFiles, Option<&DpuInstaller>),
+    network: Option<&SiteNetwork>,
+) -> Vec<String> {
     let mut warnings = files.missing();
+    warnings.extend(service.template_warnings().chain(installer.into_iter().flat_map(DpuInstaller::template_warnings)));
     let (server, port) = (settings.url.address(), settings.listen.port());
     if port != 0 && port != settings.url.port() {
         warnings.push(format!("boot.url names port {}, and boot.listen port {port}", settings.url.port()));

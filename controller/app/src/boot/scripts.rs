@@ -1,9 +1,12 @@
 //! Loads and renders the templates of iPXE scripts, built-in or a site's. For the boot service alone.
 
-use std::{collections::BTreeMap, fmt::Display, fs, path::Path};
+use std::path::Path;
 
-use minijinja::{Environment, UndefinedBehavior, Value, syntax::SyntaxConfig, value::Serde};
+use minijinja::{Value, value::Serde};
 use serde::Serialize;
+
+pub use crate::templates::TemplateError as ScriptError;
+use crate::templates::{Dialect, Sources, Templates};
 
 pub(super) const AUTOEXEC: &str = "autoexec.ipxe.j2";
 pub(super) const DISK: &str = "disk.ipxe.j2";
@@ -20,24 +23,8 @@ const BUILT_IN: [(&str, &str); 6] = [
     (WAIT, include_str!("../../../../templates/boot/wait.ipxe.j2")),
 ];
 
-/// Limits for the size of a template in bytes, the steps of one rendering, and the depth of includes.
 const MAX_TEMPLATE_BYTES: u64 = 64 << 10;
-const FUEL: u64 = 100_000;
-const MAX_RECURSION: usize = 100;
-
-/// A template that cannot be read, parsed or rendered.
-#[derive(Debug, thiserror::Error)]
-#[error("template {file}: {cause}")]
-pub struct ScriptError {
-    file: String,
-    cause: String,
-}
-
-impl ScriptError {
-    fn new(file: impl Display, cause: impl Display) -> Self {
-        Self { file: file.to_string(), cause: cause.to_string() }
-    }
-}
+const DIALECT: Dialect = Dialect { fuel: 100_000, trims_blocks: true, keeps_trailing_newline: true, extend: |_| {} };
 
 /// What a template gets. It has no `Debug`, because of the token.
 #[derive(Default, Serialize)]
@@ -61,54 +48,28 @@ pub(super) struct Values<'a> {
 
 /// The parsed templates.
 #[derive(Debug)]
-pub(super) struct Scripts(Environment<'static>);
+pub(super) struct Scripts {
+    templates: Templates,
+    /// The files of the site's directory that replace no template.
+    pub(super) ignored: Vec<ScriptError>,
+}
 
 impl Scripts {
-    /// The templates of a directory; those that it lacks are the built-in ones.
+    /// The templates of a directory; those that it lacks are the built-in ones. Any other `*.j2` in it is an error.
     pub(super) fn load(directory: Option<&Path>) -> Result<Self, ScriptError> {
-        let mut overrides = directory.map(read_overrides).transpose()?.unwrap_or_default();
-        let mut engine = Environment::new();
-        engine.set_fuel(Some(FUEL));
-        engine.set_recursion_limit(MAX_RECURSION);
-        engine.set_undefined_behavior(UndefinedBehavior::Strict);
-        let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).keep_trailing_newline(true).build();
-        engine.set_syntax(syntax.map_err(|error| ScriptError::new("syntax", error))?);
-        for (name, built_in) in BUILT_IN {
-            let text = overrides.remove(name).unwrap_or_else(|| built_in.to_owned());
-            engine.add_template_owned(name, text).map_err(|error| ScriptError::new(name, error))?;
-        }
-        match overrides.into_keys().next() {
-            Some(name) => {
-                let hint = types::did_you_mean(&name, &BUILT_IN.map(|(known, _)| known));
-                Err(ScriptError::new(name, format_args!("no template has this name{hint}")))
-            }
-            None => Ok(Self(engine)),
+        let Sources { texts, mut ignored } = Sources::read(&BUILT_IN, directory, MAX_TEMPLATE_BYTES)?;
+        match ignored.iter().position(|error| error.file.ends_with(".j2")) {
+            Some(misspelt) => Err(ignored.remove(misspelt)),
+            None => Ok(Self { templates: Templates::parse(&DIALECT, texts)?, ignored }),
         }
     }
 
     /// The text of a script.
     pub(super) fn render(&self, name: &str, values: &Values<'_>) -> Result<String, ScriptError> {
-        let text = self.0.get_template(name).and_then(|template| template.render(Value::from(Serde(values))));
-        let text = text.map_err(|error| ScriptError::new(name, error))?;
+        let text = self.templates.render(name, Value::from(Serde(values)))?;
         match text.trim_start() {
             script if script.starts_with("#!ipxe") => Ok(script.to_owned()),
             _ => Err(ScriptError::new(name, "its script does not begin with `#!ipxe`")),
         }
     }
-}
-
-/// The text of each `*.j2` file in a directory, by its name.
-fn read_overrides(directory: &Path) -> Result<BTreeMap<String, String>, ScriptError> {
-    let unreadable = |error| ScriptError::new(format_args!("directory {}", directory.display()), error);
-    let mut overrides = BTreeMap::new();
-    for entry in fs::read_dir(directory).map_err(unreadable)? {
-        let entry = entry.map_err(unreadable)?;
-        let name = entry.file_name().to_string_lossy().into_owned();
-        if name.ends_with(".j2") && !name.starts_with('.') {
-            let text = types::read_document(&entry.path(), MAX_TEMPLATE_BYTES);
-            let text = text.map_err(|error| ScriptError::new(&name, error))?;
-            overrides.insert(name, text);
-        }
-    }
-    Ok(overrides)
 }

@@ -75,6 +75,11 @@ impl BootService {
         Ok(service)
     }
 
+    /// A warning for each file in `boot.templates` that replaces no template.
+    pub fn template_warnings(&self) -> impl Iterator<Item = String> {
+        self.scripts.ignored.iter().map(|ignored| format!("boot.templates: ignoring {ignored}"))
+    }
+
     /// How hosts reach the service, without a final slash.
     #[must_use]
     pub fn url(&self) -> &str {

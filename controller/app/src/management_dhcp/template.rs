@@ -3,21 +3,24 @@
 use std::{collections::BTreeMap, net::Ipv4Addr, path::Path};
 
 use fleet::{ClientKind, ManagementDhcp, ManagementSubnet};
-use minijinja::{
-    Environment, Error, ErrorKind, Output, State, UndefinedBehavior, Value, syntax::SyntaxConfig, value::Serde,
-};
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, Output, State, Value, value::Serde};
 use serde::{Deserialize, Serialize};
 
 use super::{lease_time::lease_time, plan::Plan};
+use crate::templates::{Dialect, Templates};
 
 const NAME: &str = "kea-dhcp4.json.j2";
 const BUILT_IN: &str = include_str!("../../../../templates/management/kea-dhcp4.json.j2");
 const MAX_BYTES: u64 = 1 << 20;
 
+/// The built-in template takes about 30 steps for a reservation, and the largest sites have half a million.
+const DIALECT: Dialect =
+    Dialect { fuel: 200_000_000, trims_blocks: true, keeps_trailing_newline: false, extend: write_values_as_json };
+
 /// The template of Kea's configuration, with the settings that it is filled with.
 #[derive(Debug)]
 pub struct KeaTemplate {
-    engine: Environment<'static>,
+    templates: Templates,
     pub(super) settings: ManagementDhcp,
 }
 
@@ -79,16 +82,8 @@ impl KeaTemplate {
             Some(path) => types::read_document(path, MAX_BYTES).map_err(|error| fault(settings, error))?,
             None => BUILT_IN.to_owned(),
         };
-        let mut engine = Environment::new();
-        engine.set_undefined_behavior(UndefinedBehavior::Strict);
-        // Without it an error does not say which name is undefined.
-        engine.set_debug(true);
-        let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).build();
-        engine.set_syntax(syntax.map_err(|error| fault(settings, error))?);
-        engine.set_auto_escape_callback(|_| minijinja::AutoEscape::Custom("json".into()));
-        engine.set_formatter(write_json);
-        engine.add_template_owned(NAME, text).map_err(|error| fault(settings, error))?;
-        let template = Self { engine, settings: settings.clone() };
+        let templates = Templates::parse(&DIALECT, [(NAME, text)]).map_err(|error| fault(settings, error.cause))?;
+        let template = Self { templates, settings: settings.clone() };
         template.render(&Plan::default(), "check")?;
         Ok(template)
     }
@@ -97,8 +92,7 @@ impl KeaTemplate {
     pub(super) fn render(&self, plan: &Plan, server_tag: &str) -> Result<String, String> {
         let settings = &self.settings;
         let values = Value::from(Serde(values(settings, plan, server_tag)));
-        let text = self.engine.get_template(NAME).and_then(|template| template.render(values));
-        let text = text.map_err(|error| fault(settings, error))?;
+        let text = self.templates.render(NAME, values).map_err(|error| fault(settings, error.cause))?;
         let Rendered { server } =
             serde_json::from_str(&text).map_err(|error| fault(settings, format!("in the rendered JSON: {error}")))?;
         let socket = server.control_socket["socket-name"].as_str().map(Path::new);
@@ -152,6 +146,11 @@ fn subnet(subnet: &ManagementSubnet, plan: &Plan) -> Subnet {
 
 fn texts(addresses: &[Ipv4Addr]) -> Vec<String> {
     addresses.iter().map(ToString::to_string).collect()
+}
+
+fn write_values_as_json(engine: &mut Environment<'static>) {
+    engine.set_auto_escape_callback(|_| AutoEscape::Custom("json".into()));
+    engine.set_formatter(write_json);
 }
 
 /// Writes the value of `{{ … }}` as JSON, unless it is the output of a macro.

@@ -48,18 +48,53 @@ async fn findings(dir: &Path, config: &Config) -> String {
     lines.collect::<String>().replace(&format!("{}/", dir.display()), "")
 }
 
+/// Files of the right formats for `[dpu_install]`.
+const DPU_FILES: [(&str, &str); 5] =
+    [("bfb", "Bf"), ("tar", "x"), ("zip", "PK"), ("deb", "!<arch>\n"), ("agent", "controller = 'http://c'")];
+
+/// A configuration with `[dpu_install]`, and its files. Its directory of templates is empty.
+fn installing_dpus(dir: &Path) -> Config {
+    write_files(dir);
+    fs::create_dir(dir.join("own")).unwrap();
+    for (name, content) in DPU_FILES {
+        fs::write(dir.join(name), content).unwrap();
+    }
+    let text = "metrics_listen = '127.0.0.1:18090'\n\
+        [boot]\nlisten = '127.0.0.1:18090'\nurl = 'http://127.0.0.1:18091'\ndirectory = 'boot'\n\
+        [dpu_install]\nbundle = 'bfb'\nhbn_image = 'tar'\nhbn_configs = 'zip'\nagent_package = 'deb'\nagent_config = 'agent'\n\
+        templates = 'own'";
+    fs::write(dir.join("controller.toml"), text).unwrap();
+    Config::read(&dir.join("controller.toml")).unwrap()
+}
+
+#[tokio::test]
+async fn the_check_names_misspelt_and_invalid_templates_of_the_dpus_installation() {
+    let home = testbed::test_dir();
+    let (dir, config) = (home.path(), installing_dpus(home.path()));
+    let endless = "{% for a in range(9999) %}{% for b in range(9999) %}{% endfor %}{% endfor %}";
+    let ignoring = "warning: dpu_install.templates: ignoring template";
+    for (name, template, start, end) in [
+        ("bf.cgf.j2", "{% if", ignoring, "did you mean `bf.cfg.j2`?"),
+        ("dpu_install.sh", "", ignoring, "did you mean `dpu-install.sh`?"),
+        ("bf.cfg.j2", "{{ token }}{{ tokn }}", "error: ", "`tokn` is undefined (in bf.cfg.j2:1)"),
+        ("bf.cfg.j2", endless, "error: ", "ran out of fuel (in bf.cfg.j2:1)"),
+    ] {
+        fs::write(dir.join("own").join(name), template).unwrap();
+        let text = findings(dir, &config).await;
+        assert!(text.lines().any(|line| line.starts_with(start) && line.ends_with(end)), "{text}");
+        assert_eq!(text.contains("error: [boot]"), start != ignoring, "{text}");
+        fs::remove_file(dir.join("own").join(name)).unwrap();
+    }
+    fs::write(dir.join("own/.bf.cfg.j2.swp"), "").unwrap();
+    fs::write(dir.join("own/dpu-install.sh"), "echo {{ not a template").unwrap();
+    let text = findings(dir, &config).await;
+    assert!(!text.contains("template"), "{text}");
+}
+
 #[tokio::test]
 async fn the_check_names_files_that_cannot_install_a_dpu() {
     let home = testbed::test_dir();
-    let dir = home.path();
-    write_files(dir);
-    let text = "metrics_listen = '127.0.0.1:18090'\n\
-        [boot]\nlisten = '127.0.0.1:18090'\nurl = 'http://127.0.0.1:18091'\ndirectory = 'boot'\n\
-        [dpu_install]\nbundle = 'bfb'\nhbn_image = 'tar'\nhbn_configs = 'zip'\nagent_package = 'deb'\nagent_config = 'agent'";
-    fs::write(dir.join("controller.toml"), text).unwrap();
-    let config = Config::read(&dir.join("controller.toml")).unwrap();
-    let right =
-        [("bfb", "Bf"), ("tar", "x"), ("zip", "PK"), ("deb", "!<arch>\n"), ("agent", "controller = 'http://c'")];
+    let (dir, config, right) = (home.path(), installing_dpus(home.path()), DPU_FILES);
     for (wrong, expected) in [
         (("bfb", "<!DOCTYPE html>"), "bfb: it is a web page"),
         (("tar", ""), "tar: it is empty"),
@@ -108,6 +143,12 @@ async fn the_check_names_missing_files_and_invalid_templates() {
         assert!(text.starts_with(&format!("error: [boot]: template {name}: ")) && text.contains(error), "{text}");
         fs::remove_file(dir.join("templates").join(name)).unwrap();
     }
+    fs::write(dir.join("templates/image.ipxe"), "").unwrap();
+    let text = checked(dir, "templates = 'templates'").await;
+    assert!(
+        text.contains("warning: boot.templates: ignoring template image.ipxe: ") && !text.contains("error: "),
+        "{text}"
+    );
 }
 
 #[tokio::test]
