@@ -1,11 +1,9 @@
 //! Limits: a short text must not expand to much work or memory while a pack is loaded, tested or evaluated.
 
-use std::{
-    fmt::Write as _,
-    time::{Duration, Instant},
-};
+use std::fmt::Write as _;
 
 use rules::{LoadError, LoadOptions, RuleSet, load_files, load_pack, read_tests};
+use testbed::{assert_cpu_below, cpu_time};
 
 const END: &str = "initial(\"A\");\nstate(\"B\").terminal().no_sla().wait(\"end\");\n";
 const ONE: &str = "state(\"A\").no_sla().go(\"B\").when(|h| h.instance.present).wait(\"x\");";
@@ -16,9 +14,9 @@ fn load(rules: &str) -> Result<RuleSet, LoadError> {
 
 /// The failure of the first case of a file of tests, or of the file; empty if it passes.
 fn failure(test: &str) -> Option<String> {
-    let started = Instant::now();
+    let started = cpu_time();
     let result = load(ONE).ok()?.run_tests([("t.yaml", test)]);
-    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
+    assert_cpu_below(5, started, "the test");
     let case = result.cases.into_iter().next()?;
     assert_eq!(case.file, "t.yaml");
     Some(case.failure.unwrap_or_default())
@@ -99,9 +97,9 @@ fn functions_that_grow_exponentially_are_refused_at_their_use() {
         format!("{}{loops}", tower(20, " && ")),
         arguments,
     ] {
-        let started = Instant::now();
+        let started = cpu_time();
         let faults = load(&rules).unwrap_err();
-        assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
+        assert_cpu_below(5, started, "loading");
         let limits: Vec<_> = faults.diagnostics.iter().filter(|fault| fault.check == "limit").collect();
         assert!(!limits.is_empty(), "{faults}");
         assert!(faults.to_string().contains("has more than 10000 parts with its functions inlined"), "{faults}");
@@ -128,9 +126,9 @@ fn arms_count_in_every_state_that_reads_them() {
     let any =
         format!("{}\n{any};", states(&|_| ".wait(\"x\");".to_owned())).replace("within([\"S\"])", "except(\"A\")");
     for rules in [taken, twice, any] {
-        let started = Instant::now();
+        let started = cpu_time();
         let faults = load(&rules).unwrap_err().to_string();
-        assert!(started.elapsed() < Duration::from_secs(20), "{:?}", started.elapsed());
+        assert_cpu_below(20, started, "loading");
         assert!(faults.contains("the pack: its arms and guards have more than 200000 parts"), "{faults}");
     }
 }
@@ -138,10 +136,10 @@ fn arms_count_in_every_state_that_reads_them() {
 #[test]
 fn steps_in_closures_that_are_handed_to_functions_count() {
     let script = "let list = []; list.pad(4000, 1); list.map(|n| { let i = 0; while i < 20000 { i += 1; } i });";
-    let started = Instant::now();
+    let started = cpu_time();
     let faults = load(&format!("{script}\n{ONE}")).unwrap_err().to_string();
     assert!(faults.contains("more than 100000 steps"), "{faults}");
-    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
+    assert_cpu_below(5, started, "loading");
 }
 
 #[test]
@@ -149,11 +147,11 @@ fn let_bindings_that_grow_exponentially_are_refused_early() {
     let lets = (1..40).fold("let x0 = h.host.associated_dpus + 1;".to_owned(), |text, n| {
         format!("{text} let x{n} = x{m} + x{m};", m = n - 1)
     });
-    let started = Instant::now();
+    let started = cpu_time();
     let rules = format!("state(\"A\").no_sla().go(\"B\").when(|h| {{ {lets} x39 > 1 }}).wait(\"x\");");
     let faults = load(&rules).unwrap_err().to_string();
     assert!(faults.contains("has more than 10000 parts"), "{faults}");
-    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
+    assert_cpu_below(5, started, "loading");
 }
 
 #[cfg(unix)]

@@ -1,7 +1,5 @@
 //! Malicious or broken packs: bounded in time and memory, with an error that names the place.
 
-use std::time::{Duration, Instant};
-
 use rules::{Decision, FaultKind, LoadOptions, Snapshot, load_files};
 
 const END: &str = "initial(\"A\");\nstate(\"B\").terminal().no_sla().wait(\"end\");\n";
@@ -21,9 +19,9 @@ fn scripts_that_do_not_end_are_stopped_and_named() {
         ("while true { state(\"S\"); }", ""),
     ];
     for (script, expected) in cases {
-        let started = Instant::now();
+        let started = testbed::cpu_time();
         let faults = load(script).unwrap_err().to_string();
-        assert!(started.elapsed() < Duration::from_secs(5), "{script} took {:?}", started.elapsed());
+        testbed::assert_cpu_below(5, started, script);
         assert!(faults.contains("rules.rhai:"), "{script}: {faults}");
         assert!(faults.contains(expected), "{script}: {faults}");
     }

@@ -159,8 +159,6 @@ async fn read(pipe: Option<impl tokio::io::AsyncRead + Unpin>) -> std::io::Resul
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
     use super::*;
 
     fn shell(script: &str) -> Vec<String> {
@@ -169,7 +167,7 @@ mod tests {
 
     #[tokio::test(flavor = "current_thread")]
     async fn output_and_exit_status_come_back() {
-        let output = run(&shell("echo out; echo err >&2; exit 3"), &[], Duration::from_secs(5)).await.unwrap();
+        let output = run(&shell("echo out; echo err >&2; exit 3"), &[], Duration::from_secs(60)).await.unwrap();
         assert_eq!((output.stdout.as_str(), output.stderr.as_str()), ("out\n", "err\n"));
         assert_eq!(output.status.code(), Some(3));
         assert_eq!(output.ending(), "exit status: 3: out");
@@ -177,26 +175,26 @@ mod tests {
 
     #[tokio::test(flavor = "current_thread")]
     async fn a_prompt_gets_no_input() {
-        let output = run(&shell("read answer || echo nobody"), &[], Duration::from_secs(5)).await.unwrap();
+        let output = run(&shell("read answer || echo nobody"), &[], Duration::from_secs(60)).await.unwrap();
         assert_eq!(output.stdout, "nobody\n");
     }
 
     #[tokio::test(flavor = "current_thread")]
     async fn the_children_of_a_slow_command_end_with_it() {
         let directory = tempfile::tempdir().unwrap();
-        let file = directory.path().join("late");
-        let script = format!("(sleep 1; touch {}) & sleep 60", file.display());
-        let begun = Instant::now();
+        let (cue, file) = (directory.path().join("cue"), directory.path().join("late"));
+        let script =
+            format!("(until [ -e {} ]; do sleep 0.1; done; touch {}) & sleep 600", cue.display(), file.display());
         let fault = run(&shell(&script), &[], Duration::from_millis(300)).await.unwrap_err();
         assert!(matches!(fault, CommandFault::TimedOut { .. }), "{fault}");
-        assert!(begun.elapsed() < Duration::from_secs(5));
+        std::fs::write(cue, "").unwrap();
         tokio::time::sleep(Duration::from_millis(1200)).await;
         assert!(!file.exists(), "a child outlived its command");
     }
 
     #[tokio::test(flavor = "current_thread")]
     async fn a_flood_is_stopped() {
-        let fault = run(&shell("cat /dev/zero"), &[], Duration::from_secs(20)).await.unwrap_err();
+        let fault = run(&shell("cat /dev/zero"), &[], Duration::from_secs(60)).await.unwrap_err();
         assert!(matches!(fault, CommandFault::TooMuch { .. }), "{fault}");
     }
 

@@ -6,7 +6,7 @@ use serde_json::json;
 use testbed::{Tree, real::ScriptedController};
 
 use crate::{
-    process::program,
+    process::{program, until},
     sim::{Dpu, new_dpu},
 };
 
@@ -82,8 +82,10 @@ async fn templates_that_end_the_agent_end_it_once() {
     let mut ended = 0;
     for _ in 0..4 {
         let mut child = program(&dpu, &["run"]).stderr(std::process::Stdio::null()).spawn().unwrap();
+        let does_without = || dpu.is_isolated() && dpu.status().error.is_some();
+        until("the agent's end or its error", || child.try_wait().unwrap().is_some() || does_without()).await;
         // As a service manager would start it again.
-        match tokio::time::timeout(Duration::from_secs(5), child.wait()).await {
+        match tokio::time::timeout(Duration::from_secs(3), child.wait()).await {
             Ok(status) => {
                 assert!(!status.unwrap().success());
                 ended += 1;

@@ -36,12 +36,16 @@ fn signal(child: &Child, signal: Signal) {
     kill_process(id, signal).unwrap();
 }
 
-async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < Duration::from_secs(20), "{what} did not come");
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+/// Ends a test that hangs.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+pub(crate) async fn until(what: &str, mut holds: impl FnMut() -> bool) {
+    let comes = async {
+        while !holds() {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    assert!(tokio::time::timeout(PATIENCE, comes).await.is_ok(), "{what} did not come");
 }
 
 #[tokio::test(flavor = "current_thread")]
@@ -53,7 +57,7 @@ async fn sighup_hurries_and_sigterm_ends_well() {
     signal(&child, Signal::HUP);
     until("the second report", || controller.script().reports.len() == 2).await;
     signal(&child, Signal::TERM);
-    let ended = tokio::time::timeout(Duration::from_secs(10), child.wait()).await.unwrap().unwrap();
+    let ended = tokio::time::timeout(PATIENCE, child.wait()).await.unwrap().unwrap();
     assert_eq!(ended.code(), Some(0));
     assert!(dpu.served().is_some() && !dpu.is_isolated(), "the DPU goes on with what it runs");
 }
@@ -77,15 +81,18 @@ async fn the_service_manager_hears_of_each_pass_that_ended() {
     assert_eq!(heard.first().map(|word| word.trim()), Some("READY=1"));
     dpu.commands();
     let slow = Fault { does: Effect::All, exit: 0, hangs_secs: 2.0, times: Some(1), ..Fault::on(Step::Vtysh) };
+    let before_it_hangs = Instant::now();
     dpu.fails(Scenario { faults: vec![slow], ..Scenario::default() });
-    until("a pass that hangs", || {
-        while said().is_some() {}
-        dpu.hangs()
+    until("a pass that hangs", || dpu.hangs()).await;
+    while said().is_some() {}
+    let mut next = None;
+    until("the end of that pass", || {
+        next = said();
+        next.is_some()
     })
     .await;
-    tokio::time::sleep(Duration::from_secs(1)).await;
-    assert_eq!(said(), None, "nothing is said while a pass hangs");
-    until("the end of that pass", || said().is_some_and(|word| word.contains("WATCHDOG=1"))).await;
+    assert!(before_it_hangs.elapsed() >= Duration::from_secs(2), "nothing is said while a pass hangs: {next:?}");
+    until("its sign of life", || next.take().or_else(said).is_some_and(|word| word.contains("WATCHDOG=1"))).await;
     signal(&child, Signal::TERM);
     until("the end", || said().is_some_and(|word| word.contains("STOPPING=1"))).await;
     child.wait().await.unwrap();

@@ -56,7 +56,7 @@ impl Dpu {
             "hbn": {
                 "nv": command(&["nv"]),
                 "vtysh": command(&["vtysh"]),
-                "command_timeout_secs": 10,
+                "command_timeout_secs": 30,
                 "confirm_secs": 1,
                 "steady_secs": 0,
                 "representor_ip": [],

@@ -5,7 +5,7 @@ use std::{
     net::SocketAddr,
     path::PathBuf,
     sync::atomic::{AtomicBool, Ordering},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use agent::Agent;
@@ -144,18 +144,21 @@ async fn only_certificates_that_were_written_whole_are_taken_up() {
     assert_eq!(controller.script().asked, asked + 1, "{}", said(&dpu));
 }
 
+/// The error of `rpc.call_timeout_secs`. The longer limits of a connection have other ones.
+const CALL_TIMED_OUT: &str = "Timeout expired";
+
 #[tokio::test(flavor = "current_thread")]
 async fn a_slow_controller_costs_its_limit_and_changes_nothing() {
     let (controller, mut dpu) = new_dpu();
-    dpu.configure(&json!({ "rpc": { "call_timeout_secs": 0.2 } }));
+    dpu.configure(&json!({ "rpc": { "call_timeout_secs": 2 } }));
     let mut agent = dpu.agent();
     agent.pass().await;
     let runs = dpu.running();
-    controller.script().delay = Duration::from_secs(600);
+    // An agent with the default limit would wait for this answer.
+    controller.script().delay = Duration::from_secs(9);
     controller.wants(answer(2));
-    let begun = Instant::now();
     agent.pass().await;
-    assert!(begun.elapsed() < Duration::from_secs(3), "{:?}", begun.elapsed());
+    assert!(said(&dpu).contains(CALL_TIMED_OUT), "{}", said(&dpu));
     assert_eq!(dpu.running(), runs);
     controller.script().delay = Duration::ZERO;
     agent.pass().await;
@@ -193,15 +196,14 @@ async fn a_path_that_is_cut_heals_without_a_restart() {
     controller.wants(answer(1));
     let listener = controller.listen("127.0.0.1:0", None);
     let mut dpu = Dpu::new(&format!("http://{}", proxy(listener.address(), &OPEN).await));
-    dpu.configure(&json!({ "rpc": { "call_timeout_secs": 0.3 } }));
+    dpu.configure(&json!({ "rpc": { "call_timeout_secs": 2 } }));
     let mut agent = dpu.agent();
     agent.pass().await;
     let runs = dpu.running();
     OPEN.store(false, Ordering::Relaxed);
     for _ in 0..2 {
-        let begun = Instant::now();
         agent.pass().await;
-        assert!(begun.elapsed() < Duration::from_secs(4), "{:?}", begun.elapsed());
+        assert!(said(&dpu).contains(CALL_TIMED_OUT), "{}", said(&dpu));
         assert_eq!(dpu.running(), runs);
     }
     OPEN.store(true, Ordering::Relaxed);

@@ -32,7 +32,7 @@ async fn serve_root(answers: Router, root: Value) -> Access {
 }
 
 fn client() -> Redfish {
-    Redfish::new(&RedfishSettings { timeout: Duration::from_millis(500), ..RedfishSettings::default() }).unwrap()
+    Redfish::new(&RedfishSettings::default()).unwrap()
 }
 
 #[tokio::test]
@@ -83,7 +83,8 @@ async fn every_failure_is_told_apart_and_none_tells_the_password() {
     );
 
     server.set_faults(|faults| faults.hangs = true);
-    let error = client.system(&right).await.unwrap_err();
+    let impatient = RedfishSettings { timeout: Duration::from_millis(500), ..RedfishSettings::default() };
+    let error = Redfish::new(&impatient).unwrap().system(&right).await.unwrap_err();
     assert!(matches!(error, BmcError::Late { .. }) && error.retryable(), "{error}");
 
     let error = client.system(&bmc_at("http://127.0.0.1:1")).await.unwrap_err();

@@ -45,11 +45,13 @@ async fn metrics_tell_hosts_calls_and_rules() {
     let mut config = config(dir.path(), "");
     let free = testbed::reserved_address().unwrap();
     config.metrics_listen = Some(free);
+    let now = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed();
+    let began = now();
     let daemon = start(dir.path(), config).await;
     let mut client = daemon.forge().await;
     client.get_managed_host_network_config(ask(1)).await.unwrap();
     client.get_managed_host_network_config(ask(9)).await.unwrap_err();
-    let day_ago = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed() - 86_400;
+    let day_ago = now() - 86_400;
     let report =
         forge::DpuNetworkStatus { client_certificate_expiry_unix_epoch_secs: Some(day_ago), ..healthy(&dpu(1, 0)) };
     client.record_dpu_network_status(report).await.unwrap();
@@ -75,7 +77,7 @@ async fn metrics_tell_hosts_calls_and_rules() {
     }
     let left = text.lines().find_map(|line| line.strip_prefix("site_controller_dpu_certificate_expires_in_seconds "));
     let left: i64 = left.unwrap().parse().unwrap();
-    assert!((-86_500..=-86_400).contains(&left), "{left}");
+    assert!((day_ago - now() - 1..=-86_400).contains(&left), "{left}");
     drop(client);
     // What Prometheus and Grafana are to watch exists.
     let monitoring = Path::new(env!("CARGO_MANIFEST_DIR")).join("monitoring");
@@ -99,8 +101,7 @@ async fn metrics_tell_hosts_calls_and_rules() {
     for task in ["database", "hosts", "metrics", "rules"] {
         let name = format!("site_controller_task_last_run_timestamp_seconds{{task=\"{task}\"}} ");
         let run = text.lines().find_map(|line| line.strip_prefix(&name)).unwrap_or_else(|| panic!("no `{name}`"));
-        let ago = day_ago + 86_400 - run.parse::<i64>().unwrap();
-        assert!((-30..=30).contains(&ago), "{task} ran {ago} s ago");
+        assert!((began..=now()).contains(&run.parse().unwrap()), "{task} ran at {run}, and the test began at {began}");
     }
     daemon.stop().await;
 }
@@ -178,8 +179,8 @@ async fn a_database_has_one_controller_at_a_time() {
     }));
     tokio::time::sleep(Duration::from_millis(500)).await;
     assert!(!second.is_finished(), "it waits for the first to end");
-    first.stop().await;
     fs::remove_file(dir.path().join("address")).unwrap();
+    first.stop().await;
     let serves = async || dir.path().join("address").exists() || second.is_finished();
     eventually("the second to serve", serves).await;
     assert!(!second.is_finished());
@@ -200,7 +201,14 @@ async fn needs_postgres_a_controller_without_its_lock_stops() {
         sqlx::query("SELECT CAST(pg_advisory_lock(7237117975334838631) AS TEXT)").execute(&mut other).await.unwrap();
         other
     });
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    eventually("the other one to wait for the lock", async || {
+        let waiters = sqlx::query(
+            "SELECT 1 FROM pg_locks JOIN pg_database ON pg_database.oid = pg_locks.database \
+             AND datname = current_database() WHERE locktype = 'advisory' AND NOT granted",
+        );
+        waiters.fetch_optional(&mut connection).await.unwrap().is_some()
+    })
+    .await;
     let ended = sqlx::query(
         "SELECT CAST(COUNT(pg_terminate_backend(pid)) AS BIGINT) FROM pg_locks JOIN pg_database \
          ON pg_database.oid = pg_locks.database AND datname = current_database() \
@@ -208,7 +216,7 @@ async fn needs_postgres_a_controller_without_its_lock_stops() {
     );
     assert_eq!(ended.fetch_one(&mut connection).await.unwrap().get::<i64, _>(0), 1);
     let _other = waiting.await.unwrap();
-    let stopped = tokio::time::timeout(Duration::from_secs(5), first.task).await.expect("the first goes on");
+    let stopped = tokio::time::timeout(Duration::from_secs(60), first.task).await.expect("the first goes on");
     let why = stopped.unwrap().unwrap_err().to_string();
     assert!(why.starts_with("this controller has stopped, because another works on the database now"), "{why}");
 }

@@ -9,6 +9,7 @@
 
 mod access_lists;
 mod changes;
+mod cpu;
 mod dpu;
 mod fixtures;
 mod metadata;
@@ -26,6 +27,7 @@ mod wait;
 
 pub use access_lists::{AccessLists, Probe};
 pub use changes::changed;
+pub use cpu::{assert_cpu_below, cpu_time};
 pub use dpu::{
     Answer, BgpScenario, ContainerScenario, DHCP_PROGRAM, DPU_DIR, Daemon, DpuDir, Effect, Fault, HANGS, HostSide,
     NvAnswers, NvArgs, NvScenario, POLICY_DIR, Program, ProgramState, Revisions, Scenario, Services, Session, Step,

@@ -285,13 +285,13 @@ fn a_trial_is_rolled_back_unless_it_is_confirmed() -> Result<()> {
     dpu.replace(UNDERLAY)?;
     let notice = dpu.nv("config apply -y --confirm 0.4s")?.stdout;
     assert!(notice.starts_with("Applied configuration will be rolled back after") && !notice.contains("rev_id"));
-    assert_eq!(dpu.peers()?.len(), 4, "a trial runs");
     thread::sleep(Duration::from_millis(500));
     assert_eq!(dpu.peers()?.len(), 0, "nobody confirmed it");
     assert_eq!(dpu.nv("config apply --confirm-yes")?.stdout, NO_TRIAL);
 
     dpu.replace(UNDERLAY)?;
-    dpu.nv("config apply -y --confirm 30s")?;
+    dpu.nv("config apply -y --confirm 600s")?;
+    assert_eq!(dpu.peers()?.len(), 4, "a trial runs");
     assert_eq!(dpu.nv("config apply 3 --confirm-yes")?.code, 0);
     assert_eq!(dpu.nv("config apply 3 --confirm-no")?.stdout, "Unknown state: 'applied_and_saved'\n");
     assert_eq!(dpu.peers()?.len(), 4);

@@ -1,6 +1,6 @@
 //! Compares what is seen after a pass with what a scenario says.
 
-use std::{fmt::Debug, time::Duration};
+use std::fmt::Debug;
 
 use agent::{
     Pass, Settings,
@@ -16,7 +16,6 @@ use super::{Seen, Texts, play::Scene};
 pub(super) struct Inspection<'a> {
     pub(super) scene: &'a Scene,
     pub(super) pass: Pass,
-    pub(super) took: Duration,
 }
 
 /// What was seen otherwise.
@@ -52,9 +51,6 @@ impl Inspection<'_> {
     pub(super) fn faults(&self, expected: &Seen) -> Vec<String> {
         let mut faults = Faults::default();
         faults.compare("healthy", expected.healthy.as_ref(), || self.pass.healthy);
-        if let Some(limit) = expected.within_secs {
-            faults.must(self.took.as_secs_f64() <= limit, || format!("it took {:?}", self.took));
-        }
         if let Some(limit) = expected.next_within_secs {
             let next_in = self.pass.next_in;
             faults.must(next_in.as_secs_f64() <= limit, || format!("the next pass is in {next_in:?}"));

@@ -149,8 +149,6 @@ struct Seen {
     written: Option<Vec<String>>,
     /// A text that is neither in the last report nor in the status file.
     secret: Option<String>,
-    /// Longest time that the pass took.
-    within_secs: Option<f64>,
     /// Longest time until the next pass.
     next_within_secs: Option<f64>,
 }

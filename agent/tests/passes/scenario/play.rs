@@ -5,7 +5,7 @@ use std::{
     env, fs,
     sync::Mutex,
     thread,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, SystemTime},
 };
 
 use agent::{Agent, Pass};
@@ -19,7 +19,7 @@ use crate::{answers::answer, sim::Dpu};
 /// Most scenarios wait for commands that hang, so more of them run at once than there are cores.
 const AT_ONCE: usize = 8;
 /// Time for a command to hang.
-const HANGS_WITHIN: Duration = Duration::from_secs(20);
+const HANGS_WITHIN: Duration = Duration::from_secs(60);
 
 /// Plays all scenarios of a file and fails with everything that was seen otherwise. The environment variable `SCENARIO` picks
 /// those with a text in their names. With `ANSWERS`, such as `{lists_revisions: false}`, NVUE answers in that way in all
@@ -101,7 +101,6 @@ async fn play(story: &Story) -> Vec<String> {
         for count in 1..=passes {
             scene.reports = scene.controller.script().reports.len();
             scene.written = scene.dpu.written();
-            let begun = Instant::now();
             let pass = if step.killed {
                 scene.kill(agent, imposed.is_none()).await;
                 agent = scene.dpu.agent();
@@ -110,7 +109,7 @@ async fn play(story: &Story) -> Vec<String> {
                 agent.pass().await
             };
             next_in = pass.next_in;
-            let look = Inspection { scene: &scene, pass, took: begun.elapsed() };
+            let look = Inspection { scene: &scene, pass };
             let mut found = look.faults(if imposed.is_some() { &anything } else { &step.then });
             if step.within.is_some() && found.is_empty() {
                 break;
@@ -140,7 +139,7 @@ impl Scene {
             agent.retry_now();
             self.reports = self.controller.script().reports.len();
             let pass = agent.pass().await;
-            found = Inspection { scene: self, pass, took: Duration::ZERO }.faults(&expected);
+            found = Inspection { scene: self, pass }.faults(&expected);
             if found.is_empty() {
                 break;
             }

@@ -44,7 +44,7 @@
   cases: [*settings]
   rest: $rest
   answers: $answers
-  settings: { hbn: { command_timeout_secs: 2 } }
+  settings: { hbn: { command_timeout_secs: 3 } }
   steps:
     # NVUE still calls V1 applied, and does nothing for a revision that equals it.
     - controller: V2

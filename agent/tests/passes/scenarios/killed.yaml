@@ -92,7 +92,7 @@
       then: { reported: V1, runs: V1 }
 
 - scenario: the command after a change runs once for each change
-  settings: { hbn: { command_timeout_secs: 1, after_apply: [sh, -c, "echo 0 after the change >> {dpu}/journal"] } }
+  settings: { hbn: { command_timeout_secs: 3, after_apply: [sh, -c, "echo 0 after the change >> {dpu}/journal"] } }
   steps:
     - restart: true
       then: { ran: { after the change: 0 } }

@@ -14,7 +14,7 @@
       on trial: { confirm_secs: 1 }
     - the same is desired: { next: V2 }
       the former is desired: { next: V1 }
-  settings: { hbn: { confirm_secs: $confirm_secs, command_timeout_secs: 0.9 } }
+  settings: { hbn: { confirm_secs: $confirm_secs, command_timeout_secs: 3 } }
   steps:
     - controller: V2
       faults: [{ on: apply, does: $does, status: $status, hangs_secs: $hangs_secs }]
@@ -32,7 +32,7 @@
       not done, lost: { does: nothing, status: 200, hangs_secs: 60, kept: V1 }
       not done, 404: { does: nothing, status: 404, hangs_secs: 0, kept: V1 }
       done, 502: { does: all, status: 502, hangs_secs: 0, kept: V2 }
-  settings: &short { hbn: { command_timeout_secs: 0.9 } }
+  settings: &short { hbn: { command_timeout_secs: 3 } }
   steps:
     - controller: V2
       faults: [{ on: confirm, does: $does, status: $status, hangs_secs: $hangs_secs }]
@@ -57,7 +57,7 @@
   cases:
     - at once: { confirm_secs: 0 }
       on trial: { confirm_secs: 1 }
-  settings: { hbn: { confirm_secs: $confirm_secs, command_timeout_secs: 0.9 } }
+  settings: { hbn: { confirm_secs: $confirm_secs, command_timeout_secs: 3 } }
   steps:
     - controller: V2
       faults: [{ on: apply, exit: 0, does: all }, { on: poll, exit: 0, times: 1, says: '{"state": "ays"}' }]

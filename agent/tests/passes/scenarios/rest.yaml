@@ -85,7 +85,7 @@
 - scenario: a revision that never ends is of unknown outcome
   rest: true
   start: nothing
-  settings: { hbn: { confirm_secs: 0, command_timeout_secs: 1.2 } }
+  settings: { hbn: { confirm_secs: 0, command_timeout_secs: 3 } }
   steps:
     - controller: V1
       faults: [{ on: poll, exit: 0, says: '{"state": "apply"}' }]

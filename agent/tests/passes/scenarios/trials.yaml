@@ -17,7 +17,7 @@
     # With either exit status, NVUE may say that nothing is on trial.
     - status 1: { nothing_on_trial: { on: roll_back, times: 0 } }
       status 0: { nothing_on_trial: { on: roll_back, does: all, exit: 0 } }
-  settings: { hbn: { command_timeout_secs: 1 } }
+  settings: { hbn: { command_timeout_secs: 3 } }
   steps:
     - controller: V2
       faults: [$fault, $nothing_on_trial]

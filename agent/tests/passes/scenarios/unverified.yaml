@@ -8,15 +8,16 @@
       NVUE goes away after:
         fault: { on: apply, does: for_good, says: "reloadingError: Could not connect to nvued.\nTo start nvued, use\n" }
         applies: 0
-      too slow before: { fault: { on: apply, hangs_secs: 60 }, applies: 1 }
-      too slow after: { fault: { on: apply, does: for_good, hangs_secs: 60 }, applies: 0 }
+      # An agent that waited for these commands would outlast the test.
+      too slow before: { fault: { on: apply, hangs_secs: 600 }, applies: 1 }
+      too slow after: { fault: { on: apply, does: for_good, hangs_secs: 600 }, applies: 0 }
       silent: { fault: { on: apply, exit: 0 }, applies: 1 }
-  settings: { hbn: { command_timeout_secs: 1 } }
+  settings: { hbn: { command_timeout_secs: 3 } }
   steps:
     # The DHCP server waits for NVUE.
     - controller: V2
       faults: [$fault]
-      then: { reported: nothing, error: not known, dhcp: V1, within_secs: 5 }
+      then: { reported: nothing, error: not known, dhcp: V1, ran: { apply --confirm 1s: 1 } }
     - faults: []
       then: { reported: V2, runs: V2, pending: false, ran: { apply --confirm 1s: $applies } }
 
@@ -46,7 +47,7 @@
       then: { reported: $next, runs: $next, trial: false }
 
 - scenario: nothing is compared while NVUE is still at work
-  settings: { hbn: { command_timeout_secs: 1 } }
+  settings: { hbn: { command_timeout_secs: 3 } }
   steps:
     - controller: V2
       faults:

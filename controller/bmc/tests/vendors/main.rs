@@ -146,14 +146,15 @@ async fn faults_are_told_apart_and_survived_where_possible() {
         ("drops: 1", None),
         ("drops: 2", Some("is unreachable while reading the power state")),
         ("slow_secs: 0.05", None),
-        ("slow_secs: 2", Some("did not answer within 1 s")),
+        ("slow_secs: 20", Some("did not answer within 1 s")),
         ("errors: 1", Some("answered 500 while reading the power state: The service failed.")),
         ("down: true", Some("answered 503 while reading the power state: Try again later.")),
         ("garbled: /Systems", Some("/redfish/v1/Systems is not valid JSON")),
         ("wants_password: true", Some("wants its password changed")),
     ] {
         let (bmc, access) = vendor("supermicro").await;
-        let settings = RedfishSettings { timeout: Duration::from_secs(1), ..RedfishSettings::default() };
+        let timeout = Duration::from_secs(if fault == "slow_secs: 20" { 1 } else { 30 });
+        let settings = RedfishSettings { timeout, ..RedfishSettings::default() };
         let redfish = Redfish::new(&settings).unwrap();
         bmc.set_faults(|faults| *faults = serde_yaml::from_str(fault).unwrap());
         match (redfish.system(&access).await, words) {
@@ -255,7 +256,7 @@ async fn mains_power_is_taken_in_each_vendors_way() {
 
 #[tokio::test]
 async fn a_bmc_that_goes_with_mains_power_has_taken_it() {
-    let settings = RedfishSettings { timeout: Duration::from_secs(1), ..RedfishSettings::default() };
+    let settings = RedfishSettings { timeout: Duration::from_secs(4), ..RedfishSettings::default() };
     for (fault, taken) in [("goes_with: SystemReset", true), ("lost_answer: SystemReset", false)] {
         let ((bmc, access), redfish) = (vendor("hpe").await, Redfish::new(&settings).unwrap());
         bmc.set_faults(|faults| *faults = serde_yaml::from_str(fault).unwrap());

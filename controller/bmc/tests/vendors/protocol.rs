@@ -144,7 +144,7 @@ async fn a_write_is_done_when_its_task_is() {
 
 #[tokio::test]
 async fn the_result_of_a_task_that_runs_on_or_vanishes_is_unknown() {
-    let settings = RedfishSettings { timeout: Duration::from_secs(1), ..RedfishSettings::default() };
+    let settings = RedfishSettings { timeout: Duration::from_secs(3), ..RedfishSettings::default() };
     let ends: [End; 2] = [|| task("Running"), || error(404, "")];
     for end in ends {
         let bmc = with_task(TASK, end).await;

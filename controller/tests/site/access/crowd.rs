@@ -13,31 +13,39 @@ use proto::{
     health,
     site::{self, site_client::SiteClient},
 };
-use tonic::{Code, transport::Channel};
+use testbed::{assert_cpu_below, cpu_time};
+use tokio::task::JoinSet;
+use tonic::{Code, Request, client::Grpc, transport::Channel};
+use tonic_prost::ProstCodec;
 
 use crate::support::{Guarded, Signer, config, dpu, eventually, healthy, refused, start, write_tls};
 
-/// Longest time that anybody waits who does nothing wrong.
-const SOON: Duration = Duration::from_secs(1);
-
 impl Guarded {
-    /// Another DPU's poll and an operator's list, each with a connection of its own.
+    /// Another DPU's poll and an operator's list, each with a connection of its own. The daemon runs in this process, so
+    /// the CPU time meanwhile is the work that each has waited for.
     async fn is_served(&self, case: &str) {
-        let began = Instant::now();
+        let began = cpu_time();
         self.config(Some(&self.ca.machine(&dpu(1, 1))), &dpu(1, 1)).await.unwrap();
-        assert!(began.elapsed() < SOON, "{case}: a poll took {:?}", began.elapsed());
-        let began = Instant::now();
+        assert_cpu_below(1, began, &format!("{case}: a poll"));
+        let began = cpu_time();
         let operator = self.channel(Some(&self.ca.unit("operators")));
         SiteClient::new(operator).list_hosts(site::ListHostsRequest::default()).await.unwrap();
-        assert!(began.elapsed() < SOON, "{case}: a list took {:?}", began.elapsed());
+        assert_cpu_below(1, began, &format!("{case}: a list"));
     }
+}
+
+fn is_open(mut stream: &TcpStream) -> bool {
+    stream.set_nonblocking(true).unwrap();
+    let is_open = stream.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
+    stream.set_nonblocking(false).unwrap();
+    is_open
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn silent_connections_keep_nobody_out() {
     let site = Guarded::start().await;
     site.is_served("alone").await;
-    let mut crowd = Vec::new();
+    let (mut crowd, began) = (Vec::new(), Instant::now());
     for _ in 0..1_200 {
         // The listener's queue is short; who is not let in yet tries again.
         let stream = loop {
@@ -49,14 +57,15 @@ async fn silent_connections_keep_nobody_out() {
         crowd.push(stream);
     }
     site.is_served("in a crowd").await;
-    let began = Instant::now();
+    // The newest have room even with few file descriptors, so only their timeout closes them.
+    assert!(is_open(&crowd[970]), "the others were served only after the crowd's timeout");
     let last = crowd.last_mut().unwrap();
-    last.set_read_timeout(Some(Duration::from_secs(15))).unwrap();
+    last.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
     assert_eq!(last.read(&mut [0; 1]).unwrap(), 0, "the last one is closed after its time");
     assert!(began.elapsed() > Duration::from_secs(5));
     // So is the first one, unless it had to make room before for lack of file descriptors.
     let first = &mut crowd[0];
-    first.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
+    first.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
     match first.read(&mut [0; 1]) {
         Ok(length) => assert_eq!(length, 0),
         Err(error) => assert_eq!(error.kind(), ErrorKind::ConnectionReset, "{error}"),
@@ -81,12 +90,30 @@ async fn more_silent_connections_than_file_descriptors_displace_the_oldest() {
     eventually("the controller to serve", is_served).await;
     let crowd: Vec<_> = (0..600).map(|_| TcpStream::connect(address).unwrap()).collect();
     assert!(is_served().await, "{}", controller.log());
-    let is_open = |mut stream: &TcpStream| {
-        stream.set_nonblocking(true).unwrap();
-        stream.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
-    };
     // The newest 237 have room. Waiting for the timeout instead would have closed both.
     assert_eq!([&crowd[0], &crowd[400]].map(is_open), [false, true]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn others_are_served_while_one_dpu_has_its_whole_share_in_flight() {
+    let site = Guarded::start().await;
+    let (channel, mut calls) = (site.channel(Some(&site.ca.machine(&dpu(1, 0)))), JoinSet::new());
+    for _ in 0..9 {
+        let mut grpc = Grpc::new(channel.clone());
+        calls.spawn(async move {
+            grpc.ready().await.unwrap();
+            let never_sent = Request::new(tokio_stream::pending::<forge::DpuNetworkStatus>());
+            let path = "/forge.Forge/RecordDpuNetworkStatus".parse().unwrap();
+            grpc.client_streaming(never_sent, path, ProstCodec::<_, ()>::default()).await
+        });
+    }
+    let refusal = calls.join_next().await.unwrap().unwrap().unwrap_err();
+    assert!(refusal.message().contains("has 8 calls in flight"), "{refusal}");
+    site.is_served("while one holds its share").await;
+    assert!(calls.try_join_next().is_none(), "the others were served only after one of its calls had ended");
+    calls.shutdown().await;
+    drop(channel);
+    site.daemon.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -113,10 +113,15 @@ async fn what_is_sent_holds_no_key_of_the_authority_and_ends_with_it() {
 async fn a_connection_lasts_no_longer_than_its_certificate() {
     let site = Guarded::start().await;
     let own = dpu(1, 0);
-    let end = now() + std::time::Duration::from_secs(3);
-    let mut agent = ForgeClient::new(site.channel(Some(&site.ca.machine_ending(&own, end))));
     let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&own).into()) };
-    agent.get_managed_host_network_config(request.clone()).await.unwrap();
+    // A certificate can end before its first call.
+    let connect = async || {
+        let end = now() + std::time::Duration::from_secs(3);
+        let mut agent = ForgeClient::new(site.channel(Some(&site.ca.machine_ending(&own, end))));
+        agent.get_managed_host_network_config(request.clone()).await?;
+        Ok(Some((agent, end)))
+    };
+    let (mut agent, end) = testbed::until("a first call", crate::support::PATIENCE, connect).await.unwrap();
     while now() <= end {
         tokio::time::sleep(end.saturating_sub(now())).await;
     }

@@ -110,7 +110,7 @@ async fn rules_are_activated_to_the_end_if_the_client_hangs_up(database: &Databa
     drop_once(apply, || packs.rules().current().hash() != before).await;
     let mut marked = Vec::new();
     while marked.len() < 2 {
-        let more = tokio::time::timeout(Duration::from_secs(5), dirty.take()).await;
+        let more = tokio::time::timeout(Duration::from_secs(60), dirty.take()).await;
         marked.extend(more.unwrap());
     }
     assert_eq!(marked, [host(1), host(2)]);

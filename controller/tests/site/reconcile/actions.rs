@@ -8,7 +8,6 @@ use controller::{
     store::{ActionStatus, HostRecord},
 };
 use serde_json::json;
-use tokio::time::sleep;
 
 use crate::support::{ManagedSite, dpu, host, settings};
 
@@ -19,7 +18,7 @@ fn statuses(record: &HostRecord, action: &str) -> Vec<ActionStatus> {
 
 /// No action may take longer than a moment.
 fn impatient() -> ReconcileSettings {
-    ReconcileSettings { action_limit: Duration::from_millis(500), ..settings() }
+    ReconcileSettings { action_limit: Duration::from_secs(2), ..settings() }
 }
 
 #[tokio::test]
@@ -102,9 +101,13 @@ async fn a_failed_action_rests_longer_each_time() {
     site.bmc(1).set_faults(|faults| faults.refuse_resets = 100);
     site.acknowledge_all(1).await;
     site.until(1, "the next try", |record| record.life.outcome.reason.contains("; next try at 20")).await;
-    sleep(Duration::from_secs(5)).await;
-    let tries = statuses(&site.record(1).await, "redfish.force_restart");
-    assert!((2..=4).contains(&tries.len()), "tries after 0, 1, 3 and 7 s at most: {tries:?}");
+    site.until(1, "three tries", |record| statuses(record, "redfish.force_restart").len() >= 3).await;
+    let actions = site.record(1).await.actions;
+    let tries: Vec<_> = actions.iter().rev().filter(|line| line.name == "redfish.force_restart").collect();
+    // 1, 2 and 4 s, less a quarter at most for jitter.
+    for (pair, rest) in tries.windows(2).zip([750, 1_500, 3_000]) {
+        assert!(pair[1].intended_at.since(pair[0].intended_at) >= Duration::from_millis(rest), "{tries:#?}");
+    }
     site.bmc(1).set_faults(|faults| faults.refuse_resets = 0);
     site.until_state(1, "Assigned/Ready").await;
     running.stop().await;

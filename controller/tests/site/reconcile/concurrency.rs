@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use controller::{
     Timestamp,
-    store::{StoreError, Transition, Tx},
+    store::{ActionStatus, StoreError, Transition, Tx},
 };
 
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::support::{ManagedSite, dpu, healthy, host, settings};
 
@@ -42,6 +42,7 @@ async fn a_dpu_that_takes_its_word_back_keeps_the_address_held() {
     site.until_intended(1, "instance.release_and_force_restart").await;
     site.report(healthy(&dpu(1, 1))).await.unwrap();
     bmc.set_faults(|faults| faults.holds_resets = false);
+    site.until(1, "the restart", |_| !bmc.resets().is_empty()).await;
     sleep(Duration::from_millis(600)).await;
     assert_eq!(bmc.resets(), ["ForceRestart"]);
     assert_eq!(site.instance_addresses().await.len(), 1, "a DPU does not run the admin network any more");
@@ -78,7 +79,7 @@ async fn two_reconcilers_on_one_database_move_each_host_once() {
 #[tokio::test]
 async fn nobody_waits_for_the_database_while_a_bmc_takes_its_time() {
     let site = ManagedSite::start(1, "Ready").await;
-    let running = site.reconcile(settings());
+    let running = site.reconcile_patiently();
     site.instance_under_way(1).await;
     let bmc = site.bmc(1);
     bmc.set_faults(|faults| faults.holds_resets = true);
@@ -86,10 +87,13 @@ async fn nobody_waits_for_the_database_while_a_bmc_takes_its_time() {
     site.until_intended(1, "redfish.force_restart").await;
     // There is one writer at a time: a transaction that was open now would hold this one up.
     for _ in 0..10 {
-        let permit = timeout(Duration::from_millis(500), site.store.write()).await;
-        drop(permit.expect("a transaction is open").unwrap());
+        drop(site.store.write().await.unwrap());
         sleep(Duration::from_millis(20)).await;
     }
+    let actions = site.record(1).await.actions;
+    let restarts: Vec<_> =
+        actions.iter().filter(|line| line.name == "redfish.force_restart").map(|line| line.status).collect();
+    assert_eq!(restarts, [ActionStatus::Intended], "the writers got their turn only after the action had ended");
     bmc.set_faults(|faults| faults.holds_resets = false);
     site.until_state(1, "Assigned/Ready").await;
     running.stop().await;

@@ -54,7 +54,7 @@ async fn a_restart_that_happened_before_the_crash_is_not_done_twice() {
 #[tokio::test]
 async fn an_action_that_hangs_is_cut_off_and_tried_again() {
     let site = ManagedSite::start(1, "Ready").await;
-    let limits = ReconcileSettings { action_limit: Duration::from_millis(300), ..settings() };
+    let limits = ReconcileSettings { action_limit: Duration::from_secs(2), ..settings() };
     let running = site.reconcile(limits);
     site.instance_under_way(1).await;
     let bmc = site.bmc(1);

@@ -1,6 +1,6 @@
 //! BMCs that fail or never answer: their hosts wait with the reason, and nobody else does.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use controller::{
     Evaluated, Timestamp,
@@ -51,7 +51,7 @@ async fn a_host_with_a_dead_bmc_waits_with_the_reason_and_alone() {
 async fn forty_hosts_with_bmcs_that_never_answer_hold_up_nobody() {
     const DEAD: usize = 40;
     let site = ManagedSite::start(DEAD + 1, "Ready").await;
-    let running = site.reconcile(settings());
+    let running = site.reconcile_patiently();
     let vpc = site.create_vpc().await;
     for host in 1..=DEAD {
         site.create_instance(host, &vpc).await;
@@ -64,13 +64,15 @@ async fn forty_hosts_with_bmcs_that_never_answer_hold_up_nobody() {
     for host in 1..=DEAD {
         site.until(host, "question to its BMC", |_| site.bmc(host).requests() > 0).await;
     }
-    let started = Instant::now();
     site.create_instance(DEAD + 1, &vpc).await;
     site.until_state(DEAD + 1, "Assigned/WaitingForNetworkConfig").await;
     site.acknowledge_all(DEAD + 1).await;
     site.until_state(DEAD + 1, "Assigned/Ready").await;
-    let took = started.elapsed();
-    assert!(took < Duration::from_secs(4), "a healthy host took {took:?}");
+    let outcome = site.record(DEAD).await.life.outcome;
+    assert!(
+        !outcome.reason.contains("last try"),
+        "the healthy host arrived only after a question had timed out: {outcome:?}"
+    );
     assert_eq!(site.state(1).await, "Assigned/WaitingForRebootToReady");
     running.kill().await;
 }

@@ -11,8 +11,8 @@ const POWER_CYCLE: &str = "Assigned/HostPlatformConfiguration/PowerCycle";
 /// Seconds that power has to stay away.
 const DRAIN: u64 = 3;
 
-#[tokio::test]
-async fn power_drains_for_its_time_whether_the_controller_restarts() {
+/// A host that the controller has powered off. The controller has then been away for so many seconds.
+async fn restarted_while_power_drains(away: u64) -> ManagedSite {
     let site = ManagedSite::with_drain(1, "Ready", DRAIN).await;
     let vpc = site.create_vpc().await;
     let instance = site.create_instance(1, &vpc).await;
@@ -24,20 +24,31 @@ async fn power_drains_for_its_time_whether_the_controller_restarts() {
     let running = site.reconcile(settings());
     site.until(1, "power off", |record| record.life.outcome.reason.contains("power to drain")).await;
     assert_eq!(bmc.resets(), ["ForceOff"]);
-    let told = site.record(1).await.actions[0].intended_at;
-    // The controller ends and comes back while power drains.
     running.kill().await;
-    sleep(Duration::from_secs(1)).await;
+    sleep(Duration::from_secs(away)).await;
     let site = site.reopen().await;
     assert_eq!(site.record(1).await.life.version, entered, "time in the state goes on from when it was entered");
+    site
+}
+
+#[tokio::test]
+async fn power_drains_for_its_time_whether_the_controller_restarts() {
+    let site = restarted_while_power_drains(1).await;
+    let (bmc, told) = (site.bmc(1), site.record(1).await.actions[0].intended_at);
     let running = site.reconcile(settings());
     site.until(1, "power on", |_| bmc.resets().len() > 1).await;
     assert_eq!(bmc.resets(), ["ForceOff", "On"]);
     let waited = Timestamp::now().since(told);
     assert!(waited >= Duration::from_secs(DRAIN), "powered on after {waited:?}");
-    assert!(waited < Duration::from_secs(2 * DRAIN), "the time before the restart did not count: {waited:?}");
     site.until(1, "the next state", |record| record.life.state.as_str() != POWER_CYCLE).await;
     running.stop().await;
+}
+
+#[tokio::test]
+async fn power_drains_while_no_controller_runs() {
+    let site = restarted_while_power_drains(DRAIN + 1).await;
+    site.evaluate(settings()).await;
+    assert_eq!(site.bmc(1).resets(), ["ForceOff", "On"], "the first decision counts the time before the restart");
 }
 
 #[tokio::test]

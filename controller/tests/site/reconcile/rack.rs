@@ -19,8 +19,8 @@ const VENDORS: [&str; 6] = ["dell", "hpe", "lenovo", "supermicro", "grace", "gen
 const HOSTS: usize = 20;
 /// Hosts whose BIOS takes half of its settings at first: without DPUs, so that they are not the last ones.
 const HALF_SET_UP: [usize; 3] = [13, 14, 18];
-/// Seconds for one part of the whole rack's life.
-const LONGEST: usize = 160;
+/// Seconds after which one part of the rack's life counts as stuck.
+const LONGEST: usize = 400;
 
 struct Rack {
     site: ManagedSite,

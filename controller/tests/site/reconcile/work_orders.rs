@@ -183,8 +183,12 @@ async fn an_order_and_its_lease_survive_a_restart(database: &Database) {
 async fn work_that_nobody_does_in_time_has_failed(database: &Database) {
     let site = site(database, SUPPRESSING).await;
     let running = site.reconcile(ReconcileSettings { work_limit: Duration::from_secs(1), ..settings() });
-    let order = site.offered(SUPPRESS, "host-1").await;
-    let taken = site.take(&order, "dhcp-1", 3_600).await.unwrap();
+    // An order can expire before it is taken.
+    let take = async || {
+        let order = site.offered(SUPPRESS, "host-1").await;
+        Ok(Some((site.take(&order, "dhcp-1", 3_600).await?, order)))
+    };
+    let (taken, order) = until("an order to be taken", PATIENCE, take).await.unwrap();
     assert_eq!(taken.lease_until, taken.deadline);
     let why = "dhcp-1 did not report it done within 1 s";
     site.until(1, "the failure", |record| record.life.outcome.reason.starts_with(why)).await;

@@ -1,8 +1,9 @@
 //! Writers that commit together: each hears of its own changes only, and only after the commit.
 
 use std::{
+    future::poll_fn,
+    pin::Pin,
     task::{Context, Poll},
-    time::Duration,
 };
 
 use controller::{
@@ -10,7 +11,10 @@ use controller::{
     store::{AppliedReport, ApplyMode, HealthReport, SecurityGroup, Store, StoreError, Tx},
 };
 use proto::{ConfigVersion, MachineId};
-use tokio::{task::JoinSet, time::sleep};
+use tokio::task::{
+    JoinSet,
+    coop::{Unconstrained, unconstrained},
+};
 
 use crate::support::Database;
 
@@ -55,6 +59,13 @@ async fn write(store: Store, name: String, writer: Writer) -> Result<(), StoreEr
     }
 }
 
+/// Runs a writer until it waits for its turn.
+async fn queued<F: Future>(writer: F) -> Pin<Box<Unconstrained<F>>> {
+    let mut writer = Box::pin(unconstrained(writer));
+    assert!(poll_fn(|context| Poll::Ready(writer.as_mut().poll(context).is_pending())).await);
+    writer
+}
+
 async fn waiting_writers_share_a_commit_and_keep_only_their_own_changes(database: &Database) {
     let store = Store::open(&database.url).await.unwrap();
     let mut first = store.write().await.unwrap();
@@ -64,10 +75,8 @@ async fn waiting_writers_share_a_commit_and_keep_only_their_own_changes(database
     for n in 0..30 {
         let writer = [Writer::Commits, Writer::GivesUp, Writer::IsRefused][n % 3];
         let done = write(store.clone(), format!("group {n}"), writer);
-        writers.spawn(async move { (n, writer, done.await) });
+        writers.spawn(queued(async move { (n, writer, done.await) }).await);
     }
-    // Until all of them wait for their turn.
-    sleep(Duration::from_millis(200)).await;
     first.commit().await.unwrap();
     let mut expected = vec!["first".to_owned()];
     while let Some(done) = writers.join_next().await {
@@ -128,8 +137,7 @@ where
 {
     let (first, mut tasks, mut results) = (store.write().await.unwrap(), Vec::new(), Vec::new());
     for n in 0..writers {
-        tasks.push(tokio::spawn(writer(store.clone(), n)));
-        sleep(Duration::from_millis(50)).await;
+        tasks.push(tokio::spawn(queued(writer(store.clone(), n)).await));
     }
     first.commit().await.unwrap();
     for task in tasks {

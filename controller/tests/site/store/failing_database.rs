@@ -134,7 +134,7 @@ async fn a_database_file_that_goes_away_ends_the_controller() {
         report(&daemon.address).await.unwrap();
         harm(&file);
         report(&daemon.address).await.expect_err(what);
-        let ended = timeout(Duration::from_secs(10), daemon.task).await.unwrap_or_else(|_| panic!("{what}: goes on"));
+        let ended = timeout(Duration::from_secs(60), daemon.task).await.unwrap_or_else(|_| panic!("{what}: goes on"));
         let why = ended.unwrap().unwrap_err().to_string();
         assert!(why.contains(&format!("{}", file.display())), "{what}: {why}");
         assert!(why.contains("was removed, replaced or emptied while it was in use"), "{what}: {why}");
@@ -256,7 +256,7 @@ async fn needs_postgres_a_controller_whose_lock_was_taken_ends() {
     sleep(Duration::from_secs(5)).await;
     assert!(!daemon.task.is_finished(), "nobody has said yet that another one has the lock");
     proxy.flow.send(Flow::Reconnected).unwrap();
-    let ended = timeout(Duration::from_secs(20), daemon.task).await.expect("it goes on");
+    let ended = timeout(Duration::from_secs(60), daemon.task).await.expect("it goes on");
     let why = ended.unwrap().unwrap_err().to_string();
     assert!(why.starts_with("this controller has stopped, because another works on the database now"), "{why}");
     assert_eq!(holders(&mut direct).await, own, "nobody else's session is ended");

@@ -1,6 +1,6 @@
 //! A site file beside a database that is not the one that was meant, or that knows better than the file.
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, path::Path};
 
 use controller::{Config, ServeError, SiteFile, Timestamp, serve};
 use proto::{
@@ -22,12 +22,14 @@ on_each_database! {
 
 /// What a start comes to that is not told to begin a new site.
 async fn restart(config: &Config) -> Result<(), String> {
-    let config = config.clone();
-    let serving = serve(config, std::future::pending());
-    match tokio::time::timeout(Duration::from_secs(3), serving).await {
-        Err(_) => Ok(()),
-        Ok(ended) => Err(ended.map_err(|error: ServeError| error.to_string()).unwrap_err()),
-    }
+    let address = config.address_file.clone().unwrap();
+    // A former daemon's.
+    let _ = fs::remove_file(&address);
+    let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
+    let serving = tokio::spawn(serve(config.clone(), async move { stopped.await.unwrap_or_default() }));
+    eventually("the controller to serve or end", async || address.exists() || serving.is_finished()).await;
+    drop(stop);
+    serving.await.unwrap().map_err(|error: ServeError| error.to_string())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -223,8 +223,12 @@ impl ManagedSite {
     }
 
     pub(crate) fn reconciler(&self, settings: ReconcileSettings) -> Reconciler {
+        self.reconciler_with_timeout(settings, Duration::from_secs(5))
+    }
+
+    fn reconciler_with_timeout(&self, settings: ReconcileSettings, timeout: Duration) -> Reconciler {
         let bmc = Redfish::new(&RedfishSettings {
-            timeout: Duration::from_secs(5),
+            timeout,
             uefi_password: Some(Secret::new(UEFI_PASSWORD)),
             ..RedfishSettings::default()
         })
@@ -234,7 +238,15 @@ impl ManagedSite {
 
     /// Starts a reconciler.
     pub(crate) fn reconcile(&self, settings: ReconcileSettings) -> Running {
-        let reconciler = self.reconciler(settings);
+        Self::run(self.reconciler(settings))
+    }
+
+    /// Starts a reconciler whose requests to BMCs do not time out during a test.
+    pub(crate) fn reconcile_patiently(&self) -> Running {
+        Self::run(self.reconciler_with_timeout(settings(), Duration::from_secs(600)))
+    }
+
+    fn run(reconciler: Reconciler) -> Running {
         let (counters, bmc_query) = (reconciler.counters(), reconciler.bmc_query());
         let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(reconciler.clone().run(async {

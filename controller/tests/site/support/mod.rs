@@ -45,7 +45,7 @@ pub(crate) use vendors::{DiscoveryImage, MachineBmcs};
 /// DPUs of each host.
 pub(crate) const DPUS: usize = 2;
 /// Seconds that anything is waited for.
-pub(crate) const PATIENCE: f64 = 30.0;
+pub(crate) const PATIENCE: f64 = 60.0;
 
 /// Waits until something is so.
 pub(crate) async fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool) {
