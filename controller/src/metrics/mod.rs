@@ -224,7 +224,7 @@ fn database(registry: &mut Registry, store: &Store) {
         "Commits of changes, each for one or more callers",
         ConstCounter::new(load.commits()),
     );
-    let help = "Hosts that differed in memory from the database, and were read again";
+    let help = "Hosts and other records that differed in memory from the database, and were read again";
     registry.register("memory_differences", help, ConstCounter::new(load.differences()));
     let failures = ConstCounter::new(writing.failures());
     registry.register("database_write_failures", "Failed writes to the database", failures);

@@ -27,6 +27,9 @@ pub fn cpu_time() -> Duration {
 /// If it has used `seconds` or more.
 #[track_caller]
 pub fn assert_cpu_below(seconds: u64, began: Duration, what: &str) {
-    let used = cpu_time().saturating_sub(began);
+    // Under `cargo test`, other tests share the process, and can keep every core busy.
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let sharing = if std::env::var_os("NEXTEST").is_some() { 1 } else { u32::try_from(cores).unwrap_or(u32::MAX) };
+    let used = cpu_time().saturating_sub(began) / sharing;
     assert!(used < Duration::from_secs(seconds), "{what} took {used:?} of CPU time");
 }

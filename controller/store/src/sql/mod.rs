@@ -2,10 +2,10 @@
 
 mod batch;
 mod connections;
-mod migrator;
 mod counted;
 mod file;
 mod interference;
+mod migrator;
 mod placeholders;
 mod row;
 mod session;
@@ -13,10 +13,10 @@ mod transaction;
 
 pub(crate) use batch::{BatchRow, BatchStatement};
 pub(crate) use connections::{TIMEOUT, is_file_reusable, postgres_pool, set_up_sqlite, sqlite_pool};
-pub(crate) use migrator::MIGRATOR;
 pub use counted::DatabaseLoad;
 pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
 pub use interference::{CommitFate, Interference};
+pub(crate) use migrator::MIGRATOR;
 pub(crate) use placeholders::{CHUNK, placeholders, rows};
 pub(crate) use row::{Row, micros, to_json};
 pub(crate) use session::{Attempt, Session, SessionId};
