@@ -114,6 +114,11 @@ async fn quick_changes_of_rules_are_read_once_and_bad_ones_show() -> Result<()> 
         let history = site.must("rules history")?;
         ensure!(history.contains("stale: the last rules that were offered were refused: the pack has"), "{history}");
         ensure!(history.starts_with(second.trim_end()), "other rules are active: {history}");
+        let is_shown = |line: &str| line.starts_with("rules") && line.contains("failing");
+        until("the refusal among the drivers", SECS, async || {
+            Ok(site.must("driver list")?.lines().any(is_shown).then_some(()))
+        })
+        .await?;
 
         fs::write(&file, &shipped)?;
         site.hang_up()?;

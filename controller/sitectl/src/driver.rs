@@ -12,7 +12,7 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum DriverCommand {
-    /// Lists the drivers, each with its last run and its last error
+    /// Lists the drivers, each with its last good run and its last error
     List,
 }
 
@@ -26,6 +26,6 @@ pub(crate) async fn run(command: DriverCommand, mut controller: Controller, form
         let error = if failures == 0 { last_error } else { format!("{}: {last_error}", ago(&last_error_at, now)) };
         [name, state, ago(&last_run_at, now), overdue, failures.to_string(), error]
     };
-    let head = ["DRIVER", "STATE", "LAST RUN", "OVERDUE", "FAILURES", "LAST ERROR"];
+    let head = ["DRIVER", "STATE", "LAST GOOD RUN", "OVERDUE", "FAILURES", "LAST ERROR"];
     format.answer(&answer, |answer| table(head, answer.drivers.iter().map(row).collect(), "no drivers"))
 }

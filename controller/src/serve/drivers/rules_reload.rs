@@ -46,11 +46,11 @@ impl Driver for RulesReload {
         let verdict = self.packs.reload().await?;
         if verdict.applied {
             info!(hash = verdict.hash, "rules were reloaded");
-        } else {
-            let faults = verdict.faults.join("\n\n");
-            warn!(refusal = verdict.refusal.unwrap_or_default(), "the rules were not changed\n{faults}");
+            return Ok(());
         }
-        Ok(())
+        let (refusal, faults) = (verdict.refusal.unwrap_or_default(), verdict.faults.join("\n\n"));
+        warn!(refusal, "the rules were not changed\n{faults}");
+        Err(PassError::other(format!("the rules were not changed: {refusal}")))
     }
 
     async fn woken(&mut self) {

@@ -32,7 +32,7 @@ impl View for ListDriversResponse {
                 td.text { @if driver.failures > 0 { (ago(&driver.last_error_at, now)) ": " (driver.last_error) } }
             }
         };
-        let heads = ["Driver", "State", "Last run", "Overdue", "Failures", "Last error"];
+        let heads = ["Driver", "State", "Last good run", "Overdue", "Failures", "Last error"];
         html! {
             section {
                 (table(&heads, self.drivers.iter().map(row), "This controller runs no drivers."))
