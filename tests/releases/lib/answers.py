@@ -30,7 +30,7 @@ ANY = "(any)"
 # They depend on the time, on agents that are gone, or on the wording of rules.
 VOLATILE = {"outcome", "withheld", "gist", "trouble", "dpus_ready", "healthy", "above_sla", "arms", "facts", "gate"}
 VOLATILE |= {"results", "actions", "state_details", "action_error", "undeclared", "next_page_token", "last_used_at"}
-VOLATILE |= {"waits_for"}
+VOLATILE |= {"waits_for", "troubles", "missing_corrections"}
 
 
 def ask(site: Site, questions: Iterable[str]) -> dict[str, Any]:
