@@ -4,12 +4,12 @@ use std::{
     fs::{self, File},
     io,
     path::{Path, PathBuf},
-    time::SystemTime,
+    time::{Duration, SystemTime},
 };
 
 use x509_cert::{Certificate, der::Encode as _};
 
-use crate::state::{modified, remove, write_private};
+use crate::state::{modified, remove, timestamp, write_private};
 
 pub(super) const DAY: i64 = 86_400;
 
@@ -40,8 +40,23 @@ impl Validity {
         self.end.saturating_sub(since_epoch(now))
     }
 
-    /// When it expires or expired, if that is soon enough to warn people.
+    /// Whether `now` is not before its beginning.
+    pub(crate) fn has_begun(&self, now: SystemTime) -> bool {
+        since_epoch(now) >= self.begin
+    }
+
+    /// Whether it has begun and has not expired.
+    pub(crate) fn includes(&self, now: SystemTime) -> bool {
+        self.has_begun(now) && self.left(now) > 0
+    }
+
+    /// When it begins or expires, if people have to be warned. The text follows the certificate's name.
     pub(crate) fn warning(&self, now: SystemTime) -> Option<String> {
+        if !self.has_begun(now) {
+            let begin = timestamp(SystemTime::UNIX_EPOCH + Duration::from_secs(self.begin.unsigned_abs()));
+            let cause = "a clock was ahead when it was issued, or this DPU's is behind";
+            return Some(format!("is not valid yet, but from {begin}: {cause}"));
+        }
         let left = self.left(now);
         let hours = left.unsigned_abs() / 3600;
         match left {
@@ -100,9 +115,9 @@ impl OwnCertificate {
         self.validity
     }
 
-    /// Whether there is a certificate that has not expired.
+    /// Whether there is a certificate that is valid now.
     pub(crate) fn is_valid(&mut self, now: SystemTime) -> bool {
-        self.cert.exists() && self.validity().is_some_and(|validity| validity.left(now) > 0)
+        self.cert.exists() && self.validity().is_some_and(|validity| validity.includes(now))
     }
 
     /// Completes an interrupted replacement, and tries whether both files can be written.
@@ -169,8 +184,6 @@ fn sync_directory(of: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]

@@ -9,15 +9,16 @@ use super::connection::Controller;
 use crate::state::remove;
 
 impl Controller {
-    /// Enrols, if there is a token and no valid certificate.
-    pub(super) async fn enrol(&mut self, id: &MachineId) -> Result<(), String> {
+    /// Enrols, if there is a token and no valid certificate. One that `may_be_refused` counts as none: the controller may
+    /// no longer trust its CA.
+    pub(super) async fn enrol(&mut self, id: &MachineId, may_be_refused: bool) -> Result<(), String> {
         let (Some(path), Some(own)) = (&self.settings.tls.token_file, &mut self.own) else { return Ok(()) };
-        if own.is_valid(SystemTime::now()) || !path.exists() {
+        if !path.exists() || (!may_be_refused && own.is_valid(SystemTime::now())) {
             return Ok(());
         }
         // The token can be used only once, so its certificate must not be lost.
         own.prepare().map_err(|error| format!("the certificate cannot be stored: {error}"))?;
-        if own.is_valid(SystemTime::now()) {
+        if !may_be_refused && own.is_valid(SystemTime::now()) {
             return Ok(());
         }
         let path = path.clone();

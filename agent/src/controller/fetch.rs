@@ -1,7 +1,7 @@
 //! Fetches the desired configuration from the controller, classifies the response, and decides what it means for the
 //! DPU.
 
-use std::num::NonZeroU32;
+use std::{num::NonZeroU32, time::SystemTime};
 
 use proto::{
     MachineId, NetworkConfigCodec,
@@ -15,7 +15,10 @@ use tonic::{
     transport::Channel,
 };
 
-use super::connection::{Controller, bounded, describe, may_be_transport};
+use super::{
+    certificate::Validity,
+    connection::{Controller, bounded, describe, may_be_transport, read},
+};
 use crate::state::{Marker, Versions};
 
 /// What the controller responded.
@@ -70,7 +73,17 @@ impl Controller {
             [(_, reason)] => reason.clone(),
             all => all.iter().map(|(address, reason)| format!("{address}: {reason}")).collect::<Vec<_>>().join("; "),
         };
-        Response::Failed(Failure { reason, reachable: false })
+        Response::Failed(Failure { reason: self.with_true_cause(reason), reachable: false })
+    }
+
+    /// TLS refuses a certificate that is not valid yet with the alert for an expired one, or only closes the connection.
+    fn with_true_cause(&self, reason: String) -> String {
+        let (pem, now) = (self.settings.tls.cert.as_deref().and_then(|path| read(path).ok()), SystemTime::now());
+        let early = pem.and_then(|pem| Validity::read(&pem).ok()).filter(|validity| !validity.has_begun(now));
+        match early.and_then(|validity| validity.warning(now)) {
+            Some(why) => format!("this DPU's certificate {why}; {}", reason.replace("CertificateExpired", "refused")),
+            None => reason,
+        }
     }
 
     /// The tag of the last response: empty if the site does not know this DPU, and none if the request failed.

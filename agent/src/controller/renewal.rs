@@ -20,7 +20,7 @@ use super::{
 };
 
 /// When this DPU's certificate is to be renewed: five to seven days after it became valid, at the latest halfway
-/// through its validity, and repeatedly once it has expired.
+/// through its validity, and repeatedly while it has expired or is not valid yet.
 pub(super) struct Renewal {
     machine: MachineId,
     retry: Retry<()>,
@@ -37,7 +37,8 @@ impl Renewal {
 
     /// Whether an attempt is due.
     pub(super) fn is_due(&self, validity: &Validity, now: SystemTime, at: Instant) -> bool {
-        self.requested || (since_epoch(now) >= self.due_at(validity) && self.retry.may_try(&(), at))
+        let is_needed = !validity.has_begun(now) || since_epoch(now) >= self.due_at(validity);
+        self.requested || (is_needed && self.retry.may_try(&(), at))
     }
 
     /// Makes the next attempt start at once, needed or not.
@@ -80,12 +81,12 @@ impl Renewal {
 impl Controller {
     /// Renews this DPU's certificate; returns the validity of the new one.
     ///
-    /// The controller refuses connections with an expired certificate. So its renewal is requested without a client
-    /// certificate: the request contains the expired one, and the new one is for the same key.
+    /// The controller refuses connections with a certificate that has expired or is not valid yet. So its renewal is
+    /// requested without a client certificate: the request contains the invalid one, and the new one is for the same key.
     pub(super) async fn renew(&mut self) -> Result<Validity, String> {
         let validity = self.certificate().ok_or("there is none that can be read")?;
         let mut request = Request::new(MachineCertificateRenewRequest::default());
-        let client = if validity.left(SystemTime::now()) > 0 {
+        let client = if validity.includes(SystemTime::now()) {
             self.client().map_err(|fault| fault.to_string())?
         } else {
             let own = self.own.as_ref().ok_or("there is none")?;
@@ -119,9 +120,7 @@ impl Controller {
         let own = self.own.as_ref().ok_or("there is none to replace")?;
         let validity = Validity::read(&new.public_key);
         let validity = validity.map_err(|why| format!("the new one cannot be read: {why}"))?;
-        if former.is_some_and(|former| validity.end <= former.end) {
-            return Err("the new one does not last longer".to_owned());
-        }
+        former.map_or(Ok(()), |former| check_improvement(&former, &validity, SystemTime::now()))?;
         let new_key = Some(new.private_key.as_slice()).filter(|key| !key.is_empty());
         let key = match new_key {
             Some(key) => key.to_vec(),
@@ -132,6 +131,15 @@ impl Controller {
         client.map_err(|fault| format!("the new one is of no use: {fault}"))?;
         own.replace(&pem, new_key).map_err(|error| format!("its files cannot be replaced: {error}"))?;
         Ok(validity)
+    }
+}
+
+/// Refuses a certificate that does not mend what is wrong with the former one.
+fn check_improvement(former: &Validity, new: &Validity, now: SystemTime) -> Result<(), &'static str> {
+    match former.has_begun(now) {
+        true if new.end <= former.end => Err("the new one does not last longer"),
+        false if new.begin >= former.begin => Err("the new one does not begin earlier"),
+        _ => Ok(()),
     }
 }
 
@@ -162,12 +170,11 @@ mod tests {
             (month, 1000.0, true),
             (short, 100.9, false),
             (short, 101.1, true),
-            // A clock that has not been set yet.
-            (month, 0.0, false),
+            // It was issued while the clock was ahead.
+            (month, 80.0, true),
         ] {
             assert_eq!(renewal(ID).is_due(&validity, at(days), Instant::now()), due, "{validity:?} at {days}");
         }
-        assert!(!renewal(ID).is_due(&month, SystemTime::UNIX_EPOCH - Duration::from_secs(1), Instant::now()));
     }
 
     #[test]

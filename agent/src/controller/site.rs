@@ -27,6 +27,8 @@ pub(crate) struct Site {
     renewal: Renewal,
     subscription: Subscription,
     response: LastResponse,
+    /// The last fetch got no connection, although the certificate is valid.
+    is_shut_out: bool,
     report_failure: Option<String>,
 }
 
@@ -46,13 +48,14 @@ impl Site {
             renewal: Renewal::new(settings.machine_id.clone()),
             subscription: Subscription::new(settings.rpc.notifications),
             response: LastResponse::default(),
+            is_shut_out: false,
             report_failure: None,
         }
     }
 
     /// Fetches the desired configuration; the request names the running one.
     pub(crate) async fn fetch(&mut self, runs: Option<&Marker>) -> Fetched {
-        let enrolled = self.controller.enrol(&self.id).await;
+        let enrolled = self.controller.enrol(&self.id, self.is_shut_out).await;
         self.subscription.before_poll();
         let response = self.controller.fetch(&self.id, runs).await;
         self.subscription.after_poll(&self.controller, self.controller.tag_of(&response));
@@ -61,9 +64,14 @@ impl Site {
             Response::NotFound => ("this DPU is not known here (NotFound)".to_owned(), true),
             Response::Failed(failure) => match enrolled {
                 Ok(()) => (format!("no answer: {}", failure.reason), failure.reachable),
+                Err(why) if self.is_shut_out => {
+                    (format!("no answer: {}; the token does not help: {why}", failure.reason), failure.reachable)
+                }
                 Err(why) => (format!("this DPU is not enrolled: {why}"), failure.reachable),
             },
         };
+        self.is_shut_out =
+            !reachable && self.controller.certificate().is_some_and(|validity| validity.includes(SystemTime::now()));
         if self.response.answer != answer {
             tracing::info!("the controller: {answer}");
             self.response = LastResponse { answer, since: timestamp(SystemTime::now()) };
@@ -136,21 +144,30 @@ impl Site {
         }
     }
 
-    /// Renews this DPU's certificate, if that is due; true if the previous one had expired, so that the next pass can
-    /// connect.
+    /// Renews this DPU's certificate, if that is due; true if the previous one was not valid, so that the next pass
+    /// can connect.
     pub(crate) async fn renew(&mut self) -> bool {
         let Some(former) = self.controller.certificate() else { return false };
         if !self.renewal.is_due(&former, SystemTime::now(), Instant::now()) {
             return false;
         }
-        let renewed = self.controller.renew().await;
+        if let Some(why) = former.warning(SystemTime::now()).filter(|_| self.renewal.failure().is_none()) {
+            tracing::warn!("this DPU's certificate {why}");
+        }
+        // Without a pause, a DPU whose clock is wrong would ask again and again.
+        let renewed = self.controller.renew().await.and_then(|new| match new.includes(SystemTime::now()) {
+            true => Ok(new),
+            false => {
+                Err("the new one is not valid by this DPU's clock, which differs from the controller's".to_owned())
+            }
+        });
         self.renewal.tried(renewed.as_ref().err().cloned(), Instant::now());
         let Ok(new) = renewed else { return false };
         tracing::info!(
             "this DPU's certificate was renewed: it expires in {} hours",
             new.left(SystemTime::now()) / 3600
         );
-        former.left(SystemTime::now()) <= 0
+        !former.includes(SystemTime::now())
     }
 
     /// Makes the next pass attempt the renewal.

@@ -1,4 +1,4 @@
-//! The agent has its certificate renewed, also an expired one.
+//! The agent has its certificate renewed, also one that has expired or is not valid yet.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, time::Duration};
 
@@ -154,4 +154,67 @@ async fn certificates_that_need_no_renewal_are_left_alone() {
     let (mut agent, _files) = site.agent(&(fresh, key));
     agent.pass().await;
     assert_eq!(site.controller.script().renewals.len(), 0);
+}
+
+/// A certificate of 30 days for a key, issued when the clock was so many days ahead.
+fn issued_ahead(site: &RenewingSite, key: &str, days: u64) -> String {
+    let begin = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() - 300 + days * DAY;
+    site.authority.sign("dpu", key, begin, begin + 30 * DAY)
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn a_certificate_that_is_not_valid_yet_is_replaced_by_one_that_ends_earlier() {
+    let mut site = RenewingSite::start();
+    let key = KeyPair::generate().unwrap().serialize_pem();
+    let pair = (issued_ahead(&site, &key, 20), key.clone());
+    let (mut agent, files) = site.agent(&pair);
+    site.sends(&issued_ahead(&site, &key, 21), "");
+    agent.pass().await;
+    let told = said(&site.dpu);
+    assert!(told.contains("certificate is not valid yet") && !told.contains("Expired"), "{told}");
+    assert!(site.alerts().iter().any(|alert| alert.contains("is not valid yet")), "{:?}", site.alerts());
+    let former = Certificate::load_pem_chain(pair.0.as_bytes()).unwrap()[0].to_der().unwrap();
+    assert_eq!(site.controller.script().renewals, [Some(former)]);
+    assert_eq!(texts(&files), pair, "one that begins even later does not help");
+
+    site.sends(&issued_ahead(&site, &key, 0), "");
+    agent.retry_now();
+    assert_eq!(agent.pass().await.next_in, Duration::ZERO);
+    agent.pass().await;
+    assert_eq!(site.controller.last_report().network_config_version.as_deref(), Some("V1-T1"), "{}", said(&site.dpu));
+    assert_eq!(site.alerts(), [""; 0]);
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn a_dpu_whose_clock_is_far_ahead_pauses_between_renewals() {
+    let mut site = RenewingSite::start();
+    let pair = site.authority.issue_until("dpu", 2020);
+    let (mut agent, _files) = site.agent(&pair);
+    site.sends(&site.authority.sign("dpu", &pair.1, YEAR_2020, YEAR_2020 + 30 * DAY), "");
+    assert_ne!(agent.pass().await.next_in, Duration::ZERO);
+    agent.pass().await;
+    assert!(site.alerts().iter().any(|alert| alert.contains("this DPU's clock")), "{:?}", site.alerts());
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn a_token_replaces_only_a_certificate_that_does_not_get_in() {
+    let key = KeyPair::generate().unwrap().serialize_pem();
+    for case in ["not valid yet", "of a former CA", "accepted"] {
+        let mut site = RenewingSite::start();
+        let cert = match case {
+            "not valid yet" => issued_ahead(&site, &key, 20),
+            "of a former CA" => Authority::new().sign("dpu", &key, YEAR_2020, YEAR_2090),
+            _ => issued_ahead(&site, &key, 0),
+        };
+        with_tls(&mut site.dpu, &site.authority, &(cert, key.clone()));
+        site.dpu.write("token", "enrol-0123");
+        site.dpu.configure(&json!({ "tls": { "renew": false, "token_file": "{dpu}/token" } }));
+        let new = KeyPair::generate().unwrap().serialize_pem();
+        site.sends(&issued_ahead(&site, &new, 0), &new);
+        let mut agent = site.dpu.agent();
+        agent.pass().await;
+        agent.pass().await;
+        assert!(said(&site.dpu).starts_with("run V1"), "{case}: {}", said(&site.dpu));
+        assert_eq!(site.dpu.path().join("token").exists(), case == "accepted", "{case}");
+    }
 }

@@ -5,7 +5,7 @@ use std::{
     fmt,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use app::{leaf_certificate, ops::Role};
@@ -72,7 +72,7 @@ pub enum IssuerFault {
     #[error("[issuer] needs a pattern in access.machines: without it no certificate names a machine")]
     NoPattern,
     /// The authority's own certificate has expired.
-    #[error("[issuer]: the authority's certificate {cert} has expired")]
+    #[error("[issuer]: the authority's certificate {cert} has expired; see `sitectl pki renew`")]
     Over {
         /// The authority's certificate.
         cert: PathBuf,
@@ -109,19 +109,64 @@ pub(crate) struct Issued {
     pub(crate) issuing_ca: String,
 }
 
-/// Signs certificates of machines.
-pub(crate) struct Issuer {
-    authority: rcgen::Issuer<'static, KeyPair>,
+/// The CA that signs, and those whose certificates are renewed.
+struct Authority {
+    signer: rcgen::Issuer<'static, KeyPair>,
     /// The authority's certificates, without anything else in their file.
     pem: String,
     chain: Vec<CertificateDer<'static>>,
     /// When the authority's certificate expires, since the epoch.
     end: Duration,
     verifier: Arc<dyn ClientCertVerifier>,
+}
+
+impl Authority {
+    fn read(files: &IssuerFiles, client_ca: &Path) -> Result<Self, IssuerFault> {
+        let (pem, key) = (read(&files.cert)?, read(&files.key)?);
+        let key = KeyPair::from_pem(&key).map_err(file_error(&files.key))?;
+        // Only the certificates are sent to machines, as the file may also contain the key.
+        let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
+        let chain = chain.map_err(file_error(&files.cert))?;
+        let own = chain.first().ok_or_else(|| file_error(&files.cert)("it holds no certificate"))?;
+        let signer = rcgen::Issuer::from_ca_cert_der(own, key).map_err(file_error(&files.cert))?;
+        let certificates = chain.iter().map(|one| Certificate::from_der(one)).collect::<Result<Vec<_>, _>>();
+        let certificates = certificates.map_err(file_error(&files.cert))?;
+        let end = certificates.iter().map(|one| one.tbs_certificate().validity().not_after.to_unix_duration()).min();
+        let pem = certificates.iter().map(|one| one.to_pem(LineEnding::LF)).collect::<Result<_, _>>();
+        let mut roots = RootCertStore::empty();
+        for root in CertificateDer::pem_slice_iter(read(client_ca)?.as_bytes()) {
+            roots.add(root.map_err(file_error(client_ca))?).map_err(file_error(client_ca))?;
+        }
+        let provider = Arc::new(ring::default_provider());
+        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
+        Ok(Self {
+            signer,
+            pem: pem.map_err(file_error(&files.cert))?,
+            chain,
+            end: end.unwrap_or_default(),
+            verifier: verifier.map_err(file_error(client_ca))?,
+        })
+    }
+}
+
+/// Modification time and size of each file of an [`Authority`].
+type Stamps = [Option<(SystemTime, u64)>; 3];
+
+fn stamps(files: &IssuerFiles, client_ca: &Path) -> Stamps {
+    [files.cert.as_path(), files.key.as_path(), client_ca].map(|path| {
+        let metadata = std::fs::metadata(path).ok()?;
+        Some((metadata.modified().ok()?, metadata.len()))
+    })
+}
+
+/// Signs certificates of machines.
+pub(crate) struct Issuer {
+    files: IssuerFiles,
+    client_ca: PathBuf,
+    /// The files as they were last read, and their last valid content.
+    current: Mutex<(Stamps, Arc<Authority>)>,
     clients: Clients,
     refused: Option<Arc<RefusedCertificates>>,
-    valid: Duration,
-    late_days: u16,
     /// Times of each machine's recent certificates.
     given: Mutex<HashMap<MachineId, Vec<Timestamp>>>,
 }
@@ -135,37 +180,34 @@ impl Issuer {
         if files.valid_days == 0 {
             return Err(IssuerFault::NoTime);
         }
-        let (pem, key) = (read(&files.cert)?, read(&files.key)?);
-        let key = KeyPair::from_pem(&key).map_err(file_error(&files.key))?;
-        // Only the certificates are sent to machines, as the file may also contain the key.
-        let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
-        let chain = chain.map_err(file_error(&files.cert))?;
-        let own = chain.first().ok_or_else(|| file_error(&files.cert)("it holds no certificate"))?;
-        let authority = rcgen::Issuer::from_ca_cert_der(own, key).map_err(file_error(&files.cert))?;
-        let certificates = chain.iter().map(|one| Certificate::from_der(one)).collect::<Result<Vec<_>, _>>();
-        let certificates = certificates.map_err(file_error(&files.cert))?;
-        let end = certificates.iter().map(|one| one.tbs_certificate().validity().not_after.to_unix_duration()).min();
-        let pem = certificates.iter().map(|one| one.to_pem(LineEnding::LF)).collect::<Result<_, _>>();
-        let mut roots = RootCertStore::empty();
-        for root in CertificateDer::pem_slice_iter(read(client_ca)?.as_bytes()) {
-            roots.add(root.map_err(file_error(client_ca))?).map_err(file_error(client_ca))?;
-        }
-        let provider = Arc::new(ring::default_provider());
-        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
+        let (stamps, authority) = (stamps(files, client_ca), Arc::new(Authority::read(files, client_ca)?));
         let issuer = Self {
-            authority,
-            pem: pem.map_err(file_error(&files.cert))?,
-            chain,
-            end: end.unwrap_or_default(),
-            verifier: verifier.map_err(file_error(client_ca))?,
+            files: files.clone(),
+            client_ca: client_ca.to_owned(),
+            current: Mutex::new((stamps, Arc::clone(&authority))),
             clients,
             refused: None,
-            valid: DAY * u32::from(files.valid_days),
-            late_days: files.late_days,
             given: Mutex::default(),
         };
-        issuer.try_out(&files.cert)?;
+        issuer.try_out(&authority)?;
         Ok(issuer)
+    }
+
+    /// The authority of the files, which are read again if they have changed. Invalid ones are not used.
+    fn authority(&self) -> Arc<Authority> {
+        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let stamps = stamps(&self.files, &self.client_ca);
+        if current.0 != stamps {
+            current.0 = stamps;
+            match Authority::read(&self.files, &self.client_ca).and_then(|new| self.try_out(&new).map(|()| new)) {
+                Ok(new) => {
+                    current.1 = Arc::new(new);
+                    tracing::info!("the issuer's files have changed: new certificates are signed with them");
+                }
+                Err(fault) => tracing::warn!(%fault, "the issuer's files have changed, but are invalid and not used"),
+            }
+        }
+        Arc::clone(&current.1)
     }
 
     /// Makes it refuse revoked certificates and machines.
@@ -182,24 +224,30 @@ impl Issuer {
 
     /// A certificate with a new key, for a machine that has authenticated itself.
     pub(crate) fn with_new_key(&self, machine: &MachineId, now: Timestamp) -> Result<Issued, RenewalRefusal> {
-        self.issue(machine, Holder::Machine, now)
+        self.issue(&self.authority(), machine, Holder::Machine, now)
     }
 
     /// A certificate with a new key for a host's discovery image, and its serial number.
     pub(crate) fn for_image(&self, host: &MachineId, now: Timestamp) -> Result<(Issued, String), RenewalRefusal> {
-        let issued = self.issue(host, Holder::DiscoveryImage, now)?;
+        let issued = self.issue(&self.authority(), host, Holder::DiscoveryImage, now)?;
         let der = CertificateDer::from_pem_slice(issued.certificate.as_bytes());
         let serial = Names::of(&der.map_err(|fault| RenewalRefusal::Signing(fault.to_string()))?).serial;
         Ok((issued, serial))
     }
 
-    fn issue(&self, machine: &MachineId, holder: Holder, now: Timestamp) -> Result<Issued, RenewalRefusal> {
+    fn issue(
+        &self,
+        authority: &Authority,
+        machine: &MachineId,
+        holder: Holder,
+        now: Timestamp,
+    ) -> Result<Issued, RenewalRefusal> {
         let key = KeyPair::generate().map_err(signing)?;
-        let certificate = self.sign(machine, holder, &key, now)?;
-        Ok(Issued { certificate, private_key: Some(key.serialize_pem()), issuing_ca: self.pem.clone() })
+        let certificate = self.sign(authority, machine, holder, &key, now)?;
+        Ok(Issued { certificate, private_key: Some(key.serialize_pem()), issuing_ca: authority.pem.clone() })
     }
 
-    /// A certificate that replaces a `former` one (DER), which may have expired, and its machine.
+    /// A certificate that replaces a `former` one (DER), which may have expired or not be valid yet, and its machine.
     ///
     /// The client has not proved that it has the key. So the new certificate is for the same key, and nobody else can
     /// use it.
@@ -207,27 +255,29 @@ impl Issuer {
         let unreadable = |fault: &dyn fmt::Display| RenewalRefusal::Unreadable(fault.to_string());
         let read = Certificate::from_der(former).map_err(|fault| unreadable(&fault))?;
         let certificate = read.tbs_certificate();
-        let end = certificate.validity().not_after.to_unix_duration();
-        let now_since = now.since_epoch();
-        if now_since > end + DAY * u32::from(self.late_days) {
-            return Err(RenewalRefusal::TooLate(self.late_days));
+        let validity = certificate.validity();
+        let (begin, end) = (validity.not_before.to_unix_duration(), validity.not_after.to_unix_duration());
+        if now.since_epoch() > end + DAY * u32::from(self.files.late_days) {
+            return Err(RenewalRefusal::TooLate(self.files.late_days));
         }
-        let machine = self.owner(&CertificateDer::from(former), now_since.min(end))?;
+        let authority = self.authority();
+        let machine = self.owner(&authority, &CertificateDer::from(former), now.since_epoch().max(begin).min(end))?;
         self.check_revocation(&machine, &Names::of(former))?;
         if let Some(bits) = rsa_bits(certificate.subject_public_key_info()).filter(|bits| *bits < MIN_RSA_BITS) {
             return Err(RenewalRefusal::WeakKey(bits));
         }
         let key = certificate.subject_public_key_info().to_der().map_err(|fault| unreadable(&fault))?;
         let key = SubjectPublicKeyInfo::from_der(&key).map_err(|fault| unreadable(&fault))?;
-        let certificate = self.sign(&machine, Holder::Machine, &key, now)?;
-        Ok((machine, Issued { certificate, private_key: None, issuing_ca: self.pem.clone() }))
+        let certificate = self.sign(&authority, &machine, Holder::Machine, &key, now)?;
+        Ok((machine, Issued { certificate, private_key: None, issuing_ca: authority.pem.clone() }))
     }
 
     /// Records a new certificate of a machine, or refuses it if there were too many recently.
     pub(crate) fn rated(&self, machine: &MachineId, now: Timestamp) -> Result<(), RenewalRefusal> {
         let mut given = self.given.lock().unwrap_or_else(PoisonError::into_inner);
         given.retain(|_, times| {
-            times.retain(|at| now.since(*at) < RATE);
+            // Those far in the future are from a clock that was ahead, and would count until then.
+            times.retain(|at| now.since(*at) < RATE && at.since(now) < RATE);
             !times.is_empty()
         });
         let times = given.entry(machine.clone()).or_default();
@@ -239,10 +289,16 @@ impl Issuer {
     }
 
     /// The machine that a certificate was valid for at a time, by the same rules as for connecting clients.
-    fn owner(&self, certificate: &CertificateDer<'_>, at: Duration) -> Result<MachineId, RenewalRefusal> {
+    fn owner(
+        &self,
+        authority: &Authority,
+        certificate: &CertificateDer<'_>,
+        at: Duration,
+    ) -> Result<MachineId, RenewalRefusal> {
         let strange = |fault: &dyn fmt::Display| RenewalRefusal::Strange(fault.to_string());
-        self.verifier
-            .verify_client_cert(certificate, &self.chain, UnixTime::since_unix_epoch(at))
+        authority
+            .verifier
+            .verify_client_cert(certificate, &authority.chain, UnixTime::since_unix_epoch(at))
             .map_err(|fault| strange(&fault))?;
         match self.clients.role(&Names::of(certificate)) {
             Ok(Role::Machine(machine)) => Ok(machine),
@@ -253,6 +309,7 @@ impl Issuer {
 
     fn sign(
         &self,
+        authority: &Authority,
         machine: &MachineId,
         holder: Holder,
         key: &impl PublicKeyData,
@@ -262,21 +319,27 @@ impl Issuer {
         // The serial number is yet to be drawn, and this one is in no list.
         let (uris, common_name, serial) = (vec![uri.clone()], machine.to_string(), "-".to_owned());
         self.check_revocation(machine, &Names { uris, common_name, serial, ..Names::default() })?;
-        let valid = if holder == Holder::DiscoveryImage { DAY * IMAGE_DAYS } else { self.valid };
+        if authority.end <= now.since_epoch() {
+            return Err(RenewalRefusal::Signing("the certificate of the controller's [issuer] has expired".into()));
+        }
+        let valid = DAY * if holder == Holder::DiscoveryImage { IMAGE_DAYS } else { self.files.valid_days.into() };
         // No certificate outlasts the authority, so that warnings about expiring certificates come in time.
-        let end = now.after(valid).since_epoch().min(self.end);
+        let end = now.after(valid).since_epoch().min(authority.end);
         let end = Timestamp::default().after(end);
         let mut params = leaf_certificate(machine.as_str(), ExtendedKeyUsagePurpose::ClientAuth, now, end);
         if holder == Holder::DiscoveryImage {
             params.distinguished_name.push(DnType::OrganizationalUnitName, IMAGE_UNIT);
+            // An image cannot replace one that was issued while the clock was ahead. Each call checks that it is current.
+            params.not_before = rcgen::date_time_ymd(2000, 1, 1);
         }
         params.subject_alt_names = vec![SanType::URI(uri.try_into().map_err(signing)?)];
-        Ok(params.signed_by(key, &self.authority).map_err(signing)?.pem())
+        Ok(params.signed_by(key, &authority.signer).map_err(signing)?.pem())
     }
 
     /// Issues a certificate for a machine that does not exist, and verifies it as the server would.
-    fn try_out(&self, cert: &Path) -> Result<(), IssuerFault> {
-        let untrusted = |fault: String| IssuerFault::Untrusted { cert: cert.to_owned(), fault };
+    fn try_out(&self, authority: &Authority) -> Result<(), IssuerFault> {
+        let cert = &self.files.cert;
+        let untrusted = |fault: String| IssuerFault::Untrusted { cert: cert.clone(), fault };
         let nobody: MachineId = format!("fm100ds{}", "0".repeat(52))
             .parse()
             .map_err(|fault: proto::MachineIdError| untrusted(fault.to_string()))?;
@@ -284,18 +347,14 @@ impl Issuer {
             return Err(IssuerFault::NoPattern);
         }
         let now = Timestamp::now();
-        let left = self.end.saturating_sub(now.since_epoch());
-        if left.is_zero() {
-            return Err(IssuerFault::Over { cert: cert.to_owned() });
+        if authority.end <= now.since_epoch() {
+            return Err(IssuerFault::Over { cert: cert.clone() });
         }
-        if left < self.valid {
-            let days = left.as_secs() / DAY.as_secs();
-            tracing::warn!(days, "machines' certificates will end with the authority's, which expires soon");
-        }
-        let issued = self.with_new_key(&nobody, now).map_err(|fault| untrusted(fault.to_string()))?;
+        let issued =
+            self.issue(authority, &nobody, Holder::Machine, now).map_err(|fault| untrusted(fault.to_string()))?;
         let certificate = CertificateDer::from_pem_slice(issued.certificate.as_bytes())
             .map_err(|fault| untrusted(fault.to_string()))?;
-        self.owner(&certificate, now.since_epoch()).map(drop).map_err(|fault| untrusted(fault.to_string()))
+        self.owner(authority, &certificate, now.since_epoch()).map(drop).map_err(|fault| untrusted(fault.to_string()))
     }
 }
 

@@ -1,6 +1,9 @@
 //! The server's certificate and key, and the CA of clients. The files are reloaded when they change.
 
+mod lifetime;
+
 use std::{
+    iter,
     path::{Path, PathBuf},
     sync::Arc,
     time::SystemTime,
@@ -16,7 +19,8 @@ use rustls::{
 };
 use types::Timestamp;
 
-use super::{certificate::Names, named_refusals::NamingRefusals, rated::Rated};
+use self::lifetime::{Lifetime, Purpose};
+use super::{named_refusals::NamingRefusals, rated::Rated};
 
 const MAX_BYTES: u64 = 1 << 20;
 
@@ -32,6 +36,8 @@ pub struct TlsFault {
 #[derive(Debug)]
 pub(crate) struct TlsFiles {
     files: Tls,
+    /// Files of other CAs whose end shuts clients out.
+    authorities: Vec<PathBuf>,
     current: ArcSwap<Loaded>,
 }
 
@@ -39,8 +45,8 @@ pub(crate) struct TlsFiles {
 #[derive(Debug)]
 struct Loaded {
     config: Arc<ServerConfig>,
-    /// When the first certificate of the server's chain expires.
-    end: Option<Timestamp>,
+    /// Of the server's chain, and of all CAs.
+    lifetimes: Vec<Lifetime>,
 }
 
 /// Modification times of the files.
@@ -53,20 +59,27 @@ impl TlsFiles {
     /// # Errors
     /// [`TlsFault`] that names the one that is wrong.
     pub(crate) fn open(files: &Tls) -> Result<Self, TlsFault> {
-        let current = ArcSwap::from_pointee(read(files)?);
-        Ok(Self { files: files.clone(), current })
+        Self::with_authorities(files, Vec::new())
     }
 
-    /// Whether clients still accept the certificate in the file.
+    /// The same, and the CAs in these files count for [`Self::certificate_end`] and [`Self::warnings`].
+    pub(crate) fn with_authorities(files: &Tls, authorities: Vec<PathBuf>) -> Result<Self, TlsFault> {
+        let current = ArcSwap::from_pointee(read(files, &authorities)?);
+        Ok(Self { files: files.clone(), authorities, current })
+    }
+
+    /// Whether clients accept the certificate in the file now.
     ///
     /// # Errors
-    /// If it has expired.
+    /// If it has expired, or is not valid yet.
     pub(crate) fn check_expiry(&self) -> Result<(), TlsFault> {
-        let end = certificates(&self.files.cert)?.first().and_then(|own| Names::of(own).end);
-        match end.map(|end| Timestamp::default().after(end)).filter(|end| *end < Timestamp::now()) {
-            Some(end) => Err(fault(&self.files.cert, &format_args!("it expired at {end}; see `sitectl pki renew`"))),
-            None => Ok(()),
-        }
+        let (path, now) = (&self.files.cert, Timestamp::now());
+        let why = match certificates(path)?.first().and_then(|own| Lifetime::of(own, path, Purpose::Server)) {
+            Some(Lifetime { end, .. }) if end < now => format!("it expired at {end}"),
+            Some(Lifetime { begin, .. }) if now < begin => format!("it is not valid yet, but from {begin}"),
+            _ => return Ok(()),
+        };
+        Err(fault(path, &format_args!("{why}; see `sitectl pki renew`")))
     }
 
     /// Whether clients are asked for certificates.
@@ -79,15 +92,20 @@ impl TlsFiles {
         Arc::clone(&self.current.load().config)
     }
 
-    /// When the certificate in use, or one of its chain, expires.
+    /// When the first expires of the certificate in use, its chain and the CAs.
     pub(crate) fn certificate_end(&self) -> Option<Timestamp> {
-        self.current.load().end
+        self.current.load().lifetimes.iter().map(|lifetime| lifetime.end).min()
+    }
+
+    /// A warning for each of them that ends soon, has ended, or is not valid yet.
+    pub(crate) fn warnings(&self, now: Timestamp) -> Vec<String> {
+        self.current.load().lifetimes.iter().filter_map(|lifetime| lifetime.warning(now)).collect()
     }
 
     /// Reads the files again. Open connections are not affected, and invalid files are not used.
     pub(crate) fn reload(&self) -> Result<(), TlsFault> {
         self.check_expiry()?;
-        self.current.store(Arc::new(read(&self.files)?));
+        self.current.store(Arc::new(read(&self.files, &self.authorities)?));
         tracing::info!("the TLS files have changed: new connections use them");
         Ok(())
     }
@@ -97,13 +115,20 @@ impl TlsFiles {
         let files: [Option<&PathBuf>; 3] =
             [Some(&self.files.cert), Some(&self.files.key), self.files.client_ca.as_ref()];
         let changed = |path: &PathBuf| std::fs::metadata(path).and_then(|metadata| metadata.modified()).ok();
-        Modified(files.into_iter().flatten().map(changed).collect())
+        Modified(files.into_iter().flatten().chain(&self.authorities).map(changed).collect())
     }
 }
 
-fn read(files: &Tls) -> Result<Loaded, TlsFault> {
+fn read(files: &Tls, authorities: &[PathBuf]) -> Result<Loaded, TlsFault> {
     let chain = certificates(&files.cert)?;
-    let end = chain.iter().filter_map(|one| Names::of(one).end).min().map(|end| Timestamp::default().after(end));
+    let purposes = iter::once(Purpose::Server).chain(iter::repeat(Purpose::Authority));
+    let mut lifetimes: Vec<_> =
+        chain.iter().zip(purposes).filter_map(|(one, purpose)| Lifetime::of(one, &files.cert, purpose)).collect();
+    // Faults of these files are reported where they are used.
+    for path in files.client_ca.iter().chain(authorities) {
+        let found = certificates(path).unwrap_or_default();
+        lifetimes.extend(found.iter().filter_map(|one| Lifetime::of(one, path, Purpose::Authority)));
+    }
     let key = pem(&files.key)?;
     let key = PrivateKeyDer::from_pem_slice(&key).map_err(|error| fault(&files.key, &error))?;
     let provider = Arc::new(ring::default_provider());
@@ -131,7 +156,7 @@ fn read(files: &Tls) -> Result<Loaded, TlsFault> {
         error => fault(&files.key, &error),
     })?;
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    Ok(Loaded { config: Arc::new(config), end })
+    Ok(Loaded { config: Arc::new(config), lifetimes })
 }
 
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsFault> {

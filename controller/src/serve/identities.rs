@@ -7,7 +7,10 @@ use fleet::Config;
 use tracing::warn;
 
 use super::error::ServeError;
-use crate::access::{Clients, Gatekeeper, Issuer, RefusedCertificates};
+use crate::{
+    access::{Clients, Gatekeeper, Issuer, RefusedCertificates},
+    listen::TlsFiles,
+};
 
 /// The gatekeeper, and the issuer of machines' certificates if one is configured.
 pub(super) fn open(config: &Config) -> Result<(Gatekeeper, Option<Arc<Issuer>>), ServeError> {
@@ -17,6 +20,15 @@ pub(super) fn open(config: &Config) -> Result<(Gatekeeper, Option<Arc<Issuer>>),
     let issuer = issuer.map(|issuer| Arc::new(issuer.refusing(refused.clone())));
     let gatekeeper = Gatekeeper::new(clients, refused).requiring_reasons(config.require_reason);
     Ok((gatekeeper.behind_tls(config.tls.is_some()), issuer))
+}
+
+/// The files of `[tls]`, which also watch the ends of the site's other CAs.
+pub(super) fn tls_files(config: &Config) -> Result<Option<TlsFiles>, ServeError> {
+    let Some(tls) = &config.tls else { return Ok(None) };
+    let of_issuer = config.issuer.as_ref().map(|issuer| issuer.cert.clone());
+    let of_boot = config.boot.as_ref().and_then(|boot| boot.ca.clone());
+    let others = of_issuer.into_iter().chain(of_boot).filter(|path| Some(path) != tls.client_ca.as_ref());
+    Ok(Some(TlsFiles::with_authorities(tls, others.collect())?))
 }
 
 /// Clients' roles; `None` if clients need no certificates.

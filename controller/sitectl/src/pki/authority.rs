@@ -8,9 +8,14 @@ use std::{
     time::Duration,
 };
 
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose};
+use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose};
 use serde::Serialize;
 use types::Timestamp;
+use x509_cert::{
+    Certificate,
+    der::{Decode as _, DecodePem as _},
+    ext::pkix::SubjectKeyIdentifier,
+};
 
 use crate::failure::Failure;
 
@@ -36,12 +41,7 @@ pub(super) fn create(dir: &Path, site: &str) -> Result<(), Failure> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(dir).map_err(at(dir))?;
     let mut both = String::new();
     for (name, purpose) in [(SITE, "CA"), (MACHINES, "machines' CA")] {
-        let mut params = CertificateParams::default();
-        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-        params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        params.distinguished_name = rcgen::DistinguishedName::new();
-        params.distinguished_name.push(DnType::CommonName, format!("{site} {purpose}"));
-        app::set_validity(&mut params, Timestamp::now(), in_days(CA_DAYS));
+        let params = ca_params(&format!("{site} {purpose}"), in_days(CA_DAYS));
         let key = KeyPair::generate().map_err(signing)?;
         let pem = params.self_signed(&key).map_err(signing)?.pem();
         write_pair(dir, name, &pem, &key)?;
@@ -49,6 +49,58 @@ pub(super) fn create(dir: &Path, site: &str) -> Result<(), Failure> {
     }
     let clients = dir.join(CLIENTS);
     write(&clients, &both, 0o644).map_err(at(&clients))
+}
+
+fn ca_params(name: &str, until: Timestamp) -> CertificateParams {
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    params.distinguished_name = rcgen::DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, name);
+    app::set_validity(&mut params, Timestamp::now(), until);
+    params
+}
+
+pub(super) fn is_ca(name: &str) -> bool {
+    [SITE, MACHINES].contains(&name)
+}
+
+/// Gives a CA a new certificate with the same name and key, also in the file of both. All that it has signed stays valid,
+/// and whoever has its former certificate accepts what it signs from now on.
+pub(super) fn extend(dir: &Path, name: &str, days: Option<u16>) -> Result<Issued, Failure> {
+    let ([file, key_file], clients) = (files(dir, name), dir.join(CLIENTS));
+    let refused = |fault: &dyn std::fmt::Display| Failure::Refused(format!("cannot renew {}: {fault}", file.display()));
+    let (former_pem, trusted) = (text(&file)?, text(&clients)?);
+    let former = Certificate::from_pem(&former_pem).map_err(|fault| refused(&fault))?;
+    let former = former.tbs_certificate();
+    let common_name = former.subject().common_name().ok().flatten().map(|name| name.value().into_owned());
+    let until = in_days(days.unwrap_or(CA_DAYS));
+    let mut params = ca_params(&common_name.unwrap_or_default(), until);
+    // By default it is derived from the key, and browsers refuse two certificates with one serial number.
+    params.serial_number = Some(Timestamp::now().micros().into());
+    if let Ok(Some((_, id))) = former.get_extension::<SubjectKeyIdentifier>() {
+        params.key_identifier_method = KeyIdMethod::PreSpecified(id.0.as_bytes().to_vec());
+    }
+    let renewed = params.self_signed(Authority::read(dir, name)?.issuer.key()).map_err(signing)?;
+    let new = Certificate::from_der(renewed.der()).map_err(|fault| refused(&fault))?;
+    let new = new.tbs_certificate();
+    if new.subject_public_key_info() != former.subject_public_key_info() {
+        return Err(refused(&format_args!("{} is not its key", key_file.display())));
+    }
+    if (new.subject(), new.issuer()) != (former.subject(), former.issuer()) {
+        return Err(refused(&"it is not of `sitectl pki init`: renew it where it was made"));
+    }
+    let pem = renewed.pem();
+    let others = trusted.replace(former_pem.trim(), "");
+    write(&clients, format!("{}\n{pem}", others.trim()).trim_start(), 0o644).map_err(at(&clients))?;
+    write(&file, &pem, 0o644).map_err(at(&file))?;
+    Ok(Issued { certificate: file, key: key_file, until: until.to_string() })
+}
+
+fn text(path: &Path) -> Result<String, Failure> {
+    types::read_document(path, 1 << 20).map_err(|fault| {
+        Failure::Refused(format!("cannot read {}: {fault}; `sitectl pki init` creates a site's CAs", path.display()))
+    })
 }
 
 impl Authority {
@@ -64,12 +116,6 @@ impl Authority {
 
     fn read(dir: &Path, name: &str) -> Result<Self, Failure> {
         let (pem, key) = (dir.join(format!("{name}.pem")), dir.join(format!("{name}.key")));
-        let text = |path: &Path| {
-            types::read_document(path, 1 << 20).map_err(|fault| {
-                let path = path.display();
-                Failure::Refused(format!("cannot read {path}: {fault}; `sitectl pki init` creates a site's CAs"))
-            })
-        };
         let invalid = |path: &Path| {
             let path = path.display().to_string();
             move |fault: rcgen::Error| Failure::Refused(format!("{path} cannot be used: {fault}"))

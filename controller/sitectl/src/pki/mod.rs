@@ -39,11 +39,11 @@ enum PkiCommand {
         #[command(subcommand)]
         subject: Subject,
     },
-    /// Replaces a certificate and its key with new ones for the same names
+    /// Replaces a certificate and its key with new ones for the same names; a CA keeps its key
     Renew {
-        /// `controller`, the name of a person or service, or a machine id
+        /// `controller`, the name of a person or service, a machine id, `ca` or `dpu-ca`
         name: String,
-        /// Validity in days [default: 365, for machines 30]
+        /// Validity in days [default: 365, for machines 30, for CAs 3650]
         #[arg(long, value_parser = clap::value_parser!(u16).range(1..=3650))]
         days: Option<u16>,
     },
@@ -71,6 +71,16 @@ pub(crate) fn run(args: PkiArgs, format: Format) -> Result<String, Failure> {
             })
         }
         PkiCommand::Issue { days, replace, subject } => issue(&dir, &subject, days, replace, format),
+        PkiCommand::Renew { name, days } if authority::is_ca(&name) => {
+            format.answer(&authority::extend(&dir, &name, days)?, |issued| {
+                format!(
+                    "# valid until {}\n# copy {} and {} over their former versions; all certificates stay valid",
+                    clock(&issued.until),
+                    issued.certificate.display(),
+                    dir.join("clients.pem").display()
+                )
+            })
+        }
         PkiCommand::Renew { name, days } => issue(&dir, &renew::subject_of(&dir, &name)?, days, true, format),
     }
 }

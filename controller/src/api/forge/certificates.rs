@@ -107,7 +107,7 @@ impl ForgeService {
         Ok(forge::MachineDiscoveryResult { machine_id: Some((&machine).into()), machine_certificate: certificate })
     }
 
-    /// A new certificate for the calling machine, or for the one whose expired certificate is in the metadata.
+    /// A new certificate for the calling machine, or for the one whose certificate in the metadata is not valid now.
     pub(super) async fn renew(
         &self,
         caller: &Caller,

@@ -19,7 +19,7 @@ pub(in crate::serve) fn of_daemon(
 ) -> Vec<Box<dyn Driver>> {
     let mut drivers: Vec<Box<dyn Driver>> = vec![Box::new(DatabaseHealth::new(site.store().clone(), health.clone()))];
     if let Some(tls) = tls {
-        drivers.push(Box::new(TlsReload::new("tls", tls)));
+        drivers.push(Box::new(TlsReload::new("tls", tls).warning()));
     }
     if let Some(notifier) = notifier {
         drivers.push(Box::new(Notifications::new(notifier)));

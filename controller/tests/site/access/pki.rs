@@ -10,11 +10,11 @@ use std::{
 use proto::forge::{self, forge_client::ForgeClient};
 use tonic::{
     Code,
-    transport::{Certificate, ClientTlsConfig, Endpoint, Identity},
+    transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
 };
 use x509_cert::{Certificate as Parsed, der::DecodePem as _, ext::pkix::SubjectAltName};
 
-use crate::support::{Signer, config, dpu, start, write_tls};
+use crate::support::{Pair, Signer, config, dpu, eventually, now, start, write_tls};
 
 /// Runs `sitectl`; `settings` are lines of a shell that export variables.
 async fn sitectl(settings: &str, line: &str) -> Output {
@@ -183,4 +183,168 @@ async fn expired_certificates_and_wrong_ports_are_named() {
     let clients = checked.iter().find(|(part, _)| *part == "clients");
     let is_named = |fault: &controller::ServeError| fault.to_string().contains("server.pem: it expired at 20");
     assert!(matches!(clients, Some((_, controller::Checked::Wrong(fault))) if is_named(fault)), "{clients:?}");
+}
+
+/// What `check-config` warns of about certificates.
+async fn warnings(config: &controller::Config) -> Vec<String> {
+    let checked = controller::check_config(config).await.into_iter();
+    let warning = |(part, checked)| match checked {
+        controller::Checked::Warning(text) if part == "certificates" => Some(text),
+        _ => None,
+    };
+    checked.filter_map(warning).collect()
+}
+
+/// The metric of the first end, in days.
+async fn days_left(metrics: std::net::SocketAddr) -> i64 {
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let text = reqwest::get(format!("http://{metrics}/metrics")).await.unwrap().text().await.unwrap();
+    let left = text.lines().find_map(|line| line.strip_prefix("site_controller_certificate_expires_in_seconds "));
+    (left.unwrap().parse::<i64>().unwrap() + 43_200) / 86_400
+}
+
+fn pair_in(pki: &Path, name: &str) -> Pair {
+    let read = |ending: &str| fs::read_to_string(pki.join(format!("{name}.{ending}"))).unwrap();
+    (read("pem"), read("key"))
+}
+
+fn connect(url: &str, ca: &str, (cert, key): &Pair) -> ForgeClient<Channel> {
+    let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(ca)).identity(Identity::from_pem(cert, key));
+    ForgeClient::new(Endpoint::from_shared(url.to_owned()).unwrap().tls_config(tls).unwrap().connect_lazy())
+}
+
+/// Whether the first DPU gets its configuration on a new connection.
+async fn is_served(url: &str, ca: &str, pair: &Pair) -> bool {
+    let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&dpu(1, 0)).into()) };
+    connect(url, ca, pair).get_managed_host_network_config(request).await.is_ok()
+}
+
+async fn renewed(url: &str, ca: &str, pair: &Pair) -> Pair {
+    let request = forge::MachineCertificateRenewRequest::default();
+    let issued = connect(url, ca, pair).renew_machine_certificate(request).await.unwrap().into_inner();
+    let issued = issued.machine_certificate.unwrap();
+    let text = |pem: Vec<u8>| String::from_utf8(pem).unwrap();
+    (text([issued.public_key, issued.issuing_ca].concat()), text(issued.private_key))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ending_cas_are_warned_of_and_renewed_under_a_running_controller() {
+    let dir = testbed::test_dir();
+    let pki = dir.path().join("pki");
+    let run = async |line: &str| printed("", &format!("pki {line} --dir {}", pki.display())).await;
+    for line in ["init oslo-1", "renew ca --days 5", "renew dpu-ca --days 6", &format!("issue machine {}", dpu(1, 0))] {
+        run(line).await;
+    }
+    let (tls, ada) = (run("issue controller 127.0.0.1").await, run("issue operator ada").await);
+    let metrics = testbed::reserved_address().unwrap();
+    let warned = warnings(&config(dir.path(), &tls)).await;
+    for words in ["`CN=oslo-1 CA` in", "clients.pem expires in 5 days", "dpu-ca.pem expires in 6 days"] {
+        assert!(warned.iter().any(|warning| warning.contains(words)), "{words}: {warned:?}");
+    }
+    let daemon =
+        start(dir.path(), controller::Config { metrics_listen: Some(metrics), ..config(dir.path(), &tls) }).await;
+    let (url, former_ca) = (format!("https://{}", daemon.address), pair_in(&pki, "ca").0);
+    let machine = renewed(&url, &former_ca, &pair_in(&pki, dpu(1, 0).as_str())).await;
+    assert_eq!(days_left(metrics).await, 5);
+
+    run("renew ca").await;
+    eventually("the other CA to end first", async || days_left(metrics).await == 6).await;
+    run("renew dpu-ca").await;
+    eventually("the controller's certificate to end first", async || days_left(metrics).await == 365).await;
+    assert_eq!(warnings(&config(dir.path(), &tls)).await, [""; 0]);
+    let machine = renewed(&url, &former_ca, &machine).await;
+    let end = Parsed::load_pem_chain(machine.0.as_bytes()).unwrap()[0].tbs_certificate().validity().not_after;
+    assert!(end.to_unix_duration().as_secs() > now().as_secs() + 29 * 86_400, "{end}");
+    assert!(is_served(&url, &former_ca, &machine).await);
+    printed(&format!("export SITECTL_CONTROLLER={url}\n{ada}"), "host list").await;
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_client_with_the_expired_certificate_of_a_renewed_ca_goes_on() {
+    let (dir, over) = (testbed::test_dir(), Signer::until("over", 2020));
+    let pki = dir.path().join("pki");
+    let line = |line: &str| format!("pki {line} --dir {}", pki.display());
+    printed("", &line("init oslo-1")).await;
+    fs::write(pki.join("ca.pem"), &over.pem).unwrap();
+    let (code, said) = refused("", &line("renew ca")).await;
+    assert!(code == 1 && said.ends_with("ca.key is not its key"), "{said}");
+    fs::write(pki.join("ca.key"), over.issuer.key().serialize_pem()).unwrap();
+    printed("", &line("renew ca")).await;
+    printed("", &line(&format!("issue machine {}", dpu(1, 0)))).await;
+    let daemon = start(dir.path(), config(dir.path(), &printed("", &line("issue controller 127.0.0.1")).await)).await;
+    assert!(is_served(&format!("https://{}", daemon.address), &over.pem, &pair_in(&pki, dpu(1, 0).as_str())).await);
+    daemon.stop().await;
+}
+
+/// The steps of the manual. After each, the DPU and the operator get in, and the controller is never restarted.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn both_cas_are_replaced_while_their_trust_overlaps() {
+    let dir = testbed::test_dir();
+    let [old, new] = ["old", "new"].map(|name| dir.path().join(name));
+    let run = async |pki: &Path, line: &str| printed("", &format!("pki {line} --dir {}", pki.display())).await;
+    let mut tls = Vec::new();
+    for pki in [&old, &new] {
+        run(pki, "init oslo-1").await;
+        run(pki, "issue operator ada").await;
+        tls.push(run(pki, "issue controller 127.0.0.1").await);
+    }
+    run(&old, &format!("issue machine {}", dpu(1, 0))).await;
+    let daemon = start(dir.path(), config(dir.path(), &tls[0])).await;
+    let url = format!("https://{}", daemon.address);
+    let both = |name: &str| [&old, &new].map(|pki| fs::read_to_string(pki.join(name)).unwrap()).concat();
+    let lists = async |ca: &Path, pki: &Path| {
+        let (ca, ada) = (ca.display(), pki.join("ada").display().to_string());
+        sitectl("", &format!("--controller {url} --ca {ca} --cert {ada}.pem --key {ada}.key host list"))
+            .await
+            .status
+            .success()
+    };
+    let first = pair_in(&old, dpu(1, 0).as_str());
+
+    let (trusted, bundle) = (both("ca.pem"), dir.path().join("both.pem"));
+    fs::write(&bundle, &trusted).unwrap();
+    fs::write(old.join("clients.pem"), both("clients.pem")).unwrap();
+    eventually("the new CA to be trusted", async || lists(&bundle, &new).await).await;
+    assert!(lists(&bundle, &old).await && is_served(&url, &trusted, &first).await);
+
+    for name in ["controller.key", "controller.pem", "dpu-ca.key"] {
+        fs::copy(new.join(name), old.join(name)).unwrap();
+    }
+    let between = renewed(&url, &trusted, &first).await;
+    assert!(is_served(&url, &trusted, &between).await, "half of the issuer's files are not used");
+    fs::copy(new.join("dpu-ca.pem"), old.join("dpu-ca.pem")).unwrap();
+    eventually("the new certificate to be shown", async || lists(&new.join("ca.pem"), &old).await).await;
+    let second = renewed(&url, &trusted, &between).await;
+
+    fs::copy(new.join("clients.pem"), old.join("clients.pem")).unwrap();
+    eventually("the old CA to be distrusted", async || !is_served(&url, &trusted, &first).await).await;
+    assert!(is_served(&url, &trusted, &second).await && lists(&bundle, &new).await && !lists(&bundle, &old).await);
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn certificates_that_are_not_valid_yet_are_named() {
+    let (dir, ca) = (testbed::test_dir(), Signer::new("site"));
+    let (at, tls) = (dir.path().display(), write_tls(dir.path(), &ca));
+    let mut params = rcgen::CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap();
+    params.not_before = rcgen::date_time_ymd(1970, 1, 21) + now();
+    let (cert, key) = ca.sign(&params);
+    fs::write(dir.path().join("server.pem"), cert).unwrap();
+    fs::write(dir.path().join("server.key"), key).unwrap();
+    let checked = controller::check_config(&config(dir.path(), tls)).await;
+    let clients = checked.iter().find(|(part, _)| *part == "clients");
+    let is_named = |fault: &controller::ServeError| fault.to_string().contains("server.pem: it is not valid yet");
+    assert!(matches!(clients, Some((_, controller::Checked::Wrong(fault))) if is_named(fault)), "{clients:?}");
+
+    let daemon = start(dir.path(), config(dir.path(), tls)).await;
+    let https = format!("--controller https://{} --ca {at}/ca.pem", daemon.address);
+    for (options, words) in [
+        (format!("{https} --cert {at}/server.pem --key {at}/server.key"), "the certificate of --cert is not valid yet"),
+        (https, "the controller's certificate is not valid yet"),
+    ] {
+        let (_, said) = refused("", &format!("{options} host list")).await;
+        assert!(said.contains(words), "{options}: {said}");
+    }
+    daemon.stop().await;
 }

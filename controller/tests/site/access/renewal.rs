@@ -91,6 +91,26 @@ async fn a_dpu_with_an_expired_certificate_gets_one_for_its_key() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dpu_whose_certificate_is_not_valid_yet_gets_one_for_its_key() {
+    let site = Guarded::renewing().await;
+    let own = dpu(1, 0);
+    let mut params = rcgen::CertificateParams::default();
+    let uri = format!("spiffe://forge.local/forge-system/machine/{own}");
+    params.subject_alt_names.push(rcgen::SanType::URI(uri.try_into().unwrap()));
+    params.not_before = rcgen::date_time_ymd(1970, 1, 21) + now();
+    params.not_after = rcgen::date_time_ymd(1970, 2, 20) + now();
+    let early = site.ca.sign(&params);
+    site.config(Some(&early), &own).await.unwrap_err();
+    let issued = site.renew_shown(&der(&early.0)).await.unwrap();
+    assert!(issued.private_key.is_empty());
+    site.config(Some(&(text(issued.public_key), early.1)), &own).await.unwrap();
+
+    let forged = Signer::new("site-ca").sign(&params);
+    assert_eq!(refusal(site.renew_shown(&der(&forged.0)).await).0, Code::PermissionDenied);
+    site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_sent_holds_no_key_of_the_authority_and_ends_with_it() {
     let dir = testbed::test_dir();
     let year = 1970 + i32::try_from(now().as_secs() / 31_556_952).unwrap();
