@@ -5,8 +5,11 @@ state("Assigned/Init")
     .sla(minutes(30))
     .fail("No host should be in this state, an operator is needed");
 
+// A disk can appear after the allocation. The cleanup ends in `Ready`, from where the same instance goes on.
 state("Assigned/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
+    .go("WaitingForCleanup/Init")
+        .when(|h| h.host.cleaning_due && h.host.use_admin_network && !h.instance.deletion_requested)
     .steps("prepare_segments").unless(|h| h.instance.deletion_requested)
     .pass("segments_ready").unless(|h| h.instance.deletion_requested)
     .wait("Attaching the host to its tenant's InfiniBand")
@@ -102,8 +105,7 @@ state("Assigned/Ready")
     .wait("The tenant owns the host");
 
 // A live update keeps the old resources until every DPU has acknowledged the new ones. It restarts nothing, and
-// deletion does not bypass its checks: it takes the update back, which the DPUs acknowledge. Only if one still refuses
-// its configuration at the time limit does the release go on, and all resources are kept until the instance's end.
+// deletion does not bypass its checks: it takes the update back, and they apply to that version.
 state("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
     // The update of a released instance is taken back, so nothing needs the segments that do not get ready.
@@ -117,7 +119,7 @@ state("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
 state("Assigned/NetworkConfigUpdate/WaitingForConfigSynced")
     .sla(minutes(30))
     .go("Assigned/NetworkConfigUpdate/ReleaseOldResources").when(|h| h.host.associated_dpus == 0)
-    .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| release_is_held_up(h))
+    .steps("held_up_release")
     .pass("managed_host_config_synced")
     .pass("instance_config_synced")
     .pass("no_blocking_health").or_fail()
@@ -128,7 +130,7 @@ state("Assigned/NetworkConfigUpdate/ReleaseOldResources")
     .sla(minutes(30))
     .go("Assigned/Ready").when(|h| h.host.associated_dpus == 0)
         .does("network.release_old_resources")
-    .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| release_is_held_up(h))
+    .steps("held_up_release")
     .pass("managed_host_config_synced")
     .pass("instance_config_synced")
     .pass("no_blocking_health").or_fail()
@@ -152,6 +154,25 @@ state("Assigned/Failed")
     .steps("lock_after_failure")
     .wait("An operator is needed: a retry lets the release go on").when(|h| h.instance.deletion_requested)
     .wait("An operator is needed: a restart of the DPU reprovisioning, or a release of the instance and a retry");
+
+// A DPU refuses the network that a release has gone back to. If an operator lets the release go on, all resources are kept
+// until the DPUs have confirmed the admin network.
+steps("held_up_release")
+    .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| release_is_held_up(h) && h.requests.retry)
+        .does("db.clear_request", #{ kind: "retry" })
+        .does("health.remove_report", #{ source: "release" })
+    .wait("A DPU holds up the release: its alert is recorded").when(|h| release_is_held_up(h) && h.release_report.missing)
+        .does("health.put_report", #{
+            source: "release",
+            probe: "ReleaseHeldUp",
+            target: "",
+            message: "A DPU refuses the network of the released instance: repair it, or request `retry`",
+            classifications: []
+        })
+    .fail("A DPU refuses the released instance's network: repair it, or go on with `sitectl host request HOST retry`")
+        .when(|h| release_is_held_up(h))
+    .wait("No DPU holds up the release any more: its alert is removed").unless(|h| h.release_report.missing)
+        .does("health.remove_report", #{ source: "release" });
 
 // An installer that has lost power or hangs starts anew after a restart, which also turns the host on.
 steps("installation")
@@ -197,7 +218,7 @@ fn update_is_waiting(h) {
 }
 
 fn release_is_held_up(h) {
-    h.instance.deletion_requested && h.state.elapsed >= minutes(30) && h.dpus.any(|d| d.config_error != "")
+    h.instance.deletion_requested && h.dpus.any(|d| d.config_refused)
 }
 
 fn lock_is_overdue(h) {

@@ -196,6 +196,24 @@ cases:
       instance.boot_relay: true
       host.reboot_age: 2
     expect: { wait: has not asked the boot server, does: [] }
+  - name: not behind a primary DPU that refuses the tenant's network and has stayed on the admin network
+    facts:
+      state.path: Assigned/BootingWithDiscoveryImage
+      instance.present: true
+      instance.deletion_requested: true
+      instance.boot_relay: true
+      host.reboot_age: 2
+    dpu0: { config_refused: true, observed_network_version: V1-T10 }
+    expect: { go: Assigned/SwitchToAdminNetwork, does: [] }
+  - name: but behind one that runs an earlier network of the instance
+    facts:
+      state.path: Assigned/BootingWithDiscoveryImage
+      instance.present: true
+      instance.deletion_requested: true
+      instance.boot_relay: true
+      host.reboot_age: 2
+    dpu0: { config_refused: true, observed_network_version: V1-T10, instance_observed: true }
+    expect: { wait: has not asked the boot server, does: [] }
   - name: and for the image of a host without DPUs, which the site's own server boots
     dpus: 0
     facts: { state.path: Assigned/BootingWithDiscoveryImage, instance.present: true, instance.deletion_requested: true }

@@ -1,6 +1,9 @@
 //! Facts about host, DPUs, BMCs, firmware and health. For [`super::snapshot`] alone.
 
-use fleet::{AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind};
+use fleet::{
+    AppliedReport, ApplyMode, Dpu, Event, EventKind, FindingId, HostRecord, Request, RequestKind,
+    network::{NetworkVersions, unconverged},
+};
 use types::Timestamp;
 
 use super::{findings::Findings, journal};
@@ -84,7 +87,7 @@ pub(super) fn failure(record: &HostRecord) -> rules::Failure {
     }
 }
 
-pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::Dpu {
+pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site, now: Timestamp) -> rules::Dpu {
     let found = Findings::of(record, &dpu.id);
     let event = |kinds: &[EventKind]| record.event_at(&dpu.id, kinds);
     let own = record.life.dpus.get(dpu.id.as_str());
@@ -118,6 +121,7 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         instance_observed: seen.is_some_and(|seen| seen.observed_instance_version.is_some()),
         observed_instance_version: seen.and_then(|seen| seen.observed_instance_version),
         config_error: seen.and_then(|seen| seen.network_error.clone()).unwrap_or_default(),
+        config_refused: refuses_config(record, dpu, now),
         agent_version: seen.and_then(|seen| seen.agent_version.clone()),
         agent_superseded_at: seen.and_then(|seen| superseded_at(site, seen.agent_version.as_ref()?)),
         reprovision_requested: asked,
@@ -140,6 +144,15 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu, site: &rules::Site) -> rules::
         reprovision_restart_requested_at: micros(restart.map(|request| request.at)),
         ..found.area()
     }
+}
+
+/// Whether a DPU's error is about its desired versions. A report does not name the version that has failed, so its time
+/// decides. A version from the future is from a clock that was ahead, and older than it seems.
+fn refuses_config(record: &HostRecord, dpu: &Dpu, now: Timestamp) -> bool {
+    let Some(seen) = record.observations.get(&dpu.id).filter(|seen| seen.network_error.is_some()) else { return false };
+    let NetworkVersions { host, instance } = NetworkVersions::desired(record, dpu);
+    let assigned = [host, instance].into_iter().flatten().map(|version| Timestamp::from_micros(version.micros()));
+    unconverged(record, dpu).is_some() && assigned.filter(|at| *at <= now).all(|at| seen.observed_at > at)
 }
 
 /// When a version of the agent was superseded. The site can name it as it is reported, or by its number alone.

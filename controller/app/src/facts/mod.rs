@@ -31,6 +31,7 @@ pub(crate) use installation::{agent_relays_boots, is_boot_interface};
 pub use kinds::Signature;
 pub(crate) use kinds::{EVENTS, REQUESTS};
 pub use machines::AGENT_SOURCE;
+pub(crate) use requests::is_current_retry;
 
 /// A host's reason with the BMCs' messages: their last faults, if the decision depends on BMCs, and why work failed.
 pub fn with_bmc_messages(record: &HostRecord, reason: &str, depends_on_bmcs: bool) -> Arc<str> {
@@ -60,7 +61,7 @@ pub fn until_overdue(snapshot: &rules::Snapshot, rules: &rules::RuleSet) -> Opti
 /// What the rules can see of a host at `now`.
 pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rules::Snapshot {
     let found = Findings::of(record, &record.host.id);
-    let dpus = record.dpus.iter().map(|dpu| machines::dpu(record, dpu, site)).collect();
+    let dpus = record.dpus.iter().map(|dpu| machines::dpu(record, dpu, site, now)).collect();
     let (mut requests, instance) = (requests::requests(record), requests::instance(record, &found, site));
     // Without a tenant, nobody has to approve.
     requests.host_reprovision_approved |= requests.host_reprovision && !instance.present;

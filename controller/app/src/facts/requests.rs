@@ -32,16 +32,21 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
         }),
         maintenance_operation: serde_json::from_value(operation.into()).unwrap_or_default(),
         reset: stands(RequestKind::Reset),
-        // A request to retry is for the failure that it was made after, not for a later one.
-        retry: record
-            .life
-            .failure
-            .as_ref()
-            .is_some_and(|failure| asked_at(RequestKind::Retry) > Some(failure.at.micros())),
+        retry: record.request(RequestKind::Retry).is_some_and(|request| is_current_retry(record, request.at)),
         boot_configuration: stands(RequestKind::BootConfiguration),
         manual_upgrade_done: stands(RequestKind::ManualUpgradeDone),
         maintenance_requested_at: asked_at(RequestKind::Maintenance),
         host_reprovision_requested_at: asked_at(RequestKind::HostReprovision),
+    }
+}
+
+/// A request to retry is for the failure that it was made after, not for a later one. Without a failure, it is for the
+/// state in which a release waits.
+pub(crate) fn is_current_retry(record: &HostRecord, asked_at: Timestamp) -> bool {
+    let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
+    match &record.life.failure {
+        Some(failure) => asked_at > failure.at,
+        None => is_released && asked_at.micros() > record.life.version.micros(),
     }
 }
 

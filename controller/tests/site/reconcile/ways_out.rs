@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use controller::Timestamp;
+use controller::{Timestamp, store::Finding};
 use proto::{
     common,
     forge::{self, TenantState, forge_server::Forge as _},
 };
-use tonic::Request;
+use tonic::{Code, Request};
 
 use crate::support::{DPUS, ManagedSite, acknowledgement, allocation, dpu, for_virtual, host, interface, settings};
 
@@ -128,6 +128,117 @@ async fn a_release_ends_although_a_dpu_refuses_the_update() {
     assert_eq!(site.instance_addresses().await, [""; 0]);
 }
 
+/// The primary DPU reports an error, and that it runs these versions.
+async fn refuse(site: &ManagedSite, host_version: Option<&str>) {
+    let mut status = acknowledgement(&dpu(1, 0), &site.config(&dpu(1, 0)).await.unwrap());
+    status.network_config_error = Some("Invalid config".into());
+    (status.network_config_version, status.instance_network_config_version) = (host_version.map(str::to_owned), None);
+    site.report(status).await.unwrap();
+}
+
+async fn has_release_alert(site: &ManagedSite) -> bool {
+    let record = site.record(1).await;
+    let mut alerts = record.health.values().flatten().flat_map(|applied| &applied.report.alerts);
+    alerts.any(|alert| alert.id == "ReleaseHeldUp")
+}
+
+/// An instance that is released two hours after its primary DPU has refused an update.
+async fn released_long_after_a_refusal() -> ManagedSite {
+    let (site, _, instance) = refused_update().await;
+    site.put_in_state_at(&host(1), UPDATING, Timestamp::now().before(Duration::from_secs(7200))).await;
+    site.release(&instance).await.unwrap();
+    site
+}
+
+#[tokio::test]
+async fn a_release_passes_the_checks_of_the_update_that_it_takes_back() {
+    let site = released_long_after_a_refusal().await;
+    site.put_alert("Maintenance", "PreventHostStateChanges").await.unwrap();
+    assert_eq!(settle(&site).await, UPDATING, "no DPU has polled");
+    assert!(!has_release_alert(&site).await, "the error is of the abandoned version");
+    assert_eq!(site.request("retry", &[]).await.unwrap_err().code(), Code::FailedPrecondition);
+
+    refuse(&site, None).await;
+    settle(&site).await;
+    assert!(has_release_alert(&site).await);
+    answer(&site).await;
+    assert_eq!(settle(&site).await, UPDATING);
+    assert!(!has_release_alert(&site).await, "the DPU has accepted after all");
+    assert_eq!(site.record(1).await.life.outcome.gate, "no_blocking_health");
+    assert_eq!(site.instance_addresses().await.len(), 2);
+}
+
+#[tokio::test]
+async fn only_an_operator_ends_a_release_whose_network_a_dpu_refuses_too() {
+    let site = released_long_after_a_refusal().await;
+    let running = site.reconcile(settings());
+    // The same words as about the abandoned version.
+    refuse(&site, None).await;
+    site.until(1, "the way out", |record| record.life.outcome.reason.contains("request HOST retry")).await;
+    running.stop().await;
+    site.release(&site.record(1).await.instance.unwrap().id.into()).await.unwrap();
+    assert_eq!(settle(&site).await, UPDATING, "a tenant cannot end it");
+    assert!(has_release_alert(&site).await);
+
+    site.request("retry", &[]).await.unwrap();
+    assert_ne!(settle(&site).await, UPDATING);
+    assert!(!has_release_alert(&site).await);
+    assert_eq!((site.record(1).await.requests, site.instance_addresses().await.len()), (vec![], 2));
+    until_released(&site).await;
+}
+
+#[tokio::test]
+async fn a_release_over_a_primary_dpu_that_refuses_the_first_network_ends_or_says_how() {
+    const BOOTING: &str = "Assigned/BootingWithDiscoveryImage";
+    for stays_on_admin_network in [true, false] {
+        let site = ManagedSite::start(1, "Ready").await;
+        let admin_version = site.config(&dpu(1, 0)).await.unwrap().managed_host_config_version;
+        let instance = site.create_instance(1, &site.create_vpc().await).await;
+        settle(&site).await;
+        site.release(&instance).await.unwrap();
+        site.put_in_state(&host(1), BOOTING).await;
+        refuse(&site, stays_on_admin_network.then_some(admin_version.as_str())).await;
+        let record = site.record(1).await;
+        let switches = rules::Site { boot_service: true, ..settings().site };
+        let mut snapshot = app::facts::snapshot(&record, &switches, Timestamp::now());
+        snapshot.instance.boot_relay = true;
+        let decision = site.packs.rules().current().decision(&snapshot);
+        let goes_on = matches!(&decision, rules::Decision::Go(go) if go.to.as_str() == "Assigned/SwitchToAdminNetwork");
+        assert_eq!(goes_on, stays_on_admin_network, "{decision:?}");
+        if !stays_on_admin_network {
+            assert_eq!(settle(&site).await, BOOTING);
+            let reason = site.record(1).await.life.outcome.reason;
+            assert!(reason.starts_with("The primary DPU refuses the instance's network"), "{reason}");
+            site.request("retry", &[]).await.unwrap();
+            assert_eq!(settle(&site).await, "Assigned/WaitingForNetworkReconfig");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_cleaning_that_becomes_due_after_the_allocation_comes_before_the_same_instance() {
+    let site = ManagedSite::start(1, "Ready").await.with_boot_service();
+    site.acknowledge_all(1).await;
+    let instance = site.create_instance(1, &site.create_vpc().await).await;
+    site.put_in_state(&host(1), "Assigned/WaitingForNetworkSegmentToBeReady").await;
+    let due = Finding::new(rules::Host::cleaning_due, true, Timestamp::now());
+    site.write(async |tx| tx.put_finding(&host(1), &due).await.unwrap()).await;
+    let address = site.record(1).await.numbers_of(&dpu(1, 0)).admin_address.unwrap();
+    for (state, result) in
+        [("WaitingForCleanup/HostCleanup", "cleaned"), ("BomValidating/UpdatingInventory", "discovered")]
+    {
+        assert_eq!(settle(&site).await, state);
+        assert!(site.record(1).await.host.use_admin_network);
+        assert_eq!(tenant_sees(&site, &instance).await, TenantState::Provisioning);
+        let script = site.app.operations().boot_script_by_address(address).await.unwrap().text;
+        assert!(script.contains(&format!("rackgate.machine_id={}", host(1))), "{state}: {script}");
+        site.event(result, &[]).await.unwrap();
+    }
+    assert_eq!(settle(&site).await, "Assigned/WaitingForNetworkConfig");
+    site.acknowledge_all(1).await;
+    assert_eq!(settle(&site).await, "Assigned/Ready");
+    assert_eq!(tenant_sees(&site, &instance).await, TenantState::Ready);
+}
 #[tokio::test]
 async fn a_repeated_release_leaves_only_the_boot_interface_of_a_refused_network() {
     let site = ManagedSite::start(1, "Ready").await;

@@ -41,6 +41,8 @@ area! {
             observed_instance_version: Option<ConfigVersion>,
             /// Error text of the last attempt to apply a configuration, empty if it worked.
             config_error: String,
+            /// It does not run its desired versions, and has reported an error since they were assigned.
+            config_refused: bool,
             /// Version of the agent.
             agent_version: Option<String>,
         [Bmc]

@@ -36,7 +36,7 @@ area! {
             maintenance_operation: MaintenanceOperation,
             /// Start the host's lifecycle again.
             reset: bool,
-            /// Retry the failed step.
+            /// Retry the failed step, or let a release go on that a DPU holds up.
             retry: bool,
             /// Apply a newly chosen boot interface.
             boot_configuration: bool,
