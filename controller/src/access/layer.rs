@@ -1,17 +1,19 @@
-//! The gatekeeper as a layer around all services: limits the calls in flight of each client, and gives each call that
-//! it admits its [`Caller`].
+//! The gatekeeper as a layer around all services: limits each client's calls in flight and their bodies, and gives
+//! each call that it admits its [`Caller`].
 
 use std::{
     future::{Future, ready},
     pin::Pin,
+    sync::Arc,
     task::{Context, Poll},
 };
 
 use app::ops::{Caller, Role};
+use hyper::body::Bytes;
 use proto::MachineKind;
 use store::Author;
-use tonic::{Code, Status, codegen::http, metadata::MetadataMap};
-use tower::{Layer, Service};
+use tonic::{Code, Status, body::Body, codegen::http, metadata::MetadataMap};
+use tower::{BoxError, Layer, Service};
 use tracing::{Instrument as _, Span, info_span};
 use uuid::Uuid;
 
@@ -23,7 +25,10 @@ use super::{
     refusal::refuse,
     share::InFlight,
 };
-use crate::listen::PeerInfo;
+use crate::listen::{
+    PeerInfo,
+    bodies::{Room, RoomSlot, bounded},
+};
 
 /// Longest name of an author, and longest reason, in characters.
 const MAX_TEXT_CHARS: usize = 500;
@@ -64,10 +69,10 @@ async fn traced<A, E>(
     Ok(response)
 }
 
-/// A call in flight, with its permit.
+/// A call in flight, with its permit and the room for its message.
 struct WithPermit<F> {
     answer: F,
-    _permit: InFlight,
+    _permit: (InFlight, Arc<Room>),
 }
 
 impl<S> Layer<S> for Gatekeeper {
@@ -87,7 +92,8 @@ pub(crate) struct Guarded<S> {
 
 impl<S, Q, A> Service<http::Request<Q>> for Guarded<S>
 where
-    S: Service<http::Request<Q>, Response = http::Response<A>>,
+    S: Service<http::Request<Body>, Response = http::Response<A>>,
+    Q: hyper::body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
     S::Future: Send + 'static,
     S::Error: Send + 'static,
     A: Default + Send + 'static,
@@ -121,9 +127,16 @@ where
                 if !matches!(role, Role::Machine(_)) || request.uri().path() == WATCH_CONFIG {
                     request.extensions_mut().insert(Admission(credentials.map(|own| (self.gatekeeper.clone(), own))));
                 }
+                let room = Arc::new(permit.room(&role, request.uri().path()));
+                if let Some(slot) = request.extensions().get::<RoomSlot>() {
+                    slot.get_or_init(|| Arc::clone(&room));
+                }
                 let trace = author.as_ref().map(trace_of);
                 request.extensions_mut().insert(Caller::new(role, author).with_token(token));
-                let call = WithPermit { answer: self.inner.call(request), _permit: permit };
+                let (head, body) = request.into_parts();
+                let body = bounded(Body::new(body), &head.uri, Arc::clone(&room));
+                let answer = self.inner.call(http::Request::from_parts(head, body));
+                let call = WithPermit { answer, _permit: (permit, room) };
                 if let Some(trace) = trace {
                     return Box::pin(async move {
                         let WithPermit { answer, _permit } = call;

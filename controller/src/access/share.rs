@@ -2,6 +2,7 @@
 
 use std::{
     collections::HashMap,
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     net::IpAddr,
     sync::{Arc, Mutex, PoisonError},
 };
@@ -10,16 +11,20 @@ use app::ops::Role;
 use fleet::ApiToken;
 use proto::MachineId;
 
-use crate::listen::PeerInfo;
+use super::methods::is_for_machines;
+use crate::listen::{
+    PeerInfo,
+    bodies::{Clientele, Room, Rooms},
+};
 
 /// Limits for calls in flight: of a machine, of a service or viewer, and of an address if clients need no certificates.
 const MAX_PER_MACHINE: usize = 8;
 const MAX_PER_SERVICE: usize = 64;
 const MAX_PER_ADDRESS: usize = 256;
 
-/// Calls in flight by client.
+/// Calls in flight by client, and the memory of their bodies.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Shares(Arc<Mutex<HashMap<Client, usize>>>);
+pub(super) struct Shares(Arc<Mutex<HashMap<Client, usize>>>, Rooms);
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Client {
@@ -75,6 +80,21 @@ impl Shares {
         }
         *calls += 1;
         Ok(InFlight { shares: self.clone(), client: Some(client) })
+    }
+}
+
+impl InFlight {
+    /// Room for the body of this call to the method at `path`.
+    pub(super) fn room(&self, caller: &Role, path: &str) -> Room {
+        let clientele = match caller {
+            Role::Machine(_) => Clientele::Machines,
+            Role::Anybody if is_for_machines(path) => Clientele::Machines,
+            Role::Operator | Role::Anybody => Clientele::Operators,
+            Role::Tenant | Role::Observer | Role::Service(_) => Clientele::Services,
+            Role::Viewer | Role::Nobody => Clientele::Others,
+        };
+        let client = self.client.as_ref().map(|client| BuildHasherDefault::<DefaultHasher>::new().hash_one(client));
+        self.shares.1.open(clientele, client)
     }
 }
 

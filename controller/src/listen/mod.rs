@@ -1,6 +1,7 @@
 //! The daemon's listeners: connections of gRPC clients, browsers and scrapers, with their limits and TLS.
 
 mod accept;
+pub(crate) mod bodies;
 mod browsers;
 pub(crate) mod certificate;
 mod grpc;

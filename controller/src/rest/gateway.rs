@@ -10,7 +10,6 @@ use hyper::{
     header::{self, HeaderName, HeaderValue},
     http::request::Parts,
 };
-use prost::Message as _;
 use tokio::{sync::oneshot, time::timeout};
 use tonic::{Code, Status, body::Body};
 use tower::{Service, ServiceExt as _, util::BoxCloneSyncService};
@@ -20,12 +19,15 @@ use super::{
     cross_site,
     failure::Failure,
     headers::grpc_headers,
-    openapi, request,
+    json, openapi, request,
     response::{error_response, json_response, transcode, without_body},
 };
-use crate::listen::{CALL_TIMEOUT, HttpHandler, PeerInfo, TlsFiles, is_of_this_machine};
+use crate::listen::{
+    CALL_TIMEOUT, HttpHandler, PeerInfo, TlsFiles,
+    bodies::{Buffer, FREE_BYTES, MAX_BODY_BYTES, Room, RoomSlot},
+    is_of_this_machine,
+};
 
-const MAX_BODY_BYTES: usize = 8 << 20;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Limits for reading the body of a refused request. A connection with unread bytes is reset, and its client may miss
@@ -79,7 +81,7 @@ impl Gateway {
             Ok(Target::OtherMethods(allowed)) => method_not_allowed(&allowed),
             Err(failure) => error_response(&failure),
         };
-        let _ = timeout(DISCARD_TIMEOUT, read(&mut body, MAX_DISCARDED_BYTES)).await;
+        let _ = timeout(DISCARD_TIMEOUT, discard(&mut body, MAX_DISCARDED_BYTES)).await;
         response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         if is_head { without_body(response) } else { response }
@@ -122,13 +124,15 @@ impl Gateway {
         let is_anonymous =
             self.needs_credentials && !has_certificate && !head.headers.contains_key(header::AUTHORIZATION);
         let (uri, (ask, asked)) = (head.uri.clone(), oneshot::channel());
-        let request = match grpc_request(binding, &head, ask) {
+        let mut request = match grpc_request(binding, &head, ask) {
             Ok(request) => request,
             Err(failure) => return error_response(&failure),
         };
+        let slot = RoomSlot::default();
+        request.extensions_mut().insert(Arc::clone(&slot));
         let supply = async move {
             let reply = asked.await.ok()?;
-            let frame = grpc_frame(binding, head, variables, body).await;
+            let frame = grpc_frame(binding, head, variables, body, &slot).await;
             // This fails only if the call has ended.
             let _ = reply.send(frame.clone().map_err(|failure| Status::new(failure.code, failure.message)));
             frame.err()
@@ -172,29 +176,53 @@ fn grpc_request(binding: &Binding, head: &Parts, ask: oneshot::Sender<Reply>) ->
     Ok(request)
 }
 
-/// The message of a request as gRPC sends it: not compressed, after its length.
+/// The message of a request as gRPC sends it.
 async fn grpc_frame(
     binding: &'static Binding,
     head: Parts,
     variables: Vec<String>,
     body: &mut Incoming,
+    slot: &RoomSlot,
 ) -> Result<Bytes, Failure> {
+    let room = Arc::clone(slot.get().ok_or_else(|| Failure::internal("the call has passed no gatekeeper"))?);
     let late = |_| Failure::invalid("the body has not arrived in time").with_status(StatusCode::REQUEST_TIMEOUT);
-    let body = timeout(BODY_TIMEOUT, read(body, MAX_BODY_BYTES)).await.map_err(late)??;
-    let encode = move || request::message(binding, &head, &variables, &body).map(|message| message.encode_to_vec());
-    let message = tokio::task::spawn_blocking(encode).await.map_err(Failure::internal)??;
-    let length = u32::try_from(message.len()).map_err(Failure::internal)?.to_be_bytes();
-    Ok([[0].as_slice(), length.as_slice(), message.as_slice()].concat().into())
+    let body = timeout(BODY_TIMEOUT, read(body, &room)).await.map_err(late)??;
+    let encode = move || {
+        if body.len() > FREE_BYTES {
+            // Its texts are parsed, encoded, and framed.
+            room.take(3 * body.len() + json::tree_bytes(&body)?, body.len())?;
+        }
+        let frame = request::message(binding, &head, &variables, &body)?.framed();
+        // From here on the message counts, as that of any gRPC call.
+        room.clear();
+        frame
+    };
+    tokio::task::spawn_blocking(encode).await.map_err(Failure::internal)?.map(Bytes::from)
 }
 
-async fn read(body: &mut Incoming, limit: usize) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    while bytes.len().saturating_add(usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX)) <= limit {
-        let Some(frame) = body.frame().await else { return Ok(bytes) };
+async fn read(body: &mut Incoming, room: &Room) -> Result<Vec<u8>, Failure> {
+    let announced = body.size_hint().exact().map(|length| usize::try_from(length).unwrap_or(usize::MAX));
+    let mut buffer = Buffer::new(room);
+    while announced.unwrap_or(buffer.bytes().len()) <= MAX_BODY_BYTES {
+        let Some(frame) = body.frame().await else { return Ok(buffer.into_bytes()) };
         let frame = frame.map_err(|error| Failure::invalid(format!("the body cannot be read: {error}")))?;
-        bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
+        if let Err(refusal) = buffer.push(&frame.into_data().unwrap_or_default(), announced) {
+            drop(buffer);
+            room.clear();
+            discard(body, MAX_BODY_BYTES).await;
+            return Err(refusal.into());
+        }
     }
-    Err(Failure::new(Code::OutOfRange, format!("the body is larger than {limit} bytes")))
+    Err(Failure::new(Code::OutOfRange, format!("the body is larger than {MAX_BODY_BYTES} bytes")))
+}
+
+/// Drops the rest of a body, unless it is longer than `limit` or pauses.
+async fn discard(body: &mut Incoming, limit: usize) {
+    let mut dropped = 0;
+    while dropped + body.size_hint().lower().min(u64::from(u32::MAX)) <= limit as u64 {
+        let Ok(Some(Ok(frame))) = timeout(DISCARD_TIMEOUT, body.frame()).await else { return };
+        dropped += frame.data_ref().map_or(0, Bytes::len) as u64;
+    }
 }
 
 fn method_not_allowed(methods: &[Method]) -> Response<Body> {

@@ -10,6 +10,7 @@ mod failure;
 mod fields;
 mod gateway;
 mod headers;
+mod json;
 mod openapi;
 mod request;
 mod response;

@@ -4,30 +4,24 @@ use std::collections::BTreeSet;
 
 use hyper::{StatusCode, header, http::request::Parts};
 use percent_encoding::percent_decode_str;
-use prost_reflect::{DynamicMessage, MessageDescriptor};
 
-use super::{bindings::Binding, failure::Failure};
+use super::{bindings::Binding, failure::Failure, json::Message};
 
 /// `variables` are those of the binding's path, still percent-encoded.
-pub(super) fn message(
-    binding: &Binding,
-    head: &Parts,
-    variables: &[String],
-    body: &[u8],
-) -> Result<DynamicMessage, Failure> {
+pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], body: &[u8]) -> Result<Message, Failure> {
     let mut message = match body {
         [] if binding.needs_body() => return Err(Failure::invalid("this request needs a JSON body")),
-        [] => DynamicMessage::new(binding.rpc.input()),
+        [] => Message::empty(binding.rpc.input()),
         _ if !binding.has_body => return Err(Failure::invalid("this request takes no body")),
         _ if !is_json(head) => {
             let failure = Failure::invalid("the body needs the header `Content-Type: application/json`");
             return Err(failure.with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
         }
-        json => from_json(binding.rpc.input(), json)?,
+        json => Message::from_json(binding.rpc.input(), json)?,
     };
     for ((name, field), text) in binding.variables.iter().zip(variables) {
         let text = percent_decode_str(text).decode_utf8();
-        field.set(&mut message, &text.map_err(|_| Failure::invalid(format!("{name}: expected UTF-8")))?)?;
+        field.set(&mut message.fields, &text.map_err(|_| Failure::invalid(format!("{name}: expected UTF-8")))?)?;
     }
     let mut seen = BTreeSet::new();
     for (name, text) in form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()) {
@@ -36,7 +30,7 @@ pub(super) fn message(
         if !seen.insert(&field.name) && !field.leaf.is_list() {
             return Err(Failure::invalid(format!("{name}: given more than once")));
         }
-        field.set(&mut message, &text)?;
+        field.set(&mut message.fields, &text)?;
     }
     Ok(message)
 }
@@ -44,21 +38,6 @@ pub(super) fn message(
 fn is_json(head: &Parts) -> bool {
     let media_type = head.headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()?.split(';').next());
     media_type.is_some_and(|media_type| media_type.trim().eq_ignore_ascii_case("application/json"))
-}
-
-fn from_json(input: MessageDescriptor, json: &[u8]) -> Result<DynamicMessage, Failure> {
-    let (mut reader, mut track) = (serde_json::Deserializer::from_slice(json), serde_path_to_error::Track::new());
-    let message = DynamicMessage::deserialize(input, serde_path_to_error::Deserializer::new(&mut reader, &mut track));
-    message.and_then(|message| reader.end().map(|()| message)).map_err(|error| {
-        let path = track.path();
-        let place = if path.iter().next().is_some() { path.to_string() } else { "the body".to_owned() };
-        let cause = error.to_string();
-        // serde repeats a value of the wrong type, which may be a password.
-        match cause.rsplit_once(", expected ").filter(|_| cause.starts_with("invalid ")) {
-            Some((_, expected)) => Failure::invalid(format!("{place}: expected {expected}")),
-            None => Failure::invalid(format!("{place}: {cause}")),
-        }
-    })
 }
 
 fn unknown_parameter(binding: &Binding, name: &str) -> Failure {

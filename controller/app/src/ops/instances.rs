@@ -1,5 +1,7 @@
 //! Finds instances and their history, and records that one has booted.
 
+use std::collections::HashSet;
+
 use fleet::{Instance, InstanceId, SiteCache, Vpc, VpcId};
 use proto::{MachineId, common, forge, site};
 use store::{InstanceChange, StoreError, Tx};
@@ -67,8 +69,8 @@ impl Operations {
         Ok(site::ListInstancesResponse { instances: self.find_instances(caller, &ids).await?, next_page_token })
     }
 
-    /// Instances by id. Unknown ids are omitted, and the instances that have just been released come last. A viewer gets
-    /// them without their tenants' secrets.
+    /// Instances by id, each once. Unknown ids are omitted, and the instances that have just been released come last. A
+    /// viewer gets them without their tenants' secrets.
     pub async fn find_instances(
         &self,
         caller: &Caller,
@@ -79,9 +81,12 @@ impl Operations {
             return Err(invalid("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
         }
         let cache = self.store.cached().await?;
-        let (mut instances, mut gone) = (Vec::new(), Vec::new());
+        let (mut instances, mut gone, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
         for (index, id) in ids.iter().enumerate() {
             let id = instance_id(&format!("instance_ids[{index}]"), Some(id))?;
+            if !seen.insert(id) {
+                continue;
+            }
             match cache.host_of_instance(id).and_then(|host| self.instance_on(&cache, &host)) {
                 Some(instance) => instances.push(instance),
                 None => gone.push(id),
