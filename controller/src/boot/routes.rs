@@ -63,6 +63,12 @@ pub(crate) fn router(state: BootState) -> Router {
         .with_state(state)
 }
 
+/// Whether the response to a path is a script or the CA, and no download.
+pub(super) fn is_short(path: &str) -> bool {
+    let file = path.strip_prefix(FILES_PATH).and_then(|name| name.strip_prefix('/')?.split_once('/'));
+    matches!(path, "/boot" | "/ca.pem") || matches!(file, Some((_, "autoexec.ipxe")))
+}
+
 /// Answers with a script even if the operation fails: after an HTTP error, iPXE would end, and the host boot its disk.
 async fn boot(State(state): State<BootState>, Extension(client): Extension<SocketAddr>) -> Response {
     match state.call(|ops| async move { ops.boot_script_by_address(client.ip()).await }).await {

@@ -3,6 +3,7 @@
 use std::{
     io,
     pin::Pin,
+    sync::Arc,
     task::{Context, Poll, ready},
     time::Duration,
 };
@@ -13,6 +14,8 @@ use tokio::{
     time::{Sleep, sleep},
 };
 
+use super::slots::Activity;
+
 /// A stream whose writes fail once they have made no progress for some time.
 pub(super) struct Download<S> {
     stream: S,
@@ -20,11 +23,12 @@ pub(super) struct Download<S> {
     /// Set while a write is blocked.
     stalled: Option<Pin<Box<Sleep>>>,
     sent_bytes: Counter,
+    activity: Arc<Activity>,
 }
 
 impl<S> Download<S> {
-    pub(super) fn new(stream: S, stall_timeout: Duration, sent_bytes: Counter) -> Self {
-        Self { stream, stall_timeout, stalled: None, sent_bytes }
+    pub(super) fn new(stream: S, stall_timeout: Duration, sent_bytes: Counter, activity: Arc<Activity>) -> Self {
+        Self { stream, stall_timeout, stalled: None, sent_bytes, activity }
     }
 }
 
@@ -50,6 +54,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Download<S> {
     ) -> Poll<io::Result<usize>> {
         if let Poll::Ready(written) = Pin::new(&mut self.stream).poll_write_vectored(context, slices)? {
             self.stalled = None;
+            self.activity.note_progress();
             self.sent_bytes.inc_by(written as u64);
             return Poll::Ready(Ok(written));
         }
@@ -82,8 +87,9 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let _client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let (counted, mut sent, chunk) = (Counter::default(), 0, vec![0; 1 << 16]);
-        let mut download =
-            Download::new(listener.accept().await.unwrap().0, Duration::from_millis(50), counted.clone());
+        let (stream, client) = listener.accept().await.unwrap();
+        let activity = Arc::new(Activity::new(client.ip()));
+        let mut download = Download::new(stream, Duration::from_millis(50), counted.clone(), activity);
         let error = loop {
             match poll_fn(|context| Pin::new(&mut download).poll_write(context, &chunk)).await {
                 Ok(written) => sent += written as u64,

@@ -1,8 +1,8 @@
 //! `FollowWork`: streams changes of work orders to services.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
-use app::ops::{Caller, OpError};
+use app::ops::{Caller, OpError, Permission};
 use fleet::{WorkOrder, WorkResult, ids::WorkOrderId};
 use proto::site;
 use tokio::sync::mpsc;
@@ -11,7 +11,7 @@ use tonic::Status;
 use types::Timestamp;
 
 use super::{
-    host_watch::LAST_MESSAGE_TIMEOUT,
+    host_watch::{LAST_MESSAGE_TIMEOUT, permit_leaving},
     service::{MAX_FOLLOWERS, SiteService},
     work::{work_of_record, work_to_proto},
 };
@@ -26,6 +26,10 @@ const MAX_INTERVAL: Duration = Duration::from_secs(30);
 /// Limit for a stream, so that a forgotten one frees its permit.
 const MAX_STREAM_DURATION: Duration = Duration::from_secs(3_600);
 
+/// Streams that only operators get, and those that no viewer gets.
+const KEPT_FOR_OPERATORS: usize = 32;
+const KEPT_FROM_VIEWERS: usize = 128;
+
 /// What a client of `FollowWork` reads.
 pub(super) type WorkStream = tonic::codegen::BoxStream<site::WorkOrder>;
 
@@ -36,9 +40,13 @@ impl SiteService {
         admission: Admission,
         host: String,
     ) -> Result<WorkStream, OpError> {
-        let permit = Arc::clone(&self.followers).try_acquire_owned();
-        let permit = permit.map_err(|_| {
-            OpError::Exhausted(format!("{MAX_FOLLOWERS} clients follow work orders: wait for one to end"))
+        let kept = match caller.role() {
+            role if role.has(Permission::Operate) => 0,
+            role if role.has(Permission::DoWork) => KEPT_FOR_OPERATORS,
+            _ => KEPT_FROM_VIEWERS,
+        };
+        let permit = permit_leaving(&self.followers, kept).ok_or_else(|| {
+            OpError::Exhausted(format!("{} clients follow work orders: wait for one to end", MAX_FOLLOWERS - kept))
         })?;
         // Reports errors of the request before the stream begins.
         self.ops.open_work(&caller, &host).await?;

@@ -11,11 +11,11 @@ use std::{
     time::Duration,
 };
 
-use app::ops::OpError;
+use app::ops::{Caller, OpError, Permission};
 use fleet::{HostRecord, SiteCache};
 use prost::Message as _;
 use proto::{MachineId, site};
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
@@ -39,19 +39,29 @@ pub(super) const LAST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit for a stream, so that a forgotten one frees its permit.
 const MAX_STREAM_DURATION: Duration = Duration::from_secs(3_600);
 
+/// Streams that only operators get.
+const KEPT_FOR_OPERATORS: usize = 8;
+
 /// What a client of `WatchHosts` reads.
 pub(super) type HostStream = tonic::codegen::BoxStream<site::HostChanges>;
+
+/// A permit for a stream, if that leaves `kept` for clients of other roles.
+pub(super) fn permit_leaving(permits: &Arc<Semaphore>, kept: usize) -> Option<OwnedSemaphorePermit> {
+    Arc::clone(permits).try_acquire_owned().ok().filter(|_| permits.available_permits() >= kept)
+}
 
 impl SiteService {
     pub(super) fn stream_hosts(
         &self,
+        caller: &Caller,
         request: &site::ListHostsRequest,
         admission: Admission,
     ) -> Result<HostStream, OpError> {
         let filter = self.host_filter(request)?;
-        let permit = Arc::clone(&self.watchers)
-            .try_acquire_owned()
-            .map_err(|_| OpError::Exhausted(format!("{MAX_WATCHERS} clients watch hosts: wait for one to end")))?;
+        let kept = if caller.role().has(Permission::Operate) { 0 } else { KEPT_FOR_OPERATORS };
+        let permit = permit_leaving(&self.watchers, kept).ok_or_else(|| {
+            OpError::Exhausted(format!("{} clients watch hosts: wait for one to end", MAX_WATCHERS - kept))
+        })?;
         let (sender, receiver) = mpsc::channel(1);
         let mut stop = self.stop.clone();
         let mut watcher = Watcher { service: self.clone(), filter, seen: HashMap::new(), round: 0, sender };

@@ -17,8 +17,8 @@ use tokio::sync::{Semaphore, watch};
 use crate::{access::PageLogins, listen::Rated};
 
 /// Limits for open streams of work orders and of hosts.
-pub(super) const MAX_FOLLOWERS: usize = 256;
-pub(super) const MAX_WATCHERS: usize = 16;
+pub(super) const MAX_FOLLOWERS: usize = 384;
+pub(super) const MAX_WATCHERS: usize = 24;
 
 /// How the web page is reached.
 #[derive(Debug, Clone)]
