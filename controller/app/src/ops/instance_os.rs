@@ -65,7 +65,9 @@ pub(super) fn keep_unsent_os(config: &mut forge::InstanceConfig, stored: &Instan
     os.ssh_keys = os.ssh_keys.take().or_else(|| keys.cloned());
     match (&mut os.variant, stored.image()) {
         (variant @ None, Some(image)) => *variant = Some(Variant::Image(image.clone())),
-        (Some(Variant::Image(sent)), Some(image)) if sent.url == ImageUrl::masked(&image.url) => {
+        (Some(Variant::Image(sent)), Some(image))
+            if [ImageUrl::masked(&image.url), ImageUrl::outline(&image.url)].contains(&sent.url) =>
+        {
             sent.url.clone_from(&image.url);
         }
         _ => {}

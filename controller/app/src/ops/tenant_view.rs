@@ -53,7 +53,8 @@ fn without_credentials(mut config: forge::InstanceConfig) -> forge::InstanceConf
     config
 }
 
-/// Replaces the user data and the iPXE script with `***`. The credentials of an image's URL are masked for everybody.
+/// Replaces the user data, the iPXE script and the path of an image's URL with `***`. The URL's credentials are masked
+/// for everybody.
 pub(super) fn mask_secrets(config: &mut forge::InstanceConfig) {
     // Without `..`, so that a new field is not forgotten.
     let Some(forge::InstanceOperatingSystemConfig {
@@ -68,7 +69,11 @@ pub(super) fn mask_secrets(config: &mut forge::InstanceConfig) {
     };
     let script = match variant {
         Some(Variant::Ipxe(inline)) => Some(&mut inline.ipxe_script),
-        Some(Variant::Image(_) | Variant::OsImageId(_) | Variant::OperatingSystemId(_)) | None => None,
+        Some(Variant::Image(image)) => {
+            image.url = ImageUrl::outline(&image.url);
+            None
+        }
+        Some(Variant::OsImageId(_) | Variant::OperatingSystemId(_)) | None => None,
     };
     for secret in [user_data.as_mut(), script].into_iter().flatten().filter(|secret| !secret.is_empty()) {
         "***".clone_into(secret);

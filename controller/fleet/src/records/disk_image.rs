@@ -4,10 +4,14 @@ use std::net::IpAddr;
 
 use url::{Host, Url};
 
-/// What stands for credentials and for a query.
+/// What stands for credentials, a query, and parts of a path.
 const MASK: &str = "***";
 /// Limit for a URL, in bytes. Signed ones can have a few thousand.
 const MAX_BYTES: usize = 8 << 10;
+/// Longest extension of a file's name, as in `.qcow2`.
+const MAX_EXTENSION_BYTES: usize = 5;
+/// Shorter parts of a URL, such as `v1`, are not masked where they stand alone in a text.
+const MIN_SECRET_BYTES: usize = 8;
 
 /// Where an image is downloaded from. Neither `Debug` nor `Display`, so that it cannot be logged.
 #[derive(Clone, PartialEq, Eq)]
@@ -29,7 +33,7 @@ impl ImageUrl {
             }
             Err(error) => return Err(format!("is not a valid URL: {error}")),
         };
-        if url.username() == MASK || url.query() == Some(MASK) {
+        if url.username() == MASK || url.query() == Some(MASK) || url.path().split('/').any(|part| part == MASK) {
             return Err(format!("has `{MASK}` in place of its credentials: give the whole URL"));
         }
         Ok(Self(url))
@@ -41,21 +45,28 @@ impl ImageUrl {
         self.0.as_str()
     }
 
-    /// A URL as it may be shown: without credentials and query. All of an invalid one is masked.
+    /// A URL as tenants and operators see it: without credentials and query. All of an invalid one is masked.
     #[must_use]
     pub fn masked(text: &str) -> String {
-        let Ok(Self(url)) = Self::parse(text) else { return MASK.to_owned() };
-        let has_login = !url.username().is_empty() || url.password().is_some();
-        let login = if has_login { format!("{MASK}@") } else { String::new() };
-        let query = url.query().map(|_| format!("?{MASK}")).unwrap_or_default();
-        format!("{}://{login}{}{query}", url.scheme(), &url[url::Position::BeforeHost..url::Position::AfterPath])
+        Self::parse(text).map_or_else(|_| MASK.to_owned(), |Self(url)| shown(&url, url.path()))
     }
 
-    /// A text without this URL's password and query.
+    /// A URL as anybody may see it: its server and its file's name, since a path can be a secret too. It may have been
+    /// masked before.
+    #[must_use]
+    pub fn outline(text: &str) -> String {
+        let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        url.map_or_else(|| MASK.to_owned(), |url| shown(&url, &outline_of_path(url.path())))
+    }
+
+    /// A text without what [`Self::outline`] masks of this URL.
     #[must_use]
     pub fn redact(&self, text: &str) -> String {
-        let text = text.replace(self.expose(), &Self::masked(self.expose()));
-        let secrets = [self.0.password(), self.0.query()].into_iter().flatten();
+        let (path, outline) = (self.0.path(), outline_of_path(self.0.path()));
+        let text = text.replace(self.expose(), &Self::outline(self.expose())).replace(path, &outline);
+        let parts = path.split(['/', ';']).filter(|part| !outline.ends_with(part)).chain([self.0.username()]);
+        let parts = parts.filter(|part| part.len() >= MIN_SECRET_BYTES);
+        let secrets = [self.0.password(), self.0.query()].into_iter().flatten().chain(parts);
         secrets.filter(|secret| !secret.is_empty()).fold(text, |text, secret| text.replace(secret, MASK))
     }
 
@@ -73,6 +84,25 @@ impl ImageUrl {
     #[must_use]
     pub fn port(&self) -> u16 {
         self.0.port_or_known_default().unwrap_or(80)
+    }
+}
+
+fn shown(url: &Url, path: &str) -> String {
+    let has_login = !url.username().is_empty() || url.password().is_some();
+    let login = if has_login { format!("{MASK}@") } else { String::new() };
+    let query = url.query().map(|_| format!("?{MASK}")).unwrap_or_default();
+    format!("{}://{login}{}{path}{query}", url.scheme(), &url[url::Position::BeforeHost..url::Position::AfterPort])
+}
+
+/// A path without its folders, and without its last part unless that looks like a file's name.
+fn outline_of_path(path: &str) -> String {
+    let (folders, name) = path.rsplit_once('/').unwrap_or_default();
+    let is_name = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-+~".contains(&byte))
+        && name.rsplit('.').next().is_some_and(|extension| extension.len() <= MAX_EXTENSION_BYTES);
+    match (is_name, folders) {
+        (false, _) => format!("/{MASK}"),
+        (true, "") => format!("/{name}"),
+        (true, _) => format!("/{MASK}/{name}"),
     }
 }
 

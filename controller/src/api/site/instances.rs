@@ -1,14 +1,19 @@
 //! The history of an instance on the wire.
 
 use app::ops::OpError;
-use proto::site;
+use fleet::ImageUrl;
+use proto::{forge::instance_operating_system_config::Variant, site};
 use store::InstanceChange;
 
 pub(super) fn instance_history_to_proto(history: Vec<InstanceChange>) -> Result<site::InstanceHistory, OpError> {
     Ok(site::InstanceHistory { changes: history.into_iter().map(change_to_proto).collect::<Result<_, _>>()? })
 }
 
-fn change_to_proto(change: InstanceChange) -> Result<site::InstanceChange, OpError> {
+fn change_to_proto(mut change: InstanceChange) -> Result<site::InstanceChange, OpError> {
+    // The stored URL has its path, for the tenant of a released instance.
+    if let Some(Variant::Image(image)) = change.config.os.as_mut().and_then(|os| os.variant.as_mut()) {
+        image.url = ImageUrl::outline(&image.url);
+    }
     Ok(site::InstanceChange {
         at: change.at.to_string(),
         addresses: change.addresses.iter().map(ToString::to_string).collect(),

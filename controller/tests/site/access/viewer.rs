@@ -109,7 +109,7 @@ async fn rent_hosts(operator: &Channel) -> Vec<String> {
     let group = site::SecurityGroup { name: "web".into(), tenant_organization_id: TENANT.into(), ..Default::default() };
     site.put_security_group(group).await.unwrap();
     let image = forge::DiskImage {
-        url: format!("https://user:{SECRET}@images.example/os.raw?signature={SECRET}"),
+        url: format!("https://user:{SECRET}@images.example/{SECRET}/os.raw?signature={SECRET}"),
         sha256: "ab".repeat(32),
     };
     let script = forge::InlineIpxe { ipxe_script: format!("#!ipxe\necho {SECRET}") };
@@ -212,7 +212,8 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_viewer_sees_the_page_without_secrets() {
-    let (site, operator, _) = rented_site().await;
+    let (site, operator, instances) = rented_site().await;
+    let of_image = ["", ".json"].map(|ending| format!("instances/{}{ending}", instances[1]));
     let request = site::ListHostsRequest { state_prefix: "Assigned".into(), ..Default::default() };
     let mut hosts = SiteClient::new(operator);
     eventually("both tenants", async || hosts.list_hosts(request.clone()).await.unwrap().get_ref().hosts.len() == 2)
@@ -220,7 +221,8 @@ async fn a_viewer_sees_the_page_without_secrets() {
     let (page, cookie) = page_session(&site, &create(&site, "dashboard", "viewer").await).await;
     let viewer = site.ca.unit("viewers");
     for (pair, cookie) in [(Some(&viewer), ""), (None, cookie.as_str())] {
-        for path in ["hosts/host-1", "hosts/host-2", "hosts/host-1.json", "instances", "instances.json", "events"] {
+        let paths = ["hosts/host-1", "hosts/host-2", "hosts/host-1.json", "instances", "instances.json", "events"];
+        for path in paths.into_iter().chain(of_image.iter().map(String::as_str)) {
             let response = browser(&site, pair).get(format!("{page}/{path}")).header("cookie", cookie).send().await;
             let text = response.unwrap().error_for_status().unwrap().text().await.unwrap();
             assert!(text.contains("host-"), "{path}: {text}");

@@ -24,7 +24,7 @@ impl OperatingSystem {
         }
         Self {
             source: InstallSource::of(&instance.config),
-            image_url: instance.image().map(|image| clipped(&ImageUrl::masked(&image.url), 400)),
+            image_url: instance.image().map(|image| clipped(&ImageUrl::outline(&image.url), 400)),
             installation,
         }
     }
