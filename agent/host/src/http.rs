@@ -8,6 +8,8 @@ use crate::machine::Machine;
 
 /// The clock is set if it differs from the server's by more than this.
 const CLOCK_TOLERANCE_SECS: u64 = 30;
+/// Limit for a response, which is held in memory.
+const MAX_RESPONSE_BYTES: &str = "4194304";
 
 pub(crate) struct Response {
     pub(crate) status: u16,
@@ -17,7 +19,8 @@ pub(crate) struct Response {
 
 /// A GET request, or a POST request if there is `json`.
 pub(crate) fn request(machine: &Machine, url: &str, json: Option<&str>) -> Result<Response> {
-    let mut arguments = vec!["--silent", "--show-error", "--include", "--globoff", "--max-time", "30", "--url", url];
+    let mut arguments = vec!["--silent", "--show-error", "--include", "--globoff", "--max-time", "30"];
+    arguments.extend(["--max-filesize", MAX_RESPONSE_BYTES, "--url", url]);
     arguments.extend(json.into_iter().flat_map(|json| ["--json", json]));
     Response::parse(&machine.bytes("curl", &arguments)?).context("the response is not HTTP")
 }

@@ -1,6 +1,6 @@
 //! `dpu-agent parse`: prints what a parser reads in a command's output, for debugging.
 
-use std::{io::Read as _, path::PathBuf, process::ExitCode};
+use std::{path::PathBuf, process::ExitCode};
 
 use agent::parse::{KINDS, Kind};
 use anyhow::Context as _;
@@ -22,13 +22,12 @@ impl Parse {
     /// Prints what a parser reads in a file, as JSON.
     pub(crate) fn run(&self) -> anyhow::Result<ExitCode> {
         let kind = Kind::named(&self.kind).with_context(|| format!("there is no kind `{}`\n{}", self.kind, kinds()))?;
-        let mut bytes = Vec::new();
-        if self.file.as_os_str() == "-" {
-            std::io::stdin().read_to_end(&mut bytes)?;
+        let bytes = if self.file.as_os_str() == "-" {
+            types::read_within(std::io::stdin(), agent::MAX_FILE_BYTES).context("cannot read standard input")?
         } else {
-            bytes = types::read_file(&self.file, agent::MAX_FILE_BYTES)
-                .with_context(|| format!("cannot read {}", self.file.display()))?;
-        }
+            types::read_file(&self.file, agent::MAX_FILE_BYTES)
+                .with_context(|| format!("cannot read {}", self.file.display()))?
+        };
         // Decoded as the agent decodes the output of commands.
         let value = kind.read(&String::from_utf8_lossy(&bytes))?;
         write_json(&mut std::io::stdout().lock(), &value)?;

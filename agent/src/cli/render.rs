@@ -2,7 +2,7 @@
 
 use std::{
     fs, io,
-    io::{IsTerminal as _, Read as _, Write as _},
+    io::{IsTerminal as _, Write as _},
     net::Ipv4Addr,
     os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _},
     path::{Path, PathBuf},
@@ -186,10 +186,8 @@ fn named(files: &RenderedFiles, server: DhcpServer) -> Vec<(Only, &'static str, 
 /// Reads a response.
 fn read(path: &Path) -> anyhow::Result<NetworkConfig> {
     let text = match path.to_str() {
-        Some("-") => {
-            let mut bytes = Vec::new();
-            io::stdin().read_to_end(&mut bytes).and_then(|_| types::decode_text(&bytes).map_err(io::Error::from))
-        }
+        Some("-") => types::read_within(io::stdin(), agent::MAX_FILE_BYTES)
+            .and_then(|bytes| types::decode_text(&bytes).map_err(io::Error::from)),
         _ => types::read_document(path, agent::MAX_FILE_BYTES),
     };
     let name = if path.as_os_str() == "-" { "standard input".into() } else { path.display().to_string() };

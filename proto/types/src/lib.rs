@@ -26,7 +26,7 @@ pub use machine_id::{MachineId, MachineIdError, MachineKind};
 pub use nearest::{did_you_mean, nearest};
 pub use nesting::{MAX_LEVELS, nesting};
 pub use printable::{one_line, printable};
-pub use regular_file::{open_file, read_file, read_text};
+pub use regular_file::{open_file, read_file, read_text, read_within};
 pub use sku::{BillOfMaterials, Components, Sku};
 pub use text::{TextError, decode_text, plain_spaces, read_document, read_pem, read_secret, typographic_hint};
 pub use timestamp::Timestamp;

@@ -3,7 +3,7 @@
 
 use std::{
     fs::{File, OpenOptions},
-    io::{self, Read as _},
+    io::{self, Read},
     os::unix::fs::OpenOptionsExt as _,
     path::Path,
 };
@@ -29,8 +29,16 @@ pub fn open_file(path: &Path) -> io::Result<File> {
 /// # Errors
 /// If it cannot be read, is not a regular file, or has more than `most` bytes.
 pub fn read_file(path: &Path, most: u64) -> io::Result<Vec<u8>> {
+    read_within(open_file(path)?, most)
+}
+
+/// All of a stream, such as standard input.
+///
+/// # Errors
+/// If it cannot be read, or has more than `most` bytes.
+pub fn read_within(stream: impl Read, most: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    open_file(path)?.take(most.saturating_add(1)).read_to_end(&mut bytes)?;
+    stream.take(most.saturating_add(1)).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > most {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it has more than {most} bytes")));
     }

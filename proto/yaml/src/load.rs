@@ -28,6 +28,11 @@ pub struct Limits {
 /// How many bytes of text aliases may add to a file.
 const ALIASED_BYTES: usize = 64 << 20;
 
+/// A file may have so many commas, and one more for each few bytes. The parser holds all of `[…]` or `{…}` before it
+/// yields the first value, with hundreds of bytes for each comma.
+const FREE_COMMAS: usize = 200_000;
+const BYTES_PER_COMMA: usize = 6;
+
 /// What a node expands to.
 #[derive(Clone, Copy, Default)]
 struct Size {
@@ -54,6 +59,9 @@ pub(crate) fn load(text: &str, limits: Limits) -> Result<Node, Error> {
     // The parser would take it for the end of the file.
     if let Some(line) = text.lines().position(|line| line.contains('\0')) {
         return Err(Error::new(line + 1, "has a NUL byte: the file is damaged, or not a text"));
+    }
+    if text.bytes().filter(|byte| *byte == b',').count() > FREE_COMMAS + text.len() / BYTES_PER_COMMA {
+        return Err(Error::new(0, "the file has too many values for its size"));
     }
     let repaired = layout::repaired(&text);
     let mut loader = Loader {

@@ -90,6 +90,7 @@ fn aliases_and_nesting_are_bounded() {
     for (text, expected) in [
         (chain(12, 9), "values with its aliases expanded"),
         (long, "bytes with its aliases expanded"),
+        (format!("[{}]", "0,".repeat(400_000)), "too many values"),
         (chain(100, 1), "nested deeper"),
         ("[".repeat(10_000), "nested deeper"),
         ("- ".repeat(10_000), "nested deeper"),

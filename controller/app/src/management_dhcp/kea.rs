@@ -17,6 +17,8 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Kea parses every reservation, and reads its lease file again.
 const CONFIG_TIMEOUT: Duration = Duration::from_secs(600);
 const LEASES_PER_PAGE: usize = 1_000;
+/// Limit for an answer. A page of leases has less than a MiB.
+const MAX_ANSWER_BYTES: u64 = 16 << 20;
 
 /// Result codes of commands.
 const SUCCESS: u8 = 0;
@@ -137,7 +139,9 @@ impl Kea {
             let request = format!(r#"{{"command": "{command}", "arguments": {}}}"#, arguments.trim());
             stream.write_all(request.as_bytes()).await?;
             let mut answer = Vec::new();
-            stream.read_to_end(&mut answer).await?;
+            if stream.take(MAX_ANSWER_BYTES + 1).read_to_end(&mut answer).await? as u64 > MAX_ANSWER_BYTES {
+                return Err(io::Error::other(format!("its answer has more than {MAX_ANSWER_BYTES} bytes")));
+            }
             io::Result::Ok(answer)
         };
         let answer =

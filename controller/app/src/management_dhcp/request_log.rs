@@ -3,7 +3,7 @@
 use std::{
     collections::VecDeque,
     fs::File,
-    io::{self, BufRead as _, BufReader, Seek as _},
+    io::{self, BufRead as _, BufReader, Read as _, Seek as _},
     os::unix::fs::MetadataExt as _,
     path::Path,
 };
@@ -12,6 +12,8 @@ use types::{MacAddress, Timestamp};
 
 /// Requests whose fate may still be logged. Kea can work on several at once.
 const OPEN_REQUESTS: usize = 64;
+/// A longer line is dropped in parts of this size.
+const MAX_LINE_BYTES: u64 = 64 << 10;
 
 /// A request of a MAC was dropped at this time.
 pub(super) type Refusal = (MacAddress, Timestamp);
@@ -47,7 +49,11 @@ impl RequestLog {
     fn read_to_end(&mut self) -> io::Result<Vec<Refusal>> {
         let mut refusals = Vec::new();
         while let Some(file) = &mut self.file {
-            file.read_until(b'\n', &mut self.partial)?;
+            file.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut self.partial)?;
+            if self.partial.len() as u64 >= MAX_LINE_BYTES {
+                self.partial.clear();
+                continue;
+            }
             if !self.partial.ends_with(b"\n") {
                 break;
             }
@@ -112,7 +118,7 @@ mod tests {
         assert_eq!(log.read(&path).unwrap(), []);
         write!(file, "{end}{}", received(4)).unwrap();
         fs::rename(&path, dir.path().join("log.1")).unwrap();
-        fs::write(&path, dropped(4) + dropped(5).as_str()).unwrap();
+        fs::write(&path, "\0".repeat(200_000) + "\n" + dropped(4).as_str() + dropped(5).as_str()).unwrap();
         assert_eq!(log.read(&path).unwrap(), [refusal(2), refusal(4)]);
     }
 }

@@ -10,6 +10,8 @@ use crate::{
 
 /// Most pages of one collection. An iDRAC has fifty members on each.
 const MAX_PAGES: usize = 20;
+/// Most members on all of them.
+const MAX_MEMBERS: usize = 10_000;
 
 /// The id of a collection's member, with which its path ends.
 pub(crate) fn id_of(path: &str) -> &str {
@@ -84,6 +86,9 @@ impl Call<'_> {
                 _ => return Err(self.unexpected(format!("{path} has no list `Members`"))),
             };
             let before = members.len();
+            if before + links.len() > MAX_MEMBERS {
+                return Err(self.unexpected(format!("{path} has more than {MAX_MEMBERS} members")));
+            }
             for member in links.iter().filter_map(link) {
                 members.extend(Some(self.own_path(&member)?).filter(|member| !members.contains(member)));
             }

@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    io::{self, Read},
+    io,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
 };
@@ -78,11 +78,11 @@ impl Example {
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
+    const MAX_BYTES: u64 = 64 << 20;
     let fault = |error: io::Error| Failure::Usage(format!("cannot read {}: {error}", path.display()));
     if path.as_os_str() == "-" {
-        let mut bytes = Vec::new();
-        io::stdin().read_to_end(&mut bytes).map_err(fault)?;
+        let bytes = types::read_within(io::stdin(), MAX_BYTES).map_err(fault)?;
         return types::decode_text(&bytes).map_err(|error| fault(error.into()));
     }
-    types::read_document(path, 64 << 20).map_err(fault)
+    types::read_document(path, MAX_BYTES).map_err(fault)
 }
