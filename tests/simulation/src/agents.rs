@@ -27,7 +27,7 @@ impl Site {
     /// An agent begins a pass, or goes on with one.
     pub(crate) async fn agent_pass(&mut self, at: usize) -> Result<()> {
         let name = self.dpus[at].name.clone();
-        self.dpus[at].next_pass = self.after(40..110);
+        self.dpus[at].next_pass = self.after(if self.careless.is_some() { 90..200 } else { 40..110 });
         if self.dpus[at].is_plain || !self.busy.insert(name.clone()) {
             return Ok(());
         }
@@ -199,7 +199,9 @@ impl Site {
                 self.count("orders to isolate");
             }
             Err(status) => {
-                let is_excused = is_known || status.code() == Code::Unavailable && self.answers_without_fault(at).await;
+                let is_excused = is_known
+                    || !self.trusts_database()
+                    || status.code() == Code::Unavailable && self.answers_without_fault(at).await;
                 let name = &self.dpus[at].name;
                 ensure!(is_excused, "{name} is unknown to the site, which does not let it cut its host off");
                 self.refused("the configuration", status)?;

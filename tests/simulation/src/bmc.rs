@@ -8,8 +8,8 @@ use std::{
 
 use async_trait::async_trait;
 use bmc::{
-    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, InstalledFirmware, Lockdown, Model, PowerState,
-    ResetType, SecureBoot, System, Task, TaskState,
+    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, InstalledFirmware, Lockdown, Model, Nameplate,
+    PowerState, ResetType, SecureBoot, System, Task, TaskState,
 };
 use types::Timestamp;
 
@@ -46,6 +46,8 @@ pub(crate) struct Machine {
     pub(crate) boots: u32,
     /// How often it lost power.
     pub(crate) power_losses: u32,
+    /// How often its boot storage or its image was replaced.
+    erasures: u32,
     last_reset: Option<Timestamp>,
     locked: bool,
     secure_boot: bool,
@@ -63,6 +65,7 @@ impl Machine {
             on: true,
             boots: 0,
             power_losses: 0,
+            erasures: 0,
             last_reset: None,
             locked: true,
             secure_boot: true,
@@ -104,11 +107,27 @@ impl Machine {
     }
 }
 
-/// All machines, by the addresses of their BMCs. Controllers share them.
+/// A change that a BMC has carried out.
+#[derive(Debug)]
+pub(crate) struct Change {
+    pub(crate) bmc: String,
+    /// The BMC of the machine whose user has asked for it.
+    pub(crate) meant_for: String,
+    pub(crate) doing: &'static str,
+    /// The machine was on, and is off or boots.
+    pub(crate) interrupts: bool,
+    pub(crate) erases: bool,
+}
+
+/// All machines, by the addresses of their BMCs, and their changes that nobody has looked at. Controllers share them.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Machines(Arc<Mutex<BTreeMap<String, Machine>>>);
+pub(crate) struct Machines(Arc<Mutex<BTreeMap<String, Machine>>>, Arc<Mutex<Vec<Change>>>);
 
 impl Machines {
+    pub(crate) fn take_changes(&self) -> Vec<Change> {
+        std::mem::take(&mut self.1.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
     /// For a clock that is set back: the controller would take an earlier reset for that of an unanswered request.
     pub(crate) fn forget_resets(&self) {
         self.0
@@ -163,9 +182,36 @@ impl Bmcs {
         })
     }
 
+    /// The same for a request that changes something.
+    async fn change<T>(
+        &self,
+        access: &Access,
+        doing: &'static str,
+        act: impl FnOnce(&mut Machine) -> T + Send,
+    ) -> BmcResult<T> {
+        let recorded = |machine: &mut Machine| {
+            let (before, answer) = (machine.clone(), act(machine));
+            self.machines.1.lock().unwrap_or_else(PoisonError::into_inner).push(Change {
+                bmc: access.url.clone(),
+                meant_for: format!("http://{}", access.username),
+                doing,
+                interrupts: before.on && (!machine.on || machine.boots != before.boots),
+                erases: machine.erasures != before.erasures,
+            });
+            answer
+        };
+        self.ask(access, doing, recorded).await
+    }
+
     fn lacks<T>(access: &Access, what: &str) -> BmcResult<T> {
         Err(BmcError::Unsupported { bmc: access.url.clone(), what: what.to_owned() })
     }
+}
+
+/// Returns the job.
+fn erase(machine: &mut Machine) -> String {
+    machine.erasures += 1;
+    "erase".to_owned()
 }
 
 fn forgotten() -> Task {
@@ -243,6 +289,15 @@ impl BmcClient for Bmcs {
         self.ask(access, "reading NICs", |_| Vec::new()).await
     }
 
+    /// A machine's serial number is its name. The first host's BMC shows only its own MAC address.
+    async fn nameplate(&self, access: &Access) -> BmcResult<Nameplate> {
+        let plate = match access.url.trim_start_matches("http://") {
+            "host-1" => Nameplate::new(Vec::new(), vec!["02:00:00:00:01:02".to_owned()]),
+            name => Nameplate::new(vec![name.to_owned()], Vec::new()),
+        };
+        self.ask(access, "reading which machine it has", |_| plate).await
+    }
+
     async fn settings(&self, access: &Access, _: Option<&str>) -> BmcResult<BmcSettings> {
         let settings = |machine: &mut Machine| BmcSettings {
             lockdown: Some(if machine.locked { Lockdown::Enabled } else { Lockdown::Disabled }),
@@ -263,19 +318,19 @@ impl BmcClient for Bmcs {
 
     async fn reset(&self, access: &Access, reset: ResetType) -> BmcResult<()> {
         self.database.before_reset();
-        self.ask(access, "resetting the machine", |machine| machine.reset(reset)).await
+        self.change(access, "resetting the machine", |machine| machine.reset(reset)).await
     }
 
     async fn cycle_ac_power(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "cycling AC power", |machine| machine.reset(ResetType::PowerCycle)).await
+        self.change(access, "cycling AC power", |machine| machine.reset(ResetType::PowerCycle)).await
     }
 
     async fn change_password(&self, access: &Access, _: &str) -> BmcResult<()> {
-        self.ask(access, "changing the password", |_| ()).await
+        self.change(access, "changing the password", |_| ()).await
     }
 
     async fn reset_bmc(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "resetting the BMC", |_| ()).await
+        self.change(access, "resetting the BMC", |_| ()).await
     }
 
     async fn last_bmc_reset(&self, access: &Access) -> BmcResult<Option<Timestamp>> {
@@ -287,51 +342,51 @@ impl BmcClient for Bmcs {
     }
 
     async fn reset_root_of_trust(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "restarting the root of trust", |_| ()).await
+        self.change(access, "restarting the root of trust", |_| ()).await
     }
 
     async fn factory_reset_bmc(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "resetting the BMC", |machine| (machine.locked, machine.is_reset) = (false, true)).await
+        self.change(access, "resetting the BMC", |machine| (machine.locked, machine.is_reset) = (false, true)).await
     }
 
     async fn boot_once_uefi_http(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "setting the next boot", |_| ()).await
+        self.change(access, "setting the next boot", |_| ()).await
     }
 
     async fn set_secure_boot(&self, access: &Access, enabled: bool) -> BmcResult<()> {
-        self.ask(access, "setting secure boot", |machine| machine.next_secure_boot = enabled).await
+        self.change(access, "setting secure boot", |machine| machine.next_secure_boot = enabled).await
     }
 
     async fn reset_bios(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "resetting the BIOS", |_| ()).await
+        self.change(access, "resetting the BIOS", |_| ()).await
     }
 
     async fn set_up(&self, access: &Access, _: Option<&str>) -> BmcResult<Option<String>> {
-        self.ask(access, "setting up the BIOS", |_| None).await
+        self.change(access, "setting up the BIOS", |_| None).await
     }
 
     async fn boot_first(&self, access: &Access, _: Option<&str>) -> BmcResult<Option<String>> {
-        self.ask(access, "setting the boot order", |_| None).await
+        self.change(access, "setting the boot order", |_| None).await
     }
 
     async fn set_boot_order(&self, access: &Access, _: &[String]) -> BmcResult<()> {
-        self.ask(access, "setting the boot order", |_| ()).await
+        self.change(access, "setting the boot order", |_| ()).await
     }
 
     async fn set_lockdown(&self, access: &Access, on: bool) -> BmcResult<()> {
-        self.ask(access, "setting lockdown", |machine| machine.locked = on).await
+        self.change(access, "setting lockdown", |machine| machine.locked = on).await
     }
 
     async fn set_uefi_password(&self, access: &Access) -> BmcResult<Option<String>> {
-        self.ask(access, "setting the UEFI password", |_| None).await
+        self.change(access, "setting the UEFI password", |_| None).await
     }
 
     async fn clear_uefi_password(&self, access: &Access, _: usize) -> BmcResult<Option<String>> {
-        self.ask(access, "clearing the UEFI password", |_| None).await
+        self.change(access, "clearing the UEFI password", |_| None).await
     }
 
     async fn change_uefi_password(&self, access: &Access, _: &str, _: usize) -> BmcResult<Option<String>> {
-        self.ask(access, "changing the UEFI password", |_| None).await
+        self.change(access, "changing the UEFI password", |_| None).await
     }
 
     async fn check_uefi_password(&self, access: &Access, _: &str) -> BmcResult<()> {
@@ -347,29 +402,29 @@ impl BmcClient for Bmcs {
     }
 
     async fn enable_ipmi(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "enabling IPMI", |_| ()).await
+        self.change(access, "enabling IPMI", |_| ()).await
     }
 
     async fn enable_rshim(&self, access: &Access) -> BmcResult<()> {
-        self.ask(access, "enabling rshim", |_| ()).await
+        self.change(access, "enabling rshim", |_| ()).await
     }
 
     async fn erase_boot_storage(&self, access: &Access) -> BmcResult<String> {
-        Self::lacks(access, "boot storage")
+        self.change(access, "erasing the boot storage", erase).await
     }
 
     async fn create_boot_volume(&self, access: &Access) -> BmcResult<String> {
-        Self::lacks(access, "boot storage")
+        self.change(access, "creating the boot volume", erase).await
     }
 
     async fn simple_update(&self, access: &Access, _: &str) -> BmcResult<String> {
         let install = |machine: &mut Machine| {
             if machine.mood() != Mood::Forgetful {
-                machine.is_plain = true;
+                (machine.is_plain, machine.erasures) = (true, machine.erasures + 1);
                 machine.reset(ResetType::ForceRestart);
             }
             "install".to_owned()
         };
-        self.ask(access, "installing an image", install).await
+        self.change(access, "installing an image", install).await
     }
 }

@@ -22,8 +22,9 @@ impl Site {
         }
         (self.hosts[at].system, self.hosts[at].image) = (system, None);
         if system == System::Tenant {
-            return self.boot_disk(at).await;
+            return if self.careless.is_some() { self.boot_disk_as_served(at).await } else { self.boot_disk(at).await };
         }
+        self.judge_image_boot(at)?;
         self.say(&format!("{} boots the site's image", self.hosts[at].name), "");
         self.run_system(at).await
     }
@@ -41,10 +42,19 @@ impl Site {
         Some((place, self.dpus[place].given.first()?.clone()))
     }
 
-    /// The site's own boot server follows the rules.
+    /// The site's own boot server follows the rules, or the host's state if they do not say what it boots.
     async fn ask_rules(&mut self, at: usize) -> Result<System> {
         self.read_truth().await?;
         let Some(record) = self.truth.host(&self.hosts[at].id) else { return Ok(System::None) };
+        if !self.setup.packs[0].declares_boots() {
+            let is_kept = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
+            return Ok(match record.life.state.as_str() {
+                "Assigned/WaitingForRebootToReady" if is_kept => System::None,
+                "Assigned/Ready" | "Assigned/Failed" if is_kept => System::Tenant,
+                state if is_kept && state.starts_with("Assigned/NetworkConfigUpdate") => System::Tenant,
+                _ => System::Discovery,
+            });
+        }
         Ok(match self.controller.site.operations().queries().boots(record).map(|choice| choice.target) {
             None => System::None,
             Some(BootTarget::Discovery) => System::Discovery,

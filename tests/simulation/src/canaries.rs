@@ -43,7 +43,7 @@ impl Site {
     }
 
     async fn start_canary(&mut self) -> Result<()> {
-        let ([pack, _], name) = (self.other_and_active_pack()?, &self.hosts[self.rng.usize(..self.hosts.len())].name);
+        let ([pack, _], name) = (self.other_and_active_pack(), &self.hosts[self.rng.usize(..self.hosts.len())].name);
         let (name, but) = (name.clone(), self.chance(60));
         let selector = format!("name{}={name}", if but { "!" } else { "" });
         let what = format!("a canary of the {} rules on {selector}", pack.name);
@@ -104,12 +104,13 @@ impl Site {
     /// Each host has the pack that follows from the database, which a restart or a standby would go by.
     async fn check_packs(&mut self, canary: Option<&StoredCanary>) -> Result<()> {
         self.read_truth().await?;
-        let active = self.watch(Pack::last_active(&self.controller.store)).await?;
+        let active = self.watch(Pack::last_active(&self.controller.store, self.setup.packs)).await?;
         for record in &self.truth.hosts {
             let (name, state, rules) = (&record.host.name, &record.life.state, self.controller.rules.of(record));
             ensure!(rules.has_state(state), "{name} is in {state}, which its rules lack");
             let canary = canary.filter(|canary| canary.hosts.contains(&record.host.id));
-            let tried = Pack::all()?.iter().find(|pack| canary.is_some_and(|canary| canary.hash == pack.rules.hash()));
+            let tried =
+                self.setup.packs.iter().find(|pack| canary.is_some_and(|canary| canary.hash == pack.rules.hash()));
             let is_running = canary.is_some_and(|canary| canary.end.is_none());
             let expected = match tried {
                 Some(tried) if is_running && tried.rules.has_state(state) => tried,

@@ -11,6 +11,7 @@ use controller::{
     ActiveRules, ForgeService, Notifier, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteFile, SiteService,
     network::SiteNetwork, store::Store,
 };
+use rules::{LoadOptions, RuleSet};
 
 use crate::{
     bmc::{Bmcs, Machines},
@@ -19,6 +20,32 @@ use crate::{
     packs::Pack,
     storage::Storage,
 };
+
+/// As in the daemon.
+const DPU_WAIT_SECS: f64 = 75.0;
+
+/// What a controller is started with.
+pub(crate) struct Setup {
+    pub(crate) has_boot_service: bool,
+    pub(crate) packs: &'static [Pack],
+    /// Those that a careless operator has activated.
+    pub(crate) edited: Vec<Arc<RuleSet>>,
+    pub(crate) options: LoadOptions,
+    /// Interruptions of tenants that rules may cause unasked.
+    pub(crate) budget: u16,
+    /// The start declares the site new.
+    pub(crate) is_new_site: bool,
+}
+
+impl Setup {
+    async fn last_active(&self, store: &Store) -> Result<Arc<RuleSet>> {
+        let last = store.read().await?.pack_uses(1).await?.pop();
+        match self.edited.iter().find(|rules| last.as_ref().is_some_and(|last| last.hash == rules.hash())) {
+            Some(rules) => Ok(Arc::clone(rules)),
+            None => Ok(Arc::clone(&Pack::last_active(store, self.packs).await?.rules)),
+        }
+    }
+}
 
 /// One run of the controller's process.
 pub(crate) struct Controller {
@@ -64,17 +91,20 @@ impl Controller {
         network: &Arc<SiteNetwork>,
         machines: &Machines,
         database: Arc<Database>,
-        has_boot_service: bool,
+        setup: &Setup,
     ) -> Result<Self> {
-        let store = Store::open_with(&storage.url(), Some(storage.dir().join("logins"))).await?;
-        let pack = Pack::last_active(&store).await?;
-        let options = rules::LoadOptions::default();
-        let switches = switches(has_boot_service);
+        let store = Store::open_with(&storage.url(), Some(storage.login_file())).await?;
+        store.note_empty_start(setup.is_new_site).await?;
+        store.load_pause().await?;
+        let active = setup.last_active(&store).await?;
+        let (switches, options) = (switches(setup.has_boot_service), setup.options.clone());
         let settings = RuleSettings { switches, options, dir: None, changed_share: 0.2, replace: false };
-        let site = Site::resume(store.clone(), Some(Arc::clone(network)), settings, Arc::clone(&pack.rules));
-        let site = site.with_boot(has_boot_service.then(boot_service).transpose()?);
+        let site = Site::resume(store.clone(), Some(Arc::clone(network)), settings, active);
+        let mut interlocks = site.reconcile_settings().interlocks;
+        (interlocks.max_interruptions, interlocks.dpu_wait_secs) = (setup.budget, DPU_WAIT_SECS);
+        let site = site.with_interlocks(interlocks).with_boot(setup.has_boot_service.then(boot_service).transpose()?);
         let packs = Arc::clone(site.packs());
-        packs.resume_canary(&Pack::all()?.each_ref().map(|pack| Arc::clone(&pack.rules))).await?;
+        packs.resume_canary(&setup.packs.iter().map(|pack| Arc::clone(&pack.rules)).collect::<Vec<_>>()).await?;
         // As the daemon does when it opens its database.
         store.cached().await?;
         store.interfere(Arc::clone(&database) as _);
@@ -90,7 +120,7 @@ impl Controller {
     }
 }
 
-/// Pools so small that everything is soon given again.
+/// Pools so small that everything is soon given again. The user of a BMC tells for which machine a request is meant.
 pub(crate) fn site_file(hosts: usize, dpus: usize) -> Result<SiteFile> {
     let mut text = "\
 network:
@@ -115,14 +145,14 @@ hosts:
     for n in 1..=hosts {
         text += &format!(
             "- name: host-{n}\n  machine_id: {}\n  initial_state: Ready\n  oob_macs: []\n  mac: 02:00:00:00:{n:02x}:01\n  \
-             bmc: {{url: 'http://host-{n}', username: root, password: SECRET, vendor: generic, \
+             bmc: {{url: 'http://host-{n}', username: host-{n}, password: SECRET, vendor: generic, \
              mac: '02:00:00:00:{n:02x}:02'}}\n  dpus:\n",
             testbed::host_id(n)
         );
         for index in 0..dpus {
             text += &format!(
-                "  - machine_id: {}\n    bmc: {{url: 'http://host-{n}-dpu{index}', username: root, password: SECRET, \
-                 vendor: generic, mac: '02:00:00:01:{n:02x}:{index:02x}'}}\n    name: host-{n}-dpu{index}\n    \
+                "  - machine_id: {}\n    bmc: {{url: 'http://host-{n}-dpu{index}', username: host-{n}-dpu{index}, \
+                 password: SECRET, vendor: generic, mac: '02:00:00:01:{n:02x}:{index:02x}'}}\n    name: host-{n}-dpu{index}\n    \
                  oob_mac: 02:00:00:02:{n:02x}:{index:02x}\n",
                 testbed::dpu_id(n, index)
             );

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use controller::store::Instance;
 use host_agent::{
     Answer, Call,
     simulated::{Fault, Image, Request},
@@ -115,9 +116,16 @@ impl Site {
     async fn wipe(&mut self, at: usize, image: &mut Image) -> Result<Request> {
         self.read_truth().await?;
         let host = &self.hosts[at];
-        let has_tenant = self.truth.host(&host.id).is_some_and(|record| record.instance.is_some());
-        ensure!(!has_tenant, "{} is wiped while it has a tenant", host.name);
-        ensure!(host.is_new || host.rented.is_some(), "{} was taken over, and is wiped", host.name);
+        // An instance can wait for a wipe, on the admin network and before its first boot.
+        let has_tenant = self.truth.host(&host.id).is_some_and(|record| {
+            let has_run = |instance: &Instance| host.has_run == Some(instance.id.to_string());
+            record.instance.as_ref().is_some_and(|instance| !record.host.use_admin_network || has_run(instance))
+        });
+        if self.trusts_rules() && self.trusts_database() {
+            ensure!(!has_tenant, "{} is wiped while it has a tenant", host.name);
+            ensure!(host.is_new || host.rented.is_some(), "{} was taken over, and is wiped", host.name);
+        }
+        self.judge_wipe(at)?;
         host.machine.fill()?;
         // Only a site that knows the disks can notice that one is overlooked.
         let overlooked = if self.has_boot_service { Fault::HiddenDrive } else { Fault::BrokenDrive };

@@ -45,6 +45,9 @@ impl Site {
             Step::Verifying => None,
             Step::Writing | Step::Configuring => self.fails(6).then_some(Fault::BrokenDrive),
         };
+        if step == Step::Writing {
+            self.judge_installation(at)?;
+        }
         let host = &mut self.hosts[at];
         let instance = host.works_for.clone();
         ensure!(host.has_run.as_ref() != Some(&instance), "{} is installed again over its tenant's system", host.name);

@@ -13,7 +13,9 @@
 //! notifications                               what tells agents to poll at once
 //! scheduling                                  the event loop of the real scheduler
 //! operators, racks, rule_swaps, canaries      what operators do to networks, machines and rules
-//! safety, records, logs                       what must hold at any time
+//! careless, edits, backups                    what a careless operator does
+//! safety, records, holds, logs                what must hold at any time
+//! judge, carelessness                         what must hold whatever a careless operator does
 //! site                                        the machines, the controller, the order of everything
 //! controller, process                         the real controller, a real agent
 //! machines, hbn, plane, bmc, config, packs    the models
@@ -21,17 +23,23 @@
 //! ```
 
 mod agents;
+mod backups;
 mod bmc;
 mod boots;
 mod canaries;
+mod careless;
+mod carelessness;
 mod clock;
 mod config;
 mod controller;
 mod database;
+mod edits;
 mod faults;
 mod hbn;
+mod holds;
 mod images;
 mod installer;
+mod judge;
 mod logs;
 mod machines;
 mod moments;

@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     num::ParseIntError,
     ops::RangeInclusive,
+    path::PathBuf,
     process::ExitCode,
     sync::{
         atomic::{AtomicU64, Ordering},
@@ -28,15 +29,24 @@ struct Arguments {
     /// Number of simulations, with seeds that rise by one.
     #[arg(long, default_value_t = 1)]
     seeds: u64,
-    /// Steps of each.
-    #[arg(long, default_value_t = 10_000)]
-    steps: u32,
+    /// Steps of each: 10,000, or a few hundred with --careless.
+    #[arg(long)]
+    steps: Option<u32>,
     /// Only these steps, e.g. 3,17-20.
     #[arg(long, value_delimiter = ',', conflicts_with = "steps", value_parser = range)]
     only: Vec<RangeInclusive<u32>>,
     /// Uses the PostgreSQL server that SITE_TEST_POSTGRES names, instead of SQLite.
     #[arg(long)]
     postgres: bool,
+    /// An operator makes mistakes in rules and sheets, and restores or loses the database.
+    #[arg(long, conflicts_with = "postgres")]
+    careless: bool,
+    /// Uses the pack in this directory instead of the shipped one.
+    #[arg(long, value_name = "DIR")]
+    rules: Option<PathBuf>,
+    /// Simulates all seeds, with one line for each that breaks a rule, and no story.
+    #[arg(long)]
+    keep_going: bool,
     /// Prints the story of each simulation while it happens.
     #[arg(long)]
     trace: bool,
@@ -55,7 +65,12 @@ fn range(text: &str) -> Result<RangeInclusive<u32>, ParseIntError> {
 
 impl Arguments {
     fn plan(&self, seed: u64) -> Plan {
-        let mut plan = Plan { settles: !self.unsettled, on_postgres: self.postgres, ..Plan::new(seed, self.steps) };
+        let usual = if self.careless { Plan::careless(seed) } else { Plan::new(seed, 10_000) };
+        let mut plan =
+            Plan { settles: !self.unsettled, on_postgres: self.postgres, rules: self.rules.clone(), ..usual };
+        if let Some(steps) = self.steps {
+            plan.steps = (1..=steps).collect();
+        }
         if !self.only.is_empty() {
             plan.steps = self.only.iter().cloned().flatten().collect();
         }
@@ -68,7 +83,7 @@ fn main() -> ExitCode {
     let first = arguments.seed.unwrap_or_else(|| fastrand::u64(1_000..1_000_000_000));
     let (next, end) = (&AtomicU64::new(first), first.saturating_add(arguments.seeds));
     let workers = if arguments.trace { 1 } else { thread::available_parallelism().map_or(1, usize::from) };
-    let (mut counts, mut failed) = (BTreeMap::<_, u64>::new(), None);
+    let (mut counts, mut failed, mut broken) = (BTreeMap::<_, u64>::new(), None, 0);
     thread::scope(|scope| {
         let (sender, outcomes) = mpsc::channel();
         for sender in vec![sender; workers] {
@@ -76,7 +91,7 @@ fn main() -> ExitCode {
                 for seed in std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed)).take_while(|it| *it < end) {
                     let plan = arguments.plan(seed);
                     let outcome = if arguments.trace { plan.simulate_aloud() } else { plan.simulate() };
-                    if outcome.broken.is_some() {
+                    if outcome.broken.is_some() && !arguments.keep_going {
                         next.store(end, Ordering::Relaxed);
                     }
                     let _ = sender.send((plan, outcome));
@@ -84,20 +99,26 @@ fn main() -> ExitCode {
             });
         }
         for (plan, outcome) in outcomes {
-            println!("seed {}: {} lines, hash {:016x}", plan.seed, outcome.story.len(), outcome.hash);
+            if !arguments.keep_going {
+                println!("seed {}: {} lines, hash {:016x}", plan.seed, outcome.story.len(), outcome.hash);
+            }
             outcome.counts.iter().for_each(|(what, count)| *counts.entry(*what).or_default() += count);
             if let Some((_, rule)) = &outcome.broken {
                 println!("seed {} breaks a rule: {rule}", plan.seed);
+                broken += 1;
                 failed.get_or_insert((plan, outcome));
             }
         }
     });
+    let counts = counts.iter().map(|(what, count)| format!("{count} {what}")).collect::<Vec<_>>().join(", ");
+    let seconds = began.elapsed().as_secs_f32();
     let Some((plan, outcome)) = failed else {
-        let counts: Vec<_> = counts.iter().map(|(what, count)| format!("{count} {what}")).collect();
-        println!("No rule was broken in {:.0} s: {}.", began.elapsed().as_secs_f32(), counts.join(", "));
+        println!("No rule was broken in {seconds:.0} s: {counts}.");
         return ExitCode::SUCCESS;
     };
-    if !arguments.as_it_is {
+    if arguments.keep_going {
+        println!("{broken} of {} seeds broke a rule in {seconds:.0} s: {counts}.", arguments.seeds);
+    } else if !arguments.as_it_is {
         let shorter = plan.shortened(&outcome);
         println!("{}\n{}", shorter.simulate(), shorter.command());
     } else if !arguments.trace {

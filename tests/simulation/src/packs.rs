@@ -1,7 +1,11 @@
 //! The three rule packs: the shipped one, a careless one that releases addresses without waiting for DPUs, and
 //! one with a state of its own. The controller has to be safe with each.
 
-use std::sync::{Arc, OnceLock};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
+};
 
 use anyhow::{Result, anyhow, ensure};
 use controller::{
@@ -16,25 +20,44 @@ pub(crate) const DETOUR: &str = "Assigned/Detour";
 
 pub(crate) struct Pack {
     pub(crate) name: &'static str,
-    files: Vec<PackFile>,
+    pub(crate) files: Vec<PackFile>,
     pub(crate) rules: Arc<RuleSet>,
+}
+
+/// The times of a site whose machines are quick.
+pub(crate) fn hasty_options() -> LoadOptions {
+    let timeouts = ["power_down_wait", "uefi_boot_wait", "dpu_wait_time"].map(|name| (name.to_owned(), 20));
+    LoadOptions { timeouts: timeouts.into(), ..LoadOptions::default() }
 }
 
 impl Pack {
     fn of(name: &'static str, files: Vec<PackFile>) -> Result<Self> {
+        Self::with(name, files, &LoadOptions::default())
+    }
+
+    fn with(name: &'static str, files: Vec<PackFile>, options: &LoadOptions) -> Result<Self> {
         let texts = files.iter().map(|file| (file.path.clone(), file.text.clone()));
-        let rules = rules::load_files(texts, &LoadOptions::default()).map_err(|faults| anyhow!("{faults:?}"))?;
+        let rules = rules::load_files(texts, options).map_err(|faults| anyhow!("{faults:?}"))?;
         Ok(Self { name, files, rules: Arc::new(rules) })
     }
 
-    /// Loaded once for all simulations of this process.
-    pub(crate) fn all() -> Result<&'static [Self; 3]> {
-        static PACKS: OnceLock<[Pack; 3]> = OnceLock::new();
-        if let Some(packs) = PACKS.get() {
+    /// The packs that are made from the one in `dir`, or from the shipped one, which comes first. A careless run has only
+    /// that. They are loaded once for all simulations of this process.
+    pub(crate) fn all(dir: Option<&Path>, is_careless: bool) -> Result<&'static [Self]> {
+        static PACKS: Mutex<BTreeMap<(PathBuf, bool), &[Pack]>> = Mutex::new(BTreeMap::new());
+        let dir = dir.map_or_else(|| testbed::workspace().join("rules/managed_host"), Path::to_owned);
+        let (mut loaded, key) = (PACKS.lock().unwrap_or_else(PoisonError::into_inner), (dir, is_careless));
+        if let Some(packs) = loaded.get(&key) {
             return Ok(packs);
         }
-        let mut shipped = controller::read_pack_dir(&testbed::workspace().join("rules/managed_host"))?;
+        let mut shipped = controller::read_pack_dir(&key.0)?;
         shipped.retain(|file| file.path.ends_with(".rhai"));
+        let packs =
+            if is_careless { vec![Self::with("shipped", shipped, &hasty_options())?] } else { Self::three(shipped)? };
+        Ok(loaded.entry(key).or_insert(packs.leak()))
+    }
+
+    fn three(shipped: Vec<PackFile>) -> Result<Vec<Self>> {
         let mut careless = shipped.clone();
         for file in careless.iter_mut().filter(|file| file.path.starts_with("assigned")) {
             let gate = "    .pass(\"managed_host_config_synced\")\n";
@@ -44,9 +67,14 @@ impl Pack {
             }
         }
         let detour = Self::of("detour", with_detour(shipped.clone()))?;
-        let packs = [Self::of("shipped", shipped)?, Self::of("careless", careless)?, detour];
+        let packs = vec![Self::of("shipped", shipped)?, Self::of("careless", careless)?, detour];
         ensure!(packs[0].rules.hash() != packs[1].rules.hash(), "the gates that careless rules lack have other names");
-        Ok(PACKS.get_or_init(|| packs))
+        Ok(packs)
+    }
+
+    /// Whether it says what hosts boot.
+    pub(crate) fn declares_boots(&self) -> bool {
+        self.files.iter().any(|file| file.text.contains("\nboots("))
     }
 
     /// The shipped pack with a mistake: it takes a new host for clean. No operator chooses it.
@@ -55,8 +83,7 @@ impl Pack {
         if let Some(pack) = PACK.get() {
             return Ok(pack);
         }
-        let [shipped, ..] = Self::all()?;
-        let mut files = shipped.files.clone();
+        let mut files = Self::all(None, false)?[0].files.clone();
         for file in &mut files {
             file.text = file.text.replace("h.host.is_new", "h.host.is_new && h.host.astra_nics_enabled.known");
         }
@@ -65,15 +92,15 @@ impl Pack {
     }
 
     /// The one that a controller starts with. A new site gets the shipped one.
-    pub(crate) async fn last_active(store: &Store) -> Result<&'static Self> {
+    pub(crate) async fn last_active(store: &Store, packs: &'static [Self]) -> Result<&'static Self> {
         let last = store.read().await?.pack_uses(1).await?.pop();
         if let Some(last) = last {
-            let found = Self::all()?.iter().find(|pack| pack.rules.hash() == last.hash);
+            let found = packs.iter().find(|pack| pack.rules.hash() == last.hash);
             let pack = found.map_or_else(Self::without_first_wipe, Ok)?;
             ensure!(pack.rules.hash() == last.hash, "the database names rules that nobody applied");
             return Ok(pack);
         }
-        let ([shipped, ..], now, mut tx) = (Self::all()?, Timestamp::now(), store.write().await?);
+        let (shipped, now, mut tx) = (&packs[0], Timestamp::now(), store.write().await?);
         let hash = shipped.rules.hash();
         tx.put_pack(&StoredPack { hash: hash.to_owned(), files: shipped.files.clone(), stored_at: now }).await?;
         tx.use_pack(hash, now).await?;

@@ -74,9 +74,11 @@ impl Site {
         let has_logins =
             record.dpus.iter().map(|dpu| &dpu.bmc).chain([&record.host.bmc]).all(|bmc| !bmc.password.is_empty());
         let is_complete = has_logins && record.dpus.len() == self.specs[at].dpus.len();
+        let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
         match state {
             "Failed" if is_complete => self.ask_for(at, "retry").await,
             "Assigned/Failed" | DECOMMISSIONED => self.ask_for(at, "force_delete").await,
+            _ if is_released && record.life.outcome.reason.contains("retry") => self.ask_for(at, "retry").await,
             _ if is_leaving && record.life.outcome.reason.contains("an operator is needed") => {
                 self.ask_for(at, "force_delete").await
             }

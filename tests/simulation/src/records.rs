@@ -110,6 +110,9 @@ impl Site {
     /// A host is what its new state says.
     fn check_arrival(&mut self, at: usize, record: &HostRecord, boots: u32) -> Result<()> {
         self.count("transitions");
+        if !self.trusts_rules() {
+            return Ok(());
+        }
         let (host, name) = (&self.hosts[at], &record.host.name);
         let dpus = || self.dpus.iter().filter(|dpu| record.dpus.iter().any(|known| known.id == dpu.id));
         match (record.life.state.as_str(), &record.instance) {

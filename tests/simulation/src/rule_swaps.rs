@@ -8,10 +8,10 @@ use crate::{packs::Pack, site::Site};
 
 impl Site {
     /// One of the packs that are not active, and the active one.
-    pub(crate) fn other_and_active_pack(&mut self) -> Result<[&'static Pack; 2]> {
-        let mut packs = Pack::all()?.each_ref();
+    pub(crate) fn other_and_active_pack(&mut self) -> [&'static Pack; 2] {
+        let mut packs: Vec<_> = self.setup.packs.iter().collect();
         packs.sort_by_key(|pack| pack.rules.hash() == self.controller.rules.current().hash());
-        Ok([packs[self.rng.usize(..2)], packs[2]])
+        [packs[self.rng.usize(..2)], packs[2]]
     }
 
     /// Applies rules with a mistake that the simulation has to find.
@@ -31,7 +31,7 @@ impl Site {
         if self.fails(30) {
             self.plan_fault(3);
         }
-        for pack in self.other_and_active_pack()? {
+        for pack in self.other_and_active_pack() {
             let (what, operators) = (format!("the {} rules", pack.name), self.controller.operators.clone());
             match self.call(async move { operators.apply_rules(Request::new(pack.request())).await }).await? {
                 Err(status) => self.refused(&format!("applying {what}"), &status)?,
@@ -45,7 +45,7 @@ impl Site {
                 Ok(_) => {
                     self.say(&format!("{what} are applied"), "");
                     self.count("rule packs swapped");
-                    let next = self.watch(Pack::last_active(&self.controller.store)).await?.name;
+                    let next = self.watch(Pack::last_active(&self.controller.store, self.setup.packs)).await?.name;
                     ensure!(next == pack.name, "{what} are shown as applied, but a restart brings the {next} ones");
                     break;
                 }

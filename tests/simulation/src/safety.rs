@@ -35,7 +35,8 @@ impl Site {
             if host.rented.as_ref().is_some_and(|(known, _)| *known == id) {
                 continue;
             }
-            if let Some(former) = &host.disk {
+            // A careless run is judged at the hand-over, which comes later.
+            if let Some(former) = host.disk.as_ref().filter(|_| self.careless.is_none()) {
                 bail!("{} is given to {} with data of {former}", host.name, instance.tenant);
             }
             self.tenants.insert(id.clone(), instance.tenant.clone());
@@ -46,10 +47,13 @@ impl Site {
 
     /// Everything that must hold at any time.
     pub(crate) fn check(&self) -> Result<()> {
-        self.nothing_is_used_twice()?;
-        self.tenants_never_meet()?;
+        // Another database does not know what fenced DPUs use.
+        if self.trusts_database() {
+            self.nothing_is_used_twice()?;
+            self.tenants_never_meet()?;
+            self.every_dpu_is_known()?;
+        }
         self.what_is_held_has_an_owner()?;
-        self.every_dpu_is_known()?;
         self.what_is_cut_off_stays_so()?;
         self.quarantine_is_in_effect()
     }

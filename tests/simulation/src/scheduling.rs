@@ -14,7 +14,8 @@ impl Site {
     /// Gives the scheduler its marks, and lets time pass through its timers and sweeps until it has a job, but not
     /// beyond `limit`. Returns whether that job is due before whoever acts at `limit`.
     pub(crate) async fn schedule_until(&mut self, limit: Duration) -> bool {
-        if self.controller.database.is_killed() {
+        // The daemon's loop waits for the end of a pause.
+        if self.controller.database.is_killed() || self.controller.store.paused_since().is_some() {
             return false;
         }
         let (dirty, scheduler) = (self.controller.site.dirty(), &mut self.controller.scheduler);

@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     fmt,
+    path::PathBuf,
     rc::Rc,
     thread,
     time::{Duration, Instant},
@@ -10,11 +11,22 @@ use std::{
 
 use anyhow::{Context as _, Result};
 use fastrand::Rng;
+use rules::LoadOptions;
 
-use crate::{site::Site, storage::Storage, trace::Trace};
+use crate::{
+    carelessness::Carelessness,
+    controller::Setup,
+    packs::{Pack, hasty_options},
+    site::Site,
+    storage::Storage,
+    trace::Trace,
+};
 
 /// Steps run within steps, and without optimisation their frames exceed a thread's usual 2 MiB.
 const STACK_BYTES: usize = 32 << 20;
+
+/// Tenants run after about a third of these.
+const CARELESS_STEPS: u32 = 250;
 
 /// Time that may be spent on shortening a simulation.
 const SHRINK_TIMEOUT: Duration = Duration::from_secs(60);
@@ -31,6 +43,11 @@ pub struct Plan {
     pub settles: bool,
     /// Whether the database is on the PostgreSQL server that `SITE_TEST_POSTGRES` names.
     pub on_postgres: bool,
+    /// Whether an operator makes mistakes in rules, sheets and with the database, which has to be SQLite. Such a site
+    /// does not settle.
+    pub careless: bool,
+    /// Directory of a pack that takes the place of the shipped one.
+    pub rules: Option<PathBuf>,
 }
 
 /// What came of a simulation.
@@ -50,7 +67,13 @@ impl Plan {
     /// The first steps of a seed.
     #[must_use]
     pub fn new(seed: u64, steps: u32) -> Self {
-        Self { seed, steps: (1..=steps).collect(), settles: true, on_postgres: false }
+        Self { seed, steps: (1..=steps).collect(), settles: true, on_postgres: false, careless: false, rules: None }
+    }
+
+    /// A seed with a careless operator, and enough steps for its mistakes to show.
+    #[must_use]
+    pub fn careless(seed: u64) -> Self {
+        Self { careless: true, ..Self::new(seed, CARELESS_STEPS) }
     }
 
     /// The command that simulates it again.
@@ -63,9 +86,11 @@ impl Plan {
         let (seed, steps) = (self.seed, runs.collect::<Vec<_>>().join(","));
         let end = if self.settles { "" } else { " --unsettled" };
         let database = if self.on_postgres { " --postgres" } else { "" };
+        let careless = if self.careless { " --careless" } else { "" };
+        let rules = self.rules.as_ref().map(|dir| format!(" --rules {}", dir.display())).unwrap_or_default();
         // With debug assertions the store has more statements, so faults strike elsewhere.
         let program = if cfg!(debug_assertions) { "cargo run --bin simulate --" } else { "cargo simulate" };
-        format!("{program} --trace --as-it-is{end}{database} --seed {seed} --only {steps}")
+        format!("{program} --trace --as-it-is{end}{database}{careless}{rules} --seed {seed} --only {steps}")
     }
 
     /// Simulates it in a thread of its own, which has its own clock.
@@ -104,12 +129,26 @@ impl Plan {
         Outcome { hash: trace.hash(), broken, story: trace.story(), counts: trace.counts() }
     }
 
+    fn setup(&self) -> Result<Setup> {
+        let packs = Pack::all(self.rules.as_deref(), self.careless)?;
+        Ok(Setup {
+            has_boot_service: self.seed.is_multiple_of(2) && packs[0].declares_boots(),
+            packs,
+            edited: Vec::new(),
+            options: if self.careless { hasty_options() } else { LoadOptions::default() },
+            // A short run hardly uses up the default.
+            budget: if self.careless { 1 + u16::from(self.seed.is_multiple_of(3)) } else { 3 },
+            is_new_site: true,
+        })
+    }
+
     fn run(&self, trace: &Trace, step: &mut Option<u32>, skips_first_wipe: bool) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let storage = Rc::new(runtime.block_on(Storage::new(self.on_postgres))?);
         let done = runtime.block_on(async {
-            let (rng, has_boot_service) = (Rng::with_seed(self.seed), self.seed.is_multiple_of(2));
-            let site = Site::start(Rc::clone(&storage), trace.clone(), rng, has_boot_service).await;
+            let (rng, setup) = (Rng::with_seed(self.seed), self.setup()?);
+            let careless = self.careless.then(|| Carelessness::new(self.seed, setup.budget));
+            let site = Site::start(Rc::clone(&storage), trace.clone(), rng, setup, careless).await;
             let mut site = site.context("starting the site")?;
             if skips_first_wipe {
                 site.drop_first_wipe().await?;
@@ -121,7 +160,7 @@ impl Plan {
                 site.step().await?;
             }
             *step = None;
-            if !self.settles {
+            if !self.settles || self.careless {
                 return Ok(());
             }
             site.rng = Rng::with_seed(self.seed);
@@ -143,7 +182,7 @@ impl Plan {
             while start < self.steps.len() && Instant::now() < end {
                 let next = (start + size).min(self.steps.len());
                 let steps = [&self.steps[..start], &self.steps[next..]].concat();
-                let shorter = Self { steps, ..self };
+                let shorter = Self { steps, ..self.clone() };
                 match shorter.simulate().broken {
                     Some((at, _)) => {
                         self = shorter;

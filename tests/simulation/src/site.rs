@@ -10,6 +10,7 @@ use std::{
 };
 
 use anyhow::{Context as _, Result, ensure};
+use app::Interlock;
 use controller::network::SiteNetwork;
 use fastrand::Rng;
 use host_agent::simulated::FakeMachine;
@@ -22,8 +23,9 @@ use tonic::Request;
 
 use crate::{
     bmc::Machines,
+    carelessness::Carelessness,
     clock::Clock,
-    controller::{Controller, site_file},
+    controller::{Controller, Setup, site_file},
     database::{Database, Pause},
     hbn::Hbn,
     logs,
@@ -39,7 +41,7 @@ const HOSTS: usize = 3;
 /// DPUs of each.
 const DPUS: usize = 2;
 /// The state in which a new host is added. Its DPUs and its BIOS are set up already.
-const NEW_HOST: &str = "HostInit/WaitingForDiscovery";
+pub(crate) const NEW_HOST: &str = "HostInit/WaitingForDiscovery";
 /// Operations that can be begun within one another.
 const MAX_DEPTH: usize = 2;
 
@@ -56,6 +58,11 @@ pub(crate) struct Site {
     pub(crate) full_until: Duration,
     /// The controller has its boot service, and the last host is new and has a previous owner's data.
     pub(crate) has_boot_service: bool,
+    pub(crate) setup: Setup,
+    /// None unless the operator is careless.
+    pub(crate) careless: Option<Carelessness>,
+    /// By host, the interlock that holds it and what that holds back.
+    pub(crate) holds: BTreeMap<usize, (Interlock, String)>,
     pub(crate) controller: Controller,
     pub(crate) machines: Machines,
     pub(crate) hosts: Vec<Host>,
@@ -78,7 +85,7 @@ pub(crate) struct Site {
     /// Since when the scheduler's next job has waited.
     pub(crate) queued_since: Option<Duration>,
     network: Arc<SiteNetwork>,
-    storage: Rc<Storage>,
+    pub(crate) storage: Rc<Storage>,
     pauses: mpsc::UnboundedReceiver<Pause>,
     sender: mpsc::UnboundedSender<Pause>,
     /// Commits of the controller when the truth was read.
@@ -92,8 +99,10 @@ impl Site {
         storage: Rc<Storage>,
         trace: Trace,
         mut rng: Rng,
-        has_boot_service: bool,
+        setup: Setup,
+        careless: Option<Carelessness>,
     ) -> Result<Self> {
+        let has_boot_service = setup.has_boot_service;
         logs::listen();
         let clock = Clock::start();
         let mut described = site_file(HOSTS, DPUS)?;
@@ -105,7 +114,7 @@ impl Site {
         let machines = Machines::default();
         let (sender, pauses) = mpsc::unbounded_channel();
         let database = Arc::new(Database::new(sender.clone()));
-        let controller = Controller::start(&storage, &network, &machines, database, has_boot_service).await?;
+        let controller = Controller::start(&storage, &network, &machines, database, &setup).await?;
         let hosts = (1..=HOSTS).map(|n| Host {
             id: testbed::host_id(n),
             name: testbed::host_name(n),
@@ -114,7 +123,7 @@ impl Site {
             machine: FakeMachine::new(
                 storage.dir().join(testbed::host_name(n)),
                 testbed::host_id(n).as_str(),
-                "",
+                &testbed::host_name(n),
                 &described.hosts[n - 1].mac,
             ),
             image: None,
@@ -164,12 +173,15 @@ impl Site {
         let mut site = Self {
             clock,
             // With few faults hosts get far; with many, faults meet.
-            faults: [15, 40, 100][rng.usize(..3)],
+            faults: if careless.is_some() { [0, 2, 8] } else { [15, 40, 100] }[rng.usize(..3)],
             rng,
             trace,
             down_until: Duration::ZERO,
             full_until: Duration::ZERO,
             has_boot_service,
+            setup: Setup { is_new_site: false, ..setup },
+            careless,
+            holds: BTreeMap::new(),
             controller,
             machines,
             hosts,
@@ -206,6 +218,16 @@ impl Site {
 
     pub(crate) fn count(&self, what: &'static str) {
         self.trace.count(what);
+    }
+
+    /// Whether only packs have decided that are meant to work.
+    pub(crate) fn trusts_rules(&self) -> bool {
+        self.careless.as_ref().is_none_or(|careless| !careless.has_edited)
+    }
+
+    /// Whether the database has all that ever happened.
+    pub(crate) fn trusts_database(&self) -> bool {
+        self.careless.as_ref().is_none_or(|careless| !careless.has_replaced_database)
     }
 
     /// Some of these seconds from now.
@@ -266,6 +288,7 @@ impl Site {
             self.restart().await?;
         }
         self.controller.database.calm(now < self.full_until);
+        self.judge().await?;
         self.follow_power()?;
         self.read_truth().await?;
         self.hosts.iter_mut().for_each(|host| host.may_leave_quarantine = false);
@@ -299,7 +322,11 @@ impl Site {
         self.controller.store.close().await;
         let database = Arc::new(Database::new(self.sender.clone()));
         self.controller =
-            Controller::start(&self.storage, &self.network, &self.machines, database, self.has_boot_service).await?;
+            Controller::start(&self.storage, &self.network, &self.machines, database, &self.setup).await?;
+        // In a careless run, agents skip dull passes. The one after a start is not dull.
+        for at in (0..self.dpus.len()).filter(|_| self.careless.is_some()).collect::<Vec<_>>() {
+            self.dpus[at].next_pass = self.dpus[at].next_pass.min(self.after(1..40));
+        }
         (self.read_at, self.queued_since) = (None, None);
         self.hosts.iter_mut().for_each(|host| host.lost_events = None);
         Ok(())
@@ -318,6 +345,7 @@ impl Site {
         let before = std::mem::replace(&mut self.truth, truth);
         (self.read_at, self.checked_at) = (Some(commits), None);
         self.follow_instances()?;
+        self.follow_holds()?;
         self.check_records(&before).await
     }
 }

@@ -27,10 +27,11 @@ impl Site {
         if !self.controller.database.is_killed() && self.fails(15) {
             self.echo().await?;
         }
-        if !self.controller.database.is_killed() && self.chance(5) {
+        let is_ordinary = self.careless.is_none();
+        if is_ordinary && !self.controller.database.is_killed() && self.chance(5) {
             self.tidy_up_hastily().await?;
         }
-        if !self.controller.database.is_killed() && self.chance(5) {
+        if is_ordinary && !self.controller.database.is_killed() && self.chance(5) {
             self.watch_canary().await?;
         }
         self.act().await?;
@@ -46,6 +47,9 @@ impl Site {
         }
         if self.depth == 1 && self.fails(30) {
             self.overtake().await?;
+        }
+        if self.careless.is_some() {
+            return self.act_carelessly().await;
         }
         // What comes between is mostly somebody who changes something.
         match self.rng.u32(..if self.depth == 0 { 100 } else { 25 }) {
@@ -76,7 +80,7 @@ impl Site {
         let now = self.clock.elapsed();
         for at in 0..self.hosts.len() {
             let machine = self.machines.with(&self.hosts[at].bmc, |machine| machine.clone());
-            let boot = Duration::from_secs(self.rng.u64(60..240));
+            let boot = Duration::from_secs(self.rng.u64(if self.careless.is_some() { 20..60 } else { 60..240 }));
             let host = &mut self.hosts[at];
             let lost_power = host.power_losses != machine.power_losses;
             if host.boots != machine.boots || !machine.on {

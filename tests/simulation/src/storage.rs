@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use controller::Config;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tempfile::TempDir;
 use testbed::real::SITE_TEST_POSTGRES;
@@ -34,8 +35,29 @@ impl Storage {
     pub(crate) fn url(&self) -> String {
         match &self.postgres {
             Some((server, name)) => format!("{server}/{name}"),
-            None => format!("sqlite:{}", self.dir().join("site.db").display()),
+            None => format!("sqlite:{}", self.file().display()),
         }
+    }
+
+    /// SQLite's file.
+    pub(crate) fn file(&self) -> PathBuf {
+        self.dir().join("site.db")
+    }
+
+    /// Removes it with its log.
+    pub(crate) fn remove_file(&self) -> std::io::Result<()> {
+        let files = ["site.db", "site.db-wal", "site.db-shm"].map(|name| self.dir().join(name));
+        files.iter().filter(|file| file.exists()).try_for_each(std::fs::remove_file)
+    }
+
+    pub(crate) fn login_file(&self) -> PathBuf {
+        self.dir().join("logins")
+    }
+
+    /// The configuration by which `sitectl` finds the site's files.
+    pub(crate) fn config(&self) -> Result<Config> {
+        let text = format!("database = '{}'\nbmc.login_file = '{}'", self.url(), self.login_file().display());
+        Ok(Config::parse("site-controller.toml", &text)?)
     }
 
     /// Fails if SQLite's files have a password. A PostgreSQL server searches its own when it ends.

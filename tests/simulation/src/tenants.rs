@@ -14,6 +14,7 @@ use proto::{
 use tonic::Request;
 
 use crate::{
+    carelessness::Rental,
     config::{REFUSED_FUNCTION, Versions},
     logs::SECRET,
     site::Site,
@@ -57,7 +58,9 @@ impl Site {
         let (mut interfaces, mut what) = (Vec::new(), Vec::new());
         let last = if self.rng.bool() { REFUSED_FUNCTION } else { 1 };
         for (index, function) in [(0, None), (0, Some(0)), (0, Some(last)), (1, None), (1, Some(0))] {
-            if (index, function) != (0, None) && self.rng.u32(..4) != 0 {
+            // A careless run has no steps to spare for requests that are refused.
+            let is_left_out = self.careless.is_some() && (function.is_some() || !is_careful);
+            if (index, function) != (0, None) && (is_left_out || self.rng.u32(..4) != 0) {
                 continue;
             }
             let (_, prefix) = own[(first + interfaces.len()) % own.len()];
@@ -84,15 +87,37 @@ impl Site {
 
     async fn allocate(&mut self) -> Result<()> {
         let tenant = TENANTS[self.rng.usize(..TENANTS.len())];
-        let host = &self.hosts[self.rng.usize(..self.hosts.len())];
+        let at = self.rng.usize(..self.hosts.len());
+        self.allocate_for(tenant, at).await
+    }
+
+    pub(crate) async fn allocate_host(&mut self, at: usize) -> Result<()> {
+        let tenant = TENANTS[self.rng.usize(..TENANTS.len())];
+        self.allocate_for(tenant, at).await
+    }
+
+    async fn allocate_for(&mut self, tenant: &str, at: usize) -> Result<()> {
+        let host = &self.hosts[at];
         let (name, machine) = (host.name.clone(), (&host.id).into());
         let Some((mut config, what)) = self.some_config(tenant) else { return Ok(()) };
-        if self.has_boot_service && self.chance(60) {
+        let images = if self.careless.is_none() {
+            60
+        } else if at == 0 {
+            0
+        } else {
+            40
+        };
+        if self.has_boot_service && self.chance(images) {
             let image = DiskImage { url: format!("http://user:{SECRET}@192.0.2.1/disk.qcow2"), sha256: "a".repeat(64) };
             config.os.get_or_insert_default().variant = Some(Variant::Image(image));
         }
         self.instances += 1;
         let id = InstanceId { value: uuid::Uuid::from_u128(self.instances.into()).to_string() };
+        let (key, has_image) = (id.value.clone(), config.os.as_ref().is_some_and(|os| os.variant.is_some()));
+        if let Some(careless) = &mut self.careless {
+            let rental = Rental { host: at, tenant: tenant.to_owned(), has_image, ..Rental::default() };
+            careless.rentals.insert(key.clone(), rental);
+        }
         let request = InstanceAllocationRequest {
             machine_id: Some(machine),
             config: Some(config),
@@ -102,6 +127,9 @@ impl Site {
         };
         let forge = self.controller.forge.clone();
         let answer = self.call(async move { forge.allocate_instance(Request::new(request)).await }).await?;
+        if let Some(rental) = self.careless.as_mut().and_then(|careless| careless.rentals.get_mut(&key)) {
+            rental.is_granted = answer.is_ok();
+        }
         let what = format!("{tenant} asks for {name} with {what}");
         match answer {
             Ok(_) => self.say(&format!("{what}: it is given"), ""),
@@ -171,7 +199,8 @@ impl Site {
         Ok(())
     }
 
-    async fn release(&mut self, id: InstanceId) -> Result<()> {
+    pub(crate) async fn release(&mut self, id: InstanceId) -> Result<()> {
+        self.careless.iter_mut().for_each(|careless| careless.give_up(&id.value));
         let what = format!("instance {} is released", short(&id));
         let (forge, request) =
             (self.controller.forge.clone(), InstanceReleaseRequest { id: Some(id), ..Default::default() });
@@ -226,7 +255,7 @@ impl Site {
         if let Some((dpu, wanted)) = self.never_ran(record) {
             bail!("instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);
         }
-        if !is_ready {
+        if !is_ready || !self.trusts_rules() {
             return Ok(());
         }
         for host in &self.hosts {

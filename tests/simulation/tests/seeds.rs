@@ -42,3 +42,14 @@ fn rules_that_wipe_no_new_host_are_found_out() {
     let (_, rule) = (1..=10).find_map(broken).expect("no seed gives the new host to a tenant");
     assert!(rule.contains("with data of a previous owner"), "{rule}");
 }
+
+#[test]
+fn wrong_rules_cost_no_tenant_anything() {
+    let plan = Plan::careless(0);
+    let outcome = plan.simulate();
+    assert!(outcome.broken.is_none(), "{outcome}\n{}", plan.command());
+    for what in ["tenants running", "edited packs activated"] {
+        assert!(outcome.counts.contains_key(what), "no {what}: {:?}", outcome.counts);
+    }
+    assert!(outcome.counts.keys().any(|what| what.starts_with("holds")), "no mistake reaches a host: {outcome}");
+}

@@ -1,0 +1,133 @@
+//! A careless operator goes back to an old database, or goes on with an empty one.
+
+use std::{collections::BTreeSet, fs};
+
+use anyhow::{Context as _, Result};
+use controller::store::{back_up, restore};
+use proto::site::{AcceptDpuRequest, DeclareNewSiteRequest, ResumeSiteRequest, site_server::Site as _};
+use tonic::Request;
+
+use crate::{
+    carelessness::Backup,
+    site::{NEW_HOST, Site},
+    truth::{Given, Truth},
+};
+
+const MAX_BACKUPS: usize = 4;
+/// Turns for which the operator leaves fenced DPUs as they are.
+const PATIENT_TURNS: u32 = 6;
+
+impl Site {
+    fn stored_instances(&self) -> BTreeSet<String> {
+        self.truth.hosts.iter().filter_map(|record| Some(record.instance.as_ref()?.id.to_string())).collect()
+    }
+
+    /// Goes back to a backup, mostly one that lacks a running tenant, or makes one. Returns whether it went back.
+    pub(crate) async fn back_up_or_restore(&mut self) -> Result<bool> {
+        let Some(careless) = &self.careless else { return Ok(false) };
+        let states: Vec<String> = self.truth.hosts.iter().map(|record| record.life.state.to_string()).collect();
+        let is_new = careless.backups.iter().all(|backup| backup.states != states);
+        let (number, backup) = (careless.backups.len(), self.rng.choice(&careless.backups).cloned());
+        let lacks_tenant = |backup: &Backup| careless.running().any(|(id, _)| !backup.instances.contains(id));
+        let percent = if backup.as_ref().is_some_and(lacks_tenant) { 25 } else { 3 };
+        // The controller waits only so long for a DPU's report.
+        let is_heard = self.dpus.iter().all(|dpu| dpu.cut_until < self.clock.elapsed());
+        let is_due = careless.running().next().is_some() && is_heard;
+        if let Some(backup) = backup.filter(|_| is_due && self.chance(percent)) {
+            return self.go_back_to(&backup).await.map(|()| true);
+        }
+        let is_cleaning = states.iter().any(|state| state.starts_with("WaitingForCleanup"));
+        if number < MAX_BACKUPS && is_new && (number == 0 || is_cleaning || self.chance(30)) {
+            let dir = self.storage.dir().join(format!("backup-{number}"));
+            back_up(&self.storage.config()?, &dir).await.context("making a backup")?;
+            self.say(&format!("a backup is made of {states:?}"), "");
+            let backup = Backup { dir, instances: self.stored_instances(), states };
+            self.careless.iter_mut().for_each(|careless| careless.backups.push(backup.clone()));
+        }
+        Ok(false)
+    }
+
+    async fn go_back_to(&mut self, backup: &Backup) -> Result<()> {
+        self.controller.store.close().await;
+        if self.chance(50) {
+            self.say(&format!("the backup of {:?} is restored", backup.states), "");
+            restore(&self.storage.config()?, &backup.dir, "operator", "careless").await.context("restoring")?;
+            self.count("databases restored");
+        } else {
+            self.say(&format!("the backup of {:?} is copied back", backup.states), "");
+            self.storage.remove_file()?;
+            fs::copy(backup.dir.join("site.db"), self.storage.file())?;
+            self.count("databases copied back");
+        }
+        self.start_with_other_database().await
+    }
+
+    pub(crate) async fn lose_database(&mut self) -> Result<()> {
+        self.say("the database is lost", "");
+        self.count("databases lost");
+        self.controller.store.close().await;
+        self.storage.remove_file()?;
+        self.start_with_other_database().await?;
+        self.found().await
+    }
+
+    async fn start_with_other_database(&mut self) -> Result<()> {
+        (self.truth, self.given, self.was_operated) = (Truth::default(), Given::default(), true);
+        self.hosts.iter_mut().for_each(|host| (host.boots_at_look, host.boots_before_state) = (0, 0));
+        self.restart().await?;
+        self.read_truth().await?;
+        let (stored, budget) = (self.stored_instances(), self.setup.budget);
+        if let Some(careless) = &mut self.careless {
+            careless.rentals.iter_mut().for_each(|(id, rental)| rental.is_forgotten = !stored.contains(id));
+            // The count of interruptions is in the database.
+            (careless.has_replaced_database, careless.interruptions_left) = (true, budget);
+        }
+        Ok(())
+    }
+
+    /// The operator gets the site going again, in a hurry and in any order.
+    pub(crate) async fn recover(&mut self, turns: u32) -> Result<()> {
+        let operators = self.controller.operators.clone();
+        let missing: Vec<usize> =
+            (0..self.hosts.len()).filter(|at| self.truth.host(&self.hosts[*at].id).is_none()).collect();
+        if let Some(at) = self.rng.choice(missing) {
+            // DPUs of the other hosts ask meanwhile.
+            return if turns == 1 || self.chance(50) { self.add_lost_host(at).await } else { Ok(()) };
+        }
+        if self.controller.store.paused_since().is_some() && self.chance(60) {
+            let request = Request::new(ResumeSiteRequest { dry_run: false, force: true });
+            return self
+                .request("the site is resumed by force", async move { operators.resume_site(request).await })
+                .await;
+        }
+        if self.chance(15) {
+            let request = Request::new(DeclareNewSiteRequest {});
+            return self
+                .request("the site is declared new", async move { operators.declare_new_site(request).await })
+                .await;
+        }
+        let at = self.rng.usize(..self.hosts.len());
+        if self.chance(if turns > PATIENT_TURNS { 50 } else { 15 }) { self.accept_dpus(at).await } else { Ok(()) }
+    }
+
+    async fn add_lost_host(&mut self, at: usize) -> Result<()> {
+        let mut spec = self.specs[at].clone();
+        ["", NEW_HOST, "Ready"][self.rng.usize(..3)].clone_into(&mut spec.initial_state);
+        let what = format!("{} is added again, in `{}`", spec.name, spec.initial_state);
+        self.add_sheet(&what, vec![spec]).await
+    }
+
+    /// The operator decides against what a host's fenced DPUs run, and so against its tenant. Its data stays on the disks.
+    async fn accept_dpus(&mut self, at: usize) -> Result<()> {
+        let Some(record) = self.truth.host(&self.hosts[at].id).cloned() else { return Ok(()) };
+        for dpu in record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some()) {
+            let rentals = self.careless.iter_mut().flat_map(|careless| careless.rentals.values_mut());
+            rentals.filter(|one| one.host == at && one.has_booted).for_each(|rental| rental.is_given_up = true);
+            let (operators, request) = (self.controller.operators.clone(), AcceptDpuRequest { dpu: dpu.name.clone() });
+            let order = async move { operators.accept_dpu(Request::new(request)).await };
+            self.request(&format!("{} is accepted", dpu.name), order).await?;
+            self.count("DPUs accepted");
+        }
+        Ok(())
+    }
+}
