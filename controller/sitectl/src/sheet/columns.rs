@@ -2,7 +2,7 @@
 
 use super::table::{Row, Table};
 
-/// Rows in which the header is looked for.
+/// Filled rows in which the header is looked for.
 const MAX_TITLE_ROWS: usize = 50;
 
 /// What vendors and operators call a BMC.
@@ -150,8 +150,7 @@ impl<'a> Header<'a> {
     }
 
     pub(super) fn of(row: &'a Row) -> Self {
-        let known =
-            row.cells.iter().enumerate().filter_map(|(column, cell)| Some((column, Field::of_heading(&cell.text)?)));
+        let known = row.cells.iter().filter_map(|(column, cell)| Some((*column, Field::of_heading(&cell.text)?)));
         let known: Vec<_> = known.collect();
         let has_explicit = |field: Field| known.iter().any(|(_, meaning)| *meaning == (field, true));
         let used = known.iter().filter(|(_, (field, is_explicit))| *is_explicit || !has_explicit(*field));

@@ -2,6 +2,7 @@
 //!
 //! Errors name a row and a column, and never a cell's value: in a row whose cells have slipped, any may be a password.
 
+mod archive;
 mod columns;
 mod csv_text;
 mod nico;
@@ -20,7 +21,7 @@ use types::TextError;
 
 use self::{
     columns::Field,
-    rows::{Entry, Rows},
+    rows::{Entry, MAX_HOSTS, Rows},
 };
 
 /// Maximum size of a file in bytes.
@@ -48,6 +49,9 @@ impl Sheet {
         let Some(rows) = rows_of(file, bytes).map_err(|error| format!("{file}: {error}"))? else { return Ok(None) };
         let sheet = Self { file: file.to_owned(), rows };
         let mut errors = sheet.rows.errors.clone();
+        if sheet.rows.entries.len() > MAX_HOSTS {
+            errors.insert(0, format!("lists more than {MAX_HOSTS} hosts: split it"));
+        }
         if errors.is_empty()
             && let Err(faults) = app::check_hosts(&sheet.hosts(), &StatePath::default())
         {

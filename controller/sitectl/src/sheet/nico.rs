@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{
     columns::Field,
-    rows::{Entry, Rows},
+    rows::{Entry, MAX_HOSTS, MAX_VALUES, Rows},
 };
 
 /// Keys with a text, and what errors about it refer to.
@@ -24,13 +24,20 @@ const DPU_SERIALS: &str = "fallback_dpu_serial_numbers";
 const PAUSE: &str = "default_pause_ingestion_and_poweron";
 const OTHER_KEYS: [&str; 6] = [DPU_SERIALS, PAUSE, "metadata", "dpu_mode", "host_lifecycle_profile", "id"];
 
+/// Limits for objects and for other values, which take hundreds of times the memory of their shortest text.
+const MAX_OBJECTS: usize = 30 * MAX_HOSTS;
+const MAX_OTHERS: usize = 200 * MAX_HOSTS;
+
 pub(super) fn rows(text: &str) -> Result<Rows, String> {
+    if text.matches('{').count() > MAX_OBJECTS || text.matches([',', '[']).count() > MAX_OTHERS {
+        return Err(format!("has more values than a list of {MAX_HOSTS} hosts: split it"));
+    }
     // The parser's message is left out, because it may quote the file.
     let file: Value = serde_json::from_str(text)
         .map_err(|error| format!("line {}, column {}: is not valid JSON", error.line(), error.column()))?;
     let machines = file["expected_machines"].as_array().ok_or("`expected_machines` is not a list")?;
     let (mut rows, mut ignored) = (Rows::default(), BTreeSet::new());
-    for (place, machine) in machines.iter().enumerate() {
+    for (place, machine) in machines.iter().enumerate().take(MAX_HOSTS + 1) {
         let row = format!("expected_machines[{place}]");
         let keys = machine.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
         let is_known = |key: &str| OTHER_KEYS.contains(&key) || TEXTS.iter().any(|(known, _)| *known == key);
@@ -66,6 +73,9 @@ fn spec_of(machine: &Value) -> Result<HostSpec, String> {
     let mut dpus = Vec::new();
     match &machine[DPU_SERIALS] {
         Value::Null => {}
+        Value::Array(serials) if serials.len() > MAX_VALUES => {
+            return Err(format!("{DPU_SERIALS}: lists more DPUs than a host can have"));
+        }
         Value::Array(serials) => {
             for serial in serials {
                 dpus.push(DpuSpec { serial: text_of(serial, DPU_SERIALS)?, ..DpuSpec::default() });

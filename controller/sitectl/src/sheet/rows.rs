@@ -15,6 +15,17 @@ const BLANKS: [&str; 7] = ["-", "\u{2013}", "\u{2014}", "n/a", "#n/a", "tbd", "d
 /// What spreadsheets make of a text that looks like a formula.
 const FORMULA_ERRORS: [&str; 5] = ["#NAME?", "#VALUE!", "#REF!", "#DIV/0!", "#NUM!"];
 
+/// As many as the controller takes at once.
+pub(super) const MAX_HOSTS: usize = 10_000;
+/// Limit for a cell that is used, in bytes.
+const MAX_CELL: usize = 4_096;
+/// Limit for the values of one field in a row; more than a host has DPUs.
+pub(super) const MAX_VALUES: usize = 32;
+/// Limit for the columns that are used; more than all fields, with those of each DPU.
+const MAX_USED_COLUMNS: usize = 128;
+/// Letters of a heading that messages show.
+const MAX_HEADING: usize = 60;
+
 const CONVERTED: &str = "the spreadsheet has turned it into a number, a date or a formula, and its text is lost: format \
                          the column as text, and enter it again";
 
@@ -45,11 +56,17 @@ fn trimmed(text: &str) -> &str {
 }
 
 fn heading<'a>(header: &Header<'a>, column: usize) -> &'a str {
-    header.row.cells.get(column).map_or("", |cell| cell.text.as_str())
+    header.row.cell(column).map_or("", |cell| cell.text.as_str())
 }
 
 fn column_name(header: &Header<'_>, column: usize) -> String {
-    format!("column {} ({})", letters(column), trimmed(heading(header, column)).replace('\n', " "))
+    let heading: String = trimmed(heading(header, column)).chars().take(MAX_HEADING).collect();
+    format!("column {} ({})", letters(column), heading.replace('\n', " "))
+}
+
+/// The last column with more than white space.
+fn last_column(row: &Row) -> Option<usize> {
+    row.cells.iter().rfind(|(_, cell)| !trimmed(&cell.text).is_empty()).map(|(column, _)| *column)
 }
 
 impl Rows {
@@ -61,7 +78,10 @@ impl Rows {
             match Header::find(table) {
                 Some(header) => {
                     has_header = true;
-                    rows.read_table(&tab, table, &header);
+                    match &table.fault {
+                        Some(fault) => rows.errors.push(format!("{tab}{fault}")),
+                        None => rows.read_table(&tab, table, &header),
+                    }
                 }
                 None if table.rows.is_empty() => {}
                 None => rows.warnings.push(format!("{tab}which has no header row, is ignored")),
@@ -81,6 +101,11 @@ impl Rows {
     }
 
     fn read_table(&mut self, tab: &str, table: &Table, header: &Header<'_>) {
+        if header.columns.len() > MAX_USED_COLUMNS {
+            self.errors
+                .push(format!("{tab}row {}: has more than {MAX_USED_COLUMNS} known headings", header.row.number));
+            return;
+        }
         for (place, (column, field)) in header.columns.iter().enumerate().filter(|(_, (_, field))| !field.is_list()) {
             if let Some((first, _)) = header.columns.iter().take(place).find(|(_, other)| other == field) {
                 let [first, second] = [*first, *column].map(|column| column_name(header, column));
@@ -92,16 +117,19 @@ impl Rows {
         let is_ignored = |column: &usize| {
             !trimmed(heading(header, *column)).is_empty() && header.columns.iter().all(|(used, _)| used != column)
         };
-        let ignored: Vec<_> =
-            (0..header.row.cells.len()).filter(is_ignored).map(|it| column_name(header, it)).collect();
+        let headed = header.row.cells.iter().map(|(column, _)| *column);
+        let ignored: Vec<_> = headed.filter(is_ignored).map(|it| column_name(header, it)).collect();
         if !ignored.is_empty() {
             self.warnings.push(format!("{tab}ignored: {}", ignored.join(", ")));
         }
         for row in table.rows.iter().filter(|row| row.number > header.row.number) {
             let place = format!("{tab}row {}", row.number);
+            if self.entries.len() > MAX_HOSTS || self.errors.len() > MAX_HOSTS {
+                break;
+            }
             let filled: Vec<&str> =
-                row.cells.iter().map(|cell| trimmed(&cell.text)).filter(|it| !it.is_empty()).collect();
-            let is_header = row.cells.iter().zip(&header.row.cells).all(|(own, of_header)| own.text == of_header.text);
+                row.cells.iter().map(|(_, cell)| trimmed(&cell.text)).filter(|it| !it.is_empty()).collect();
+            let is_header = row.cells.iter().all(|(column, cell)| cell.text == heading(header, *column));
             if filled.is_empty() || is_header {
                 continue;
             }
@@ -116,19 +144,18 @@ impl Rows {
     }
 
     fn read_row(&mut self, place: String, row: &Row, header: &Header<'_>) {
-        let width =
-            header.row.cells.iter().rposition(|cell| !trimmed(&cell.text).is_empty()).map_or(0, |last| last + 1);
-        if let Some(column) =
-            row.cells.iter().rposition(|cell| !trimmed(&cell.text).is_empty()).filter(|it| *it >= width)
-        {
-            let advice = "put a cell with the separator in quotes, or give the column a heading";
-            self.errors.push(format!("{place}, column {}: is beyond the last heading: {advice}", letters(column)));
+        if let Some(column) = last_column(row).filter(|column| Some(*column) > last_column(header.row)).map(letters) {
+            self.errors.push(format!(
+                "{place}, column {column}: is beyond the last heading: clear cell {column}{}, put a cell with the \
+                 separator in quotes, or give the column a heading",
+                row.number
+            ));
             return;
         }
         let (mut values, mut columns) = (BTreeMap::<Field, Vec<String>>::new(), BTreeMap::new());
         let errors = self.errors.len();
         for (column, field) in &header.columns {
-            let (name, cell) = (column_name(header, *column), row.cells.get(*column).cloned().unwrap_or_default());
+            let (name, cell) = (column_name(header, *column), row.cell(*column).cloned().unwrap_or_default());
             match values_of(*field, &cell, heading(header, *column)) {
                 Ok(found) => {
                     let doubt = found.first().filter(|_| field.is_password()).and_then(|text| doubt(text, cell.kind));
@@ -140,6 +167,10 @@ impl Rows {
             columns.entry(*field).or_insert(name);
         }
         if self.errors.len() > errors {
+            return;
+        }
+        if values.values().any(|found| found.len() > MAX_VALUES) {
+            self.errors.push(format!("{place}: lists more DPUs than a host can have"));
             return;
         }
         if !values.iter().any(|(field, found)| field.identifies() && !found.is_empty()) {
@@ -179,6 +210,9 @@ fn doubt(password: &str, kind: Kind) -> Option<&'static str> {
 
 /// The values in a cell: none if it is empty, and several only for DPUs.
 fn values_of(field: Field, cell: &Cell, heading: &str) -> Result<Vec<String>, &'static str> {
+    if cell.text.len() > MAX_CELL {
+        return Err("is too long");
+    }
     let is_exact = !matches!(field, Field::Rack | Field::Type | Field::Sku);
     if is_exact
         && (cell.kind == Kind::Converted || is_scientific(&cell.text) || FORMULA_ERRORS.contains(&cell.text.trim()))

@@ -1,18 +1,35 @@
-//! The cells of a sheet, whatever its format.
+//! The cells of a sheet, whatever its format. Only filled ones are kept, so that a stray cell costs no memory.
+
+/// Limits for what one file has.
+const MAX_ROWS: usize = 100_000;
+const MAX_CELLS: usize = 2_000_000;
+const MAX_TEXT_BYTES: usize = 64 << 20;
 
 /// One table of a file.
+#[derive(Default)]
 pub(super) struct Table {
     /// That of a workbook's tab, if there are several.
     pub(super) name: Option<String>,
+    /// Those with a filled cell, in their order.
     pub(super) rows: Vec<Row>,
+    /// Why it was not read to its end.
+    pub(super) fault: Option<String>,
 }
 
 pub(super) struct Row {
     /// As a spreadsheet shows it, from 1.
     pub(super) number: usize,
-    pub(super) cells: Vec<Cell>,
+    /// The filled ones with their columns, from 0 and in their order.
+    pub(super) cells: Vec<(usize, Cell)>,
     /// Why the row cannot be used.
     pub(super) fault: Option<&'static str>,
+}
+
+impl Row {
+    pub(super) fn cell(&self, column: usize) -> Option<&Cell> {
+        let place = self.cells.binary_search_by_key(&column, |(own, _)| *own).ok()?;
+        self.cells.get(place).map(|(_, cell)| cell)
+    }
 }
 
 #[derive(Clone, Default)]
@@ -30,6 +47,45 @@ pub(super) enum Kind {
     Integer,
     /// A date, a truth value, a fraction or a rounded number.
     Converted,
+}
+
+/// How much of a file has been read.
+#[derive(Default)]
+pub(super) struct Size {
+    rows: usize,
+    cells: usize,
+    bytes: usize,
+}
+
+impl Table {
+    /// Adds a cell after the others, unless it is empty.
+    ///
+    /// # Errors
+    /// If the file gets too large with it.
+    pub(super) fn push(&mut self, number: usize, column: usize, cell: Cell, size: &mut Size) -> Result<(), String> {
+        if cell.text.is_empty() {
+            return Ok(());
+        }
+        (size.cells, size.bytes) = (size.cells + 1, size.bytes + cell.text.len());
+        if let Some(row) = self.rows.last_mut().filter(|row| row.number == number) {
+            row.cells.push((column, cell));
+        } else {
+            size.rows += 1;
+            self.rows.push(Row { number, cells: vec![(column, cell)], fault: None });
+        }
+        let limits = [
+            (size.rows, MAX_ROWS, "filled rows"),
+            (size.cells, MAX_CELLS, "filled cells"),
+            (size.bytes, MAX_TEXT_BYTES, "bytes of text"),
+        ];
+        let Some((_, limit, what)) = limits.into_iter().find(|(count, limit, _)| count > limit) else { return Ok(()) };
+        Err(format!("{}: the file has more than {limit} {what}: keep only the list of hosts", place(number, column)))
+    }
+}
+
+/// A cell as errors name it.
+pub(super) fn place(number: usize, column: usize) -> String {
+    format!("row {number}, column {}", letters(column))
 }
 
 /// The letters of a column, from 0.

@@ -1,3 +1,7 @@
+use std::io::{Cursor, Write as _};
+
+use zip::{CompressionMethod, ZipWriter, write::SimpleFileOptions};
+
 use super::*;
 
 const PLAIN: &str = "Hostname,Service Tag,Model,BMC MAC,BMC IP,BMC User,BMC Password\n\
@@ -92,5 +96,91 @@ fn saved_sheets_keep_their_passwords() {
         };
         let found: Vec<_> = Sheet::read(&samples.join(file)).unwrap().unwrap().hosts().into_iter().map(line).collect();
         assert_eq!(found, wanted);
+    }
+}
+
+fn zipped(files: &[(&str, &str)]) -> Vec<u8> {
+    let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, text) in files {
+        archive.start_file(*name, SimpleFileOptions::default().compression_method(CompressionMethod::Stored)).unwrap();
+        archive.write_all(text.as_bytes()).unwrap();
+    }
+    archive.finish().unwrap().into_inner()
+}
+
+/// A workbook of one host, and of one more cell.
+fn xlsx(column: &str, row: u32, text: &str) -> Vec<u8> {
+    const RELATION: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    let cell = |(column, row, text): (&str, u32, &str)| {
+        format!(r#"<row r="{row}"><c r="{column}{row}" t="inlineStr"><is><t>{text}</t></is></c></row>"#)
+    };
+    let rows = [("A", 1, "Serial"), ("A", 2, "S1"), ("B", 1, "Rack"), (column, row, text)].map(cell).concat();
+    let relation = |kind: &str, to: &str| {
+        format!(r#"<Relationships><Relationship Id="r1" Type="{RELATION}/{kind}" Target="{to}"/></Relationships>"#)
+    };
+    let tabs = format!(r#"<workbook xmlns:r="{RELATION}"><sheets><sheet name="a" r:id="r1"/></sheets></workbook>"#);
+    zipped(&[
+        ("_rels/.rels", &relation("officeDocument", "xl/workbook.xml")),
+        ("xl/workbook.xml", &tabs),
+        ("xl/_rels/workbook.xml.rels", &relation("worksheet", "worksheets/a.xml")),
+        ("xl/worksheets/a.xml", &format!("<worksheet><sheetData>{rows}</sheetData></worksheet>")),
+    ])
+}
+
+/// The same as ODS, with these rows after the host's.
+fn ods(more: &str) -> Vec<u8> {
+    let row = |text| format!("<table:table-row>{}</table:table-row>", ods_cell(1, text));
+    let rows = ["Serial", "S1"].map(row).concat();
+    zipped(&[
+        ("mimetype", "application/vnd.oasis.opendocument.spreadsheet"),
+        ("META-INF/manifest.xml", "<manifest:manifest></manifest:manifest>"),
+        (
+            "content.xml",
+            &format!(r#"<office:body><table:table table:name="a">{rows}{more}</table:table></office:body>"#),
+        ),
+    ])
+}
+
+fn ods_cell(columns: u32, text: &str) -> String {
+    let kind = if text.is_empty() { "" } else { r#"office:value-type="string""# };
+    format!(r#"<table:table-cell table:number-columns-repeated="{columns}" {kind}>{text}</table:table-cell>"#)
+}
+
+fn ods_rows(rows: u32, cells: &str) -> String {
+    format!(r#"<table:table-row table:number-rows-repeated="{rows}">{cells}</table:table-row>"#)
+}
+
+#[test]
+fn a_stray_cell_is_named_or_passed_over() {
+    let gap = ods_rows(1_048_573, &ods_cell(16_384, ""));
+    let stray = ods_rows(1, &[ods_cell(51, ""), ods_cell(1, "x")].concat());
+    let csv = format!("Serial,Rack\nS1\n{}{}x\n", "\n".repeat(1_048_573), ",".repeat(51));
+    for (bytes, cell) in [
+        (xlsx("AZ", 1_048_576, "x"), "AZ1048576"),
+        (xlsx("XFD", 1_048_576, "x"), "XFD1048576"),
+        (ods(&format!("{gap}{stray}")), "AZ1048576"),
+        (csv.into_bytes(), "AZ1048576"),
+    ] {
+        let error = hosts(&bytes).unwrap_err();
+        assert!(error.starts_with("s.csv: row 1048576, column") && error.contains(cell), "{error}");
+    }
+    for bytes in [xlsx("XFD", 1_048_576, " "), xlsx("AZ", 1_048_576, "a note"), ods(&gap)] {
+        assert_eq!(hosts(&bytes).unwrap().into_iter().map(|host| host.serial).collect::<Vec<_>>(), ["S1"]);
+    }
+}
+
+#[test]
+fn a_file_that_would_grow_in_memory_is_refused() {
+    let rows = |count: usize| (0..count).map(|n| format!("S{n}")).collect::<Vec<_>>().join("\n");
+    for (bytes, error) in [
+        (format!("Serial,Rack\nS1\n{}\n", ",".repeat(20_000)).into_bytes(), "row 3: has more than 16384 columns"),
+        (format!("sep=,\nSerial\n{}", rows(100_000)).into_bytes(), "more than 100000 filled rows"),
+        (format!("sep=,\nSerial\n{}", rows(10_001)).into_bytes(), "more than 10000 hosts"),
+        (format!("Serial,DPU serials\nS1,{}\n", "a ".repeat(99)).into_bytes(), "row 2: lists more DPUs"),
+        (ods(&ods_rows(1_000_000, &ods_cell(1, &"x".repeat(999)))), "when unpacked"),
+        (format!(r#"{{"expected_machines": [{}0]}}"#, "{},".repeat(400_000)).into_bytes(), "has more values"),
+    ] {
+        let found = hosts(&bytes).unwrap_err();
+        assert!(found.contains(error), "{error}: {found}");
     }
 }
