@@ -1,7 +1,11 @@
 //! Trust on first use for the TLS keys of BMCs. The database has them, so they survive a restart, a takeover and a
 //! restore.
 
-use std::time::Duration;
+use std::{
+    collections::HashMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use bmc::{Access, KeyStore};
@@ -11,11 +15,15 @@ use store::{Author, BmcKey, Store, StoreError};
 use tracing::warn;
 use types::Timestamp;
 
+use crate::bmc_identity::{doubt, note_new_key};
+
 /// The keys of a site's BMCs, for its Redfish client.
 #[derive(Debug, Clone)]
 pub struct BmcKeys {
     store: Store,
     is_enforced: bool,
+    /// The machines behind the BMCs whose keys have changed while this ran. An action can be under way at that moment.
+    rekeyed: Arc<Mutex<HashMap<String, Vec<MachineId>>>>,
 }
 
 /// What a key that a BMC presents means.
@@ -52,15 +60,21 @@ impl BmcKeys {
     /// Unless `is_enforced`, a changed key is only reported.
     #[must_use]
     pub fn new(store: Store, is_enforced: bool) -> Self {
-        Self { store, is_enforced }
+        Self { store, is_enforced, rekeyed: Arc::default() }
     }
 
-    /// Id and name of the machine behind a BMC.
-    async fn machine_at(&self, bmc: &str) -> Result<Option<(MachineId, String)>, StoreError> {
-        let hosts = self.store.cached().await?.all();
-        let found =
-            hosts.iter().flat_map(|record| machines_of(record)).find(|it| it.2.origin().as_deref() == Some(bmc));
-        Ok(found.map(|(id, name, _)| (id.clone(), name.to_owned())))
+    fn rekeyed(&self) -> MutexGuard<'_, HashMap<String, Vec<MachineId>>> {
+        self.rekeyed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Host, id and name of the machines behind a BMC.
+    async fn machines_at(&self, bmc: &str) -> Result<Vec<(Arc<HostRecord>, MachineId, String)>, StoreError> {
+        let mut found = Vec::new();
+        for record in self.store.cached().await?.all() {
+            let own = machines_of(&record).filter(|(_, _, access)| access.origin().as_deref() == Some(bmc));
+            found.extend(own.map(|(id, name, _)| (Arc::clone(&record), id.clone(), name.to_owned())));
+        }
+        Ok(found)
     }
 
     /// Records a presented key. Returns why it is not trusted, if it is not.
@@ -69,8 +83,9 @@ impl BmcKeys {
         let known = self.store.read().await?.bmc_key(bmc).await?;
         let (mut status, next) = evaluate(known.as_ref(), bmc, key, now);
         // Not at a first contact, which every BMC of a large site has: this looks at all hosts.
-        let machine = if status == KeyStatus::Trusted { None } else { self.machine_at(bmc).await? };
-        let name = machine.as_ref().map_or(bmc, |(_, name)| name.as_str());
+        let is_usual = status == KeyStatus::Trusted && known.as_ref().is_none_or(|known| *known == next);
+        let machines = if is_usual { Vec::new() } else { self.machines_at(bmc).await? };
+        let name = machines.first().map_or(bmc, |(_, _, name)| name.as_str());
         if known != Some(next) {
             let mut tx = self.store.write().await?;
             let known = tx.bmc_key(bmc).await?;
@@ -82,7 +97,13 @@ impl BmcKeys {
                 KeyStatus::Expected => Some(("accepted a new TLS key", "the controller has reset or updated the BMC")),
                 KeyStatus::Changed => Some(("detected a changed TLS key", "")),
             };
-            tx.put_bmc_key(&next, machine.as_ref().map(|(id, _)| id)).await?;
+            tx.put_bmc_key(&next, machines.first().map(|(_, id, _)| id)).await?;
+            if known.as_ref().is_some_and(|known| *known != next) {
+                self.rekeyed().insert(bmc.to_owned(), machines.iter().map(|(_, id, _)| id.clone()).collect());
+                for (record, id, _) in &machines {
+                    note_new_key(&mut tx, record, id, status == KeyStatus::Expected, now).await?;
+                }
+            }
             if let Some((what, reason)) = event {
                 tx.set_author(Some(&Author::controller(reason)));
                 tx.describe(format!("{what} of the BMC of {name}: {key}"));
@@ -136,6 +157,19 @@ impl KeyStore for BmcKeys {
             Some(refusal) if self.is_enforced => Err(refusal),
             _ => Ok(()),
         }
+    }
+
+    async fn check_change(&self, bmc: &str) -> Result<(), String> {
+        let machines = self.rekeyed().get(bmc).cloned();
+        let Some(machines) = machines else { return Ok(()) };
+        let site = self.store.cached().await.map_err(unchecked)?;
+        let doubt = machines.iter().find_map(|machine| {
+            let record = site.host_of(machine)?;
+            // The machine may have another address by now.
+            machines_of(&record).find(|(id, _, access)| *id == machine && access.origin().as_deref() == Some(bmc))?;
+            doubt(&record, machine)
+        });
+        doubt.map_or(Ok(()), |doubt| Err(doubt.to_string()))
     }
 
     async fn expect_change(&self, bmc: &str, within: Duration) {

@@ -2,6 +2,7 @@
 
 mod dpu;
 mod host;
+mod nameplate;
 mod values;
 
 use types::MacAddress;
@@ -11,6 +12,7 @@ use crate::{Access, BmcError, Class, Redfish, machine::Machine, transport::id_of
 
 pub use dpu::{DpuIdentity, DpuMode};
 pub use host::HostIdentity;
+pub use nameplate::Nameplate;
 
 /// What a BMC reports without a login.
 #[derive(Debug, Clone, PartialEq, Eq)]

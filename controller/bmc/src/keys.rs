@@ -17,6 +17,11 @@ pub trait KeyStore: Debug + Send + Sync {
     /// Decides on a key that the BMC has presented. Nothing is sent to it before this succeeds.
     async fn check(&self, bmc: &str, key: &str) -> Result<(), String>;
 
+    /// Decides whether a request may change the BMC, whose key has passed [`Self::check`].
+    async fn check_change(&self, _bmc: &str) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Trusts the next new key that the BMC presents `within` this time, because the controller has reset or updated it.
     async fn expect_change(&self, bmc: &str, within: Duration);
 }

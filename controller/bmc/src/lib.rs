@@ -54,7 +54,7 @@ pub use error::BmcError;
 pub use firmware::{InstalledFirmware, Model, inventory_of, plain_version};
 pub use firmware_update::{FirmwareImage, ImageSource};
 pub use gate::Gate;
-pub use identity::{DpuIdentity, DpuMode, HostIdentity, Identity, RootInfo};
+pub use identity::{DpuIdentity, DpuMode, HostIdentity, Identity, Nameplate, RootInfo};
 pub use keys::KeyStore;
 pub use lockdown::Lockdown;
 pub use pattern::fits;
@@ -111,6 +111,11 @@ pub trait BmcClient: Send + Sync {
 
     /// MACs of the machine's NICs, as far as the BMC lists them.
     async fn nic_macs(&self, access: &Access) -> Result<Vec<String>, BmcError>;
+
+    /// What tells the machine from others. It changes nothing, not even a default password.
+    async fn nameplate(&self, access: &Access) -> Result<Nameplate, BmcError> {
+        Ok(Nameplate::new(Vec::new(), self.nic_macs(access).await?))
+    }
 
     /// Active lockdown, BIOS settings and boot order, each read independently.
     async fn settings(&self, access: &Access, boot_mac: Option<&str>) -> Result<BmcSettings, BmcError>;

@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use types::Timestamp;
 
 use crate::{
-    Access, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model, Redfish,
-    ResetType, SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, factory_reset, firmware,
-    firmware_update, idrac, lockdown, machine::Machine, manager, password, storage, task,
+    Access, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model, Nameplate,
+    Redfish, ResetType, SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, factory_reset,
+    firmware, firmware_update, idrac, lockdown, machine::Machine, manager, password, storage, task,
 };
 
 impl Redfish {
@@ -114,6 +114,10 @@ impl BmcClient for Redfish {
 
     async fn nic_macs(&self, access: &Access) -> Result<Vec<String>, BmcError> {
         manager::nic_macs(&self.open(access, "listing NICs").await?).await
+    }
+
+    async fn nameplate(&self, access: &Access) -> Result<Nameplate, BmcError> {
+        Box::pin(self.read_nameplate(access)).await
     }
 
     async fn settings(&self, access: &Access, boot_mac: Option<&str>) -> Result<BmcSettings, BmcError> {

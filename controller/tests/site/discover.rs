@@ -322,3 +322,24 @@ async fn a_default_login_of_another_user_does_not_replace_the_one_that_a_dpu_acc
     assert_eq!(site.list(&entries).await, [0, 0, 1]);
     assert_eq!(site.host("sn1").await.dpus[0].bmc.username, "root");
 }
+
+#[tokio::test]
+async fn the_bmc_of_a_known_host_at_a_listed_address_keeps_its_password() {
+    let database = Database::sqlite();
+    let site = Delivery::open(&database).await;
+    let bmc = host_bmc("dell", 1, &[]).await;
+    bmc.set_login("root", "calvin");
+    bmc.set_faults(|faults| faults.wants_password = true);
+    let machine_id = Some((&host_id("SN1").unwrap()).into());
+    let known = HostSpec { name: "known".into(), machine_id, ..row(1, "http://127.0.0.1:1", BMC_PASSWORD) };
+    site.list(&[known]).await;
+    let listed = row(2, bmc.url(), BMC_PASSWORD);
+    let mut with_default = listed.clone();
+    with_default.bmc.as_mut().unwrap().password = "calvin".into();
+    // The factory's password is known to work, so that it does not wait for a refusal of the listed one.
+    site.list(&[with_default]).await;
+    site.discover(&[&bmc]).await;
+    site.list(&[listed]).await;
+    assert_expected(&site.discover(&[&bmc]).await, "sn2", "shows the serial or MAC address of host known");
+    assert_eq!(bmc.password(), "calvin");
+}

@@ -6,12 +6,12 @@ use std::{
     time::Duration,
 };
 
-use bmc::{Access, BmcClient as _, BmcError, Identity, Redfish};
+use bmc::{Access, BmcClient as _, BmcError, Identity, Nameplate, Redfish};
 use store::{LoginAttempt, LoginOutcome, Store, StoreError};
 use types::Timestamp;
 
 use super::logins::{Attempt, Basis, Candidate, Credentials, Keyring, Stop, last_outcome, next};
-use crate::{inventory::bmc_address, management::ManagementNetwork};
+use crate::{bmc_identity::is_known_by, inventory::bmc_address, management::ManagementNetwork};
 
 /// A machine whose BMC has accepted a login.
 #[derive(Clone)]
@@ -170,10 +170,24 @@ impl Visitor {
         Ok(())
     }
 
+    /// The host of the site that a BMC names without a login: its BMC may have got another address.
+    async fn known_host_at(&self, url: &str) -> Result<Option<String>, String> {
+        let root = Box::pin(self.redfish.probe(url)).await.map_err(|error| error.to_string())?;
+        if root.serial.is_none() && root.mac.is_none() {
+            return Ok(None);
+        }
+        let plate = Nameplate::new(Vec::from_iter(root.serial), Vec::from_iter(root.mac.map(|mac| mac.to_string())));
+        let hosts = self.store.cached().await.map_err(|error| error.to_string())?.all();
+        Ok(hosts.iter().find(|record| is_known_by(record, &plate)).map(|record| record.host.name.clone()))
+    }
+
     /// Gives a BMC that demands a new password the listed one, and returns that.
     async fn replace(&self, bmc: &str, offer: &Offer, current: &Credentials) -> Result<Credentials, String> {
         let new = offer.replacement.as_ref().filter(|new| new.username == current.username && *new != current);
         let Some(new) = new else { return Err(WANTS_PASSWORD.to_owned()) };
+        if let Some(host) = self.known_host_at(&offer.access.url).await? {
+            return Err(format!("it shows the serial or MAC address of host {host}, so its password is left as it is"));
+        }
         // First, so that the new password is tried if the response is lost.
         let unrecorded = |error: StoreError| format!("its login cannot be recorded: {error}");
         let (at, access) = (Timestamp::now(), with(&offer.access, current));

@@ -12,7 +12,7 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
 };
-use crate::bmc_keys::machines_of;
+use crate::{bmc_identity::note_new_key, bmc_keys::machines_of};
 
 impl Operations {
     /// The remembered keys, by the names of their machines.
@@ -47,7 +47,7 @@ impl Operations {
         let wanted = Some(request.key.trim()).filter(|key| !key.is_empty()).map(fingerprint).transpose()?;
         let machine = request.machine.as_str();
         let unknown = || OpError::NotFound(format!("the site knows no host or DPU `{}`", machine.escape_default()));
-        let record = self.cached().await?.find_machine(machine).ok_or_else(unknown)?;
+        let record = self.cached().await?.find_one_machine(machine)?.ok_or_else(unknown)?;
         let found =
             machines_of(&record).find(|(id, name, _)| id.as_str() == machine || name.eq_ignore_ascii_case(machine));
         let (id, name, bmc) = found.ok_or_else(unknown)?;
@@ -67,6 +67,7 @@ impl Operations {
         let now = Timestamp::now();
         let accepted = BmcKey::trusting(&known.bmc, presented, now);
         tx.put_bmc_key(&accepted, Some(id)).await?;
+        note_new_key(&mut tx, &record, id, false, now).await?;
         tx.put_finding(&record.host.id, &Finding::new(FindingId::BMC_RETRY, true, now)).await?;
         tx.describe(format!("accepted a new TLS key of the BMC of {name}: {presented}, instead of {}", known.trusted));
         tx.commit().await?;

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use reqwest::{Client, Method, Request, Response, header};
+use reqwest::{Client, Method, Request, Response, Url, header};
 use tokio::sync::OnceCell;
 use types::Timestamp;
 
@@ -11,6 +11,8 @@ use crate::{Gate, KeyStore, tls::KeyVerifier};
 
 /// The BIOS of a large machine is about 200 KB.
 const MAX_RESPONSE_BYTES: usize = 8 << 20;
+/// Limit for what the JSON of a response takes once it is parsed.
+const MAX_PARSED_BYTES: usize = 48 << 20;
 /// Redirects followed for one request, all within the BMC.
 const MAX_REDIRECTS: usize = 3;
 /// A pause up to this long is waited for, so that an operation of many requests gets past a rate limit.
@@ -33,6 +35,17 @@ pub(crate) struct KeyCheck {
     pub(crate) bmc: String,
     pub(crate) verifier: Arc<KeyVerifier>,
     pub(crate) loaded: OnceCell<()>,
+}
+
+/// About what a JSON text takes as values, without its texts.
+fn parsed_bytes(json: &[u8]) -> usize {
+    let of_byte = |byte: &u8| match byte {
+        b'{' => 640,
+        b'[' => 128,
+        b',' => 64,
+        _ => 0,
+    };
+    json.iter().map(of_byte).sum()
 }
 
 impl Connection {
@@ -88,6 +101,9 @@ impl Connection {
                 return Err(WireError::Unexpected(format!("{} has more than {MAX_RESPONSE_BYTES} bytes", url.path())));
             }
         }
+        if parsed_bytes(&body) > MAX_PARSED_BYTES {
+            return Err(WireError::Unexpected(format!("{} has too many values", url.path())));
+        }
         let response = RawResponse { url, status, headers, body };
         let pause = self.pauses.record(&response, Timestamp::now());
         Ok((response, pause))
@@ -100,6 +116,10 @@ impl Connection {
         };
         let load = || async { store.trusted(bmc).await.map(|key| verifier.trust(key)) };
         loaded.get_or_try_init(load).await.map_err(WireError::NotReady)?;
+        let is_change = request.method() != Method::GET && !is_for_session(request.url());
+        if is_change {
+            store.check_change(bmc).await.map_err(WireError::NotReady)?;
+        }
         let again = request.try_clone();
         let key = match self.execute(request).await {
             Err(WireError::Http(error)) if error.is_connect() => verifier.take_rejected().ok_or(error)?,
@@ -107,6 +127,9 @@ impl Connection {
         };
         store.check(bmc, &key).await.map_err(WireError::NotReady)?;
         verifier.trust(Some(key));
+        if is_change {
+            store.check_change(bmc).await.map_err(WireError::NotReady)?;
+        }
         self.execute(again.ok_or_else(|| WireError::NotReady("its TLS key has just changed".to_owned()))?).await
     }
 
@@ -116,4 +139,9 @@ impl Connection {
         }
         Ok(self.http.execute(request).await?)
     }
+}
+
+/// Logging in and out changes nothing of a machine.
+fn is_for_session(url: &Url) -> bool {
+    url.path().split('/').any(|name| name.eq_ignore_ascii_case("Sessions"))
 }

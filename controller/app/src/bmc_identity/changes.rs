@@ -1,0 +1,75 @@
+//! Notes what changes the standing of a BMC without a reading: a description, a new key, an operator's word.
+
+use bmc::Access;
+use fleet::{FindingId, HostRecord, NewHost};
+use proto::MachineId;
+use store::{StoreError, Tx};
+use types::Timestamp;
+
+use super::{
+    marks::Marks,
+    notes::{Known, Note as _, Reading, address_of, machine_in},
+    standing::Standing,
+};
+
+/// Keeps what `record` says of the machines whose BMCs get another address, because the same description may have
+/// changed their serials and MACs, too. A BMC in doubt whose description changes is read again at once.
+pub(crate) async fn note_description(
+    tx: &mut Tx,
+    record: &HostRecord,
+    new: &NewHost,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    let mut described: Vec<(&MachineId, &Access)> = vec![(&new.id, &new.bmc)];
+    described.extend(new.dpus.iter().map(|dpu| (&dpu.id, &dpu.bmc)));
+    for (machine, bmc) in described {
+        let Some(before) = Standing::of(record, machine) else { continue };
+        let is_moved = before.address != address_of(bmc);
+        if is_moved && before.known.is_none() {
+            tx.put_finding(machine, &Known::described(record, machine, before.bmc).finding(now)).await?;
+        }
+        match before.reading {
+            Some(_) if is_moved => {
+                tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
+            }
+            Some((reading, _)) if before.bmc != bmc => {
+                tx.put_finding(machine, &Reading { tries: 0, ..reading }.finding(now)).await?;
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Puts a BMC in doubt whose TLS key has changed. `is_expected` says that the controller has reset or updated it.
+pub(crate) async fn note_new_key(
+    tx: &mut Tx,
+    record: &HostRecord,
+    machine: &MachineId,
+    is_expected: bool,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    let Some((_, bmc)) = machine_in(record, machine) else { return Ok(()) };
+    let known = Known::of(record, machine).map_or_else(|| Known::described(record, machine, bmc), |(known, _)| known);
+    let reset_at = Some(address_of(bmc)).filter(|address| is_expected && known.address == *address);
+    tx.put_finding(machine, &Known { address: String::new(), reset_at, ..known }.finding(now)).await?;
+    tx.remove_finding(machine, FindingId::BMC_DOUBT).await.map(drop)
+}
+
+/// An operator says that the BMCs in doubt are this host's. What they show is expected from now on.
+pub(crate) async fn accept(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> Result<(), StoreError> {
+    let machines: Vec<&MachineId> = record.machines().collect();
+    for machine in machines {
+        let Some(standing) = Standing::of(record, machine).filter(|standing| standing.doubt().is_some()) else {
+            continue;
+        };
+        let known = match standing.shown() {
+            Some(shown) => Known::shown(standing.address.clone(), shown, Marks::default()),
+            None => Known::described(record, machine, standing.bmc),
+        };
+        tx.put_finding(machine, &known.finding(now)).await?;
+        tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
+        tx.remove_finding(machine, rules::Bmc::vendor).await?;
+    }
+    Ok(())
+}

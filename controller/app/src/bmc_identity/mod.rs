@@ -1,0 +1,20 @@
+//! Whether the BMC at a machine's address is that machine's. A BMC whose address or TLS key has changed is in doubt
+//! until it shows the same serial number, or else a same MAC address.
+//!
+//! ```text
+//! marks      serial numbers and MAC addresses, and when two sets of them are one machine's
+//! notes      the two findings: the machine as it is known, and the last reading of a BMC in doubt
+//! standing   from a record to a doubt, and to whether a BMC has to be read. Pure
+//! changes    notes a new address or key, and an operator's word
+//! reading    reads BMCs, and stores what they show
+//! ```
+
+mod changes;
+mod marks;
+mod notes;
+mod reading;
+mod standing;
+
+pub(crate) use changes::{accept, note_description, note_new_key};
+pub(crate) use reading::verify;
+pub(crate) use standing::{doubt, is_due, is_known_by};

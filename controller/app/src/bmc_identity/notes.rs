@@ -1,0 +1,100 @@
+//! The two findings about a machine's identity. They are JSON text, which is the smallest form in the cache.
+
+use bmc::Access;
+use fleet::{Finding, FindingId, HostRecord};
+use proto::MachineId;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use types::Timestamp;
+
+use super::marks::Marks;
+
+/// What a BMC is called at: its origin, and the system in it if one is named. Empty without an address.
+pub(super) fn address_of(bmc: &Access) -> String {
+    match (bmc.origin(), bmc.system_id.as_str()) {
+        (Some(origin), system) if !system.is_empty() => format!("{origin} (system {system})"),
+        (origin, _) => origin.unwrap_or_default(),
+    }
+}
+
+/// Name and BMC of a host or of one of its DPUs.
+pub(super) fn machine_in<'a>(record: &'a HostRecord, machine: &MachineId) -> Option<(&'a str, &'a Access)> {
+    if *machine == record.host.id {
+        return Some((record.host.name.as_str(), &record.host.bmc));
+    }
+    record.dpu(machine).map(|dpu| (dpu.name.as_str(), &dpu.bmc))
+}
+
+/// Where the marks of a machine are from.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Source {
+    /// From its description, since its BMC has not been read.
+    #[default]
+    Unread,
+    /// From its description, since its BMC shows none.
+    Blank,
+    /// From its BMC.
+    Bmc,
+}
+
+/// A machine as the site knows it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Known {
+    /// Where its BMC is trusted to be; empty after a change of its key.
+    pub(super) address: String,
+    pub(super) marks: Marks,
+    pub(super) source: Source,
+    /// Readings at that address that have failed.
+    pub(super) tries: u32,
+    /// The address at which the controller's own reset or update has changed the key.
+    pub(super) reset_at: Option<String>,
+}
+
+impl Known {
+    /// A machine whose BMC has not been read, at its present address.
+    pub(super) fn described(record: &HostRecord, machine: &MachineId, bmc: &Access) -> Self {
+        Self { address: address_of(bmc), marks: Marks::described(record, machine), ..Self::default() }
+    }
+
+    /// A machine whose BMC has shown this. What it has not shown is taken from `former`.
+    pub(super) fn shown(address: String, shown: &Marks, former: Marks) -> Self {
+        let source = if shown.is_empty() { Source::Blank } else { Source::Bmc };
+        Self { address, marks: shown.kept(former), source, ..Self::default() }
+    }
+}
+
+/// The readings of a BMC in doubt.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Reading {
+    pub(super) address: String,
+    /// Its last answer.
+    pub(super) shown: Option<Marks>,
+    /// Why the last reading has failed; empty if it has not.
+    pub(super) fault: String,
+    pub(super) tries: u32,
+}
+
+/// What is stored as a finding.
+pub(super) trait Note: Serialize + DeserializeOwned {
+    const ID: FindingId;
+
+    /// That of a machine, with the time at which it was stored.
+    fn of(record: &HostRecord, machine: &MachineId) -> Option<(Self, Timestamp)> {
+        let finding = record.finding(machine, Self::ID)?;
+        Some((serde_json::from_str(finding.value.as_str()?).ok()?, finding.at))
+    }
+
+    fn finding(&self, at: Timestamp) -> Finding {
+        Finding::new(Self::ID, serde_json::to_string(self).ok(), at)
+    }
+}
+
+impl Note for Known {
+    const ID: FindingId = FindingId::BMC_IDENTITY;
+}
+
+impl Note for Reading {
+    const ID: FindingId = FindingId::BMC_DOUBT;
+}
