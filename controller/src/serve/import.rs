@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use app::{
-    RulePacks, Site, SpecFault, add_hosts,
+    RulePacks, Site, SpecFault,
     inventory::{
-        ExpectedEntries, check_dpus_in_time, complete_known, expect_hosts, give_missing_addresses, state_hint,
+        Correction, ExpectedEntries, add_hosts_under, check_dpus_in_time, complete_known, corrections, expect_hosts,
+        give_missing_addresses, state_hint,
     },
     network::adopt_settings,
     site_file::{check_entries, check_new_addresses},
@@ -14,7 +15,7 @@ use fleet::{
     Config, Networks, Virtualization,
     network::{EXPOSED, SiteNetwork},
 };
-use store::Store;
+use store::{Author, Store};
 use tracing::{info, warn};
 use types::Timestamp;
 
@@ -26,6 +27,9 @@ use super::{
     site_input::SiteInput,
 };
 
+/// Corrected hosts that one message lists.
+const MAX_LISTED: usize = 10;
+
 /// Loads the pause and the rules, and imports the site file: all that a start and its rehearsal do with an open
 /// database. The file's hosts are left out if the database has them already.
 pub(super) async fn load_site(
@@ -34,6 +38,16 @@ pub(super) async fn load_site(
     file: Option<&SiteInput>,
     has_its_hosts: bool,
 ) -> Result<Site, ServeError> {
+    load_and_correct(store, config, file, has_its_hosts).await.map(|(site, _)| site)
+}
+
+/// [`load_site`], which also returns what the site file has changed of known hosts.
+pub(super) async fn load_and_correct(
+    store: &Store,
+    config: &Config,
+    file: Option<&SiteInput>,
+    has_its_hosts: bool,
+) -> Result<(Site, Vec<Correction>), ServeError> {
     store.load_pause().await?;
     new_site::check(store, file, config.new_site).await?;
     if let Some(file) = file
@@ -47,22 +61,23 @@ pub(super) async fn load_site(
     let mut settings = rule_settings(config);
     settings.switches.skus = Arc::new(file.map(|file| file.skus.clone()).unwrap_or_default());
     let site = Site::open(store.clone(), network.cloned().map(Arc::new), settings).await?;
-    import_site_file(store, network, file.filter(|_| !has_its_hosts), site.packs()).await?;
+    let corrected = import_site_file(store, network, file.filter(|_| !has_its_hosts), site.packs()).await?;
     if let Some(file) = file {
         file.ambiguities.iter().for_each(|ambiguities| warn!("{ambiguities}"));
         file.tolerate_ambiguities(store).await?;
     }
-    Ok(site)
+    Ok((site.with_site_file(config.site_file.clone()), corrected))
 }
 
-/// Imports the site file's hosts into the database, and allocates missing addresses of DPUs.
+/// Imports the site file's hosts into the database, and allocates missing addresses of DPUs. Returns what it has changed
+/// of known hosts.
 pub(super) async fn import_site_file(
     store: &Store,
     site: Option<&SiteNetwork>,
     site_file: Option<&SiteInput>,
     packs: &RulePacks,
-) -> Result<(), ServeError> {
-    let now = Timestamp::now();
+) -> Result<Vec<Correction>, ServeError> {
+    let (now, mut corrected) = (Timestamp::now(), Vec::new());
     if let Some(site) = site
         && adopt_settings(store, site, now).await?
     {
@@ -108,14 +123,35 @@ pub(super) async fn import_site_file(
             let checked = check_dpus_in_time(&|record| packs.rules().of(record), &known, host);
             checked.inspect_err(|error| warn!(%error, "the site file's entry of this host is ignored")).is_ok()
         });
-        let mut counts = add_hosts(store, site, &hosts, now).await?;
-        expect_hosts(store, None, &expected).await?.into_iter().for_each(|one| counts.count(one));
+        corrected = corrections(store, &hosts, &[]).await?;
+        let mut counts = add_hosts_under(None, author_of(&corrected).as_ref(), store, site, &hosts, now).await?;
+        let of_expected = corrections(store, &[], &expected).await?;
+        let listed = expect_hosts(store, author_of(&of_expected).as_ref(), &expected).await?;
+        listed.into_iter().for_each(|one| counts.count(one));
+        corrected.extend(of_expected);
+        if !corrected.is_empty() {
+            warn!("the site file has changed {}", in_words(&corrected));
+        }
         info!(added = counts.added, changed = counts.changed, unchanged = counts.unchanged, "site file was read");
     }
     if let Some(site) = site {
         give_missing_addresses(store, site, now).await?;
     }
-    Ok(())
+    Ok(corrected)
+}
+
+/// A start has an audit event only if it changes what the site knows.
+fn author_of(corrected: &[Correction]) -> Option<Author> {
+    (!corrected.is_empty()).then(|| Author::controller(format!("the site file has changed {}", in_words(corrected))))
+}
+
+/// The first hosts with their old and new values.
+pub(super) fn in_words(corrected: &[Correction]) -> String {
+    let mut hosts: Vec<String> = corrected.iter().take(MAX_LISTED).map(ToString::to_string).collect();
+    if corrected.len() > MAX_LISTED {
+        hosts.push(format!("and {} more", corrected.len() - MAX_LISTED));
+    }
+    hosts.join("; ")
 }
 
 /// They were made under other settings, or by release 3892588. Refusing to start would not isolate them either.

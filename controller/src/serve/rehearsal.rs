@@ -10,7 +10,7 @@ use tracing::{instrument::WithSubscriber as _, subscriber::NoSubscriber};
 
 use super::{
     error::ServeError,
-    import::{import_site_file, load_site},
+    import::{import_site_file, in_words, load_and_correct},
     inputs::rule_settings,
     site_input::SiteInput,
 };
@@ -32,7 +32,7 @@ pub(super) async fn on_copy(config: &Config, file: Option<&SiteInput>) -> Result
 
 async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Result<Vec<String>, ServeError> {
     let known = store.cached().await?.host_ids().len();
-    load_site(store, config, file, false).await?;
+    let (_, corrected) = load_and_correct(store, config, file, false).await?;
 
     let unworkable = file.and_then(|file| file.network.as_ref()).map(|site| site.unworkable_values());
     let mut warnings: Vec<String> =
@@ -40,6 +40,12 @@ async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Resu
     let added = store.cached().await?.host_ids().len().saturating_sub(known);
     if added > 0 && !config.new_site {
         warnings.push(format!("the next start adds {added} of the site file's hosts, which the site does not know"));
+    }
+    if !corrected.is_empty() {
+        let changes = in_words(&corrected);
+        warnings.push(format!(
+            "the site file will undo corrections by `sitectl host add`: the next start changes {changes}"
+        ));
     }
     let deleted = store.read().await?.deleted_hosts().await?;
     let described = file.iter().flat_map(|file| &file.hosts).filter_map(|host| Some(&*host.machine_id.as_ref()?.id));
@@ -59,5 +65,5 @@ pub(super) async fn on_empty_site(config: &Config, file: &SiteInput, rules: Rule
     let packs = RulePacks::resume(store.clone(), DirtyHosts::default(), rule_settings(config), Arc::new(rules));
     let imported = import_site_file(&store, file.network.as_ref(), Some(file), &packs).await;
     store.close().await;
-    imported
+    imported.map(drop)
 }

@@ -35,19 +35,30 @@ pub fn complete_known<'a>(specs: &'a [HostSpec], site: &SiteCache) -> Cow<'a, [H
         return Cow::Borrowed(specs);
     }
     let all = site.all();
+    let records: Vec<&HostRecord> = all.iter().map(|record| &**record).collect();
+    Cow::Owned(complete_from(specs, &records))
+}
+
+/// [`complete_known`] for a site that has only these hosts.
+pub(super) fn complete_from(specs: &[HostSpec], records: &[&HostRecord]) -> Vec<HostSpec> {
     let mut known: HashMap<String, &HostRecord> = HashMap::new();
-    for record in &all {
+    for &record in records {
         let host = &record.host;
         let keys = [host.id.as_str(), &host.name, &host.bmc.mac].map(str::to_owned);
         let more = [host.serial().map(|serial| format!("serial {serial}")), bmc_address(&host.bmc.url)];
-        known.extend(keys.into_iter().chain(more.into_iter().flatten()).map(|key| (key, &**record)));
+        known.extend(keys.into_iter().chain(more.into_iter().flatten()).map(|key| (key, record)));
     }
     known.remove("");
     let complete = |spec: &HostSpec| {
         let record = if is_expected(spec) { described_by(spec, &known) } else { None };
         record.map_or_else(|| spec.clone(), |record| completed(spec, record))
     };
-    Cow::Owned(specs.iter().map(complete).collect())
+    specs.iter().map(complete).collect()
+}
+
+/// The complete description of a host.
+pub(super) fn description_of(record: &HostRecord) -> HostSpec {
+    completed(&HostSpec::default(), record)
 }
 
 /// The host with the same serial number; or the one with the same BMC, unless name or serial number differ.

@@ -44,7 +44,7 @@ impl ExpectedEntries {
 }
 
 /// The description with its values in the spelling in which they are compared.
-fn normalised(spec: &HostSpec, entry: &NewHost) -> HostSpec {
+pub(super) fn normalised(spec: &HostSpec, entry: &NewHost) -> HostSpec {
     let bmc = |given: Option<&BmcSpec>, checked: &Access| {
         Some(BmcSpec { url: checked.url.clone(), mac: checked.mac.clone(), ..given.cloned().unwrap_or_default() })
     };

@@ -1,10 +1,12 @@
 //! Adds machines to the site, with the addresses that their DPUs need, and selects among them.
 
 mod completion;
+mod corrections;
 mod expected;
 mod known;
 mod selector;
 mod shared_addresses;
+mod undone;
 
 use std::sync::Arc;
 
@@ -19,13 +21,15 @@ use self::{
     known::{KnownMachines, ToDo},
     shared_addresses::refuse_shared,
 };
-use crate::{change::ChangeContext, network::give_dpu_addresses};
+use crate::{bmc_identity::note_description, change::ChangeContext, network::give_dpu_addresses};
 
 pub use completion::complete_known;
 pub(crate) use completion::{bmc_address, is_same_bmc};
+pub use corrections::{Correction, corrections};
 pub(crate) use expected::expect_hosts_in;
 pub use expected::{ExpectedEntries, expect_hosts, plan_expected};
 pub use selector::Selector;
+pub(crate) use undone::undone_by;
 
 /// Numbers of hosts that were added, changed and left unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -105,7 +109,7 @@ pub(crate) async fn add_hosts_in(
     }
     let (same, hosts): (Vec<_>, Vec<_>) = hosts.iter().partition(|new| tx.is_described(new, &site_before));
     refuse_shared(&site_before, &hosts)?;
-    let mut known = KnownMachines::new(site_before, &mut tx).await?;
+    let mut known = KnownMachines::new(Arc::clone(&site_before), &mut tx).await?;
     let (mut counts, mut new, mut others) = (AddedHosts::default(), Vec::new(), Vec::new());
     counts.unchanged = u32::try_from(same.len()).unwrap_or(u32::MAX);
     for host in hosts {
@@ -113,11 +117,14 @@ pub(crate) async fn add_hosts_in(
             ToDo::Add => new.push(host),
             ToDo::Compare => {
                 others.push(host);
+                if let Some(record) = site_before.host(&host.id) {
+                    note_description(&mut tx, &record, host, now).await?;
+                }
                 counts.count(tx.add_host(host, now).await.map_err(|error| known.explain(host, error))?);
             }
         }
     }
-    drop(known);
+    drop((known, site_before));
     if let Some(site) = site {
         give_dpu_addresses(&mut tx, site, &dpus_of(&others), now).await?;
     }

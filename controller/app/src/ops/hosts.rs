@@ -14,10 +14,10 @@ use super::{
 };
 use crate::{
     inventory::{
-        AddedHosts, ExpectedEntries, add_hosts_in, complete_known, expect_hosts_in, plan_expected, plan_hosts,
-        state_hint,
+        AddedHosts, Correction, ExpectedEntries, add_hosts_in, complete_known, corrections, expect_hosts_in,
+        plan_expected, plan_hosts, state_hint, undone_by,
     },
-    site_file::{check_entries, check_new_addresses},
+    site_file::{SiteFile, check_entries, check_new_addresses},
 };
 
 /// Limit for hosts in one request.
@@ -28,13 +28,48 @@ impl Operations {
     pub async fn add_hosts(&self, caller: &Caller, specs: &[site::HostSpec]) -> Result<AddedHosts, OpError> {
         caller.require(Permission::Operate)?;
         let (hosts, expected) = self.check_descriptions(specs).await?;
+        self.add_checked(caller, &hosts, &expected).await
+    }
+
+    /// [`Self::add_hosts`], with a warning for each correction that the site file will undo.
+    pub async fn add_hosts_with_warnings(
+        &self,
+        caller: &Caller,
+        specs: &[site::HostSpec],
+    ) -> Result<site::AddHostsResponse, OpError> {
+        caller.require(Permission::Operate)?;
+        let (hosts, expected) = self.check_descriptions(specs).await?;
+        let corrected = corrections(&self.store, &hosts, &expected).await?;
+        let AddedHosts { added, changed, unchanged } = self.add_checked(caller, &hosts, &expected).await?;
+        let undone = self.undone_by_site_file(&corrected).await;
+        let named = |Correction { name, .. }: &Correction| Some(format!("{name}: {}", undone.get(name)?));
+        Ok(site::AddHostsResponse { added, changed, unchanged, warnings: corrected.iter().filter_map(named).collect() })
+    }
+
+    /// Warnings by host. The file is read again, because the operator may have corrected it first.
+    async fn undone_by_site_file(&self, corrected: &[Correction]) -> HashMap<String, String> {
+        let Some(path) = self.site_file.clone().filter(|_| !corrected.is_empty()) else { return HashMap::new() };
+        if let Ok(Ok(file)) = tokio::task::spawn_blocking(move || SiteFile::read(path)).await {
+            return undone_by(&file.hosts, corrected);
+        }
+        let warning =
+            "the site file may undo this at the next start, and has errors: run `site-controller check-config`";
+        corrected.iter().map(|correction| (correction.name.clone(), warning.to_owned())).collect()
+    }
+
+    async fn add_checked(
+        &self,
+        caller: &Caller,
+        hosts: &[NewHost],
+        expected: &[site::HostSpec],
+    ) -> Result<AddedHosts, OpError> {
         // Nothing is written if these are refused.
-        plan_expected(&self.store, &expected).await?;
+        plan_expected(&self.store, expected).await?;
         let rules_of = |record: &HostRecord| self.queries.rules().of(record);
         let (changes, network) = (self.changes(caller)?, self.network.as_deref());
-        let mut counts = add_hosts_in(changes, Some(&rules_of), network, &hosts, Timestamp::now()).await?;
+        let mut counts = add_hosts_in(changes, Some(&rules_of), network, hosts, Timestamp::now()).await?;
         if !expected.is_empty() {
-            expect_hosts_in(changes, &expected).await?.into_iter().for_each(|one| counts.count(one));
+            expect_hosts_in(changes, expected).await?.into_iter().for_each(|one| counts.count(one));
         }
         Ok(counts)
     }
@@ -46,13 +81,18 @@ impl Operations {
         let rules_of = |record: &HostRecord| self.queries.rules().of(record);
         let of_hosts = plan_hosts(&rules_of, &self.store, &hosts).await?;
         let of_expected = plan_expected(&self.store, &expected).await?;
-        let line = |name, serial, change, expected| {
+        let corrected = corrections(&self.store, &hosts, &expected).await?;
+        let undone = self.undone_by_site_file(&corrected).await;
+        let fields: HashMap<String, _> = corrected.into_iter().map(|one| (one.name, one.changes)).collect();
+        let line = |name: String, serial, change, expected| {
             let change = match change {
                 Added::New => "add",
                 Added::Changed => "change",
                 Added::Unchanged => "none",
             };
-            site::HostPlan { name, serial, change: change.to_owned(), expected }
+            let changes = fields.get(&name).cloned().unwrap_or_default();
+            let warnings = Vec::from_iter(undone.get(&name).cloned());
+            site::HostPlan { name, serial, change: change.to_owned(), expected, changes, warnings }
         };
         let hosts =
             hosts.into_iter().zip(of_hosts).map(|(host, change)| line(host.name, host.bmc.serial, change, false));
@@ -111,10 +151,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin_even_if_paused(caller).await?;
         let all = tx.expected_hosts().await?;
-        let is = |text: &str| !text.is_empty() && text.eq_ignore_ascii_case(name);
-        let host =
-            all.iter().find(|host| is(&host.spec.name)).or_else(|| all.iter().find(|host| is(&host.spec.serial)));
-        let host = host.ok_or_else(|| OpError::NotFound(format!("no expected host `{}`", name.escape_default())))?;
+        let host = super::names::expected_host(&all, name)?;
         tx.remove_expected_host(host).await?;
         tx.describe(format!("removed the expected host {}", host.spec.name));
         tx.commit().await
@@ -124,6 +161,7 @@ impl Operations {
     pub async fn restore_host(&self, caller: &Caller, id_or_name: &str) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin_even_if_paused(caller).await?;
+        super::names::deleted_host(tx.deleted_hosts().await?, id_or_name)?;
         let host = tx.restore_host(id_or_name).await?;
         tx.describe(format!("allowed host {id_or_name} again"));
         tx.commit().await?;

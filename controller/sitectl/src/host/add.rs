@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use proto::{
     MachineId,
-    site::{AddHostsRequest, AddHostsResponse, BmcSpec, DpuSpec, HostPlan, HostSpec, HostsPlan, OobMacs},
+    site::{AddHostsRequest, AddHostsResponse, BmcSpec, DpuSpec, FieldChange, HostPlan, HostSpec, HostsPlan, OobMacs},
 };
 
 use super::expected;
@@ -94,13 +94,22 @@ impl Add {
             (failure, _) => failure,
         };
         if self.dry_run {
-            return format.answer(&controller.site.plan_hosts(request).await.map_err(located)?.into_inner(), plan);
+            let answer = controller.site.plan_hosts(request).await.map_err(located)?.into_inner();
+            for HostPlan { name, warnings, .. } in &answer.hosts {
+                for warning in warnings {
+                    terminal::warn(&format!("{name}: {warning}"));
+                }
+            }
+            return format.answer(&answer, plan);
         }
         let answer = controller.site.add_hosts(request).await.map_err(located)?.into_inner();
+        for warning in &answer.warnings {
+            terminal::warn(warning);
+        }
         if has_expected {
             expected::mention(&mut controller).await;
         }
-        format.answer(&answer, |AddHostsResponse { added, changed, unchanged }| {
+        format.answer(&answer, |AddHostsResponse { added, changed, unchanged, .. }| {
             format!("{added} added, {changed} changed, {unchanged} unchanged")
         })
     }
@@ -188,5 +197,14 @@ fn plan(plan: &HostsPlan) -> String {
     let [add, change, none] =
         ["add", "change", "none"].map(|it| plan.hosts.iter().filter(|host| host.change == it).count());
     let hosts = table(["HOST", "SERIAL", "WOULD DO"], plan.hosts.iter().map(row).collect(), "no hosts");
-    format!("{hosts}\n\ndry run: {add} to add, {change} to change, {none} unchanged")
+    let mut changes = Vec::new();
+    for host in &plan.hosts {
+        let fields = host.changes.iter().cloned();
+        changes.extend(fields.map(|FieldChange { field, before, after }| [host.name.clone(), field, before, after]));
+    }
+    let changes = match table(["HOST", "FIELD", "OLD", "NEW"], changes, "") {
+        none if none.is_empty() => none,
+        changes => format!("\n\n{changes}"),
+    };
+    format!("{hosts}{changes}\n\ndry run: {add} to add, {change} to change, {none} unchanged")
 }
