@@ -264,35 +264,55 @@ impl Controller {
         Ok(detail.alerts.into_iter().filter(|alert| alert.dpu == dpu).collect())
     }
 
-    /// The machine id of a host or DPU given by id or by name.
+    /// The machine id of a host or DPU given by id or by name. The controller refuses a name that both have.
     pub(crate) async fn machine(&mut self, name: &str) -> Result<MachineId, Failure> {
         if let Ok(id) = name.parse() {
             return Ok(id);
         }
-        let text = match self.host(name).await? {
-            Some(host) => host.machine_id,
-            None => {
-                let dpus = match self.dpus(name).await {
-                    Err(Failure::NotFound(_)) => Vec::new(),
-                    dpus => dpus?,
-                };
-                let dpu = dpus.into_iter().find(|dpu| dpu.name.eq_ignore_ascii_case(name));
-                dpu.ok_or_else(|| Failure::NotFound(format!("no host or DPU is named `{name}`")))?.machine_id
-            }
+        let text = match self.dpu(name).await? {
+            Some(dpu) => Some(dpu.machine_id),
+            None => self.host(name).await?.map(|host| host.machine_id),
         };
-        text.parse().map_err(|error| Failure::Refused(format!("invalid machine id of `{name}`: {error}")))
+        parsed_id(name, &text.ok_or_else(|| Failure::NotFound(format!("no host or DPU is named `{name}`")))?)
+    }
+
+    /// The same for a command that takes only hosts, so that a DPU of the same name is no candidate.
+    pub(crate) async fn host_id(&mut self, name: &str) -> Result<MachineId, Failure> {
+        if let Ok(id) = name.parse() {
+            return Ok(id);
+        }
+        match self.host(name).await? {
+            Some(host) => parsed_id(name, &host.machine_id),
+            None => self.machine(name).await,
+        }
+    }
+
+    /// A DPU by id or name.
+    pub(crate) async fn dpu(&mut self, name: &str) -> Result<Option<DpuStatus>, Failure> {
+        let dpus = match self.dpus(name).await {
+            Err(Failure::NotFound(_)) => Vec::new(),
+            dpus => dpus?,
+        };
+        Ok(dpus.into_iter().find(|dpu| dpu.machine_id == name || dpu.name.eq_ignore_ascii_case(name)))
     }
 }
 
-/// Refuses a certificate that has expired: the controller would only close the connection.
+fn parsed_id(name: &str, id: &str) -> Result<MachineId, Failure> {
+    id.parse().map_err(|error| Failure::Refused(format!("invalid machine id of `{name}`: {error}")))
+}
+
+/// Refuses a certificate that is not valid now: the controller would only close the connection.
 fn unexpired(pem: Vec<u8>) -> Result<Vec<u8>, Failure> {
     let own = CertificateDer::from_pem_slice(&pem).ok().and_then(|der| x509_cert::Certificate::from_der(&der).ok());
-    match own.map(|own| own.tbs_certificate().validity().not_after) {
-        Some(end) if end.to_unix_duration() < types::Timestamp::now().since_epoch() => {
-            Err(Failure::Usage(format!("the certificate of --cert expired at {end}; see `sitectl pki renew`")))
+    let now = types::Timestamp::now().since_epoch();
+    let why = match own.as_ref().map(|own| own.tbs_certificate().validity()) {
+        Some(valid) if valid.not_after.to_unix_duration() < now => format!("expired at {}", valid.not_after),
+        Some(valid) if now < valid.not_before.to_unix_duration() => {
+            format!("is not valid yet, but from {}", valid.not_before)
         }
-        _ => Ok(pem),
-    }
+        _ => return Ok(pem),
+    };
+    Err(Failure::Usage(format!("the certificate of --cert {why}; see `sitectl pki renew`")))
 }
 
 /// Reads a list page by page: `read` takes a token, and returns the page and the next token.

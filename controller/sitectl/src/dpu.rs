@@ -14,8 +14,8 @@ use types::one_line;
 use crate::{
     connect::Controller,
     failure::Failure,
+    instance::{Consent, Target},
     output::{Format, ago, table},
-    terminal,
 };
 
 #[derive(clap::Subcommand)]
@@ -32,15 +32,16 @@ pub(crate) enum DpuCommand {
     Forget {
         /// Machine id or name
         dpu: String,
-        /// Skips the confirmation prompt
-        #[arg(long, short)]
-        yes: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Overwrites a configuration that this site never assigned to the DPU with this site's; this disconnects its
     /// current tenant
     Accept {
         /// Machine id or name
         dpu: String,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Blocks all traffic of a host at its DPUs; a quarantined host cannot be allocated, and shows `--reason`
     Quarantine {
@@ -49,6 +50,8 @@ pub(crate) enum DpuCommand {
         /// Ends the quarantine
         #[arg(long)]
         clear: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
@@ -60,26 +63,28 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
             format.answer(&answer, |answer| status(&answer.dpus, SystemTime::now()))
         }
         DpuCommand::Token(args) => crate::token::run(args, controller, format).await,
-        DpuCommand::Forget { dpu, yes } => {
-            if !yes && terminal::is_interactive() {
-                // Nobody is asked about a DPU that does not exist.
-                controller.machine(&dpu).await?;
-                terminal::confirm(
-                    &format!("Forgetting {dpu} disconnects its host, also from a tenant's network"),
-                    &dpu,
-                )?;
-            }
-            let request = ForgetDpuRequest { dpu: dpu.clone() };
+        DpuCommand::Forget { dpu, consent } => {
+            let effect = format!("forgetting {dpu} disconnects its host, also from a tenant's network");
+            let request = ForgetDpuRequest { dpu: confirmed(&mut controller, &dpu, consent, &effect).await? };
             let answer = controller.site.forget_dpu(request).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| forgotten(&dpu, answer))
         }
-        DpuCommand::Accept { dpu } => {
+        DpuCommand::Accept { dpu, consent } => {
+            let effect = format!(
+                "accepting {dpu} replaces what it runs, which disconnects any tenant that the site does not know of"
+            );
             let text = format!("{dpu} gets the site's configuration at its next request");
+            let dpu = confirmed(&mut controller, &dpu, consent, &effect).await?;
             controller.site.accept_dpu(AcceptDpuRequest { dpu }).await.map_err(failure)?;
             format.answer(&serde_json::json!({}), |_| text)
         }
-        DpuCommand::Quarantine { host, clear } => {
-            let machine_id = Some((&controller.machine(&host).await?).into());
+        DpuCommand::Quarantine { host, clear, consent } => {
+            let id = controller.host_id(&host).await?;
+            if !clear && consent.is_needed() {
+                let target = Target::read(&mut controller, id.as_str()).await?;
+                target.confirm(&mut controller, "a quarantine blocks all its traffic", &target.host.name).await?;
+            }
+            let machine_id = Some((&id).into());
             let text = if clear {
                 let request = ClearManagedHostQuarantineStateRequest { machine_id };
                 let answer = controller.forge.clear_managed_host_quarantine_state(request).await.map_err(failure)?;
@@ -97,6 +102,21 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
             format.answer(&serde_json::json!({}), |_| text)
         }
     }
+}
+
+/// How to name a DPU to the controller: as it was typed, or by the id of the one that the operator has confirmed.
+async fn confirmed(
+    controller: &mut Controller,
+    typed: &str,
+    consent: Consent,
+    effect: &str,
+) -> Result<String, Failure> {
+    if !consent.is_needed() {
+        return Ok(typed.to_owned());
+    }
+    let dpu = controller.dpu(typed).await?.ok_or_else(|| Failure::NotFound(format!("there is no DPU `{typed}`")))?;
+    Target::read(controller, &dpu.host).await?.confirm(controller, effect, typed).await?;
+    Ok(dpu.machine_id)
 }
 
 fn forgotten(dpu: &str, answer: &ForgetDpuResponse) -> String {

@@ -9,6 +9,7 @@ mod discover;
 mod expected;
 mod groups;
 mod hardware;
+mod harm;
 mod list;
 mod power;
 mod request;

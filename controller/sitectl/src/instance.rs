@@ -1,6 +1,7 @@
 //! `sitectl instance`.
 
 mod checksum;
+mod consent;
 mod interface;
 mod lookup;
 mod network;
@@ -20,6 +21,7 @@ use proto::{
 };
 
 use self::{
+    consent::confirm_instance,
     lookup::{all, by_id, find},
     network::NetworkArgs,
     os::OsArgs,
@@ -33,6 +35,9 @@ use crate::{
     output::{Format, span},
     terminal::LiveLine,
 };
+
+pub(crate) use consent::{Consent, Target, ask};
+pub(crate) use lookup::names_of;
 
 #[derive(clap::Subcommand)]
 pub(crate) enum InstanceCommand {
@@ -50,6 +55,8 @@ pub(crate) enum InstanceCommand {
         security_group: Option<String>,
         #[command(flatten)]
         os: Box<OsArgs>,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Restarts an instance's host at once, as its reset button would
     Reboot {
@@ -63,6 +70,8 @@ pub(crate) enum InstanceCommand {
         apply_updates: bool,
         #[command(flatten)]
         os: Box<OsArgs>,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Replaces the extension services of an instance
     Services {
@@ -71,6 +80,8 @@ pub(crate) enum InstanceCommand {
         /// Complete list of its services, by default in their newest versions, or `none`
         #[arg(value_name = "NAME[@VERSION]", required = true)]
         services: Vec<String>,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Releases the host; its addresses are free once every DPU has confirmed it
     Delete {
@@ -82,6 +93,8 @@ pub(crate) enum InstanceCommand {
         /// Timeout of the wait, e.g. `5m`; a bare number means seconds
         #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
         timeout: u64,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Shows an instance and its network
     Show {
@@ -165,7 +178,7 @@ pub(crate) async fn run(
             let instance = create.run(&mut controller).await?;
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
-        InstanceCommand::Update { instance, network, security_group, os } => {
+        InstanceCommand::Update { instance, network, security_group, os, consent } => {
             if !network.is_given()? && security_group.is_none() && !os.is_given() {
                 let options = "--vpc, --vpc-prefix, --interface, --auto, --security-group, --image, --ipxe, …";
                 return Err(Failure::Usage(format!("nothing to change: give one of {options}")));
@@ -179,31 +192,44 @@ pub(crate) async fn run(
             if let Some(group) = security_group {
                 config.network_security_group_id = Some(group).filter(|group| group != "none");
             }
+            if let Some(effect) = update_effect(&instance, &config).filter(|_| consent.is_needed()) {
+                confirm_instance(&mut controller, &instance, effect).await?;
+            }
             format.answer(&update(&mut controller, instance, config).await?, View::text)
         }
-        InstanceCommand::Reboot { instance, reinstall, apply_updates, os } => {
+        InstanceCommand::Reboot { instance, reinstall, apply_updates, os, consent } => {
             if os.names_source() && !reinstall {
                 return Err(Failure::Usage("--image, --sha256 and --ipxe need --reinstall".to_owned()));
             }
             let instance = find(&mut controller, &instance).await?;
             let id = instance.id.clone().unwrap_or_default();
+            let mut config = instance.config.clone().unwrap_or_default();
+            os.apply(&mut controller, &mut config).await?;
+            if consent.is_needed() {
+                let effect = reboot_effect(&instance, reinstall || installs_at_every_boot(&config), apply_updates);
+                confirm_instance(&mut controller, &instance, &effect).await?;
+            }
             if os.is_given() {
-                let mut config = instance.config.clone().unwrap_or_default();
-                os.apply(&mut controller, &mut config).await?;
                 update(&mut controller, instance, config).await?;
             }
             reboot(&mut controller, &id, reinstall, apply_updates).await?;
             let said = if reinstall { "is being reinstalled" } else { "is being restarted" };
             format.answer(&serde_json::json!({"id": id.value}), |_| format!("instance {} {said}", id.value))
         }
-        InstanceCommand::Services { instance, services } => {
+        InstanceCommand::Services { instance, services, consent } => {
             let instance = find(&mut controller, &instance).await?;
             let mut config = instance.config.clone().unwrap_or_default();
             config.dpu_extension_services = extension_service::resolve(&mut controller, &services).await?;
+            if let Some(effect) = update_effect(&instance, &config).filter(|_| consent.is_needed()) {
+                confirm_instance(&mut controller, &instance, effect).await?;
+            }
             format.answer(&update(&mut controller, instance, config).await?, View::text)
         }
-        InstanceCommand::Delete { instance, wait, timeout } => {
+        InstanceCommand::Delete { instance, wait, timeout, consent } => {
             let found = find(&mut controller, &instance).await?;
+            if consent.is_needed() {
+                confirm_instance(&mut controller, &found, "this deletes the instance, and wipes its disks").await?;
+            }
             let failure = controller.failure();
             let request = forge::InstanceReleaseRequest { id: found.id.clone(), ..Default::default() };
             controller.forge.release_instance(request).await.map_err(failure)?;
@@ -269,7 +295,7 @@ impl Create {
         self.os.apply(controller, &mut config).await?;
         let host = match self.host.as_str() {
             proto::ANY_HOST => self.host,
-            name => controller.machine(name).await?.to_string(),
+            name => controller.host_id(name).await?.to_string(),
         };
         let request = forge::InstanceAllocationRequest {
             machine_id: Some(common::MachineId { id: host }),
@@ -282,6 +308,35 @@ impl Create {
         let failure = controller.failure();
         Ok(controller.forge.allocate_instance(request).await.map_err(failure)?.into_inner())
     }
+}
+
+fn installs_at_every_boot(config: &forge::InstanceConfig) -> bool {
+    config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot)
+}
+
+/// What a new config takes from a running instance, if anything; the worst first.
+fn update_effect(instance: &forge::Instance, new: &forge::InstanceConfig) -> Option<&'static str> {
+    let old = instance.config.as_ref()?;
+    let [had, has] = [old, new].map(|config| config.dpu_extension_services.clone().unwrap_or_default().service_configs);
+    if installs_at_every_boot(new) && !installs_at_every_boot(old) {
+        Some("from now on each boot installs its image or script again, which overwrites the disk")
+    } else if old.network != new.network {
+        Some("this replaces its network, which ends the connections of each address that it loses")
+    } else {
+        had.iter().any(|service| !has.contains(service)).then_some("this stops extension services that it runs")
+    }
+}
+
+fn reboot_effect(instance: &forge::Instance, reinstalls: bool, apply_updates: bool) -> String {
+    let mut effect = "this resets the host without a shutdown".to_owned();
+    if reinstalls {
+        effect += ", and installs its image or script again, which overwrites the disk";
+    }
+    if let Some(status) = instance.status.as_ref().filter(|status| apply_updates && !status.pending_updates.is_empty())
+    {
+        effect += &format!("; it consents to: {}", status.pending_updates.join(", "));
+    }
+    effect
 }
 
 async fn update(

@@ -37,7 +37,7 @@ pub(super) struct CachedHosts {
     pub users: InstanceUsers,
     /// Hosts with open work orders.
     pub with_work: HashSet<MachineId>,
-    /// The host of each name and address that only one machine may have, by their hash, which takes less memory.
+    /// The host of each DPU's name and of each machine's address, by their hash, which takes less memory.
     unique: HashMap<u64, MachineId>,
     /// The IP addresses of all BMCs.
     pub bmcs: Multiset<IpAddr>,
@@ -185,6 +185,12 @@ impl CachedHosts {
         self.records.get(self.unique.get(&hash_of(unique))?)
     }
 
+    /// The DPU with this name, which a host can have too, and the record of its host.
+    pub(super) fn dpu_named(&self, name: &str) -> Option<(&Arc<HostRecord>, &Dpu)> {
+        let record = self.with(name)?;
+        Some((record, record.dpus.iter().find(|dpu| dpu.name == name)?))
+    }
+
     pub(super) fn set_report_times(&self, record: &mut HostRecord) {
         if let Some(polled) = self.polls.get(&record.host.id)
             && let Some(events) = record.events.get_mut(&record.host.id)
@@ -219,7 +225,7 @@ fn addresses(record: &HostRecord) -> Vec<MachineAddress> {
 
 /// Hashes of what only one machine may have.
 fn unique_of(record: &HostRecord, addresses: &[MachineAddress]) -> Vec<u64> {
-    addresses.iter().map(hash_of).chain(record.names().map(hash_of)).collect()
+    addresses.iter().map(hash_of).chain(record.dpus.iter().map(|dpu| hash_of(dpu.name.as_str()))).collect()
 }
 
 impl CachedDpu {

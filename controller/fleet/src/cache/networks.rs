@@ -61,10 +61,11 @@ impl Networks {
         self.vpcs.get(&id).map(|(vpc, _)| vpc)
     }
 
-    /// A VPC by id, or otherwise by name.
+    /// A VPC by id, or otherwise by name. A name goes before another spelling of an id, as in the store.
     pub fn find_vpc(&self, id_or_name: &str) -> Option<&Vpc> {
         let by_id = id_or_name.parse().ok().and_then(|id| self.vpc(id));
-        by_id.or_else(|| self.vpcs().find(|vpc| vpc.name == id_or_name))
+        let exact = by_id.filter(|vpc| vpc.id.to_string() == id_or_name);
+        exact.or_else(|| self.vpcs().find(|vpc| vpc.name == id_or_name)).or(by_id)
     }
 
     /// The VPC that has this prefix.

@@ -30,6 +30,7 @@ use super::{
     stats::SiteStats,
 };
 use crate::{
+    ambiguous_name::AmbiguousName,
     ids::InstanceId,
     records::{Address, AppliedReport, ExtensionService, HostRecord, MachineAddress, PoolId, PoolUsage},
     search::{KeyQuery, Query, Ranking},
@@ -123,10 +124,31 @@ impl SiteCache {
         by_id.or_else(|| self.current(&self.with_name(&id_or_name.to_ascii_lowercase())?))
     }
 
-    /// The host that has this name, or a DPU with it.
+    /// [`SiteCache::find_machine`] where a host and a DPU are equally likely to be meant.
+    ///
+    /// # Errors
+    /// If a host and a DPU have this name.
+    pub fn find_one_machine(&self, id_or_name: &str) -> Result<Option<HostRecord>, AmbiguousName> {
+        let name = id_or_name.to_ascii_lowercase();
+        let host = self.read().by_name.get(&name).map(|named| (named.record.host.id.clone(), None));
+        let dpu = self.read().dpu_named(&name).map(|(record, dpu)| (dpu.id.clone(), Some(record.host.name.clone())));
+        AmbiguousName::check(id_or_name, "machine", host.into_iter().chain(dpu).collect(), |(id, its_host)| {
+            (id.to_string(), its_host.as_ref().map_or_else(|| "the host".to_owned(), |host| format!("a DPU of {host}")))
+        })?;
+        Ok(self.find_machine(id_or_name))
+    }
+
+    /// The record of the host that has the DPU with this machine id or name, with the times of the last reports.
+    pub fn find_by_dpu(&self, id_or_name: &str) -> Option<HostRecord> {
+        let by_name = || self.read().dpu_named(&id_or_name.to_ascii_lowercase()).map(|(_, dpu)| dpu.id.clone());
+        let dpu: MachineId = id_or_name.parse().ok().or_else(by_name)?;
+        self.current(&dpu).filter(|record| record.dpu(&dpu).is_some())
+    }
+
+    /// The host that has this name, or otherwise a DPU with it.
     fn with_name(&self, name: &str) -> Option<MachineId> {
         let known = self.read();
-        let of_dpu = || known.with(name).filter(|record| record.names().any(|known| known == name));
+        let of_dpu = || known.dpu_named(name).map(|(record, _)| record);
         known.by_name.get(name).map(|named| &named.record).or_else(of_dpu).map(|record| record.host.id.clone())
     }
 

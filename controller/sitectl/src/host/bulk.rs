@@ -1,20 +1,28 @@
 //! One request for many hosts, and the file in which an operator has seen which they are.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::BTreeMap,
+    io::{self, Write as _},
+    path::Path,
+};
 
-use proto::site::{HostRequest, HostSummary, ListHostsRequest, PlannedRequest};
+use proto::site::{HostRef, HostRequest, HostSummary, ListHostsRequest, PlannedRequest};
 use serde::{Deserialize, Serialize};
 use tonic::Code;
 
+use super::harm::harm;
 use crate::{
     connect::Controller,
     failure::Failure,
+    instance::{Consent, ask, names_of},
     output::{Format, table},
     terminal::{self, LiveLine},
 };
 
 /// Bytes of a plan: enough for 100,000 hosts.
 const MAX_FILE_BYTES: u64 = 64 << 20;
+/// Hosts without an instance that are listed before a request is made. All others are.
+const MAX_FREE_LISTED: usize = 20;
 
 /// A request, and the hosts that it is for.
 #[derive(Serialize, Deserialize)]
@@ -26,6 +34,9 @@ pub(super) struct Plan {
     /// How the hosts were found. Those that match later are not part of the plan.
     selector: String,
     hosts: Vec<PlannedHost>,
+    /// It was read from a file, so somebody has agreed to these hosts and tenants before.
+    #[serde(skip)]
+    is_from_file: bool,
 }
 
 /// A host as it was when the plan was made. The controller refuses a destructive request if it is not so any more.
@@ -46,6 +57,17 @@ struct HostResult {
     /// Empty if the request was accepted.
     refusal: String,
 }
+
+/// What of a host has to be as planned for the request to be made.
+#[derive(Clone, Copy)]
+enum Condition {
+    None,
+    Instance,
+    StateAndInstance,
+}
+
+/// The results so far, and the error that ended the requests early and is not about one host.
+type Outcome = (Vec<HostResult>, Option<Failure>);
 
 impl Plan {
     /// For the hosts that a selector matches now.
@@ -68,32 +90,89 @@ impl Plan {
         };
         let HostRequest { kind, withdraw, arguments, .. } = request;
         let (arguments, hosts) = (arguments.into_iter().collect(), hosts.into_iter().map(planned).collect());
-        Ok(Self { kind, withdraw, arguments, selector, hosts })
+        Ok(Self { kind, withdraw, arguments, selector, hosts, is_from_file: false })
     }
 
     pub(super) fn read(file: &Path) -> Result<Self, Failure> {
         let text = types::read_document(file, MAX_FILE_BYTES).map_err(|error| error.to_string());
-        text.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()))
+        text.and_then(|text| serde_json::from_str::<Self>(&text).map_err(|error| error.to_string()))
+            .map(|plan| Self { is_from_file: true, ..plan })
             .map_err(|fault| Failure::Usage(format!("cannot read the plan {}: {fault}", file.display())))
     }
 
-    /// Asks for the number of hosts, if the request is destructive.
-    pub(super) fn confirm(&self) -> Result<(), Failure> {
-        let Some(harm) = harm(&self.kind, self.withdraw) else { return Ok(()) };
-        let (hosts, used) = (self.hosts.len(), self.hosts.iter().filter(|host| !host.instance_id.is_empty()).count());
-        let warning = format!("{hosts} hosts of `{}`, {used} with an instance: `{}` {harm}", self.selector, self.kind);
-        terminal::confirm(&warning, &hosts.to_string())
+    fn request_for(&self, host: String) -> HostRequest {
+        let arguments = self.arguments.clone().into_iter().collect();
+        HostRequest { host, kind: self.kind.clone(), withdraw: self.withdraw, arguments }
     }
 
-    /// Makes the request for each host, or only asks. `file` gets the plan for those that accept it.
-    pub(super) async fn run(
+    /// Only finds out which hosts would accept the request. `file` gets the plan for those.
+    pub(super) async fn try_out(
         self,
         controller: &mut Controller,
-        dry_run: bool,
         file: Option<&Path>,
         format: Format,
     ) -> Result<String, Failure> {
-        let (results, broken) = self.request_each(controller, dry_run).await;
+        let outcome = self.request_each(controller, true, Condition::StateAndInstance, &[]).await;
+        self.report(outcome, true, file, format)
+    }
+
+    /// Says whom the request hits, asks a person, and makes it. What somebody has agreed to, now or by a plan's file,
+    /// is requested for no other host and no other tenant.
+    pub(super) async fn carry_out(
+        self,
+        controller: &mut Controller,
+        consent: Consent,
+        format: Format,
+    ) -> Result<String, Failure> {
+        let harm = harm(&self.request_for(String::new()));
+        let needs_plan = harm.is_some_and(|harm| harm.needs_plan);
+        let asks = !self.withdraw && (consent.is_needed() || (needs_plan && !consent.yes));
+        let condition = if needs_plan { Condition::StateAndInstance } else { Condition::Instance };
+        let mut trial = Vec::new();
+        if asks || harm.is_some() {
+            trial = match self.request_each(controller, true, condition, &[]).await {
+                (_, Some(failure)) if asks => return Err(failure),
+                (trial, _) => trial,
+            };
+            let refuses = |place: usize| trial.get(place).is_some_and(|one| !one.refusal.is_empty());
+            let hit: Vec<_> = self.hosts.iter().enumerate().filter(|(at, _)| !refuses(*at)).map(|(_, it)| it).collect();
+            let warning = self.announce(controller, &hit, harm.map_or("is requested", |harm| harm.text)).await;
+            if !asks {
+                terminal::warn(&warning);
+            } else if !hit.is_empty() || !terminal::is_interactive() {
+                ask(controller, warning, &hit.len().to_string()).await?;
+            }
+        }
+        let is_agreed = asks || (self.is_from_file && harm.is_some());
+        let (condition, shown) =
+            (if is_agreed { condition } else { Condition::None }, if asks { &trial[..] } else { &[] });
+        let outcome = self.request_each(controller, false, condition, shown).await;
+        self.report(outcome, false, None, format)
+    }
+
+    /// Lists the hosts that the request hits on standard error, and returns the sentence that sums them up.
+    async fn announce(&self, controller: &mut Controller, hit: &[&PlannedHost], effect: &str) -> String {
+        let (used, free): (Vec<&PlannedHost>, Vec<_>) = hit.iter().copied().partition(|it| !it.instance_id.is_empty());
+        // Without their names, the instances are still listed.
+        let names = names_of(controller, used.iter().map(|host| host.instance_id.clone()).collect()).await;
+        let names = names.unwrap_or_default();
+        let row = |host: &&PlannedHost| {
+            let name = names.get(&host.instance_id).cloned().unwrap_or_default();
+            [host.name.clone(), host.state.clone(), host.tenant.clone(), name, host.instance_id.clone()]
+        };
+        let rows = free.iter().take(MAX_FREE_LISTED).chain(&used).map(row).collect();
+        let mut text = table(["HOST", "STATE", "TENANT", "INSTANCE", "ID"], rows, "no host would accept it");
+        if free.len() > MAX_FREE_LISTED {
+            text += &format!("\nand {} more without an instance", free.len() - MAX_FREE_LISTED);
+        }
+        let _ = writeln!(io::stderr(), "{text}");
+        let (hit, all, used) = (hit.len(), self.hosts.len(), used.len());
+        format!("{hit} of {all} hosts of `{}`, {used} with an instance: `{}` {effect}", self.selector, self.kind)
+    }
+
+    /// The answer of the command. `file` gets the plan for the hosts that have accepted.
+    fn report(self, outcome: Outcome, dry_run: bool, file: Option<&Path>, format: Format) -> Result<String, Failure> {
+        let (results, broken) = outcome;
         let accepted: Vec<_> =
             results.iter().filter(|one| one.refusal.is_empty()).map(|one| one.host.clone()).collect();
         let refused = results.len() - accepted.len();
@@ -132,32 +211,27 @@ impl Plan {
         }
     }
 
-    /// Ends early with an error that is not about one host.
-    async fn request_each(&self, controller: &mut Controller, dry_run: bool) -> (Vec<HostResult>, Option<Failure>) {
+    /// Hosts that have refused in the `trial`, which has the order of the plan, are left out with that refusal.
+    async fn request_each(
+        &self,
+        controller: &mut Controller,
+        dry_run: bool,
+        condition: Condition,
+        trial: &[HostResult],
+    ) -> Outcome {
         let (mut results, mut progress) = (Vec::new(), LiveLine::default());
         for (done, host) in self.hosts.iter().enumerate() {
             // Without a terminal, a line for each tenth of a long list.
             let tenths = if self.hosts.len() < 100 { 0 } else { done * 10 / self.hosts.len() };
             let news = if tenths == 0 { String::new() } else { format!("{} % done", tenths * 10) };
             progress.set(&format!("{} of {}: {}", done + 1, self.hosts.len(), host.name), &news);
-            let arguments = self.arguments.clone().into_iter().collect();
-            let request = HostRequest {
-                host: host.machine_id.clone(),
-                kind: self.kind.clone(),
-                withdraw: self.withdraw,
-                arguments,
-            };
-            let answer = if dry_run || harm(&self.kind, self.withdraw).is_some() {
-                let (state, instance_id) = (host.state.clone(), host.instance_id.clone());
-                controller
-                    .site
-                    .request_host_if(PlannedRequest { request: Some(request), state, instance_id, dry_run })
-                    .await
-            } else {
-                controller.site.request_host(request).await
-            };
+            if let Some(tried) = trial.get(done).filter(|tried| !tried.refusal.is_empty()) {
+                results.push(HostResult { host: host.clone(), refusal: tried.refusal.clone() });
+                continue;
+            }
+            let answer = self.request_one(controller, host, dry_run, condition).await;
             let refusal = match answer {
-                Ok(_) => String::new(),
+                Ok(()) => String::new(),
                 Err(status) if matches!(status.code(), Code::FailedPrecondition | Code::NotFound) => {
                     status.message().to_owned()
                 }
@@ -167,15 +241,25 @@ impl Plan {
         }
         (results, None)
     }
-}
 
-/// What a request destroys, if it cannot be undone.
-pub(super) fn harm(kind: &str, withdraw: bool) -> Option<&'static str> {
-    match kind {
-        _ if withdraw => None,
-        "force_delete" => Some("deletes all records at once, also of an instance, and cleans nothing"),
-        "decommission" => Some("reinstalls DPUs, resets BMCs to factory settings, and deletes their logins"),
-        "reset" => Some("starts the lifecycle again, with restarts and a new set-up"),
-        _ => None,
+    async fn request_one(
+        &self,
+        controller: &mut Controller,
+        host: &PlannedHost,
+        dry_run: bool,
+        condition: Condition,
+    ) -> tonic::Result<()> {
+        let request = self.request_for(host.machine_id.clone());
+        let state = match condition {
+            Condition::None if !dry_run => return controller.site.request_host(request).await.map(drop),
+            Condition::StateAndInstance => host.state.clone(),
+            // The controller compares both, so it is given the present state.
+            Condition::None | Condition::Instance => {
+                let now = controller.site.get_host(HostRef { host: host.machine_id.clone() }).await?;
+                now.into_inner().summary.unwrap_or_default().state
+            }
+        };
+        let planned = PlannedRequest { request: Some(request), state, instance_id: host.instance_id.clone(), dry_run };
+        controller.site.request_host_if(planned).await.map(drop)
     }
 }

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use proto::site::{HostRef, HostRequest, HostSummary};
 
+use super::{harm::harm, request::confirm_and_request};
 use crate::{
     connect::Controller,
     failure::Failure,
+    instance::Consent,
     output::{Format, instant},
 };
 
@@ -35,6 +37,8 @@ pub(crate) struct PowerArgs {
     /// Returns once the request is accepted
     #[arg(long)]
     no_wait: bool,
+    #[command(flatten)]
+    consent: Consent,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
@@ -67,9 +71,12 @@ impl PowerArgs {
             [("operation", operation), ("immediate", "true"), ("approved", if self.force { "true" } else { "false" })];
         let arguments = arguments.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let request = HostRequest { host: self.host.clone(), kind: KIND.to_owned(), withdraw: false, arguments };
-        controller.site.request_host(request).await.map_err(failure)?;
+        let host = match harm(&request).filter(|_| self.consent.is_needed()) {
+            Some(harm) => confirm_and_request(&mut controller, request, &format!("this {}", harm.text)).await?,
+            None => controller.site.request_host(request).await.map(|_| self.host.clone()).map_err(failure)?,
+        };
         if !self.no_wait {
-            self.wait(&mut controller).await?;
+            self.wait(&mut controller, &host).await?;
         }
         let status = if self.no_wait { "requested" } else { "done" };
         let answer = serde_json::json!({"host": self.host, "operation": operation, "status": status});
@@ -77,11 +84,11 @@ impl PowerArgs {
     }
 
     /// Until the request has ended. Fails as soon as the host has an error that it did not have before.
-    async fn wait(&self, controller: &mut Controller) -> Result<(), Failure> {
+    async fn wait(&self, controller: &mut Controller, id_or_name: &str) -> Result<(), Failure> {
         let (failure, deadline) = (controller.failure(), tokio::time::Instant::now() + TIME_LIMIT);
         let mut first: Option<HostSummary> = None;
         loop {
-            let detail = controller.site.get_host(HostRef { host: self.host.clone() }).await.map_err(&failure)?;
+            let detail = controller.site.get_host(HostRef { host: id_or_name.to_owned() }).await.map_err(&failure)?;
             let host = detail.into_inner().summary.unwrap_or_default();
             let Some(pending) = host.requests.iter().find(|request| request.kind == KIND) else { return Ok(()) };
             let is_new = |first: &HostSummary| (&first.state_since, &first.reason) != (&host.state_since, &host.reason);

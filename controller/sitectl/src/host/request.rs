@@ -4,12 +4,13 @@ use std::{path::PathBuf, time::Duration};
 
 use proto::site::{HostRef, HostRequest, PlannedRequest};
 
-use super::bulk::{Plan, harm};
+use super::{bulk::Plan, harm::harm};
 use crate::{
     arguments::pair,
     connect::Controller,
     events::{check_reason, seconds},
     failure::Failure,
+    instance::{Consent, Target, ask},
     output::Format,
     terminal,
 };
@@ -52,9 +53,8 @@ pub(crate) struct RequestArgs {
     /// With --selector and --dry-run, writes those hosts to this file; alone, makes the request for them
     #[arg(long, value_name = "FILE")]
     plan: Option<PathBuf>,
-    /// Skips the confirmation prompt of `force_delete`, `decommission` and `reset`
-    #[arg(long, short)]
-    yes: bool,
+    #[command(flatten)]
+    consent: Consent,
     /// Returns when the request has ended or the host is deleted
     #[arg(long, conflicts_with_all = ["selector", "plan", "dry_run", "withdraw"])]
     wait: bool,
@@ -70,7 +70,7 @@ impl RequestArgs {
         needs_reason: bool,
         format: Format,
     ) -> Result<String, Failure> {
-        let Self { host: first, kind, withdraw, arguments, selector, dry_run, plan, yes, wait, timeout } = self;
+        let Self { host: first, kind, withdraw, arguments, selector, dry_run, plan, consent, wait, timeout } = self;
         let wait = wait.then_some(Duration::from_secs(timeout));
         // Before anybody is asked to agree, and once for all hosts.
         if needs_reason && !dry_run {
@@ -81,26 +81,30 @@ impl RequestArgs {
         let request = |host, kind| HostRequest { host, kind, withdraw, arguments: arguments.into_iter().collect() };
         match (selector, first, kind, plan) {
             (None, Some(host), Some(kind), None) => {
-                one(request(host, kind), dry_run, yes, wait, controller, format).await
+                one(request(host, kind), dry_run, consent, wait, controller, format).await
             }
             (Some(_), _, _, Some(_)) if !dry_run => {
                 usage("a plan is written with --dry-run, and then used without --selector")
             }
-            (Some(_), Some(kind), None, None) if !dry_run && harm(&kind, withdraw).is_some() => usage(&format!(
-                "`{kind}` of several hosts needs a plan: add `--dry-run --plan FILE`, read the answer, and then run \
-                 `sitectl host request --plan FILE`"
-            )),
             (Some(selector), Some(kind), None, file) => {
-                let plan = Plan::select(&mut controller, selector, request(String::new(), kind)).await?;
-                plan.run(&mut controller, dry_run, file.as_deref(), format).await
-            }
-            (None, None, None, Some(file)) if !has_options => {
-                let plan = Plan::read(&file)?;
-                if !dry_run && !yes {
-                    plan.confirm()?;
+                let request = request(String::new(), kind);
+                if !dry_run && harm(&request).is_some_and(|harm| harm.needs_plan) {
+                    return usage(&format!(
+                        "`{}` of several hosts needs a plan: add `--dry-run --plan FILE`, read the answer, and then \
+                         run `sitectl host request --plan FILE`",
+                        request.kind
+                    ));
                 }
-                plan.run(&mut controller, dry_run, None, format).await
+                let plan = Plan::select(&mut controller, selector, request).await?;
+                match dry_run {
+                    true => plan.try_out(&mut controller, file.as_deref(), format).await,
+                    false => plan.carry_out(&mut controller, consent, format).await,
+                }
             }
+            (None, None, None, Some(file)) if !has_options => match dry_run {
+                true => Plan::read(&file)?.try_out(&mut controller, None, format).await,
+                false => Plan::read(&file)?.carry_out(&mut controller, consent, format).await,
+            },
             (None, _, _, Some(_)) => usage("a plan has its hosts, its request and the arguments: name none of them"),
             _ => usage("name a host or a --selector, and a request"),
         }
@@ -110,46 +114,68 @@ impl RequestArgs {
 async fn one(
     request: HostRequest,
     dry_run: bool,
-    yes: bool,
+    consent: Consent,
     wait: Option<Duration>,
     mut controller: Controller,
     format: Format,
 ) -> Result<String, Failure> {
-    let (failure, site) = (controller.failure(), &mut controller.site);
     let said = if request.withdraw { "withdrawn" } else { "requested" };
     let would = if dry_run { "would be " } else { "" };
     let text = format!("{} {would}{said} for {}", request.kind, request.host);
     let (name, kind, withdraw) = (request.host.clone(), request.kind.clone(), request.withdraw);
-    let harm = harm(&request.kind, request.withdraw).filter(|_| !yes && !dry_run && terminal::is_interactive());
-    if !dry_run && harm.is_none() {
-        site.request_host(request).await.map_err(failure)?;
-        if let Some(limit) = wait {
-            let end = until_ended(&mut controller, &name, &kind, limit).await?;
-            return format.answer(&serde_json::json!({}), |_| format!("{text}\n{end}"));
+    if dry_run {
+        try_out(&mut controller, request).await?;
+        return format.answer(&serde_json::json!({}), |_| text);
+    }
+    match harm(&request).map(|harm| format!("`{kind}` {}", harm.text)) {
+        Some(effect) if consent.is_needed() => drop(confirm_and_request(&mut controller, request, &effect).await?),
+        effect => {
+            // A script goes on, even if it cannot be told.
+            if let Some(effect) = effect
+                && let Ok(target) = Target::read(&mut controller, &name).await
+                && !target.host.instance_id.is_empty()
+            {
+                terminal::warn(&target.warning(&effect));
+            }
+            controller.site.request_host(request).await.map_err(controller.failure())?;
         }
-        // The host may be gone already, and the request is made in any case.
-        let host = site.get_host(HostRef { host: name }).await.ok().and_then(|host| host.into_inner().summary);
-        let delayed = host.filter(|host| !withdraw && (!host.instance_id.is_empty() || host.state != "Ready"));
-        let pending = delayed.and_then(|host| host.requests.into_iter().find(|request| request.kind == kind));
-        let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
-        let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
-        return format.answer(&serde_json::json!({}), |_| format!("{text}{waits}"));
     }
-    let host = site.get_host(HostRef { host: request.host.clone() }).await.map_err(&failure)?;
-    let host = host.into_inner().summary.unwrap_or_default();
-    let request = Some(HostRequest { host: host.machine_id, ..request });
-    let planned = PlannedRequest { request, state: host.state, instance_id: host.instance_id, dry_run: true };
-    // Nobody is asked about a request that would be refused.
-    site.request_host_if(planned.clone()).await.map_err(&failure)?;
-    if let Some(harm) = harm {
-        let tenant =
-            if host.tenant.is_empty() { String::new() } else { format!(", with an instance of {}", host.tenant) };
-        terminal::confirm(&format!("{} is in {}{tenant}: `{kind}` {harm}", host.name, planned.state), &host.name)?;
-        site.request_host_if(PlannedRequest { dry_run: false, ..planned }).await.map_err(failure)?;
+    if let Some(limit) = wait {
+        let end = until_ended(&mut controller, &name, &kind, limit).await?;
+        return format.answer(&serde_json::json!({}), |_| format!("{text}\n{end}"));
     }
-    let Some(limit) = wait else { return format.answer(&serde_json::json!({}), |_| text) };
-    let end = until_ended(&mut controller, &name, &kind, limit).await?;
-    format.answer(&serde_json::json!({}), |_| format!("{text}\n{end}"))
+    // The host may be gone already, and the request is made in any case.
+    let host = controller.host(&name).await.ok().flatten();
+    let delayed = host.filter(|host| !withdraw && (!host.instance_id.is_empty() || host.state != "Ready"));
+    let pending = delayed.and_then(|host| host.requests.into_iter().find(|request| request.kind == kind));
+    let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
+    let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
+    format.answer(&serde_json::json!({}), |_| format!("{text}{waits}"))
+}
+
+/// Fails if the host would refuse the request now. Returns the host, and the request that holds only while it is so.
+async fn try_out(controller: &mut Controller, request: HostRequest) -> Result<(Target, PlannedRequest), Failure> {
+    let target = Target::read(controller, &request.host).await?;
+    let planned = PlannedRequest {
+        request: Some(HostRequest { host: target.host.machine_id.clone(), ..request }),
+        state: target.host.state.clone(),
+        instance_id: target.host.instance_id.clone(),
+        dry_run: true,
+    };
+    controller.site.request_host_if(planned.clone()).await.map_err(controller.failure())?;
+    Ok((target, PlannedRequest { dry_run: false, ..planned }))
+}
+
+/// Shows the host and asks, unless it would refuse; then makes the request if it is still as shown. Returns its id.
+pub(super) async fn confirm_and_request(
+    controller: &mut Controller,
+    request: HostRequest,
+    effect: &str,
+) -> Result<String, Failure> {
+    let (target, planned) = try_out(controller, request).await?;
+    ask(controller, target.warning(effect), &target.host.name).await?;
+    controller.site.request_host_if(planned).await.map_err(controller.failure())?;
+    Ok(target.host.machine_id)
 }
 
 /// Waits until the host no longer has the request, or is deleted, and says which.

@@ -18,7 +18,11 @@ pub(super) async fn read_host<T, F: Future<Output = Result<Response<T>, Status>>
     let failure = controller.failure();
     let unknown = match get(controller.clone(), typed.clone()).await {
         Err(status) if status.code() == Code::NotFound => failure(status),
-        answer => return answer.map(Response::into_inner).map_err(failure),
+        answer => {
+            let answer = answer.map_err(failure)?.into_inner();
+            mention_others(&mut controller, &typed).await;
+            return Ok(answer);
+        }
     };
     let found = match controller.site.search_hosts(SearchHostsRequest { query: typed.clone(), limit: 0 }).await {
         Ok(found) => found.into_inner(),
@@ -37,6 +41,16 @@ pub(super) async fn read_host<T, F: Future<Output = Result<Response<T>, Status>>
             terminal::warn(&format!("found {} by {}", found.host, matched(best)));
             get(controller, best.machine_id.clone()).await.map(Response::into_inner).map_err(failure)
         }
+    }
+}
+
+/// Says what else a host's name fits. That is no refusal: a tenant's choice of a name must not hide a host.
+async fn mention_others(controller: &mut Controller, typed: &str) {
+    let found = controller.site.search_hosts(SearchHostsRequest { query: typed.to_owned(), limit: 0 }).await;
+    let matches = found.map(|found| found.into_inner().matches).unwrap_or_default();
+    let is_other = |one: &&HostMatch| one.exact && one.machine_id != typed && !one.host.eq_ignore_ascii_case(typed);
+    for other in matches.iter().filter(is_other) {
+        terminal::warn(&format!("`{typed}` also fits {}, by {}", other.host, matched(other)));
     }
 }
 

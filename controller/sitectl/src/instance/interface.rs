@@ -70,9 +70,8 @@ impl InterfaceSpec {
     /// The interface with ids, and the organization that owns its VPC.
     pub(super) fn resolve(&self, vpcs: &[site::Vpc]) -> Result<(forge::InstanceInterfaceConfig, String), Failure> {
         let (details, vpc) = if let Some((vpc, wanted)) = &self.segment {
-            let vpc = vpcs.iter().find(|one| [&one.id, &one.name].contains(&vpc)).ok_or_else(|| missing("VPC", vpc))?;
-            let segment = vpc.segments.iter().find(|one| [&one.id, &one.name].contains(&wanted));
-            let value = segment.ok_or_else(|| missing("segment", wanted))?.id.clone();
+            let vpc = find_vpc(vpcs, vpc)?;
+            let value = find_segment(vpc, wanted)?.id.clone();
             (NetworkDetails::SegmentId(common::NetworkSegmentId { value }), vpc)
         } else {
             let (prefix, vpc) = find_prefix(vpcs, self.prefix.as_deref().unwrap_or_default())?;
@@ -87,6 +86,17 @@ impl InterfaceSpec {
     }
 }
 
+/// By id, or otherwise by name, as the controller finds it: an older release allowed names that are ids.
+pub(super) fn find_vpc<'a>(vpcs: &'a [site::Vpc], wanted: &str) -> Result<&'a site::Vpc, Failure> {
+    let by_id = vpcs.iter().find(|vpc| vpc.id == wanted);
+    by_id.or_else(|| vpcs.iter().find(|vpc| vpc.name == wanted)).ok_or_else(|| missing("VPC", wanted))
+}
+
+pub(super) fn find_segment<'a>(vpc: &'a site::Vpc, wanted: &str) -> Result<&'a site::Segment, Failure> {
+    let by_id = vpc.segments.iter().find(|segment| segment.id == wanted);
+    by_id.or_else(|| vpc.segments.iter().find(|one| one.name == wanted)).ok_or_else(|| missing("segment", wanted))
+}
+
 pub(super) fn find_prefix<'a>(
     vpcs: &'a [site::Vpc],
     wanted: &str,
@@ -97,6 +107,6 @@ pub(super) fn find_prefix<'a>(
     found.filter(|_| !wanted.is_empty()).ok_or_else(|| missing("VPC prefix", wanted))
 }
 
-pub(super) fn missing(what: &str, name: &str) -> Failure {
+fn missing(what: &str, name: &str) -> Failure {
     Failure::NotFound(format!("no {what} `{name}`"))
 }

@@ -2,7 +2,7 @@
 
 use proto::{common, forge, site};
 
-use super::interface::{InterfaceSpec, find_prefix, missing};
+use super::interface::{InterfaceSpec, find_prefix, find_segment, find_vpc};
 use crate::{connect::Controller, failure::Failure};
 
 /// A [`site::Vpc`]'s virtualization if its DPUs bridge: then each interface of a DPU needs a prefix of its own.
@@ -91,16 +91,14 @@ impl NetworkArgs {
             return Err(Failure::Usage("each --segment after the first needs a --vf".to_owned()));
         }
         for (interface, wanted) in interfaces.iter_mut().zip(&self.segments) {
-            let found = self.find_vpc(vpcs)?.segments.iter().find(|one| [&one.id, &one.name].contains(&wanted));
-            let id = common::NetworkSegmentId { value: found.ok_or_else(|| missing("segment", wanted))?.id.clone() };
+            let id = common::NetworkSegmentId { value: find_segment(self.find_vpc(vpcs)?, wanted)?.id.clone() };
             interface.network_details = Some(forge::instance_interface_config::NetworkDetails::SegmentId(id));
         }
         Ok(())
     }
 
     fn find_vpc<'a>(&self, vpcs: &'a [site::Vpc]) -> Result<&'a site::Vpc, Failure> {
-        let wanted = self.vpc.as_deref().unwrap_or_default();
-        vpcs.iter().find(|vpc| vpc.id == wanted || vpc.name == wanted).ok_or_else(|| missing("VPC", wanted))
+        find_vpc(vpcs, self.vpc.as_deref().unwrap_or_default())
     }
 
     /// The prefixes for the interfaces in their order, of which the last is for all further ones, and their owner.
