@@ -96,6 +96,24 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
     }
 }
 
+/// Why a host cannot be allocated, from its facts alone: a replay has no record of the host.
+pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
+    if snapshot.host.cleaning_due {
+        return Some(UNCLEANED.to_owned());
+    }
+    if !snapshot.dpus.is_empty() && !snapshot.dpus.iter().any(|dpu| dpu.primary) {
+        return Some(Blocker::NoPrimaryDpu.cause());
+    }
+    if let Some((alert, classification)) = rules.prevented_by(Prevented::Allocation, snapshot) {
+        return Some(format!("alert {} has {classification}", alert.id));
+    }
+    match by_decisions(rules, snapshot.clone(), false) {
+        Availability::Free => None,
+        Availability::Unallocatable(Blocker::Rules(reason)) | Availability::Busy(reason) => Some(reason),
+        Availability::Unallocatable(blocker) => Some(blocker.cause()),
+    }
+}
+
 fn starts_instance(rules: &RuleSet, mut snapshot: Snapshot) -> bool {
     snapshot.instance.present = true;
     matches!(rules.decision(&snapshot), Decision::Go(_))

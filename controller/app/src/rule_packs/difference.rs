@@ -3,9 +3,45 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rules::{Action, ArmResult, ArmTrace, Decision, DpuStep, Explanation};
+use rules::{Action, ArmResult, ArmTrace, Decision, DpuStep, Explanation, RuleSet, Snapshot, TenantState};
 
-/// A host whose decision the new rules would change.
+/// One of the things that a pack decides for a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Aspect {
+    /// Its next step.
+    Decision,
+    /// What it boots.
+    Boots,
+    /// The tasks of the discovery images on it and on its DPUs.
+    ImageTask,
+    /// Whether a tenant can get it.
+    Allocatable,
+    /// The status of its instance.
+    TenantSees,
+    /// Whether its tenant can release it.
+    Release,
+    /// Whether it needs an operator, or is over its time limit.
+    Attention,
+}
+
+impl Aspect {
+    /// Its name in the API.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Decision => "decision",
+            Self::Boots => "boots",
+            Self::ImageTask => "image_task",
+            Self::Allocatable => "allocatable",
+            Self::TenantSees => "tenant_sees",
+            Self::Release => "release",
+            Self::Attention => "attention",
+        }
+    }
+}
+
+/// One aspect of a host that the new rules would decide differently.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Changed {
     /// Name of the host.
@@ -16,18 +52,34 @@ pub struct Changed {
     pub before: String,
     /// Decision of the new rules.
     pub after: String,
-    /// The arm of the new rules that decides it.
+    /// The arm, line or alert by which the new rules decide it.
     pub why: String,
+    /// What differs.
+    pub aspect: Aspect,
+    /// Whether the host has an instance.
+    pub has_tenant: bool,
 }
 
 impl Changed {
-    pub(super) fn of(host: &str, before: &Decision, explained: &Explanation) -> Self {
+    pub(super) fn of(host: &str, snapshot: &Snapshot, before: &Decision, explained: &Explanation) -> Self {
         let (before, mut after) = (words(before), words(&explained.decision));
         if before == after {
             after.push_str(", with other arguments, counters, notes or reasons of DPUs");
         }
         let why = explained.arms.last().map(|arm| format!("{}: {}", arm.at, arm.arm)).unwrap_or_default();
-        Self { host: host.to_owned(), state: explained.state.to_string(), before, after, why }
+        let (state, has_tenant) = (explained.state.to_string(), snapshot.instance.present);
+        Self { host: host.to_owned(), state, before, after, why, aspect: Aspect::Decision, has_tenant }
+    }
+
+    /// Whether it counts against the limit of changed hosts, and against a canary. What only operators notice does
+    /// not, nor do a site's first `boots` lines where no tenant's system is up: its boot service is there for those.
+    pub(super) fn counts(&self, snapshot: &Snapshot, former: &RuleSet) -> bool {
+        let is_up = || matches!(former.tenant_sees(snapshot).0, TenantState::Ready | TenantState::Repairing);
+        match self.aspect {
+            Aspect::Attention => false,
+            Aspect::Boots => former.declares_boots() || self.has_tenant && is_up(),
+            _ => true,
+        }
     }
 }
 

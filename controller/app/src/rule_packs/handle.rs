@@ -28,7 +28,7 @@ pub struct RuleSettings {
     pub options: LoadOptions,
     /// Directory that is read at the start and on SIGHUP.
     pub dir: Option<PathBuf>,
-    /// Share of hosts, from 0 to 1, whose decision a new pack may change without `force`.
+    /// Share of all hosts, and of tenants' hosts, from 0 to 1, that a new pack may decide differently without `force`.
     pub changed_share: f64,
     /// At the start, use the directory's pack if the last active one cannot be used.
     pub replace: bool,

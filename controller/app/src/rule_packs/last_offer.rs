@@ -21,10 +21,12 @@ pub struct LastOffer {
     pub reason: String,
     /// The rules that were active then.
     pub base: Arc<RuleSet>,
-    /// With only the first of the hosts.
+    /// With only the first of the hosts; those of tenants come first.
     pub verdict: Verdict,
-    /// Number of all hosts whose decision it changes.
+    /// Number of all hosts that it decides differently.
     pub changed_hosts: usize,
+    /// Those of them that have an instance.
+    pub changed_tenant_hosts: usize,
     /// `None` if it was refused.
     pub(super) rules: Option<Arc<RuleSet>>,
     pub(super) diff: OnceLock<Vec<Change>>,

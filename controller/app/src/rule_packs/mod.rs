@@ -2,8 +2,8 @@
 //! stored by content hash.
 //!
 //! A pack is refused, and the active rules stay, if it has errors, if its own tests fail, if it names actions that the
-//! controller lacks, if hosts are in states that it lacks, or if it would change the decisions of too many hosts
-//! without `force`.
+//! controller lacks, if hosts are in states that it lacks, or if it would decide too many hosts, or too many
+//! tenants' hosts, differently without `force`.
 
 mod active_rules;
 mod availability;
@@ -18,15 +18,18 @@ mod handle;
 mod last_offer;
 mod merge;
 mod offload;
+mod past_packs;
 mod proposal;
 mod queries;
 mod replay;
 mod running_canary;
 mod shadow;
+mod share;
 mod shipped;
 mod start;
 mod switch;
 mod touched;
+mod views;
 mod watch;
 
 use std::sync::{Arc, OnceLock, PoisonError};
@@ -49,7 +52,7 @@ pub(crate) use availability::FREE_STATE;
 pub use availability::{Availability, Blocker, unallocatable};
 pub(crate) use canary::CanaryError;
 pub use decision_log::DecisionLog;
-pub use difference::{Changed, Reworded};
+pub use difference::{Aspect, Changed, Reworded};
 pub use draw::draw_faults;
 pub use files::{PackReadError, load_pack_dir, load_pack_files, read_pack_dir, tests_digest};
 pub use first_release::turn_unset_switches_off;
@@ -218,23 +221,21 @@ impl RulePacks {
             shadow::shadow(&self.store, &self.settings.switches, self.rules.choice(), Arc::clone(&rules)).await?;
         let verdict = Verdict {
             hash: rules.hash().to_owned(),
-            hosts_evaluated: shadow.hosts,
+            hosts_evaluated: shadow.hosts.all,
+            tenant_hosts_evaluated: shadow.hosts.of_tenants,
             changes: shadow.changes,
             reworded: shadow.reworded.listed(),
             stranded: shadow.stranded,
-            warnings: rules.site_warnings(&self.settings.switches),
+            warnings: [rules.site_warnings(&self.settings.switches), shadow::site_changes(&active, &rules)].concat(),
             ..Verdict::default()
         };
         if !verdict.stranded.is_empty() {
             let why = lacking(&verdict.stranded);
             return refuse(verdict, why);
         }
-        let (changed, all, limit) = (verdict.changes.len(), verdict.hosts_evaluated, self.settings.changed_share);
-        let objection = (changed as f64 > limit * f64::from(all)).then(|| {
-            let percent = limit * 100.0;
-            format!(
-                "{changed} of {all} hosts would be decided differently, more than {percent:.0} %: insist with force"
-            )
+        let limit = self.settings.changed_share;
+        let objection = shadow.counted.beyond(limit, shadow.hosts).map(|hosts| {
+            format!("{hosts} would be decided differently, more than {:.0} %: insist with force", limit * 100.0)
         });
         Ok((Verdict { objection, ..verdict }, Some(rules)))
     }
@@ -254,8 +255,9 @@ impl RulePacks {
     }
 
     pub(crate) fn note_offer(&self, author: Option<&Author>, verdict: &Verdict, rules: Option<&Arc<RuleSet>>) {
-        let (author, changed_hosts, mut verdict) =
-            (author.cloned().unwrap_or_default(), verdict.changes.len(), verdict.clone());
+        let (author, (changed, of_tenants), mut verdict) =
+            (author.cloned().unwrap_or_default(), verdict.changed_hosts(), verdict.clone());
+        verdict.changes.sort_by_key(|change| !change.has_tenant);
         verdict.changes = verdict.changes.drain(..).take(MAX_HOSTS).collect();
         verdict.stranded = verdict.stranded.drain(..).take(MAX_HOSTS).collect();
         let offer = LastOffer {
@@ -264,7 +266,8 @@ impl RulePacks {
             reason: author.reason,
             base: self.rules.current(),
             verdict,
-            changed_hosts,
+            changed_hosts: changed as usize,
+            changed_tenant_hosts: of_tenants as usize,
             rules: rules.cloned(),
             diff: OnceLock::new(),
         };

@@ -7,6 +7,7 @@ use store::PackFile;
 use super::{
     choice::stranded,
     difference::{Changed, Reworded},
+    share::HostCount,
 };
 
 /// A pack to activate.
@@ -32,7 +33,9 @@ pub struct Verdict {
     pub hash: String,
     /// Number of hosts that it was evaluated for.
     pub hosts_evaluated: u32,
-    /// Hosts whose decision it changes.
+    /// Those of them that have an instance.
+    pub tenant_hosts_evaluated: u32,
+    /// What it decides differently, by host and aspect.
     pub changes: Vec<Changed>,
     /// Reasons that it only words differently.
     pub reworded: Vec<Reworded>,
@@ -48,6 +51,16 @@ pub struct Verdict {
     pub warnings: Vec<String>,
     /// Names of the hosts that get it first, if it is tried as a canary.
     pub canary_hosts: Vec<String>,
+}
+
+impl Verdict {
+    /// Number of hosts that have a change, and of those among them that have an instance.
+    #[must_use]
+    pub fn changed_hosts(&self) -> (u32, u32) {
+        let hosts = self.changes.chunk_by(|one, other| one.host == other.host);
+        let count = HostCount::of(hosts.map(|changes| changes.iter().any(|change| change.has_tenant)));
+        (count.all, count.of_tenants)
+    }
 }
 
 /// Names and states of hosts whose state a pack lacks.

@@ -1,25 +1,30 @@
 //! Decides the recorded decisions again with another pack, and collects where it would have decided differently.
 //!
 //! Each decision is replayed alone, on the facts of its time. After a host's first difference these are no longer the
-//! facts that the other pack would have led to, so that one is what is reported.
+//! facts that the other pack would have led to, so that one is what is reported, for each aspect.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     sync::Arc,
     time::{Duration, Instant},
 };
 
+use fleet::HostRecord;
 use rules::{RuleSet, Snapshot, Value};
 use store::{DecisionBatch, PackFile, StoreError};
 use types::Timestamp;
 
 use super::{
     decision_log::{DecisionLog, Entry, facts_of_bmcs, unpack},
-    difference::{Changed, Difference, Reworded, Rewordings},
+    difference::{Aspect, Changed, Difference, Reworded, Rewordings},
     files::compile,
     handle::RulePacks,
     offload::offload,
+    past_packs::PastPacks,
+    shadow::each_host,
+    views::{AlikeStates, reworded_detail, view_changes},
 };
+use crate::facts;
 
 /// Time after which no further decisions are replayed, so that there is an answer before clients give up.
 const PATIENCE: Duration = Duration::from_secs(40);
@@ -44,8 +49,12 @@ pub struct Replayed {
     pub hash: String,
     /// How many recorded decisions were replayed.
     pub decisions: u64,
-    /// Each replayed host with its number of differences.
+    /// Each replayed host with its number of decisions that differ in any aspect.
     pub hosts: HashMap<String, u64>,
+    /// Those that had an instance, each with whether it differs at such a time.
+    pub tenant_hosts: HashMap<String, bool>,
+    /// The number of differences of each host in each aspect.
+    pub aspects: HashMap<(String, Aspect), u64>,
     /// The first of those that the pack makes differently, each with its time.
     pub differences: Vec<(Timestamp, Changed)>,
     /// Reasons that differ only in their words.
@@ -67,7 +76,10 @@ pub struct Replayed {
 /// A replay under way.
 struct Replay {
     rules: RuleSet,
-    active: Arc<RuleSet>,
+    past: PastPacks,
+    alike: AlikeStates,
+    /// Hosts with a decision for which the pack needs a fact that was not recorded.
+    undecidable: HashSet<String>,
     since: Timestamp,
     host: Option<String>,
     reworded: Rewordings,
@@ -98,8 +110,8 @@ impl RulePacks {
             recorded_since: begin.filter(|begin| *begin > since),
             ..Replayed::default()
         };
-        let mut replay =
-            Replay { rules, active: self.rules.current(), since, host, reworded: Rewordings::default(), done };
+        let (past, (alike, undecidable, reworded)) = (self.past_packs(since).await?, Default::default());
+        let mut replay = Replay { rules, past, alike, undecidable, since, host, reworded, done };
         let (mut after, mut reached) = (0, None);
         loop {
             let page = self.store.read().await?.decisions(since, after, PAGE).await?;
@@ -111,6 +123,15 @@ impl RulePacks {
             (after, reached) = (*position, Some(last.last_at));
             let replayed = offload(doing, move || {
                 page.iter().for_each(|(_, batch)| replay.batch(batch));
+                replay
+            });
+            replay = replayed.await.map_err(failed)?;
+        }
+        if replay.done.stopped_at.is_none() && !replay.done.hosts.is_empty() {
+            let (site, choice) = (self.store.cached().await?, self.rules.choice());
+            let switches = self.settings.switches.clone();
+            let replayed = offload(doing, move || {
+                each_host(&site, |record| replay.present(record, &switches, choice.of(record)));
                 replay
             });
             replay = replayed.await.map_err(failed)?;
@@ -139,33 +160,72 @@ impl Replay {
     }
 
     fn decision(&mut self, entry: &Entry<'_>, snapshot: &Snapshot) {
-        let done = &mut self.done;
-        done.decisions += 1;
-        done.of_other_packs += u64::from(entry.pack != self.active.hash());
-        let differences = done.hosts.entry(entry.host.to_string()).or_default();
+        self.done.decisions += 1;
+        self.done.of_other_packs += u64::from(entry.pack != self.past.active.hash());
+        let (host, former, mut views) = (&*entry.host, self.past.of(&entry.pack), Vec::new());
+        if !self.alike.has(&snapshot.state.path, former, &self.rules) {
+            views = view_changes(host, snapshot, former, &self.rules);
+            if let Some((before, after)) = reworded_detail(snapshot, former, &self.rules) {
+                self.reworded.add(before, after, host);
+            }
+        }
         let explained = self.rules.explain(snapshot);
         let unasked = facts_of_bmcs(&explained.arms).filter(|fact| !entry.asked.contains(fact.name.as_str()));
         let (unknown, old): (Vec<_>, Vec<_>) = unasked.partition(|fact| fact.value == Value::Unknown.to_string());
         let names = |facts: Vec<&rules::FactSeen>| facts.iter().map(|fact| fact.name.clone()).collect::<BTreeSet<_>>();
-        // With this pack the BMC would have been asked, and nobody knows its answer.
-        if !unknown.is_empty() {
-            done.undecidable += 1;
-            names(unknown).into_iter().for_each(|name| *done.unrecorded.entry(name).or_default() += 1);
-            return;
-        }
-        match Difference::of(&entry.decision, &entry.cause, &explained) {
-            Difference::None => {}
-            Difference::Words(before, after) => self.reworded.add(before, after, &entry.host),
-            Difference::Effect => {
-                *differences += 1;
-                if (*differences == 1 || self.host.is_some()) && done.differences.len() < MAX_LISTED {
-                    let mut changed = Changed::of(&entry.host, &entry.decision, &explained);
+        let mut changes = Vec::new();
+        if unknown.is_empty() {
+            match Difference::of(&entry.decision, &entry.cause, &explained) {
+                Difference::None => {}
+                Difference::Words(before, after) => self.reworded.add(before, after, host),
+                Difference::Effect => {
+                    let mut changed = Changed::of(host, snapshot, &entry.decision, &explained);
                     if !old.is_empty() {
                         changed.why += &format!(" (on an older value of {})", Vec::from_iter(names(old)).join(", "));
                     }
-                    done.differences.push((entry.at, changed));
+                    changes.push(changed);
                 }
             }
+        } else {
+            // With this pack the BMC would have been asked, and nobody knows its answer, nor what follows from it.
+            self.done.undecidable += 1;
+            names(unknown).into_iter().for_each(|name| *self.done.unrecorded.entry(name).or_default() += 1);
+            self.undecidable.insert(host.to_owned());
+            views.retain(|change| change.aspect != Aspect::Allocatable);
+        }
+        changes.append(&mut views);
+        *self.done.hosts.entry(host.to_owned()).or_default() += u64::from(!changes.is_empty());
+        if snapshot.instance.present {
+            *self.done.tenant_hosts.entry(host.to_owned()).or_default() |= !changes.is_empty();
+        }
+        changes.into_iter().for_each(|changed| self.note(entry.at, changed));
+    }
+
+    /// A host's last decision lasts until now. Facts that only views read have changed meanwhile without a record.
+    fn present(&mut self, record: &HostRecord, switches: &rules::Site, former: &RuleSet) {
+        let (host, now) = (&record.host.name, Timestamp::now());
+        if !self.done.hosts.contains_key(host) || self.alike.has(&record.life.state, former, &self.rules) {
+            return;
+        }
+        for changed in view_changes(host, &facts::snapshot(record, switches, now), former, &self.rules) {
+            if changed.aspect == Aspect::Allocatable && self.undecidable.contains(host) {
+                continue;
+            }
+            self.done.hosts.entry(host.clone()).and_modify(|count| *count = 1.max(*count));
+            if changed.has_tenant {
+                self.done.tenant_hosts.insert(host.clone(), true);
+            }
+            if !self.done.aspects.contains_key(&(host.clone(), changed.aspect)) {
+                self.note(now, changed);
+            }
+        }
+    }
+
+    fn note(&mut self, at: Timestamp, changed: Changed) {
+        let count = self.done.aspects.entry((changed.host.clone(), changed.aspect)).or_default();
+        *count += 1;
+        if (*count == 1 || self.host.is_some()) && self.done.differences.len() < MAX_LISTED {
+            self.done.differences.push((at, changed));
         }
     }
 }

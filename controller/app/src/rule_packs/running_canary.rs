@@ -12,7 +12,12 @@ use rules::{Decision, RuleSet, Snapshot, Wait};
 use store::{CanaryOutcome, StoredCanary};
 use types::Timestamp;
 
-use super::availability::{Availability, availability, unallocatable};
+use super::{
+    availability::{Availability, availability},
+    difference::Aspect,
+    share::HostCount,
+    views::view_changes,
+};
 use crate::facts;
 
 /// A canary whose pack decides hosts.
@@ -63,6 +68,8 @@ pub struct CanaryHost {
     pub name: String,
     /// Its present state.
     pub state: String,
+    /// The organization that has its instance, if it has one.
+    pub tenant: Option<String>,
     /// Whether it has changed its state since the canary began.
     pub has_moved: bool,
     /// Why it counts against the canary, if it does.
@@ -93,6 +100,7 @@ impl Canary {
             id: record.host.id.clone(),
             name: record.host.name.clone(),
             state: record.life.state.to_string(),
+            tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()),
             has_moved: self.has_moved(record),
             trouble,
             troubled_for: since.map(|since| types::steady_now().saturating_duration_since(since)).unwrap_or_default(),
@@ -124,20 +132,44 @@ impl Canary {
             };
             Some(format!("waits where the active rules {instead}: {}", wait.reason))
         };
-        own.or_else(held_up).or_else(|| self.kept_from_tenants(record, snapshot, active))
+        own.or_else(held_up)
+            .or_else(|| self.kept_from_tenants(record, snapshot, active))
+            .or_else(|| self.other_view(record, snapshot, active))
+    }
+
+    /// A view of the host that differs from that of the active rules. It moves no host, so nothing else would show it.
+    fn other_view(&self, record: &HostRecord, snapshot: &Snapshot, active: &RuleSet) -> Option<String> {
+        let changes = view_changes(&record.host.name, snapshot, active, &self.rules);
+        changes.into_iter().filter(|change| change.counts(snapshot, active)).find_map(|change| {
+            let what = match change.aspect {
+                Aspect::Boots => "would boot",
+                Aspect::ImageTask => "has the image task",
+                Aspect::TenantSees => "is shown to its tenant as",
+                Aspect::Release => "would have its release",
+                Aspect::Decision | Aspect::Allocatable | Aspect::Attention => return None,
+            };
+            Some(format!("{what} {} instead of {}", change.after, change.before))
+        })
     }
 
     /// Why the pack keeps a host from tenants, if the active rules would not.
     fn kept_from_tenants(&self, record: &HostRecord, snapshot: &Snapshot, active: &RuleSet) -> Option<String> {
+        if record.instance.is_some() {
+            return None;
+        }
         let state = &record.life.state;
-        if record.instance.is_none() && !active.has_state(state) && self.rules.sla(snapshot).is_none() {
+        if !active.has_state(state) && self.rules.sla(snapshot).is_none() {
             let is_free = availability(&self.rules, record, snapshot.clone(), false) == Availability::Free;
             return (!is_free)
                 .then(|| format!("cannot be allocated in the new state {state}, which has no time limit"));
         }
-        let blocker = unallocatable(&self.rules, record, snapshot)?;
+        let why = match availability(&self.rules, record, snapshot.clone(), false) {
+            Availability::Free => return None,
+            Availability::Unallocatable(blocker) => blocker.describe(record),
+            Availability::Busy(reason) => reason,
+        };
         let was_free = availability(active, record, snapshot.clone(), false) == Availability::Free;
-        was_free.then(|| format!("cannot be allocated, unlike with the active rules: {}", blocker.describe(record)))
+        was_free.then(|| format!("cannot be allocated, unlike with the active rules: {why}"))
     }
 
     /// Notes which hosts are in trouble. Returns how the canary has to end now, and why.
@@ -147,11 +179,14 @@ impl Canary {
         let since = |host: &&CanaryHost| (host.id.clone(), seen.troubled.get(&host.id).copied().unwrap_or(now));
         (seen.troubled, seen.obstacle) = (troubled.iter().map(since).collect(), String::new());
         let (all, percent) = (hosts.len(), plan.tolerated_percent);
-        let are_too_many = |count: usize| count * 100 > percent as usize * all;
-        let lasting: Vec<_> = troubled.iter().filter(|host| host.troubled_for >= plan.patience).collect();
-        if let Some(first) = lasting.first().filter(|_| are_too_many(lasting.len())) {
-            let (count, name, trouble) = (lasting.len(), &first.name, first.trouble.as_deref().unwrap_or_default());
-            let why = format!("{count} of {all} hosts in trouble, more than {percent} %; {name} {trouble}");
+        let whole = HostCount::of(hosts.iter().map(|host| host.tenant.is_some()));
+        let too_many = |some: &[&CanaryHost]| {
+            HostCount::of(some.iter().map(|host| host.tenant.is_some())).beyond(f64::from(percent) / 100.0, whole)
+        };
+        let lasting: Vec<_> = troubled.iter().copied().filter(|host| host.troubled_for >= plan.patience).collect();
+        if let Some((count, first)) = too_many(&lasting).zip(lasting.iter().min_by_key(|host| host.tenant.is_none())) {
+            let (name, trouble) = (&first.name, first.trouble.as_deref().unwrap_or_default());
+            let why = format!("{count} in trouble, more than {percent} %; {name} {trouble}");
             return Some((CanaryOutcome::Reverted, why));
         }
         // The pack may have done that itself.
@@ -162,7 +197,7 @@ impl Canary {
         if now < seen.due {
             return None;
         }
-        if are_too_many(troubled.len()) {
+        if too_many(&troubled).is_some() {
             seen.obstacle = "too many hosts are in trouble, but not for long enough to count".to_owned();
             return None;
         }

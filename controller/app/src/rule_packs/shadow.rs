@@ -1,8 +1,8 @@
-//! Evaluates two rule sets for every host and compares their decisions, without acting. For this module.
+//! Evaluates two rule sets for every host and compares all that they decide, without acting. For this module.
 
 use std::{sync::Arc, thread, time::Duration};
 
-use fleet::HostRecord;
+use fleet::{HostRecord, SiteCache};
 use rules::{RuleSet, Snapshot};
 use store::{Store, StoreError};
 use types::Timestamp;
@@ -11,21 +11,30 @@ use super::{
     choice::{PackChoice, stranded},
     difference::{Changed, Difference, Rewordings, cause},
     offload::offload,
+    share::HostCount,
+    views::{AlikeStates, reworded_detail, view_changes},
 };
-use crate::facts;
+use crate::{dpu_health::silence_classifications, facts};
 
 /// Effects of new rules on the site as it is now.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub(super) struct Shadow {
-    pub(super) hosts: u32,
+    pub(super) hosts: HostCount,
+    /// The hosts with a change that [counts](Changed::counts) against the limit.
+    pub(super) counted: HostCount,
+    /// By host and aspect.
     pub(super) changes: Vec<Changed>,
     pub(super) reworded: Rewordings,
     /// Names and states of hosts whose state the new rules lack.
     pub(super) stranded: Vec<(String, String)>,
+    alike: AlikeStates,
 }
 
 /// Hosts that are evaluated without a pause.
 const BATCH_SIZE: usize = 48;
+
+/// The pack's limit for the hosts that are updated at the same time.
+const UPDATE_LIMIT: &str = "max_concurrent_updates";
 
 /// Evaluates both rule sets for every host, on the same snapshot, without acting.
 pub(super) async fn shadow(
@@ -38,37 +47,93 @@ pub(super) async fn shadow(
     let doing = "trying the rules on all hosts";
     let compared = offload(doing, move || {
         let mut shadow = Shadow::default();
-        for hosts in site.host_ids().chunks(BATCH_SIZE) {
-            let records = hosts.iter().filter_map(|host| site.current(host));
-            for record in records.filter(|record| !record.life.state.as_str().is_empty()) {
-                shadow.compare(&record, &facts::snapshot(&record, &switches, at), now.of(&record), &then);
-            }
-            // A low priority is not enough: Linux wakes other threads on idle cores, and this one would never be idle.
-            thread::sleep(Duration::from_millis(1));
-        }
-        shadow.changes.sort_by(|one, other| one.host.cmp(&other.host));
+        each_host(&site, |record| {
+            shadow.compare(record, facts::snapshot(record, &switches, at), now.of(record), &then);
+        });
+        shadow.changes.sort_by(|one, other| (&one.host, one.aspect).cmp(&(&other.host, other.aspect)));
         shadow.stranded.sort();
         shadow
     });
     compared.await.map_err(|fault| StoreError::Unavailable { doing, fault })
 }
 
+/// Visits the hosts that have a state, with pauses.
+pub(super) fn each_host(site: &SiteCache, mut visit: impl FnMut(&HostRecord)) {
+    for hosts in site.host_ids().chunks(BATCH_SIZE) {
+        let records = hosts.iter().filter_map(|host| site.current(host));
+        records.filter(|record| !record.life.state.as_str().is_empty()).for_each(|record| visit(&record));
+        // A low priority is not enough: Linux wakes other threads on idle cores, and this one would never be idle.
+        thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// Warnings about what new rules change for the site as a whole, and so for no host of a dry run.
+pub(super) fn site_changes(now: &RuleSet, then: &RuleSet) -> Vec<String> {
+    let updates = |rules: &RuleSet| {
+        let limit = rules.limits().find(|(name, _)| *name == UPDATE_LIMIT);
+        limit.map_or_else(|| "unlimited".to_owned(), |(_, limit)| limit.to_string())
+    };
+    let settings = [
+        ("the state of new hosts", now.initial().to_string(), then.initial().to_string()),
+        (UPDATE_LIMIT, updates(now), updates(then)),
+    ];
+    let changed = settings.into_iter().filter(|(_, before, after)| before != after);
+    changed.map(|(what, before, after)| format!("{what} changes from {before} to {after}")).collect()
+}
+
 impl Shadow {
-    fn compare(&mut self, record: &HostRecord, snapshot: &Snapshot, now: &RuleSet, then: &RuleSet) {
-        self.hosts += 1;
+    fn compare(&mut self, record: &HostRecord, mut snapshot: Snapshot, now: &RuleSet, then: &RuleSet) {
+        let (host, has_tenant) = (&record.host.name, snapshot.instance.present);
+        self.hosts.add(has_tenant);
         if let Some(stranded) = stranded(record, then) {
             self.stranded.push(stranded);
             return;
         }
-        let before = now.decision(snapshot);
-        if before == then.decision(snapshot) {
-            return;
+        let mut changes = Vec::new();
+        // The alert about a silence hides all later arms, and after a start it can be due on every host.
+        if self.look(host, &snapshot, now, then, &mut changes) {
+            hear_all(&mut snapshot);
+            self.look(host, &snapshot, now, then, &mut changes);
         }
-        let after = then.explain(snapshot);
-        match Difference::of(&before, &cause(&now.explain(snapshot).arms), &after) {
-            Difference::None => {}
-            Difference::Words(before, after) => self.reworded.add(before, after, &record.host.name),
-            Difference::Effect => self.changes.push(Changed::of(&record.host.name, &before, &after)),
+        if changes.iter().any(|change| change.counts(&snapshot, now)) {
+            self.counted.add(has_tenant);
         }
+        self.changes.append(&mut changes);
     }
+
+    /// Adds the changes in aspects that have none yet. Returns whether the active rules are about to record a silence.
+    fn look(
+        &mut self,
+        host: &str,
+        snapshot: &Snapshot,
+        now: &RuleSet,
+        then: &RuleSet,
+        changes: &mut Vec<Changed>,
+    ) -> bool {
+        let (before, mut found) = (now.decision(snapshot), Vec::new());
+        if before != then.decision(snapshot) {
+            let after = then.explain(snapshot);
+            match Difference::of(&before, &cause(&now.explain(snapshot).arms), &after) {
+                Difference::None => {}
+                Difference::Words(before, after) => self.reworded.add(before, after, host),
+                Difference::Effect => found.push(Changed::of(host, snapshot, &before, &after)),
+            }
+        }
+        if !self.alike.has(&snapshot.state.path, now, then) {
+            found.extend(view_changes(host, snapshot, now, then));
+            if let Some((before, after)) = reworded_detail(snapshot, now, then) {
+                self.reworded.add(before, after, host);
+            }
+        }
+        found.retain(|change| changes.iter().all(|known| known.aspect != change.aspect));
+        changes.append(&mut found);
+        !silence_classifications(&before).is_empty()
+    }
+}
+
+/// As if each DPU, discovery image and monitor that has ever reported did so now.
+fn hear_all(snapshot: &mut Snapshot) {
+    let (now, host) = (snapshot.now, &mut snapshot.host);
+    let of_dpus = snapshot.dpus.iter_mut().map(|dpu| &mut dpu.observed_at);
+    of_dpus.chain([&mut host.scout_seen_at, &mut host.monitored_at]).flatten().for_each(|heard| *heard = now);
 }

@@ -1,6 +1,6 @@
 //! `sitectl rules apply`, `rollback` and `history`.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::HashSet};
 
 use proto::site::{
     ApplyRulesRequest, ApplyRulesResponse, ListRulePacksRequest, ListRulePacksResponse, RollbackRulesRequest, RuleFile,
@@ -95,10 +95,11 @@ impl Rollback {
             packs.iter().map(|pack| pack.hash.as_str()).filter(|hash| hash.starts_with(&self.hash)).collect();
         found.sort_unstable();
         found.dedup();
-        let hash = match found.as_slice() {
-            [only] => (*only).to_owned(),
-            [] => return Err(Failure::NotFound(format!("no pack of the site has the hash {}", self.hash))),
-            _ => return Err(Failure::Usage(format!("several packs have a hash that starts with {}", self.hash))),
+        let describe = |hash: &&str| ((*hash).to_owned(), String::new());
+        let hash = match fleet::AmbiguousName::check(&self.hash, "pack", found, describe) {
+            Ok(Some(only)) => only.to_owned(),
+            Ok(None) => return Err(Failure::NotFound(format!("no pack of the site has the hash {}", self.hash))),
+            Err(several) => return Err(Failure::Usage(several.to_string())),
         };
         let force = self.how.force;
         self.how
@@ -149,17 +150,17 @@ fn told(answer: &ApplyRulesResponse) -> String {
         parts.push(table(["STRANDED HOST", "STATE"], rows.collect(), ""));
     }
     if !answer.changes.is_empty() {
-        let row = |change: &proto::site::DecisionChange| {
-            [change.host.clone(), change.state.clone(), change.before.clone(), change.after.clone(), change.why.clone()]
-        };
-        let rows = answer.changes.iter().map(row).collect();
-        parts.push(table(["HOST", "STATE", "BEFORE", "AFTER", "BECAUSE OF"], rows, ""));
+        // Those of tenants come last, where a long list ends on the screen.
+        let (of_tenants, others): (Vec<_>, Vec<_>) = answer.changes.iter().partition(|change| change.has_tenant);
+        let rows = others.into_iter().chain(of_tenants).map(replay::cells).collect();
+        parts.push(table(["HOST", "TENANT", "STATE", "WHAT", "BEFORE", "AFTER", "BECAUSE OF"], rows, ""));
     }
     parts.extend(replay::reworded(&answer.reworded));
     if !answer.warnings.is_empty() {
         parts.push(answer.warnings.iter().map(|warning| format!("warning: {warning}")).collect::<Vec<_>>().join("\n"));
     }
-    let (changes, hosts) = (answer.changes.len(), answer.hosts_evaluated);
+    let changed: HashSet<&String> = answer.changes.iter().map(|change| &change.host).collect();
+    let (changes, hosts) = (changed.len(), answer.hosts_evaluated);
     let is_canary = !answer.canary_hosts.is_empty();
     let verb = if answer.applied && !is_canary { "are" } else { "would be" };
     let mut sum = match answer.hash.is_empty() {
@@ -167,8 +168,11 @@ fn told(answer: &ApplyRulesResponse) -> String {
         false => format!("{changes} of {hosts} hosts {verb} decided differently"),
     };
     if is_canary && !answer.hash.is_empty() {
-        let tried = answer.changes.iter().filter(|change| answer.canary_hosts.contains(&change.host)).count();
+        let tried = answer.canary_hosts.iter().filter(|host| changed.contains(host)).count();
         sum += &format!(", {tried} of the canary's {}", answer.canary_hosts.len());
+    }
+    if let tenants @ 1.. = answer.tenant_hosts_evaluated {
+        sum += &format!("\n{} of {tenants} tenants' hosts {verb} decided differently", answer.tenant_hosts_changed);
     }
     parts.push(match (answer.applied, answer.refusal.as_str()) {
         (true, _) if is_canary => format!("{sum}\ncanary: {}\nfollow it with `sitectl rules canary`", answer.hash),

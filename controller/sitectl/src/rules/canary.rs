@@ -86,6 +86,10 @@ fn text(canary: &Canary) -> String {
         status += &format!(", {} of {} left", seconds(canary.seconds_left), seconds(canary.seconds));
         let moved = canary.hosts.iter().filter(|host| host.moved).count();
         hosts += &format!(": {moved} moved, {} in trouble", troubled.len());
+        if let tenants @ 1.. = canary.hosts.iter().filter(|host| !host.tenant.is_empty()).count() {
+            let in_trouble = troubled.iter().filter(|host| !host.tenant.is_empty()).count();
+            hosts += &format!("; {in_trouble} of {tenants} tenants' hosts in trouble");
+        }
     }
     let limit = format!("{} % of them in trouble for {}", canary.tolerated_percent, seconds(canary.patience_seconds));
     let mut parts = vec![fields(&[
@@ -101,10 +105,11 @@ fn text(canary: &Canary) -> String {
         let row = |host: &&CanaryHost| {
             let lasted = if host.trouble.is_empty() { String::new() } else { seconds(host.trouble_seconds) };
             let moved = if host.moved { "yes" } else { "no" };
-            [host.name.clone(), host.state.clone(), moved.to_owned(), lasted, host.trouble.clone()]
+            [host.name.clone(), host.tenant.clone(), host.state.clone(), moved.to_owned(), lasted, host.trouble.clone()]
         };
         let rows = troubled.iter().chain(others.iter().take(MAX_ROWS)).map(row).collect();
-        let mut text = table(["HOST", "STATE", "MOVED", "FOR", "TROUBLE"], rows, "all its hosts were deleted");
+        let mut text =
+            table(["HOST", "TENANT", "STATE", "MOVED", "FOR", "TROUBLE"], rows, "all its hosts were deleted");
         if others.len() > MAX_ROWS {
             text += &format!("\nand {} more without trouble", others.len() - MAX_ROWS);
         }

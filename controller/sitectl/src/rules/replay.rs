@@ -1,8 +1,10 @@
 //! `sitectl rules replay`: what a pack would have decided in the site's past, and what of that cannot be known.
 
-use std::{path::PathBuf, time::Duration};
+use std::{collections::HashSet, path::PathBuf, time::Duration};
 
-use proto::site::{ReplayDifference, ReplayRulesRequest, ReplayRulesResponse, RewordedReason, RuleFile};
+use proto::site::{
+    DecisionChange, ReplayDifference, ReplayRulesRequest, ReplayRulesResponse, RewordedReason, RuleFile,
+};
 
 use super::{compare, pack::Pack};
 use crate::{
@@ -53,13 +55,20 @@ pub(super) fn reworded(reasons: &[RewordedReason]) -> Option<String> {
     Some(table(["ONLY REWORDED", "TO", "HOSTS"], rows.collect(), "")).filter(|text| !text.is_empty())
 }
 
+/// A change as host, tenant, state, aspect, before, after and cause. Older controllers compare only decisions.
+pub(super) fn cells(change: &DecisionChange) -> [String; 7] {
+    let DecisionChange { host, state, before, after, why, aspect, has_tenant } = change.clone();
+    let aspect = if aspect.is_empty() { "decision".to_owned() } else { aspect };
+    [host, if has_tenant { "yes" } else { "no" }.to_owned(), state, aspect, before, after, why]
+}
+
 fn text(answer: &ReplayRulesResponse) -> String {
     let row = |difference: &ReplayDifference| {
-        let change = difference.change.clone().unwrap_or_default();
+        let [host, tenant, state, aspect, before, after, why] = cells(&difference.change.clone().unwrap_or_default());
         let later = if difference.later == 0 { String::new() } else { difference.later.to_string() };
-        [clock(&difference.at), change.host, change.state, change.before, change.after, change.why, later]
+        [clock(&difference.at), host, tenant, state, aspect, before, after, why, later]
     };
-    let headers = ["AT", "HOST", "STATE", "WAS", "WOULD BE", "BECAUSE OF", "LATER"];
+    let headers = ["AT", "HOST", "TENANT", "STATE", "WHAT", "WAS", "WOULD BE", "BECAUSE OF", "LATER"];
     let differences = table(headers, answer.differences.iter().map(row).collect(), "");
     let listed: u64 = answer.differences.iter().map(|difference| difference.later + 1).sum();
     let facts = answer.unrecorded.iter().map(|fact| format!("`{}` for {}", fact.name, fact.decisions));
@@ -69,7 +78,12 @@ fn text(answer: &ReplayRulesResponse) -> String {
         "{different_hosts} of {hosts} hosts would have been decided differently, in {different_decisions} of \
          {decisions} recorded decisions"
     )];
-    if listed < *different_decisions {
+    if let tenants @ 1.. = answer.tenant_hosts {
+        let different = answer.different_tenant_hosts;
+        lines.push(format!("{different} of {tenants} tenants' hosts would have been decided differently"));
+    }
+    let named: HashSet<_> = answer.differences.iter().flat_map(|one| &one.change).map(|change| &change.host).collect();
+    if listed < *different_decisions || (named.len() as u64) < *different_hosts {
         lines.push(format!("only the first {} are listed", answer.differences.len()));
     }
     if let count @ 1.. = answer.undecidable_decisions {

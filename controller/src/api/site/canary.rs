@@ -13,6 +13,7 @@ pub(super) fn canary_to_proto(progress: CanaryProgress) -> site::Canary {
         moved: host.has_moved,
         trouble: host.trouble.unwrap_or_default(),
         trouble_seconds: host.troubled_for.as_secs(),
+        tenant: host.tenant.unwrap_or_default(),
     };
     let end = stored.end.as_ref();
     site::Canary {

@@ -45,8 +45,8 @@ pub(super) fn files_to_proto(hash: String, files: Vec<PackFile>) -> site::RulePa
     site::RulePackFiles { hash, files }
 }
 
-fn change_to_proto(Changed { host, state, before, after, why }: Changed) -> site::DecisionChange {
-    site::DecisionChange { host, state, before, after, why }
+fn change_to_proto(Changed { host, state, before, after, why, aspect, has_tenant }: Changed) -> site::DecisionChange {
+    site::DecisionChange { host, state, before, after, why, aspect: aspect.name().to_owned(), has_tenant }
 }
 
 fn rewording_to_proto(Reworded { before, after, hosts }: Reworded) -> site::RewordedReason {
@@ -55,10 +55,14 @@ fn rewording_to_proto(Reworded { before, after, hosts }: Reworded) -> site::Rewo
 
 pub(super) fn verdict_to_proto(verdict: Verdict) -> site::ApplyRulesResponse {
     let stranded = |(name, state): (String, String)| site::HostSummary { name, state, ..Default::default() };
+    let (hosts_changed, tenant_hosts_changed) = verdict.changed_hosts();
     site::ApplyRulesResponse {
         applied: verdict.applied,
         hash: verdict.hash,
         hosts_evaluated: verdict.hosts_evaluated,
+        hosts_changed,
+        tenant_hosts_evaluated: verdict.tenant_hosts_evaluated,
+        tenant_hosts_changed,
         changes: verdict.changes.into_iter().map(change_to_proto).collect(),
         reworded: verdict.reworded.into_iter().map(rewording_to_proto).collect(),
         stranded: verdict.stranded.into_iter().map(stranded).collect(),
@@ -71,10 +75,10 @@ pub(super) fn verdict_to_proto(verdict: Verdict) -> site::ApplyRulesResponse {
 }
 
 pub(super) fn replay_to_proto(done: Replayed, is_first_only: bool) -> site::ReplayRulesResponse {
-    let differences = done.differences.into_iter().map(|(at, changed)| site::ReplayDifference {
-        at: at.to_string(),
-        later: done.hosts.get(&changed.host).filter(|_| is_first_only).map_or(0, |count| count.saturating_sub(1)),
-        change: Some(change_to_proto(changed)),
+    let differences = done.differences.into_iter().map(|(at, changed)| {
+        let count = done.aspects.get(&(changed.host.clone(), changed.aspect)).filter(|_| is_first_only);
+        let later = count.map_or(0, |count| count.saturating_sub(1));
+        site::ReplayDifference { at: at.to_string(), later, change: Some(change_to_proto(changed)) }
     });
 
     site::ReplayRulesResponse {
@@ -83,6 +87,8 @@ pub(super) fn replay_to_proto(done: Replayed, is_first_only: bool) -> site::Repl
         hosts: done.hosts.len() as u64,
         different_decisions: done.hosts.values().sum(),
         different_hosts: done.hosts.values().filter(|count| **count > 0).count() as u64,
+        tenant_hosts: done.tenant_hosts.len() as u64,
+        different_tenant_hosts: done.tenant_hosts.values().filter(|differs| **differs).count() as u64,
         differences: differences.collect(),
         reworded: done.reworded.into_iter().map(rewording_to_proto).collect(),
         undecidable_decisions: done.undecidable,

@@ -46,6 +46,8 @@ struct Offer {
     diff: Vec<Change>,
     hosts_evaluated: u32,
     hosts_changed: usize,
+    tenant_hosts_evaluated: u32,
+    tenant_hosts_changed: usize,
     changes: Vec<DecisionChange>,
     /// Names and states of hosts whose state it lacks.
     stranded: Vec<(String, String)>,
@@ -80,7 +82,9 @@ fn offer(offer: &LastOffer) -> Offer {
         state: changed.state.clone(),
         before: clipped(&changed.before, 200),
         after: clipped(&changed.after, 200),
-        why: changed.why.clone(),
+        why: clipped(&changed.why, 200),
+        aspect: changed.aspect.name().to_owned(),
+        has_tenant: changed.has_tenant,
     });
     Offer {
         hash: verdict.hash.clone(),
@@ -95,6 +99,8 @@ fn offer(offer: &LastOffer) -> Offer {
         diff: offer.diff().iter().take(MAX_LISTED).cloned().collect(),
         hosts_evaluated: verdict.hosts_evaluated,
         hosts_changed: offer.changed_hosts,
+        tenant_hosts_evaluated: verdict.tenant_hosts_evaluated,
+        tenant_hosts_changed: offer.changed_tenant_hosts,
         changes: changes.collect(),
         stranded: verdict.stranded.iter().take(MAX_LISTED).cloned().collect(),
     }
@@ -166,7 +172,7 @@ impl Rules {
         };
         let row = |host: &CanaryHost| {
             html! {
-                td { (host_link(&host.name)) }
+                td { (host_link(&host.name)) @if !host.tenant.is_empty() { " " (badge("used", "tenant")) } }
                 td { (state_link(&host.state)) }
                 td { @if host.moved { "yes" } @else { "no" } }
                 td.text {
@@ -211,8 +217,9 @@ impl Offer {
         };
         let row = |change: &DecisionChange| {
             html! {
-                td { (host_link(&change.host)) }
+                td { (host_link(&change.host)) @if change.has_tenant { " " (badge("used", "tenant")) } }
                 td { (change.state) }
+                td { (change.aspect) }
                 td.text { (change.before) }
                 td.text { (change.after) }
                 td { code { (change.why) } }
@@ -232,10 +239,13 @@ impl Offer {
                     @for change in &self.diff { (difference(change)) }
                     @if self.differences > self.diff.len() { p.muted { "`sitectl rules diff` shows all." } }
                     h3 {
-                        "Hosts whose decision it would have changed: "
+                        "Hosts that it would have decided differently: "
                         (self.hosts_changed) " of " (self.hosts_evaluated)
+                        @if self.tenant_hosts_evaluated > 0 {
+                            ", and " (self.tenant_hosts_changed) " of " (self.tenant_hosts_evaluated) " with a tenant"
+                        }
                     }
-                    (table(&["Host", "State", "Before", "With this pack", "Rule"],
+                    (table(&["Host", "State", "What", "Before", "With this pack", "Rule"],
                         self.changes.iter().map(row), ""))
                 }
             }

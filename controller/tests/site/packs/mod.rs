@@ -7,3 +7,4 @@ mod editor;
 mod pulled;
 mod replay;
 mod tools;
+mod views;

@@ -73,7 +73,7 @@ async fn the_past_is_decided_again_with_other_rules(database: &Database) {
     write_pack(dir, "thawed", r#".wait("Frozen")"#, r#".go("Parked")"#);
     let thawed = replay("thawed").await;
     assert_eq!(figures(&thawed), [7, 2, 2, 1, 0, 0]);
-    let change = json!({ "host": "host-2", "state": "Ready", "before": "wait: Frozen", "after": "go Parked", "why": "a.rhai:4: go Parked" });
+    let change = json!({ "host": "host-2", "state": "Ready", "before": "wait: Frozen", "after": "go Parked", "why": "a.rhai:4: go Parked", "aspect": "decision", "has_tenant": false });
     assert_eq!(thawed["differences"], json!([{ "at": thawed["differences"][0]["at"], "change": change, "later": 1 }]));
     let one = replay("thawed --host host-2").await;
     assert_eq!((figures(&one), one["differences"].as_array().unwrap().len()), ([6, 1, 2, 1, 0, 0], 2));
@@ -118,5 +118,38 @@ async fn a_rewording_needs_no_consent_and_a_host_becomes_a_case() {
     fs::write(dir.join("worded/a.rhai"), PACK.replace("frozen=yes", "frozen=no")).unwrap();
     assert!(run("rules test worded", 1).await.contains("expected wait \"Frozen\", but the decision is wait: Idle"));
     run("rules test worded --record host-9", 3).await;
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_commands_say_what_changes_and_count_tenants_apart() {
+    let dir = testbed::test_dir();
+    let dir = dir.path();
+    let rented = r#".go("Rented").when(|h| h.instance.present).wait("Idle");
+        state("Rented").no_sla().go("Ready").unless(|h| h.instance.present).wait("Rented");
+        tenant_sees("Ready", |h| h.instance.present); boots("disk", |h| h.instance.present)"#;
+    write_pack(dir, "first", r#".wait("Idle")"#, rented);
+    let careless = rented.replace("disk", "discovery").replace(r#"sees("Ready""#, r#"sees("Failed""#);
+    write_pack(dir, "careless", r#".wait("Idle")"#, &careless);
+    let daemon = start(dir, Config { rules: Some(dir.join("first")), ..config_of(dir, 6, "") }).await;
+    let run = async |line: &str, code| {
+        let text = sitectl(dir, &daemon, line, code).await;
+        text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n").collect::<String>()
+    };
+    run("vpc create blue --tenant acme --prefix 10.20.0.0/24", 0).await;
+    run("instance create --host host-1 --vpc blue --name web", 0).await;
+    waits(&daemon, "host-1", "Rented").await;
+    let expected = "HOST TENANT STATE WHAT BEFORE AFTER BECAUSE OF\n\
+        host-1 yes Rented boots disk discovery a.rhai:7: boots\n\
+        host-1 yes Rented tenant_sees Ready Failed a.rhai:7: tenant_sees\n\n\
+        1 of 6 hosts would be decided differently\n\
+        1 of 1 tenants' hosts would be decided differently\n\
+        needs --force: 1 of 1 tenants' hosts would be decided differently, more than 20 %: insist with force\n";
+    assert_eq!(run("rules apply careless --dry-run", 0).await, expected);
+    let text = run("rules replay --against careless", 0).await;
+    assert!(text.contains("\n1 of 1 tenants' hosts would have been decided differently\n"), "{text}");
+    run("rules apply careless --canary --selector name --for 1h --yes --force", 0).await;
+    let text = run("rules canary", 0).await;
+    assert!(text.contains("1 of 1 tenants' hosts in trouble") && text.contains("host-1 acme Rented"), "{text}");
     daemon.stop().await;
 }
