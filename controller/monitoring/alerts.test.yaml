@@ -23,6 +23,19 @@ tests:
   - {series: site_controller_rules_stale, values: 0x90}
   promql_expr_test:
   - {expr: 'max_over_time(ALERTS{alertstate="firing"}[90m])', eval_time: 90m, exp_samples: []}
+- name: interlocks page for a hold that lasts, and at once for stopped interruptions
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_active{job="site-controller",instance="a"}', values: 1x10}
+  - {series: 'site_controller_hosts_held{interlock="tenant"}', values: 0 2x9}
+  - {series: 'site_controller_hosts_held{interlock="database"}', values: 0x8 1 1}
+  - {series: site_controller_interruptions_stopped, values: 0x9 1}
+  promql_expr_test:
+  - expr: count by (alertname, interlock) (ALERTS{alertstate="firing"})
+    eval_time: 10m
+    exp_samples:
+    - {labels: '{alertname="HostsHeld",interlock="tenant"}', value: 1}
+    - {labels: '{alertname="InterruptionsStopped"}', value: 1}
 - name: hosts with SuppressExternalAlerting page nobody
   interval: 1m
   input_series:

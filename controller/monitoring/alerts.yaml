@@ -60,14 +60,29 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#dpusahead
       summary: "{{ $value }} DPUs run a version that the site never assigned"
       description: The database may be older than the site. `sitectl dpu status` shows the DPUs as NeverGivenVersion.
+  - alert: HostsHeld
+    expr: site_controller_hosts_held > 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsheld
+      summary: The interlock {{ $labels.interlock }} holds {{ $value }} hosts
+      description: "`sitectl interlock list` lists them, and `sitectl host explain HOST` says how one goes on."
+  - alert: InterruptionsStopped
+    expr: site_controller_interruptions_stopped == 1
+    labels: {severity: critical}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#interruptionsstopped
+      summary: The rules have interrupted too many tenants without a request, and are stopped
+      description: Correct the rules, then run `sitectl interlock resume`.
   - alert: SiteControllerCertificateExpires
-    expr: site_controller_certificate_expires_in_seconds < 14 * 86400
+    expr: site_controller_certificate_expires_in_seconds < 21 * 86400
     for: 1h
     labels: {severity: warning}
     annotations:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollercertificateexpires
-      summary: The controller's own certificate expires soon, or has expired
-      description: No DPU connects after that. See `sitectl pki renew`.
+      summary: The controller's certificate or a CA expires soon, or has expired
+      description: No DPU connects after that. `site-controller check-config` names it; see `sitectl pki renew`.
   - alert: DpuCertificateExpires
     expr: site_controller_dpu_certificate_expires_in_seconds < 3 * 86400
     for: 1h

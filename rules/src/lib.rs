@@ -19,7 +19,7 @@ pub use ir::{
     diagnostic::{Diagnostic, LoadError, Place},
     operators::version_numbers,
     pack::{Pack, StateKind},
-    signature::{ArgumentType, KnownAction, KnownArgument},
+    signature::{ArgumentType, Impact, KnownAction, KnownArgument},
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Credentials, Decommission, DpfPhase, Dpu,
         DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert, HealthReport,

@@ -52,6 +52,8 @@ fn a_change_touches_the_states_that_use_it() {
         ("initial(", r#"any_state("x").within(["B"]).wait("No").when(|h| h.requests.retry); initial("#, "B"),
         ("host_merge", "rack_merge", "A B C"),
         ("Fan", "Disk", "A B C"),
+        ("initial(", "boots(\"disk\", |h| h.instance.present);\ninitial(", "A B C"),
+        ("initial(", "tenant_sees(\"Ready\", |h| h.instance.present);\ninitial(", "A B C"),
         ("initial(", "no_sla_while(|h| h.requests.retry);\ninitial(", "A B C"),
     ] {
         assert!(PACK.contains(before), "{before}");

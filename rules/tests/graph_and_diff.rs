@@ -106,6 +106,19 @@ fn a_new_state_is_not_listed_with_each_rule_for_any_state() {
 }
 
 #[test]
+fn another_order_of_views_is_a_difference() {
+    for (verb, [one, other], said) in [
+        ("tenant_sees", ["Ready", "Failed"], "what tenants see: the lines are tried in another order"),
+        ("scout_task", ["clean", "measure"], "what the discovery image is told: the lines are tried in another order"),
+    ] {
+        let one = format!("{verb}(\"{one}\", |h| h.instance.present);");
+        let other = format!("{verb}(\"{other}\", |h| h.requests.reset);");
+        let changes = rules::diff(&load(&format!("{PACK}{one}{other}")), &load(&format!("{PACK}{other}{one}")));
+        assert_eq!(changes.iter().map(ToString::to_string).collect::<Vec<_>>(), [said]);
+    }
+}
+
+#[test]
 fn what_states_share_is_said_once() {
     let pack = |reason: &str, scope: &str| {
         let states = (1..=6).map(|n| format!("state(\"S{n}\").entry().no_sla().steps(\"s\").go(\"End\");"));

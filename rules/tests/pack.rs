@@ -119,8 +119,8 @@ fn network_gates_are_passed_in_their_order() {
     assert_eq!(gates[3..], [synced, "other_nics_synced", of_instance, health, uplink, "fabrics_synced"]);
     assert_eq!(asks("Assigned/WaitingForRebootToReady"), ["Assigned", health, uplink, "fail"]);
     let update = |state| asks(&format!("Assigned/NetworkConfigUpdate/{state}"));
-    assert_eq!(update("WaitingForConfigSynced"), ["Assigned", synced, of_instance, health]);
-    assert_eq!(update("ReleaseOldResources"), ["Assigned", synced, of_instance, health, "wait"]);
+    assert_eq!(update("WaitingForConfigSynced"), ["Assigned", "wait", "fail", synced, of_instance, health]);
+    assert_eq!(update("ReleaseOldResources"), ["Assigned", "wait", "fail", synced, of_instance, health]);
 }
 
 #[test]

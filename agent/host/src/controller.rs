@@ -125,6 +125,12 @@ pub(crate) fn is_denied(status: &Status) -> bool {
     matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated)
 }
 
+/// Whether TLS has failed for a certificate: the image's has ended, or a CA of the site was replaced.
+pub(crate) fn is_distrusted(status: &Status) -> bool {
+    let text = describe(status);
+    ["invalid peer certificate", "received fatal alert"].iter().any(|words| text.contains(words))
+}
+
 /// A status with its causes.
 pub(crate) fn describe(status: &Status) -> String {
     let causes = std::iter::successors(std::error::Error::source(status), |error| error.source());

@@ -13,13 +13,13 @@ use proto::{
 use types::MachineId;
 
 use crate::{
-    controller::{Call, Controller, POLL_SECS, RETRY_SECS, describe, is_denied, is_final},
+    controller::{Call, Controller, POLL_SECS, RETRY_SECS, describe, is_denied, is_distrusted, is_final},
     disks, inventory,
     machine::{Machine, RUN, shortened},
     pci, validation, wipe,
 };
 
-/// After so many denied polls in a row, the host restarts to get a new token.
+/// After so many denied polls since the last answer, the host restarts to get a new token.
 const MAX_DENIED_POLLS: u64 = 20;
 const MAX_ERROR_BYTES: usize = 1000;
 
@@ -37,7 +37,8 @@ pub(crate) async fn serve(machine: &Machine, controller: &mut impl Controller, i
             }
             Err(status) => {
                 machine.log(format_args!("cannot get a task: {}", describe(&status)));
-                denied_polls = if is_denied(&status) { denied_polls + 1 } else { 0 };
+                // A refusal by TLS can also look like a broken connection, so those do not reset the count.
+                denied_polls += u64::from(is_denied(&status) || is_distrusted(&status));
                 session.controller.pause(if is_final(&status) { POLL_SECS } else { RETRY_SECS }).await;
             }
         }
@@ -223,6 +224,15 @@ mod tests {
         assert_eq!(cleaned.wipe.as_ref().unwrap().disks[0].disk.as_ref().unwrap().serial, "S1");
         assert_eq!(host.ran("sg_sanitize --quick --crypto").len(), 1);
         assert!(!host.has_old_data("sda"));
+    }
+
+    #[test]
+    fn an_image_that_tls_refuses_restarts_and_one_without_a_controller_waits() {
+        for (error, waits) in [("received fatal alert: UnknownCA", false), ("connection refused", true)] {
+            let failures = (0..40).map(|poll| Err(Status::unknown(if poll % 2 == 0 { error } else { "broken pipe" })));
+            let tasks = failures.chain([Ok(Action::Discovery(task::Discovery {}))]).collect();
+            assert_eq!(served(&host(), tasks, vec![]).0.contains("Discovered"), waits, "{error}");
+        }
     }
 
     #[test]

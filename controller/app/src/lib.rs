@@ -10,10 +10,12 @@
 //! ops                     the use cases, which every interface calls
 //! reconcile               for each host: upkeep, decide, schedule
 //! rule_packs              the active rules, canaries, replays, and queries to them
+//! interlocks              what no rule can do to a tenant
 //! facts                   the snapshot that rules read, from records
 //! act                     actions: rows, BMCs, the journal
 //! site_file, inventory    reads the site file, imports its hosts and networks, selects hosts
 //! boot                    the iPXE script that a host gets
+//! bmc_identity            whether a BMC is that of the right machine
 //! bmc_keys                which TLS keys of BMCs are trusted
 //! dpu_install             renders what is appended to a DPU's bundle
 //! templates               reads and renders the templates of scripts, `bf.cfg` and Kea
@@ -24,6 +26,7 @@
 //! ```
 
 pub mod act;
+mod bmc_identity;
 mod bmc_keys;
 pub mod boot;
 mod change;
@@ -34,6 +37,7 @@ pub mod explanation;
 pub mod explore;
 pub mod facts;
 pub mod firmware;
+mod interlocks;
 pub mod inventory;
 pub mod leaf_certificate;
 mod machine_ids;
@@ -55,6 +59,7 @@ pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
 pub use bmc_keys::BmcKeys;
 pub use explanation::explanation;
 pub use firmware::Catalogue;
+pub use interlocks::{Held, Interlock};
 pub use inventory::{AddedHosts, add_hosts};
 pub use leaf_certificate::{leaf_certificate, set_validity};
 pub use reconcile::{

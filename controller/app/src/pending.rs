@@ -97,9 +97,7 @@ fn the_host(record: &HostRecord) -> String {
 pub(crate) fn obsolete_requests(record: &HostRecord) -> impl Iterator<Item = (RequestKind, &'static str)> {
     record.requests.iter().filter_map(|request| {
         let cause = match request.kind {
-            RequestKind::Retry if record.life.failure.as_ref().is_none_or(|failure| request.at <= failure.at) => {
-                "its failure has ended"
-            }
+            RequestKind::Retry if !facts::is_current_retry(record, request.at) => "its failure has ended",
             RequestKind::CustomIpxe
                 if record.instance.as_ref().is_none_or(|instance| request.at < instance.created_at) =>
             {

@@ -1,9 +1,9 @@
 //! The one wiring of a site, for the daemon, tests, benches and the simulation.
 
-use std::sync::Arc;
+use std::{path::PathBuf, sync::Arc};
 
 use bmc::BmcClient;
-use fleet::network::SiteNetwork;
+use fleet::{InterlockSettings, network::SiteNetwork};
 use rules::RuleSet;
 use store::{DirtyHosts, Store};
 
@@ -24,7 +24,9 @@ pub struct Site {
     packs: Arc<RulePacks>,
     dirty: DirtyHosts,
     boot: Option<Arc<BootService>>,
+    file: Option<PathBuf>,
     management: ManagementNetwork,
+    interlocks: InterlockSettings,
 }
 
 impl Site {
@@ -39,7 +41,7 @@ impl Site {
     ) -> Result<Self, RulePackError> {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await?);
-        Ok(Self { store, network, packs, dirty, boot: None, management: ManagementNetwork::default() })
+        Ok(Self::of(store, network, packs, dirty))
     }
 
     /// Starts with rules that are loaded already, and neither reads nor writes the store for that.
@@ -52,13 +54,30 @@ impl Site {
     ) -> Self {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, rules));
-        Self { store, network, packs, dirty, boot: None, management: ManagementNetwork::default() }
+        Self::of(store, network, packs, dirty)
+    }
+
+    fn of(store: Store, network: Option<Arc<SiteNetwork>>, packs: Arc<RulePacks>, dirty: DirtyHosts) -> Self {
+        let (management, interlocks) = Default::default();
+        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks }
+    }
+
+    /// Gives the operations and the reconciler's settings that are made from now on these limits of the interlocks.
+    #[must_use]
+    pub fn with_interlocks(self, interlocks: InterlockSettings) -> Self {
+        Self { interlocks, ..self }
     }
 
     /// Gives the operations that are made from now on a boot service, or none.
     #[must_use]
     pub fn with_boot(self, boot: Option<Arc<BootService>>) -> Self {
         Self { boot, ..self }
+    }
+
+    /// Names the site file to the operations that are made from now on, so that they can say what it will undo.
+    #[must_use]
+    pub fn with_site_file(self, file: Option<PathBuf>) -> Self {
+        Self { file, ..self }
     }
 
     /// The database, with its cache.
@@ -108,13 +127,16 @@ impl Site {
     pub fn operations(&self) -> Operations {
         Operations::new(self.store.clone(), self.network.clone(), self.rule_queries(), self.dirty.clone())
             .with_boot(self.boot.clone())
+            .with_site_file(self.file.clone())
             .with_management(self.management.clone())
+            .with_interlocks(self.interlocks.clone())
     }
 
-    /// The default settings of a reconciler, with this site's switches.
+    /// The default settings of a reconciler, with this site's switches and interlocks.
     #[must_use]
     pub fn reconcile_settings(&self) -> ReconcileSettings {
-        ReconcileSettings { site: self.switches().clone(), ..ReconcileSettings::default() }
+        let (site, interlocks) = (self.switches().clone(), self.interlocks.clone());
+        ReconcileSettings { site, interlocks, ..ReconcileSettings::default() }
     }
 
     /// A reconciler of this site's hosts. Only one may run at a time.

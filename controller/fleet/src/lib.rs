@@ -12,6 +12,7 @@
 //! ids        the ids that a site assigns
 //! ```
 
+mod ambiguous_name;
 mod cache;
 pub mod config;
 pub mod hardware;
@@ -21,6 +22,7 @@ pub mod network;
 mod records;
 pub mod search;
 
+pub use ambiguous_name::AmbiguousName;
 pub use cache::{
     ApiTokens, CacheWriter, ChangedDpus, Collection, DueBatches, Networks, PoolChange, RackReports, SiteCache,
     SiteStats, SiteUpdate, UnknownHost, Used, used_by,
@@ -29,7 +31,7 @@ pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
     NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, Timing, Tls, VirtualFunctions, has_password,
 };
-pub use config::{ManagementDhcp, ManagementSubnet, Notifications};
+pub use config::{InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use natural_order::natural_key;
 pub use records::{
@@ -45,3 +47,4 @@ pub use records::{
 pub use records::{ApiToken, TokenRole};
 pub use records::{ClientKind, Lease};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation};
+pub use records::{Interruption, Interruptions};

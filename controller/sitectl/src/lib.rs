@@ -21,6 +21,7 @@ mod health;
 mod host;
 mod init;
 mod instance;
+mod interlock;
 mod lease;
 mod manual;
 mod output;
@@ -86,6 +87,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Health(command) => health::run(command, connect().await?, format).await,
         Command::Dpu(command) => dpu::run(command, connect().await?, format).await,
         Command::Bmc(command) => bmc_command::run(command, connect().await?, format).await,
+        Command::Interlock(command) => interlock::run(command, connect().await?, format).await,
         Command::Work(command) => work::run(command, connect().await?, format).await,
         Command::Address(command) => address::run(command, connect().await?, format).await,
         Command::Events(args) => events::run(args, connect().await?, format).await,

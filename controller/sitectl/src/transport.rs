@@ -60,6 +60,9 @@ fn meaning(error: &TlsError) -> Option<&'static str> {
         TlsError::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
         ) => "the controller's certificate is not for this address",
+        TlsError::InvalidCertificate(CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. }) => {
+            "the controller's certificate is not valid yet: a clock is wrong, or was when it was issued"
+        }
         TlsError::InvalidMessage(_) => "it does not speak TLS; it may expect http://",
         TlsError::AlertReceived(AlertDescription::NoApplicationProtocol) => OTHER_PORT,
         _ => return None,

@@ -77,6 +77,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/ListDpus"
         | "/site.Site/ListExpectedHosts"
         | "/site.Site/ListDrivers"
+        | "/site.Site/ListInterlocks"
         | "/site.Site/ListExtensionServices"
         | "/site.Site/ListFacts"
         | "/site.Site/ListHosts"

@@ -4,6 +4,7 @@ mod boot;
 mod calls;
 mod drivers;
 mod first_release;
+mod interlocks;
 mod management_dhcp;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -92,7 +93,7 @@ pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Ti
     let active = sources.is_some_and(|sources| sources.store.lead().is_held());
     registry.register("active", "1 for the controller that serves the site, 0 for a standby", gauge(active.into()));
     if let Some(end) = certificate_end {
-        let help = "Seconds until the controller's own certificate ends, below 0 once it has expired";
+        let help = "Seconds until the controller's certificate or one of its CAs ends, below 0 once it has expired";
         let end = i64::try_from(end.since_epoch().as_secs()).unwrap_or(i64::MAX);
         registry.register("certificate_expires_in_seconds", help, seconds_until(end, Timestamp::now()));
     }
@@ -118,6 +119,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     let due = store.cached().await?.networks().due_renewals();
     registry.register("instance_renewals_due", "New versions that instances have yet to get", gauge(due as u64));
     attention(registry, counters, &stats);
+    interlocks::register(registry, store, &stats);
     site(registry, stats);
     active_rules(registry, rules);
     reconciler(registry, counters);

@@ -40,6 +40,9 @@ pub(super) async fn check_with(
     let gatekeeper = keep(&mut found, "clients", clients(config), |(_, who)| who.clone());
     let invalid = gatekeeper.iter().flat_map(|(gatekeeper, _)| gatekeeper.invalid_revocations());
     found.extend(invalid.map(|warning| ("access.refused", Checked::Warning(warning))));
+    // Invalid files are a fault of `clients`.
+    let ending = identities::tls_files(config).ok().flatten().map(|tls| tls.warnings(types::Timestamp::now()));
+    found.extend(ending.into_iter().flatten().map(|warning| ("certificates", Checked::Warning(warning))));
     let bmc = inputs::redfish(config, LeaderLease::default()).map(|_| match &config.bmc.ca {
         Some(_) => "certificates of BMCs are checked".to_owned(),
         None => "TLS keys of BMCs are remembered at first contact".to_owned(),

@@ -80,3 +80,9 @@ pub(super) async fn bmc_keys(config: &Config, store: &Store) -> Result<Arc<BmcKe
     }
     Ok(Arc::new(BmcKeys::new(store.clone(), config.bmc.enforce_keys.unwrap_or(!predates_keys))))
 }
+
+/// A warning for each rule that the settings exempt from the budget of interruptions, and that these rules lack.
+pub(super) fn unknown_exempt_rules(config: &Config, rules: &rules::RuleSet) -> Vec<String> {
+    let unknown = config.interlocks.exempt_rules.iter().filter(|name| !rules.has_rule(name));
+    unknown.map(|name| format!("interlocks.exempt_rules: the active rules have no rule or state `{name}`")).collect()
+}

@@ -68,6 +68,9 @@ pub use new_site::NewSiteError;
 /// Limit for messages to the operator interface.
 const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
+/// Limit for messages to the services of health and reflection, which have only a name.
+const MAX_NAME_MESSAGE_BYTES: usize = 4 << 10;
+
 /// How long a stop waits for the end of sessions at BMCs.
 const LOGOUT_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);
 
@@ -87,12 +90,13 @@ pub(crate) async fn serve_as(
 ) -> Result<(), ServeError> {
     let (gatekeeper, issuer) = identities::open(&config)?;
     boot_service::check_files(&config)?;
-    let tls = config.tls.as_ref().map(TlsFiles::open).transpose()?.map(Arc::new);
+    let tls = identities::tls_files(&config)?.map(Arc::new);
     // Hosts are moved all the same, and a new certificate is taken without a restart.
     if let Some(Err(fault)) = tls.as_deref().map(TlsFiles::check_expiry) {
         tracing::error!(%fault, "no client will connect");
     }
     let (health, health_service) = tonic_health::server::health_reporter();
+    let health_service = health_service.max_decoding_message_size(MAX_NAME_MESSAGE_BYTES);
     let stop = stop_signal(stop, health.clone());
     let (mut runner, calls) = (Runner::default(), Calls::default());
     let open_sources = metrics_page::OpenSources::default();
@@ -197,7 +201,7 @@ pub(crate) async fn serve_as(
     }
     let hosts = runner.board().entry("hosts");
     let routes = Routes::new(health_service)
-        .add_service(reflection()?)
+        .add_service(reflection()?.max_decoding_message_size(MAX_NAME_MESSAGE_BYTES))
         .add_service(ForgeWire::new(forge))
         .add_service(SiteServer::new(operator).max_decoding_message_size(MAX_MESSAGE_BYTES));
     let server = ServiceBuilder::new().layer(calls).layer(gatekeeper).layer(OnlyLeader(lead)).service(routes.prepare());

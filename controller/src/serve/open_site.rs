@@ -11,7 +11,7 @@ use super::{
     check,
     error::ServeError,
     import::load_site,
-    inputs::{read_firmware, read_site_file},
+    inputs::{read_firmware, read_site_file, unknown_exempt_rules},
     management_dhcp,
     new_site::{self, without_deleted},
     site_input::SiteInput,
@@ -49,8 +49,9 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     if site_file.as_ref().is_none_or(|file| file.network.is_none()) {
         warn!("there is no site file with `network`: DPUs cannot be configured");
     }
+    store.note_empty_start(config.new_site).await?;
     let site = match load_site(&store, config, site_file.as_ref(), is_imported).await {
-        Ok(site) => site,
+        Ok(site) => site.with_interlocks(config.interlocks.clone()),
         Err(error) => {
             store.discard_if_unused().await;
             return Err(error);
@@ -60,6 +61,10 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
         let database = store.shown();
         warn!(database, "a NEW, EMPTY database was made; if the site has one already, stop and correct `database`");
     }
+    if store.undeclared_since().is_some() {
+        warn!("the database began empty: no host is changed until its DPU reports, or `sitectl interlock new-site`");
+    }
+    unknown_exempt_rules(config, &site.packs().rules().current()).iter().for_each(|warning| warn!("{warning}"));
     if store.paused_since().is_some() {
         warn!("the database was restored: no host is acted on, and nothing is allocated, until `sitectl resume`");
     }

@@ -11,7 +11,7 @@ use tracing::{instrument::WithSubscriber as _, subscriber::NoSubscriber};
 use super::{
     error::ServeError,
     import::{import_site_file, in_words, load_and_correct},
-    inputs::rule_settings,
+    inputs::{rule_settings, unknown_exempt_rules},
     site_input::SiteInput,
 };
 
@@ -32,7 +32,7 @@ pub(super) async fn on_copy(config: &Config, file: Option<&SiteInput>) -> Result
 
 async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Result<Vec<String>, ServeError> {
     let known = store.cached().await?.host_ids().len();
-    let (_, corrected) = load_and_correct(store, config, file, false).await?;
+    let (site, corrected) = load_and_correct(store, config, file, false).await?;
 
     let unworkable = file.and_then(|file| file.network.as_ref()).map(|site| site.unworkable_values());
     let mut warnings: Vec<String> =
@@ -41,6 +41,7 @@ async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Resu
     if added > 0 && !config.new_site {
         warnings.push(format!("the next start adds {added} of the site file's hosts, which the site does not know"));
     }
+    warnings.extend(unknown_exempt_rules(config, &site.packs().rules().current()));
     if !corrected.is_empty() {
         let changes = in_words(&corrected);
         warnings.push(format!(

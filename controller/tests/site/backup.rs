@@ -174,7 +174,7 @@ async fn a_restored_site_waits_until_its_dpus_confirm_it() {
     assert_eq!(
         lines[3..],
         [
-            &format!("{} is not in the backup: add its host, or it isolates the host after the resume", dpu(3, 0)),
+            &format!("{} is not in the backup: add its host", dpu(3, 0)),
             "host-1-dpu0 host-1 serves an instance that is not in the backup",
             "host-1-dpu1 host-1 has not reported since the restore",
         ]
@@ -199,7 +199,10 @@ async fn a_restored_site_waits_until_its_dpus_confirm_it() {
         .await;
     rent(&daemon, 2, &blue).await.unwrap();
     acknowledge(&daemon, 3).await;
-    assert_eq!(ask(&daemon, 9, 0).await.unwrap_err().code(), Code::NotFound);
+    // A DPU that the backup lacks is isolated only if it shows that it has no tenant.
+    assert_eq!(ask(&daemon, 9, 0).await.unwrap_err().code(), Code::FailedPrecondition);
+    let idle = forge::DpuNetworkStatus { network_config_version: Some("V1-T1".into()), ..healthy(&dpu(9, 0)) };
+    assert_eq!(daemon.forge().await.record_dpu_network_status(idle).await.unwrap_err().code(), Code::NotFound);
     drop(operators);
     daemon.stop().await;
 }

@@ -4,10 +4,11 @@
 use crate::{
     eval::{RuleSet, env::Env, evidence::seen, health::Content},
     ir::{
+        diagnostic::Place,
         expr::ReportRef,
         snapshot::{HealthAlert, Snapshot},
         trace::AlertSeen,
-        view::{BootChoice, BootView, Prevented, ScoutTask, TenantState},
+        view::{BootChoice, BootView, Prevented, ScoutTask, ScoutView, TenantState, TenantView},
     },
 };
 
@@ -15,20 +16,39 @@ impl RuleSet {
     /// The status that the tenant sees of the instance on the host, with details if the status alone is not enough.
     #[must_use]
     pub fn tenant_sees(&self, snapshot: &Snapshot) -> (TenantState, &str) {
+        self.tenant_line(snapshot).map_or((TenantState::Invalid, ""), |view| (view.state, &view.detail))
+    }
+
+    /// The place of the `tenant_sees` line that applies.
+    #[must_use]
+    pub fn tenant_sees_at(&self, snapshot: &Snapshot) -> Option<&Place> {
+        self.tenant_line(snapshot).map(|view| &view.guard.place)
+    }
+
+    fn tenant_line(&self, snapshot: &Snapshot) -> Option<&TenantView> {
         let env = self.env(snapshot);
-        let first = self.views.tenant.iter().find(|view| view.guard.holds(&env) == Ok(true));
-        first.map_or((TenantState::Invalid, ""), |view| (view.state, &view.detail))
+        self.views.tenant.iter().find(|view| view.guard.holds(&env) == Ok(true))
     }
 
     /// The task of the discovery image, if there is one: of the image on the host, or on the DPU with this id.
     #[must_use]
     pub fn scout_task(&self, snapshot: &Snapshot, dpu: Option<&str>) -> Option<ScoutTask> {
+        self.scout_line(snapshot, dpu).map(|view| view.task)
+    }
+
+    /// The place of the `scout_task` line that applies.
+    #[must_use]
+    pub fn scout_task_at(&self, snapshot: &Snapshot, dpu: Option<&str>) -> Option<&Place> {
+        self.scout_line(snapshot, dpu).map(|view| &view.guard.place)
+    }
+
+    fn scout_line(&self, snapshot: &Snapshot, dpu: Option<&str>) -> Option<&ScoutView> {
         let env = match dpu {
             Some(id) => Env::of_dpu(snapshot, snapshot.dpus.iter().find(|dpu| dpu.id == id)?, &self.reports),
             None => self.env(snapshot),
         };
         let mut views = self.views.scout.iter().filter(|view| view.guard.of_dpu == dpu.is_some());
-        views.find(|view| view.guard.holds(&env) == Ok(true)).map(|view| view.task)
+        views.find(|view| view.guard.holds(&env) == Ok(true))
     }
 
     /// What the host boots. `None` if no line holds, or if one before it cannot be evaluated: a later line must not

@@ -10,8 +10,8 @@ use crate::ir::{
 
 impl Pack {
     /// Whether a host in this state stays under both packs or under neither, whatever its facts are, and then with the same
-    /// reason, actions, timers and time limit, the same task of its discovery image, and the same effects of its alerts.
-    /// Only the place in the words of a failed guard can differ.
+    /// reason, actions, timers and time limit, the same boot, task of its discovery image and status for its tenant, and
+    /// the same effects of its alerts. Only the place in the words of a failed guard can differ.
     ///
     /// It is false for states of DPUs, whose hosts are decided by several states.
     #[must_use]
@@ -20,7 +20,7 @@ impl Pack {
         let DeclaredState {
             path: _,
             place: _,
-            kind: _,
+            kind,
             of_dpu,
             barrier: _,
             aside: _,
@@ -33,6 +33,7 @@ impl Pack {
         let limit = |limit: &TimeLimit| limit.expr.clone();
         !of_dpu
             && !two.of_dpu
+            && *kind == two.kind
             && sla.as_ref().map(limit) == two.sla.as_ref().map(limit)
             && self.meanings(any_arms).eq(other.meanings(&two.any_arms))
             && self.meanings(arms).eq(other.meanings(&two.arms))
@@ -41,9 +42,8 @@ impl Pack {
 
     fn shared_by_all_states(&self) -> impl PartialEq {
         let Self { reports, no_sla_while, views, probes, classifications, .. } = self;
-        // What tenants see and what hosts boot is evaluated on request, and never stored.
-        let Views { tenant: _, boots: _, scout, prevents, judged_by } = views;
-        (reports, no_sla_while, scout, prevents, judged_by, probes, classifications)
+        let Views { tenant, boots, scout, prevents, judged_by } = views;
+        (reports, no_sla_while, tenant, boots, scout, prevents, judged_by, probes, classifications)
     }
 
     /// Arms without their places, and with names for the numbers of states and gates, which differ between packs.

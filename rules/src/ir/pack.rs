@@ -12,7 +12,7 @@ use crate::ir::{
     guard::{Guard, Polarity, Selection, TimeLimit},
     health::Reports,
     read_set::ReadSet,
-    signature::Signature,
+    signature::{Impact, Signature},
     snapshot::{Area as _, Requests},
     state_path::StatePath,
     view::Views,
@@ -36,6 +36,8 @@ pub struct Pack {
     pub(crate) probes: Vec<Arc<str>>,
     pub(crate) classifications: Vec<Arc<str>>,
     pub(crate) actions: BTreeMap<Arc<str>, Signature>,
+    /// The impact of those actions for which the pack declares one.
+    pub(crate) impacts: BTreeMap<Arc<str>, Impact>,
     pub(crate) timeouts: BTreeMap<Arc<str>, i64>,
     pub(crate) limits: BTreeMap<Arc<str>, i64>,
 }
@@ -205,6 +207,18 @@ impl Pack {
     /// Names of the actions that arms may call.
     pub fn actions(&self) -> impl Iterator<Item = &str> {
         self.actions.keys().map(|name| &**name)
+    }
+
+    /// The impact that the pack declares for an action; harmless if it declares none.
+    #[must_use]
+    pub fn declared_impact(&self, action: &str) -> Impact {
+        self.impacts.get(action).copied().unwrap_or(Impact::Harmless)
+    }
+
+    /// Whether this is the name of a rule for any state, or the path of a state.
+    #[must_use]
+    pub fn has_rule(&self, name: &str) -> bool {
+        self.by_path.contains_key(name) || self.arms.iter().any(|arm| arm.rule.as_deref() == Some(name))
     }
 
     /// Names of the probes that the pack declares.

@@ -63,6 +63,30 @@ impl<Words> ArgumentType<Words> {
     }
 }
 
+/// What an action does to a tenant who runs on the host, the mildest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Impact {
+    /// The tenant does not notice it.
+    Harmless,
+    /// The tenant's system or network stops for a while.
+    Interrupts,
+    /// The tenant loses data or the host, or it cannot be undone.
+    Destroys,
+}
+
+impl Impact {
+    /// As rules and the manual name it.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Harmless => "harmless",
+            Self::Interrupts => "interrupts",
+            Self::Destroys => "destroys",
+        }
+    }
+}
+
 /// An action that the controller can carry out.
 #[derive(Debug, Clone, Copy)]
 pub struct KnownAction {

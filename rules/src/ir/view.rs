@@ -165,7 +165,7 @@ pub(crate) struct ScoutView {
 }
 
 /// One `tenant_sees` line.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(crate) struct TenantView {
     pub(crate) state: TenantState,
     pub(crate) guard: Guard,

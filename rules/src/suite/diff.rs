@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::eval::RuleSet;
-use lines::{Declared, Line};
+use lines::{Declared, Line, ViewLine};
 
 /// Names that are listed before the rest is only counted.
 const NAMED: usize = 4;
@@ -66,7 +66,19 @@ pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
     if is_reordered(&lines::rule_names(old), &lines::rule_names(new)) {
         changes.push(changed("rules for any state", "they are tried in another order".to_owned()));
     }
+    for ((what, was), (_, is)) in lines::ordered_views(old).into_iter().zip(lines::ordered_views(new)) {
+        if shared_answers(&was, &is) != shared_answers(&is, &was) {
+            changes.push(changed(what, "the lines are tried in another order".to_owned()));
+        }
+    }
     changes
+}
+
+/// The answers of the lines that both views have, in the order of the first, and without repetitions in a row.
+fn shared_answers<'p>(view: &[ViewLine<'p>], other: &[ViewLine<'p>]) -> Vec<&'static str> {
+    let mut answers: Vec<_> = view.iter().filter(|line| other.contains(line)).map(|(answer, _)| *answer).collect();
+    answers.dedup();
+    answers
 }
 
 /// Whether what both lists have is in another order.

@@ -105,13 +105,14 @@ fn the_reference_of_facts_is_current() -> Result<()> {
 fn the_reference_of_actions_is_current() -> Result<()> {
     let mut page = "# Actions\n\n\
         What an arm can name in [`.does(…)`](../rule-language.md#arms). `sitectl rules actions` prints the same list. An\n\
-        argument with `?` is optional. An action of a service becomes a [work order](../work-orders.md).\n"
+        argument with `?` is optional. An action of a service becomes a [work order](../work-orders.md).\n\
+        [Interlocks](../interlocks.md) go by its impact on a tenant.\n"
         .to_owned();
-    page += &header(&["Action", "Done by", "Time limit", "Arguments", "Facts that are unknown afterwards"]);
+    page += &header(&["Action", "Done by", "Impact", "Time limit", "Arguments", "Facts that are unknown afterwards"]);
     for action in controller::action_dictionary() {
         let arguments = action.arguments.as_ref().map_or_else(|| "any".to_owned(), names);
         let (name, limit) = (format!("`{}`", action.name), duration(action.limit_seconds));
-        page += &row(&[&name, action.done_by, &limit, &arguments, &names(&action.makes_stale)]);
+        page += &row(&[&name, action.done_by, action.impact, &limit, &arguments, &names(&action.makes_stale)]);
     }
     is_current("actions.md", "controller/app/src/act/registry.rs", &page)
 }

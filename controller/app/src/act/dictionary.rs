@@ -17,6 +17,8 @@ pub struct ActionEntry {
     pub limit_seconds: u64,
     /// Facts that are unknown after it, until they are reported again.
     pub makes_stale: Vec<&'static str>,
+    /// What it does to a tenant: `harmless`, `interrupts` or `destroys`.
+    pub impact: &'static str,
 }
 
 /// All actions that arms can name, in alphabetical order.
@@ -40,6 +42,7 @@ pub fn action_dictionary() -> Vec<ActionEntry> {
             arguments: known.arguments.map(|arguments| arguments.iter().map(argument).collect()),
             limit_seconds: spec.limit.as_secs(),
             makes_stale: spec.stales.iter().map(|fact| fact.name()).collect(),
+            impact: spec.impact.name(),
         })
     });
     let mut entries: Vec<_> = entries.collect();

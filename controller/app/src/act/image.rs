@@ -21,6 +21,11 @@ pub(crate) fn image_order<'a>(record: &'a HostRecord, machine: &MachineId) -> Op
     own.find_map(|order| Some((order, spec(&order.line.name)?.task?)))
 }
 
+/// Whether an action is the image's order to wipe the host.
+pub(crate) fn is_cleaning(action: &str) -> bool {
+    spec(action).is_some_and(|spec| spec.task == Some(ScoutTask::Clean))
+}
+
 /// The event from which rules learn the result of a task.
 pub(crate) fn event_of_task(task: ScoutTask) -> Option<EventKind> {
     match task {
@@ -41,10 +46,16 @@ pub(crate) struct ImagePlan {
 }
 
 impl ImagePlan {
-    pub(crate) fn of(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Self {
+    /// A task that `permits` refuses counts as not asked for.
+    pub(crate) fn of(
+        record: &HostRecord,
+        rules: &RuleSet,
+        snapshot: &Snapshot,
+        mut permits: impl FnMut(ScoutTask) -> bool,
+    ) -> Self {
         let (mut plan, now) = (Self::default(), Timestamp::from_micros(snapshot.now));
         for dpu in std::iter::once(None).chain(record.dpus.iter().map(|dpu| Some(&dpu.id))) {
-            let wanted = rules.scout_task(snapshot, dpu.map(MachineId::as_str));
+            let wanted = rules.scout_task(snapshot, dpu.map(MachineId::as_str)).filter(|task| permits(*task));
             match image_order(record, dpu.unwrap_or(&record.host.id)) {
                 Some((_, task)) if Some(task) == wanted => continue,
                 Some((order, _)) => plan.withdraw.push(order.clone()),

@@ -86,6 +86,11 @@ impl Step {
         Self { to: to.cloned(), of_dpu: true }
     }
 
+    /// Whether the host or DPU moves with it.
+    pub(crate) fn is_move(&self) -> bool {
+        self.to.is_some()
+    }
+
     /// The last try to restart the host for this step, in the state with that version.
     pub(crate) fn last_restart<'r>(&self, record: &'r HostRecord, stay: ConfigVersion) -> Option<&'r fleet::Action> {
         let mut restarts = record.actions.iter().filter(|line| line.state_version == stay && line.name == RESTART_HOST);
@@ -104,7 +109,7 @@ impl fmt::Display for Step {
 }
 
 /// Restarts the host.
-pub(super) const RESTART_HOST: &str = "redfish.force_restart";
+pub(crate) const RESTART_HOST: &str = "redfish.force_restart";
 
 /// Restarts the DPUs that an arm selects.
 pub(crate) const RESTART_DPU: &str = "redfish.restart_dpu";

@@ -30,18 +30,19 @@ pub(crate) use archive::last_to_archive;
 pub(crate) use begun_work::{FailedWork, failed_work};
 pub(crate) use by_hand::done_by_hand;
 pub use dictionary::{ActionEntry, action_dictionary};
-pub(crate) use image::{ImagePlan, event_of_task, image_order};
+pub(crate) use image::{ImagePlan, event_of_task, image_order, is_cleaning};
 pub(crate) use journal::{Journal, PriorRun, await_results};
-pub(crate) use journal_entry::RESTART_DPU;
 pub use journal_entry::{JournalEntry, Step};
+pub(crate) use journal_entry::{RESTART_DPU, RESTART_HOST};
 pub(crate) use registry::{
-    ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP,
-    is_latest_suppression, is_suppression, known_actions,
+    ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, Work,
+    is_latest_suppression, is_suppression, known_actions, spec_of_task,
 };
 pub use registry::{is_for_service, service_action_names, spec};
 pub use remote::Progress;
 pub(crate) use remote::{BmcContext, NewPasswords, Remote, relock_due_since};
-pub(crate) use target::is_of_dpu;
+pub(crate) use rows::Rows;
+pub(crate) use target::{is_of_dpu, machines};
 pub(crate) use work::{WorkFault, end_work_of, expire_work, withdraw_work, work_has_failed, work_is_done};
 pub use work::{check_report, lease, origin_of};
 

@@ -1,5 +1,5 @@
-//! The one table of actions: what each does, its arguments, what shows that it has happened, its time limit, its
-//! backoff, and the facts that it makes stale. The rest of this crate reads it here.
+//! The one table of actions: what each does, its impact on a tenant, its arguments, what shows that it has happened,
+//! its time limit, its backoff, and the facts that it makes stale. The rest of this crate reads it here.
 
 #[cfg(test)]
 mod tests;
@@ -9,8 +9,9 @@ use std::time::Duration;
 use bmc::ResetType;
 use fleet::{HostRecord, RequestKind};
 use rules::{
-    Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host, Instance, KnownAction, KnownArgument, ScoutTask,
-    Validation,
+    Attestation, Bmc, Credentials, Dpu, FactId, Firmware, Host,
+    Impact::{self, Destroys, Harmless, Interrupts},
+    Instance, KnownAction, KnownArgument, ScoutTask, Validation,
 };
 
 use super::{
@@ -28,6 +29,10 @@ pub struct ActionSpec {
     pub name: &'static str,
     /// Who does it, and what.
     pub kind: Kind,
+    /// What it does to a tenant who runs on the host.
+    pub impact: Impact,
+    /// The work that it is a part of, if it destroys.
+    pub(crate) part_of: Work,
     /// Its arguments. A service gets whichever the pack declares.
     arguments: &'static [KnownArgument],
     /// What shows that it has happened when its result is unknown.
@@ -59,11 +64,23 @@ pub enum Kind {
     Nothing,
 }
 
+/// Work that a tenant can ask for, and that needs actions which destroy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Work {
+    /// The end of the instance, which allows all of them.
+    Release,
+    DpuInstallation,
+    /// Setting the host up for its tenant: at first, and after an update or for a reinstallation.
+    Setup,
+}
+
 impl ActionSpec {
-    const fn new(name: &'static str, kind: Kind) -> Self {
+    const fn new(name: &'static str, impact: Impact, kind: Kind) -> Self {
         Self {
             name,
             kind,
+            impact,
+            part_of: Work::Release,
             arguments: &[],
             evidence: Evidence::None,
             limit: Duration::from_secs(60),
@@ -84,6 +101,10 @@ impl ActionSpec {
 
     const fn learns(self, learns: &'static [FactId]) -> Self {
         Self { learns, ..self }
+    }
+
+    const fn part_of(self, part_of: Work) -> Self {
+        Self { part_of, ..self }
     }
 
     const fn seen_by(self, evidence: Evidence) -> Self {
@@ -112,45 +133,45 @@ impl ActionSpec {
     }
 }
 
-const fn power(name: &'static str, work: PowerWork) -> ActionSpec {
-    ActionSpec::new(name, Kind::Bmc(Remote::Power(work)))
+const fn power(name: &'static str, impact: Impact, work: PowerWork) -> ActionSpec {
+    ActionSpec::new(name, impact, Kind::Bmc(Remote::Power(work)))
 }
 
-const fn settings(name: &'static str, work: SettingsWork) -> ActionSpec {
-    ActionSpec::new(name, Kind::Bmc(Remote::Settings(work)))
+const fn settings(name: &'static str, impact: Impact, work: SettingsWork) -> ActionSpec {
+    ActionSpec::new(name, impact, Kind::Bmc(Remote::Settings(work)))
 }
 
-const fn storage(name: &'static str, work: StorageWork) -> ActionSpec {
-    ActionSpec::new(name, Kind::Bmc(Remote::Storage(work)))
+const fn storage(name: &'static str, impact: Impact, work: StorageWork) -> ActionSpec {
+    ActionSpec::new(name, impact, Kind::Bmc(Remote::Storage(work)))
 }
 
-const fn install(name: &'static str) -> ActionSpec {
-    let spec = storage(name, StorageWork::InstallImage).takes(IMAGE);
+const fn install(name: &'static str, impact: Impact) -> ActionSpec {
+    let spec = storage(name, impact, StorageWork::InstallImage).takes(IMAGE);
     spec.seen_by(Evidence::InstallTask).again_after(10).stales(&[Dpu::install_task, Dpu::install_percent])
 }
 
-const fn install_bundle(name: &'static str) -> ActionSpec {
-    ActionSpec { kind: Kind::Bmc(Remote::InstallBundle), arguments: &[], ..install(name) }
+const fn install_bundle(name: &'static str, impact: Impact) -> ActionSpec {
+    ActionSpec { kind: Kind::Bmc(Remote::InstallBundle), arguments: &[], ..install(name, impact) }
 }
 
-const fn uefi(name: &'static str, work: UefiWork) -> ActionSpec {
-    ActionSpec::new(name, Kind::Bmc(Remote::Uefi(work))).within(180).again_after(10)
+const fn uefi(name: &'static str, impact: Impact, work: UefiWork) -> ActionSpec {
+    ActionSpec::new(name, impact, Kind::Bmc(Remote::Uefi(work))).within(180).again_after(10)
 }
 
-const fn rows(name: &'static str, rows: Rows) -> ActionSpec {
-    ActionSpec::new(name, Kind::Rows(rows))
+const fn rows(name: &'static str, impact: Impact, rows: Rows) -> ActionSpec {
+    ActionSpec::new(name, impact, Kind::Rows(rows))
 }
 
-const fn service(name: &'static str) -> ActionSpec {
-    ActionSpec::new(name, Kind::Service).within(HOUR)
+const fn service(name: &'static str, impact: Impact) -> ActionSpec {
+    ActionSpec::new(name, impact, Kind::Service).within(HOUR)
 }
 
-const fn image(name: &'static str, task: ScoutTask) -> ActionSpec {
-    ActionSpec { task: Some(task), ..service(name) }
+const fn image(name: &'static str, impact: Impact, task: ScoutTask) -> ActionSpec {
+    ActionSpec { task: Some(task), ..service(name, impact) }
 }
 
-const fn nothing(name: &'static str) -> ActionSpec {
-    ActionSpec::new(name, Kind::Nothing)
+const fn nothing(name: &'static str, impact: Impact) -> ActionSpec {
+    ActionSpec::new(name, impact, Kind::Nothing)
 }
 
 const HOUR: u64 = 3_600;
@@ -215,151 +236,172 @@ pub(crate) const FIND_SKU_MATCH: &str = "sku.find_match";
 
 /// Every action that rules can name.
 const ACTIONS: &[ActionSpec] = &[
-    power(RESTART_HOST, PowerWork::Reset(ResetType::ForceRestart)).seen_by(Evidence::LastReset).stales(BOOT),
-    power(RESTART_DPU, PowerWork::RestartDpus).seen_by(Evidence::LastReset).stales(&[Dpu::secure_boot]),
-    power("redfish.restart_all_dpus", PowerWork::RestartDpus).seen_by(Evidence::LastReset),
-    power("redfish.power_off", PowerWork::Reset(ResetType::ForceOff)),
-    power("redfish.power_on", PowerWork::Reset(ResetType::On)).stales(BOOT),
+    power(RESTART_HOST, Interrupts, PowerWork::Reset(ResetType::ForceRestart))
+        .seen_by(Evidence::LastReset)
+        .stales(BOOT),
+    power(RESTART_DPU, Interrupts, PowerWork::RestartDpus).seen_by(Evidence::LastReset).stales(&[Dpu::secure_boot]),
+    power("redfish.restart_all_dpus", Interrupts, PowerWork::RestartDpus).seen_by(Evidence::LastReset),
+    power("redfish.power_off", Interrupts, PowerWork::Reset(ResetType::ForceOff)),
+    power("redfish.power_on", Harmless, PowerWork::Reset(ResetType::On)).stales(BOOT),
     // After a power cycle the BMC may know only of its first half, so there is no evidence, and it is done again.
-    power("redfish.ac_power_cycle", PowerWork::Reset(ResetType::PowerCycle)).within(120).stales(BOOT),
-    power("redfish.power_drain_step", PowerWork::Drain),
-    power("redfish.power_off_bmc_reset_power_on", PowerWork::CycleWithBmc),
-    power("redfish.bmc_reset", PowerWork::ResetBmc).seen_by(Evidence::BmcReset).stales(&[Bmc::reachable]),
-    power("redfish.bmc_factory_reset", PowerWork::FactoryResetNextBmc).seen_by(Evidence::LostLogin).again_after(10),
-    power("redfish.host_bmc_factory_reset", PowerWork::FactoryResetBmc)
+    power("redfish.ac_power_cycle", Interrupts, PowerWork::Reset(ResetType::PowerCycle)).within(120).stales(BOOT),
+    power("redfish.power_drain_step", Interrupts, PowerWork::Drain),
+    power("redfish.power_off_bmc_reset_power_on", Interrupts, PowerWork::CycleWithBmc),
+    power("redfish.bmc_reset", Harmless, PowerWork::ResetBmc).seen_by(Evidence::BmcReset).stales(&[Bmc::reachable]),
+    power("redfish.bmc_factory_reset", Destroys, PowerWork::FactoryResetNextBmc)
+        .seen_by(Evidence::LostLogin)
+        .again_after(10),
+    power("redfish.host_bmc_factory_reset", Destroys, PowerWork::FactoryResetBmc)
         .seen_by(Evidence::LostLogin)
         .again_after(10)
         .stales(&[Bmc::reachable, Bmc::lockdown]),
-    power("redfish.reset_for_component", PowerWork::ResetForComponent)
+    power("redfish.reset_for_component", Interrupts, PowerWork::ResetForComponent)
         .takes(COMPONENT)
         .seen_by(Evidence::ComponentReset)
         .stales(&[Firmware::at_target, Firmware::component]),
-    settings("redfish.reset_uefi_settings", SettingsWork::ResetBios).stales(&[Bmc::bios_setup, Bmc::boot_order_set]),
-    settings("redfish.enable_secure_boot", SettingsWork::SecureBoot(true)).stales(&[Dpu::secure_boot]),
-    settings("redfish.disable_secure_boot", SettingsWork::SecureBoot(false)).stales(&[Dpu::secure_boot]),
-    settings("redfish.boot_once_uefi_http", SettingsWork::BootOnceUefiHttp),
-    settings("redfish.set_boot_order", SettingsWork::BootOrder).takes(ORDER).stales(&[
+    settings("redfish.reset_uefi_settings", Destroys, SettingsWork::ResetBios)
+        .stales(&[Bmc::bios_setup, Bmc::boot_order_set]),
+    settings("redfish.enable_secure_boot", Destroys, SettingsWork::SecureBoot(true))
+        .part_of(Work::Setup)
+        .stales(&[Dpu::secure_boot]),
+    settings("redfish.disable_secure_boot", Destroys, SettingsWork::SecureBoot(false))
+        .part_of(Work::Setup)
+        .stales(&[Dpu::secure_boot]),
+    settings("redfish.boot_once_uefi_http", Destroys, SettingsWork::BootOnceUefiHttp).part_of(Work::DpuInstallation),
+    settings("redfish.set_boot_order", Harmless, SettingsWork::BootOrder).takes(ORDER).stales(&[
         Bmc::boot_order_set,
         Bmc::boot_order_job,
         Bmc::boot_order_job_state,
     ]),
-    settings("redfish.machine_setup", SettingsWork::MachineSetup).stales(&[
+    // It clears the TPM, with the keys that a tenant has sealed in it.
+    settings("redfish.machine_setup", Destroys, SettingsWork::MachineSetup).part_of(Work::Setup).stales(&[
         Bmc::bios_setup,
         Bmc::bios_job,
         Bmc::bios_job_state,
     ]),
     // The restart comes last, so it shows that all of it has happened.
-    settings("redfish.machine_setup_dpu", SettingsWork::MachineSetupAndRestart)
+    settings("redfish.machine_setup_dpu", Interrupts, SettingsWork::MachineSetupAndRestart)
         .seen_by(Evidence::LastReset)
         .stales(&[Dpu::bios_setup]),
-    settings("redfish.enable_rshim", SettingsWork::EnableRshim),
-    settings("redfish.enable_ipmi_over_lan", SettingsWork::EnableIpmi),
-    settings("redfish.set_uefi_password", SettingsWork::SetUefiPassword).stales(UEFI_PASSWORD),
-    settings("redfish.offer_uefi_password", SettingsWork::OfferUefiPassword).stales(&[
+    settings("redfish.enable_rshim", Harmless, SettingsWork::EnableRshim),
+    settings("redfish.enable_ipmi_over_lan", Harmless, SettingsWork::EnableIpmi),
+    settings("redfish.set_uefi_password", Interrupts, SettingsWork::SetUefiPassword).stales(UEFI_PASSWORD),
+    settings("redfish.offer_uefi_password", Interrupts, SettingsWork::OfferUefiPassword).stales(&[
         Bmc::uefi_password_job,
         Bmc::uefi_password_job_state,
         Host::bios_password_set,
     ]),
-    settings("redfish.confirm_uefi_password", SettingsWork::ConfirmUefiPassword),
-    settings("redfish.confirm_no_uefi_password", SettingsWork::ConfirmNoUefiPassword),
-    settings("redfish.clear_uefi_password", SettingsWork::ClearUefiPassword).stales(UEFI_PASSWORD),
-    settings("redfish.disable_lockdown", SettingsWork::Lockdown(false)).stales(&[Bmc::lockdown]),
-    settings("redfish.enable_lockdown", SettingsWork::Lockdown(true)).stales(&[Bmc::lockdown]),
-    storage("redfish.boss_secure_erase", StorageWork::EraseBootStorage)
+    settings("redfish.confirm_uefi_password", Harmless, SettingsWork::ConfirmUefiPassword),
+    settings("redfish.confirm_no_uefi_password", Harmless, SettingsWork::ConfirmNoUefiPassword),
+    settings("redfish.clear_uefi_password", Interrupts, SettingsWork::ClearUefiPassword).stales(UEFI_PASSWORD),
+    settings("redfish.disable_lockdown", Harmless, SettingsWork::Lockdown(false)).stales(&[Bmc::lockdown]),
+    settings("redfish.enable_lockdown", Harmless, SettingsWork::Lockdown(true)).stales(&[Bmc::lockdown]),
+    storage("redfish.boss_secure_erase", Destroys, StorageWork::EraseBootStorage)
         .seen_by(Evidence::StorageJob)
         .again_after(10)
         .stales(BOSS),
-    storage("redfish.boss_create_volume", StorageWork::CreateBootVolume)
+    storage("redfish.boss_create_volume", Destroys, StorageWork::CreateBootVolume)
         .seen_by(Evidence::StorageJob)
         .again_after(10)
         .stales(BOSS),
-    install("redfish.install_dpu_os"),
-    install_bundle("redfish.install_dpu_bundle"),
-    install("redfish.install_preingestion_dpu_os"),
-    settings("redfish.restore_bmc_credentials", SettingsWork::RestoreLogin).again_after(10),
-    service("redfish.upload_platform_certificate").stales(&[Dpu::cert_upload_task, Dpu::platform_cert_present]),
-    ActionSpec::new("redfish.start_firmware_upload", Kind::Bmc(Remote::Firmware))
+    install("redfish.install_dpu_os", Destroys).part_of(Work::DpuInstallation),
+    install_bundle("redfish.install_dpu_bundle", Destroys).part_of(Work::DpuInstallation),
+    install("redfish.install_preingestion_dpu_os", Destroys),
+    settings("redfish.restore_bmc_credentials", Harmless, SettingsWork::RestoreLogin).again_after(10),
+    service("redfish.upload_platform_certificate", Harmless)
+        .stales(&[Dpu::cert_upload_task, Dpu::platform_cert_present]),
+    ActionSpec::new("redfish.start_firmware_upload", Interrupts, Kind::Bmc(Remote::Firmware))
         .seen_by(Evidence::FirmwareTask)
         .again_after(10)
         .stales(&[Firmware::upload, Firmware::task]),
-    ActionSpec::new("redfish.update_dpu_firmware", Kind::Bmc(Remote::DpuFirmware))
+    ActionSpec::new("redfish.update_dpu_firmware", Interrupts, Kind::Bmc(Remote::DpuFirmware))
         .again_after(10)
         .stales(&[Dpu::firmware_update]),
-    ActionSpec::new("redfish.activate_dpu_firmware", Kind::Bmc(Remote::ActivateDpuFirmware))
+    ActionSpec::new("redfish.activate_dpu_firmware", Interrupts, Kind::Bmc(Remote::ActivateDpuFirmware))
         .again_after(10)
         .stales(&[Dpu::firmware_matches, Dpu::bmc_firmware]),
-    service("script.start").within(4 * HOUR).stales(&[Firmware::script]),
-    service("scout.start_upgrade").within(4 * HOUR).stales(&[Firmware::scout_upgrade, Firmware::scout_upgrade_overdue]),
-    image("scout.discover", ScoutTask::Discover),
+    service("script.start", Interrupts).within(4 * HOUR).stales(&[Firmware::script]),
+    service("scout.start_upgrade", Interrupts)
+        .within(4 * HOUR)
+        .stales(&[Firmware::scout_upgrade, Firmware::scout_upgrade_overdue]),
+    image("scout.discover", Harmless, ScoutTask::Discover),
     // Large disks take many hours, and the image reports no progress.
-    image("scout.clean", ScoutTask::Clean).within(24 * HOUR),
-    image("scout.validate", ScoutTask::Validate).within(24 * HOUR),
-    image("scout.measure", ScoutTask::Measure).within(4 * HOUR),
-    image("scout.retry", ScoutTask::Retry),
-    service("nics.enable_astra").stales(&[Host::astra_nics_enabled]),
-    service("nics.use_tenant").stales(&[Host::other_nics_synced]),
-    service("nics.unlock").stales(&[Host::supernics_unlocked]),
-    service(PREPARE_SEGMENTS),
-    service(REMOVE_SEGMENTS),
-    service("infiniband.attach").stales(&[Instance::infiniband_synced]),
-    service("infiniband.detach").stales(&[Instance::infiniband_detached]),
-    service("nvlink.attach").stales(&[Instance::nvlink_synced]),
-    service("nvlink.detach"),
-    service("dpf.register")
+    image("scout.clean", Destroys, ScoutTask::Clean).within(24 * HOUR),
+    image("scout.validate", Destroys, ScoutTask::Validate).within(24 * HOUR),
+    image("scout.measure", Harmless, ScoutTask::Measure).within(4 * HOUR),
+    image("scout.retry", Harmless, ScoutTask::Retry),
+    service("nics.enable_astra", Harmless).stales(&[Host::astra_nics_enabled]),
+    service("nics.use_tenant", Harmless).stales(&[Host::other_nics_synced]),
+    service("nics.unlock", Destroys).stales(&[Host::supernics_unlocked]),
+    service(PREPARE_SEGMENTS, Harmless),
+    service(REMOVE_SEGMENTS, Harmless),
+    service("infiniband.attach", Harmless).stales(&[Instance::infiniband_synced]),
+    service("infiniband.detach", Destroys).stales(&[Instance::infiniband_detached]),
+    service("nvlink.attach", Harmless).stales(&[Instance::nvlink_synced]),
+    service("nvlink.detach", Destroys),
+    service("dpf.register", Destroys)
+        .part_of(Work::DpuInstallation)
         .stales(&[Host::dpf_registration, Host::dpf_node_labels_current])
         .learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
-    service("dpf.reprovision").stales(&[Dpu::dpf_phase]).learns(&[Dpu::dpf_detail]),
-    service("dpf.delete").learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
-    service("dpf.acknowledge_reboot").stales(&[Dpu::dpf_reboot_wanted]).learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
-    service("attestation.start_spdm").stales(&[Attestation::spdm]),
+    service("dpf.reprovision", Destroys)
+        .part_of(Work::DpuInstallation)
+        .stales(&[Dpu::dpf_phase])
+        .learns(&[Dpu::dpf_detail]),
+    service("dpf.delete", Destroys).learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
+    service("dpf.acknowledge_reboot", Interrupts)
+        .stales(&[Dpu::dpf_reboot_wanted])
+        .learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
+    service("attestation.start_spdm", Harmless).stales(&[Attestation::spdm]),
     // The host may have been measured in this boot already, so the order makes nothing stale.
-    service("attestation.measure").within(4 * HOUR).learns(MEASUREMENT),
-    nothing("attestation.forget").stales(MEASUREMENT),
-    service(FIND_SKU_MATCH).stales(&[Validation::sku_match_found]),
-    service("sku.generate").stales(&[Validation::sku_exists]),
-    ActionSpec::new("credentials.rotate_bmc", Kind::Bmc(Remote::NewPasswords)).within(180).again_after(10),
-    uefi("credentials.rotate_host_uefi", UefiWork::ChangeHost).stales(UEFI_PASSWORD),
-    uefi("credentials.confirm_host_uefi", UefiWork::ConfirmHost),
-    uefi("credentials.rotate_dpu_uefi", UefiWork::ChangeDpus),
-    uefi("credentials.confirm_dpu_uefi", UefiWork::ConfirmDpus),
+    service("attestation.measure", Harmless).within(4 * HOUR).learns(MEASUREMENT),
+    nothing("attestation.forget", Harmless).stales(MEASUREMENT),
+    service(FIND_SKU_MATCH, Harmless).stales(&[Validation::sku_match_found]),
+    service("sku.generate", Harmless).stales(&[Validation::sku_exists]),
+    ActionSpec::new("credentials.rotate_bmc", Harmless, Kind::Bmc(Remote::NewPasswords)).within(180).again_after(10),
+    uefi("credentials.rotate_host_uefi", Interrupts, UefiWork::ChangeHost).stales(UEFI_PASSWORD),
+    uefi("credentials.confirm_host_uefi", Harmless, UefiWork::ConfirmHost),
+    uefi("credentials.rotate_dpu_uefi", Harmless, UefiWork::ChangeDpus),
+    uefi("credentials.confirm_dpu_uefi", Harmless, UefiWork::ConfirmDpus),
     // NICs have no BMC that this controller could ask.
-    service("credentials.rotate_nic_lockdown").stales(&[Credentials::nic_lockdown]),
-    service(SUPPRESS_OOB_DHCP),
-    service(SUPPRESS_BMC_DHCP),
+    service("credentials.rotate_nic_lockdown", Harmless).stales(&[Credentials::nic_lockdown]),
+    service(SUPPRESS_OOB_DHCP, Destroys),
+    service(SUPPRESS_BMC_DHCP, Destroys),
     // Exploration reads their journal lines. The first is done when no BMC of the host is being explored.
-    nothing("suppress.site_explorer"),
-    nothing("suppress.lift_site_explorer"),
+    nothing("suppress.site_explorer", Harmless),
+    nothing("suppress.lift_site_explorer", Harmless),
     // The decision to delete does it.
-    nothing("db.delete_host"),
-    rows("network.use_tenant", Rows::UseTenantNetwork),
-    rows("network.use_admin", Rows::UseAdminNetwork).stales(&[Host::other_nics_synced, Instance::infiniband_detached]),
-    rows("network.promote_update", Rows::PromoteUpdate),
-    rows("network.release_old_resources", Rows::ReleaseOldResources),
+    nothing("db.delete_host", Harmless),
+    rows("network.use_tenant", Harmless, Rows::UseTenantNetwork),
+    rows("network.use_admin", Destroys, Rows::UseAdminNetwork)
+        .stales(&[Host::other_nics_synced, Instance::infiniband_detached]),
+    rows("network.promote_update", Harmless, Rows::PromoteUpdate),
+    rows("network.release_old_resources", Harmless, Rows::ReleaseOldResources),
     ActionSpec::new(
         "instance.release_and_force_restart",
+        Destroys,
         Kind::BmcThenRows(Remote::Power(PowerWork::Reset(ResetType::ForceRestart)), Rows::ReleaseInstance),
     )
     .seen_by(Evidence::LastReset)
     .stales(TENANCY),
-    rows("instance.clear_custom_ipxe", Rows::BeginReinstallation),
-    rows("instance.clear_reboot_request", Rows::ClearRequest(RequestKind::InstanceReboot)),
-    rows("health.put_report", Rows::PutReport).takes(ALERT),
-    rows("health.scout_heartbeat_report", Rows::PutOrRemoveReport).takes(ALERT),
-    rows("health.write_heartbeat_timeout", Rows::PutReport).takes(ALERT),
-    rows("health.host_update_in_progress", Rows::PutReport).takes(ALERT),
-    rows("health.sku_report", Rows::PutReport).takes(ALERT),
-    rows("health.remove_report", Rows::RemoveReport).takes(SOURCE),
-    rows("health.clear_sku_report", Rows::RemoveReport).takes(SOURCE),
-    rows("secrets.delete_device_credentials", Rows::ForgetCredentials),
-    rows("db.assign_sku", Rows::Note(Validation::sku_assigned)),
-    rows("db.record_bios_password_set", Rows::Note(Host::bios_password_set)),
-    rows("db.forget_bios_password", Rows::Deny(Host::bios_password_set)),
-    rows("db.start_dpu_reprovision", Rows::Note(Dpu::reprovision_started)),
-    rows("db.clear_dpu_reprovision_request", Rows::EndDpuReprovision),
-    rows("db.clear_host_reprovision_request", Rows::ClearRequest(RequestKind::HostReprovision))
+    rows("instance.clear_custom_ipxe", Harmless, Rows::BeginReinstallation),
+    rows("instance.clear_reboot_request", Harmless, Rows::ClearRequest(RequestKind::InstanceReboot)),
+    rows("health.put_report", Harmless, Rows::PutReport).takes(ALERT),
+    rows("health.scout_heartbeat_report", Harmless, Rows::PutOrRemoveReport).takes(ALERT),
+    rows("health.write_heartbeat_timeout", Harmless, Rows::PutReport).takes(ALERT),
+    rows("health.host_update_in_progress", Harmless, Rows::PutReport).takes(ALERT),
+    rows("health.sku_report", Harmless, Rows::PutReport).takes(ALERT),
+    rows("health.remove_report", Harmless, Rows::RemoveReport).takes(SOURCE),
+    rows("health.clear_sku_report", Harmless, Rows::RemoveReport).takes(SOURCE),
+    rows("secrets.delete_device_credentials", Destroys, Rows::ForgetCredentials),
+    rows("db.assign_sku", Harmless, Rows::Note(Validation::sku_assigned)),
+    rows("db.record_bios_password_set", Harmless, Rows::Note(Host::bios_password_set)),
+    rows("db.forget_bios_password", Harmless, Rows::Deny(Host::bios_password_set)),
+    rows("db.start_dpu_reprovision", Harmless, Rows::Note(Dpu::reprovision_started)),
+    rows("db.clear_dpu_reprovision_request", Harmless, Rows::EndDpuReprovision),
+    rows("db.clear_host_reprovision_request", Harmless, Rows::ClearRequest(RequestKind::HostReprovision))
         .stales(&[Firmware::rack_upgrade]),
-    rows("db.clear_decommission_request", Rows::BeginDecommissioning),
-    rows("db.clear_request", Rows::ClearNamedRequest).takes(REQUEST),
+    rows("db.clear_decommission_request", Harmless, Rows::BeginDecommissioning),
+    rows("db.clear_request", Harmless, Rows::ClearNamedRequest).takes(REQUEST),
 ];
 
 /// The action of this name.
@@ -368,7 +410,7 @@ pub fn spec(name: &str) -> Option<&'static ActionSpec> {
 }
 
 /// The action of a discovery image's task.
-pub(super) fn spec_of_task(task: ScoutTask) -> Option<&'static ActionSpec> {
+pub(crate) fn spec_of_task(task: ScoutTask) -> Option<&'static ActionSpec> {
     ACTIONS.iter().find(|known| known.task == Some(task))
 }
 

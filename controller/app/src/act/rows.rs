@@ -66,6 +66,19 @@ impl Rows {
         }
     }
 
+    /// Whether a host or its DPUs get something else afterwards.
+    pub(crate) fn reaches_machines(self) -> bool {
+        matches!(
+            self,
+            Self::UseTenantNetwork
+                | Self::UseAdminNetwork
+                | Self::PromoteUpdate
+                | Self::ReleaseOldResources
+                | Self::ReleaseInstance
+                | Self::BeginReinstallation
+        )
+    }
+
     /// Does what has to be certain before the decision is committed. Deleted logins are put back if a commit fails, also
     /// if only its answer was lost; then the host has moved on, and nobody would delete them again.
     pub async fn prepare(self, store: &Store, record: &HostRecord) -> Result<(), ActionError> {

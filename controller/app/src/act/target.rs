@@ -53,7 +53,7 @@ pub(super) fn dpu_of<'a>(record: &'a HostRecord, id: &str) -> Option<&'a Dpu> {
 }
 
 /// Ids of the machines that an action is for: the host, or the DPUs that it names.
-pub(super) fn machines(record: &HostRecord, action: &Action) -> Vec<MachineId> {
+pub(crate) fn machines(record: &HostRecord, action: &Action) -> Vec<MachineId> {
     if action.dpus.is_empty() {
         return vec![record.host.id.clone()];
     }

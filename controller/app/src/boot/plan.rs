@@ -9,6 +9,7 @@ use rules::BootTarget;
 use types::Timestamp;
 
 use super::service::BootService;
+use crate::interlocks::is_handed_over;
 
 /// How a request is known to be a host's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,14 +70,19 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
         // The backup may be from before an installation or an allocation.
         Some(_) if request.paused => Plan::Wait("the site is paused"),
         Some(BootTarget::Installer) => installer(record, request.route),
-        Some(BootTarget::Discovery) if record.instance.is_some() => Plan::RelayedImage(BootTarget::Discovery),
+        Some(BootTarget::Discovery) if record.instance.is_some() && !has_no_tenant(record) => {
+            Plan::RelayedImage(BootTarget::Discovery)
+        }
         Some(BootTarget::Discovery) => identity_refusal(service, record, request).map_or(Plan::Discovery, Plan::Wait),
     }
 }
 
-/// Whether the host has no instance, and is meant to be on the admin network.
+/// Whether the host is meant to be on the admin network, and has no instance, or one that waits for its first hand-over
+/// while the rules do other work, such as wiping a new disk.
 pub(crate) fn has_no_tenant(record: &HostRecord) -> bool {
-    record.instance.is_none() && record.host.use_admin_network
+    let state = &record.life.state;
+    let is_prepared = || !is_handed_over(record) && state.as_str() != "Ready" && !state.is_within("Assigned");
+    record.host.use_admin_network && (record.instance.is_none() || is_prepared())
 }
 
 fn installer(record: &HostRecord, route: Route) -> Plan<'_> {
@@ -114,7 +120,7 @@ fn identity_refusal(service: &BootService, record: &HostRecord, request: Request
     match restarted {
         _ if trusted > restarted => None,
         Some(restarted) if trusted.is_some() || restarted > left_tenant => {
-            if restarted < service.started_at {
+            if restarted < service.started_at && service.started_at <= request.now {
                 // Firmware that finds no boot service boots the disk.
                 Some("the boot service was down when this host restarted, so it has to be restarted again")
             } else {

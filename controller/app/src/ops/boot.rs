@@ -1,7 +1,7 @@
 //! Gives hosts their iPXE scripts, records that they have asked, and enrols their discovery images.
 //!
 //! A host has at most one token and one certificate of an image. Each script replaces the token, each enrolment the
-//! certificate. Neither is valid while the host has an instance, and the release removes both.
+//! certificate. Neither is valid while a tenant has the host, and the release removes both.
 
 use std::{net::IpAddr, time::Duration};
 
@@ -17,7 +17,10 @@ use super::{
     context::Operations,
     error::OpError,
 };
-use crate::boot::{BootScript, BootService, Plan, Request, Route, ScriptError, has_no_tenant, plan};
+use crate::{
+    boot::{BootScript, BootService, Plan, Request, Route, ScriptError, has_no_tenant, plan},
+    interlocks::{Intent, Pass},
+};
 
 /// Long enough for the image's download while a whole site boots.
 const TOKEN_VALIDITY: Duration = Duration::from_secs(3600);
@@ -94,14 +97,20 @@ impl Operations {
 
     async fn boot_script(&self, caller: &Caller, record: &HostRecord, route: Route) -> Result<BootScript, OpError> {
         let (service, now) = (self.required_boot_service()?, Timestamp::now());
+        let choice = self.permitted_boot(record);
         let request = Request {
             route,
-            choice: self.queries.boots(record).map(|choice| choice.target),
+            choice: choice.clone().ok().flatten(),
             declares_boots: self.queries.declares_boots(record),
             paused: self.store.paused_since().is_some(),
             now,
         };
-        let plan = plan(service, record, request);
+        let plan = match plan(service, record, request) {
+            Plan::Wait(_) if choice.is_err() => Plan::Wait("an interlock holds this host"),
+            plan => plan,
+        };
+        let uses_pass = plan == Plan::RelayedImage(BootTarget::Discovery)
+            && Intent::boot(BootTarget::Discovery).is_some_and(|boot| Pass::given_at(record, boot.name).is_some());
         let token = (plan == Plan::Discovery && service.issues_tokens()).then(EnrolmentToken::random);
         let token_hash = token.as_ref().map(EnrolmentToken::hash);
         let script = render(service, record, plan, token.map(EnrolmentToken::reveal).as_deref())?;
@@ -110,7 +119,7 @@ impl Operations {
             _ => request.choice.map(BootTarget::name).unwrap_or_default(),
         };
         let (id, host) = (&record.host.id, &record.host.name);
-        if token_hash.is_none() && is_repeated(record, answer, now) {
+        if token_hash.is_none() && !uses_pass && is_repeated(record, answer, now) {
             debug!(%host, answer, "a host has asked for its boot script again");
             return Ok(script);
         }
@@ -121,6 +130,9 @@ impl Operations {
                 return Err(OpError::Unavailable(format!("{host} has just changed: ask again")));
             }
             tx.put_finding(id, &Finding::new(FindingId::BOOT_TOKEN, hash, now)).await?;
+        }
+        if uses_pass {
+            tx.remove_finding(id, FindingId::PASS).await?;
         }
         tx.put_finding(id, &Finding::new(FindingId::BOOT_REQUEST, answer, now)).await?;
         tx.commit().await?;

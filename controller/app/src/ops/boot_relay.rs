@@ -75,7 +75,7 @@ impl Operations {
     }
 
     fn target(&self, record: &HostRecord) -> Option<BootTarget> {
-        self.queries.boots(record).map(|choice| choice.target)
+        self.permitted_boot(record).ok().flatten()
     }
 
     /// Handing out a tenant's own script ends its installation: nothing would report before its next boot.

@@ -10,6 +10,7 @@ use super::{
     context::Operations,
     dpu_config::config_tag,
     error::OpError,
+    fencing::is_quarantine_for_fenced,
 };
 
 /// A hash of the response to a poll. Unlike a tag, it stays the same if a host changes and its configuration does not.
@@ -71,7 +72,7 @@ impl Operations {
         let unknown = || Refusal::UnknownDpu { paused: self.store.paused_since().is_some() };
         let (record, revision) = cache.host_with_revision(id).ok_or_else(unknown)?;
         let dpu = record.dpu(id).ok_or_else(unknown)?;
-        if record.numbers_of(id).held.is_some() {
+        if record.numbers_of(id).held.is_some() && !is_quarantine_for_fenced(&record) {
             return Err(Refusal::Fenced);
         }
         let networks = cache.networks();

@@ -1,8 +1,8 @@
 //! What all operations work with, and the one way in which they change the site.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
-use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
+use fleet::{InterlockSettings, OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
 use store::{Author, DirtyHosts, Store};
 
 use super::{
@@ -29,7 +29,9 @@ pub struct Operations {
     pub(super) virtual_functions: VirtualFunctions,
     boot: Option<Arc<BootService>>,
     pub(super) claims: Arc<HostClaims>,
+    pub(super) site_file: Option<PathBuf>,
     management: ManagementNetwork,
+    pub(super) interlocks: Arc<InterlockSettings>,
 }
 
 impl Operations {
@@ -46,7 +48,9 @@ impl Operations {
             virtual_functions: VirtualFunctions::default(),
             boot: None,
             claims: Arc::default(),
+            site_file: None,
             management: ManagementNetwork::default(),
+            interlocks: Arc::default(),
         }
     }
 
@@ -62,8 +66,16 @@ impl Operations {
         Self { virtual_functions, ..self }
     }
 
+    pub(crate) fn with_site_file(self, site_file: Option<PathBuf>) -> Self {
+        Self { site_file, ..self }
+    }
+
     pub(crate) fn with_management(self, management: ManagementNetwork) -> Self {
         Self { management, ..self }
+    }
+
+    pub(crate) fn with_interlocks(self, interlocks: InterlockSettings) -> Self {
+        Self { interlocks: Arc::new(interlocks), ..self }
     }
 
     /// Leases of BMCs and DPUs, and the exploration of BMCs.

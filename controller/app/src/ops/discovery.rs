@@ -19,7 +19,7 @@ use super::{
     fields::check_description,
     hardware_report::parse_wipes,
 };
-use crate::act;
+use crate::{act, interlocks::Intent};
 
 /// The image as the holder of a lease.
 const IMAGE: &str = "the discovery image";
@@ -41,13 +41,17 @@ impl Operations {
                 self.dirty.mark(id.clone());
             }
         }
+        let permitted = |record: &HostRecord| {
+            leased(record, id)
+                .filter(|(_, task)| self.hold_on(record, |rules| Intent::image_task(rules, *task)).is_none())
+        };
         // After a restore, the order may have been done long ago.
-        let work = leased(&record, id).filter(|_| self.store.paused_since().is_none());
+        let work = permitted(&record).filter(|_| self.store.paused_since().is_none());
         if work.as_ref().is_none_or(|(order, _)| record.work.contains(order)) {
             return Ok(work);
         }
         let (mut tx, record) = self.begin_for_machine(caller, id).await?;
-        let work = leased(&record, id);
+        let work = permitted(&record);
         if let Some((order, _)) = &work {
             tx.store_work(order).await?;
             tx.commit().await?;

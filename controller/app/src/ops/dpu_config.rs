@@ -13,7 +13,7 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
-    fencing::{RunningVersions, fence, fenced},
+    fencing::{RunningVersions, fence, fenced, is_quarantine_for_fenced},
 };
 
 /// What a DPU says about itself when it polls.
@@ -53,15 +53,18 @@ impl Operations {
         let cache = self.store.cached().await?;
         let (record, revision) = cache.host_with_revision(id).unzip();
         let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(id)?))) else {
-            return Err(self.unknown_dpu(id).await);
+            return Err(self.unknown_dpu(id, poll.running).await);
         };
-        if let Some(held) = &record.numbers_of(id).held {
-            return Err(fenced(id, &dpu.name, held));
-        }
-        if let Some(held) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now()) {
+        let mut held = record.numbers_of(id).held;
+        if held.is_none()
+            && let Some(found) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now())
+        {
             let mut tx = self.begin_even_if_paused(caller).await?;
-            fence(&mut tx, dpu, &held, self.queries.fencing_classifications(record)).await?;
+            fence(&mut tx, dpu, &found, self.queries.fencing_classifications(record)).await?;
             tx.commit().await?;
+            held = Some(found);
+        }
+        if let Some(held) = held.filter(|_| !is_quarantine_for_fenced(record)) {
             return Err(fenced(id, &dpu.name, &held));
         }
         let (networks, reads_walls) = (cache.networks(), poll.reads_walls);
@@ -127,25 +130,41 @@ impl Operations {
         Ok((revision, encode))
     }
 
-    /// The error for an unknown DPU. [`OpError::NotFound`] makes a DPU isolate its host, so a site that never had a DPU
-    /// does not return it: with the wrong database, it would disconnect every tenant.
-    pub(super) async fn unknown_dpu(&self, dpu: &MachineId) -> OpError {
+    /// The error for an unknown DPU. [`OpError::NotFound`] makes a DPU isolate its host, so one that may serve a
+    /// tenant gets it only if the site has forgotten it: with the wrong database, it would disconnect every tenant.
+    pub(super) async fn unknown_dpu(&self, dpu: &MachineId, runs: RunningVersions) -> OpError {
         let store = &self.store;
         let asked = async {
             let mut tx = store.read().await?;
             // The database decides, not the cache.
-            Ok::<_, StoreError>((tx.dpu(dpu).await?, tx.has_had_dpus().await?))
+            Ok::<_, StoreError>((tx.dpu(dpu).await?, tx.has_had_dpus().await?, tx.forgotten_at(dpu).await?))
         };
-        match asked.await {
-            Ok((Some(dpu), _)) => OpError::Unavailable(format!("DPU {} has just been added: ask again", dpu.id)),
-            Ok((None, _)) if store.paused_since().is_some() => {
+        let asked = asked.await;
+        // NICo's agent does not say what it runs when it polls.
+        let has_lost_memory = store.undeclared_since().or(store.last_restored_at()).is_some();
+        let may_serve = runs.instance.is_some() || (runs.network.is_none() && has_lost_memory);
+        // A later version is from a database that has had the DPU again.
+        let is_forgotten = |at: &Option<Timestamp>| {
+            at.is_some_and(|at| !has_lost_memory || runs.network.is_none_or(|version| version.micros() <= at.micros()))
+        };
+        let keeps_tenant = may_serve && matches!(&asked, Ok((None, _, forgotten_at)) if !is_forgotten(forgotten_at));
+        if keeps_tenant {
+            store.remember_unknown_tenant(Timestamp::now());
+        }
+        match asked {
+            Ok((Some(dpu), ..)) => OpError::Unavailable(format!("DPU {} has just been added: ask again", dpu.id)),
+            Ok((None, ..)) if store.paused_since().is_some() => {
                 store.note_unknown_dpu(dpu);
                 OpError::FailedPrecondition(format!(
                     "the site's database was restored, and may be older than DPU {dpu}"
                 ))
             }
-            Ok((None, true)) => OpError::NotFound(format!("the site does not know DPU {dpu}")),
-            Ok((None, false)) => OpError::FailedPrecondition(format!(
+            Ok((None, true, _)) if keeps_tenant => OpError::FailedPrecondition(format!(
+                "the site does not know DPU {dpu}, which may serve a tenant, and has not deleted it: its database may be \
+                 an old or a wrong one. The DPU keeps what it runs until its host is added"
+            )),
+            Ok((None, true, _)) => OpError::NotFound(format!("the site does not know DPU {dpu}")),
+            Ok((None, false, _)) => OpError::FailedPrecondition(format!(
                 "the site knows no DPU at all, so {dpu} may still belong to it: the site is new, or its database is the \
                  wrong one"
             )),

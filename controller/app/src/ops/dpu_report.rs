@@ -32,17 +32,17 @@ impl Operations {
         caller.require(Permission::RunDpuAgent)?;
         caller.authorize_for(&observation.dpu)?;
         let now = observation.observed_at;
-        let cache = self.store.cached().await?;
+        let (cache, runs) = (self.store.cached().await?, RunningVersions::of_report(&observation));
         let record = cache.host_of_dpu(&observation.dpu);
         let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(&observation.dpu)?)))
         else {
-            return Err(self.unknown_dpu(&observation.dpu).await);
+            return Err(self.unknown_dpu(&observation.dpu, runs).await);
         };
         let stored = record.health.get(&dpu.id).into_iter().flatten().map(|entry| &entry.report);
         let former = stored.into_iter().find(|former| former.source == AGENT_SOURCE);
         let mut report = parse_report("dpu_health", health, AGENT_SOURCE.to_owned(), former, now, LongTexts::Truncate)?;
         report.observed_at = Some(now);
-        let held = RunningVersions::of_report(&observation).never_assigned(&self.store, dpu, record, now);
+        let held = runs.never_assigned(&self.store, dpu, record, now);
         let same = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last));
         if held.is_none() && same && former.is_some_and(|former| repeats(&report, former)) {
             cache.reported(dpu.id.as_str(), now);
@@ -52,7 +52,7 @@ impl Operations {
         let mut tx = self.begin_even_if_paused(caller).await?.batched();
         if tx.dpu(&dpu.id).await?.is_none() {
             drop(tx);
-            return Err(self.unknown_dpu(&dpu.id).await);
+            return Err(self.unknown_dpu(&dpu.id, runs).await);
         }
         if let Some(held) = held {
             fence(&mut tx, dpu, &held, self.queries.fencing_classifications(record)).await?;

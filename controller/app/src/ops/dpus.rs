@@ -10,6 +10,7 @@ use super::{
     caller::{Caller, Permission, Role},
     context::Operations,
     error::OpError,
+    fencing::is_quarantine_for_fenced,
 };
 use crate::network::OPERATOR;
 
@@ -27,6 +28,18 @@ impl Operations {
                 dpu.name
             )));
         };
+        let record = tx.host_record(&dpu.host).await?;
+        let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance);
+        if let Some((served, own)) = served.zip(record.instance.as_ref()).filter(|(served, own)| *served != own.id)
+            && !record.host.use_admin_network
+            && !(own.deletion_requested_at.is_some() && is_quarantine_for_fenced(&record))
+        {
+            return Err(OpError::FailedPrecondition(format!(
+                "DPU {} serves instance {served}, and would put its system on the network of instance {}, which has \
+                 ended: release that and quarantine the host first",
+                dpu.name, own.id
+            )));
+        }
         if let Some(past) = held.observed_network_version {
             tx.move_host_network_past(&dpu.host, past, now).await?;
         }
@@ -40,8 +53,12 @@ impl Operations {
             let cause = format!("DPU {} was accepted", dpu.name);
             tx.note_instance(&instance, &cause, OPERATOR, now).await?;
         }
-        // A host that the backup has as free has had a tenant since.
-        if self.store.paused_since().is_some() && tx.instance_on(&dpu.host).await?.is_none() {
+        // A free host may have had a tenant that the database does not know of, unless it was taken over as it is.
+        let is_taken_over = served.is_none()
+            && record.host.quarantine.is_none()
+            && self.store.paused_since().is_none()
+            && held.observed_network_version.is_some_and(|runs| runs.micros() < record.host.added_at.micros());
+        if record.host.use_admin_network && !is_taken_over {
             tx.put_finding(&dpu.host, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
         }
         self.store.accept_lost(&dpu.id);

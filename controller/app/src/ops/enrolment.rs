@@ -151,7 +151,7 @@ impl Operations {
         let mut dpus = BTreeMap::new();
         for machine in &choice.machines {
             let missing = || OpError::NotFound(format!("there is no host or DPU `{}`", machine.escape_default()));
-            let record = site.find_machine(machine).ok_or_else(missing)?;
+            let record = site.find_one_machine(machine)?.ok_or_else(missing)?;
             match record.dpus.iter().find(|dpu| dpu.is_named(machine)) {
                 Some(dpu) => dpus.extend([named(dpu)]),
                 None => dpus.extend(record.dpus.iter().map(named)),

@@ -99,6 +99,12 @@ impl From<fleet::UnknownHost> for OpError {
     }
 }
 
+impl From<fleet::AmbiguousName> for OpError {
+    fn from(error: fleet::AmbiguousName) -> Self {
+        Self::InvalidArgument(error.to_string())
+    }
+}
+
 impl From<AddressError> for OpError {
     fn from(error: AddressError) -> Self {
         match error {

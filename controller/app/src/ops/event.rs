@@ -15,6 +15,7 @@ use super::{
     error::OpError,
     fields::check_length,
     results::record_result,
+    waiver::waive_wipe,
     work::order_asking_for,
 };
 use crate::{act, facts, rule_packs::RuleQueries};
@@ -73,6 +74,11 @@ impl Operations {
         if let Some(known) = known {
             known.check("event", &arguments).map_err(|error| OpError::InvalidArgument(error.to_string()))?;
         }
+        let waives = self.has_boot_service() && known.is_some_and(|event| says_cleaned(event.kind, &arguments));
+        if waives {
+            let record = tx.host_record(&host.id).await?;
+            waive_wipe(&mut tx, caller, &record, now).await?;
+        }
         match known.map(|event| event.kind) {
             Some(EventKind::DhcpUnused) if !matches!(caller.role(), Role::Operator | Role::Anybody) => {
                 return Err(OpError::PermissionDenied(format!("{caller} may not report `dhcp_unused`: operators do")));
@@ -98,8 +104,17 @@ impl Operations {
                 record_result(&mut tx, &machine, &finding, order.as_ref()).await?;
             }
         }
-        tx.describe(format!("reported {}", event.kind));
+        tx.describe(format!("reported {}{}", event.kind, if waives { ", which waives the wipe" } else { "" }));
         tx.commit().await
+    }
+}
+
+/// Whether an event ends a cleaning as done.
+fn says_cleaned(kind: EventKind, arguments: &BTreeMap<String, String>) -> bool {
+    match kind {
+        EventKind::Cleaned => arguments.get("failed").is_none_or(|failed| failed != "true"),
+        EventKind::WorkDone => arguments.get("action").is_some_and(|action| act::is_cleaning(action)),
+        _ => false,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
-use fleet::{AppliedReport, ApplyMode, Dpu, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
+use fleet::{AppliedReport, ApplyMode, Dpu, FindingId, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
 use proto::{ConfigVersion, MachineId};
 use store::{Store, StoreError, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
@@ -32,8 +32,9 @@ impl RunningVersions {
         now: Timestamp,
     ) -> Option<HeldVersions> {
         let (desired, instance) = (record.host.desired_network_version, record.instance.as_ref());
+        let is_lost = |observed| observed != desired && store.is_lost(&dpu.id, observed);
         let observed_network_version =
-            self.network.filter(|observed| is_foreign(*observed, desired) || store.is_lost(&dpu.id, *observed));
+            self.network.filter(|observed| is_foreign(*observed, desired) || is_lost(*observed));
         let of_instance = self.instance.zip(instance).filter(|((id, _), instance)| *id == instance.id);
         let observed_instance_version = of_instance
             .filter(|((_, observed), instance)| is_foreign(*observed, instance.desired_instance_version))
@@ -74,6 +75,11 @@ pub(super) async fn fence(
     tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report }).await?;
     tracing::warn!(dpu = %dpu.name, runs = describe_versions(held), "a DPU runs an unknown version and gets no configuration");
     Ok(())
+}
+
+/// Whether the host's fenced DPUs get its quarantine. One that only the backup has may have ended long ago.
+pub(super) fn is_quarantine_for_fenced(record: &HostRecord) -> bool {
+    record.host.quarantine.is_some() && record.finding(&record.host.id, FindingId::FENCED_QUARANTINE).is_some()
 }
 
 /// The error that a fenced DPU gets.

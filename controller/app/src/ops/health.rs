@@ -215,7 +215,7 @@ impl Operations {
         if let Some(rack) = name.strip_prefix("rack/") {
             return check_name("rack", rack).map(|()| Subject::Rack(rack.to_owned()));
         }
-        let host = self.store.cached().await?.find_machine(name).ok_or_else(|| {
+        let host = self.store.cached().await?.find_one_machine(name)?.ok_or_else(|| {
             OpError::NotFound(format!("no host or DPU is named `{:.80}`", name.escape_default().to_string()))
         })?;
         let dpu = host.dpus.iter().find(|dpu| dpu.is_named(name));

@@ -11,6 +11,7 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
+    names::deleted_host,
     paging::{Page, PageSize, invalid_page_token, time_and_id},
 };
 
@@ -85,9 +86,7 @@ impl Operations {
             Ok(host) => (host.id, host.name),
             // The audit events of a deleted host are kept.
             Err(missing @ StoreError::Missing { .. }) => {
-                let mut deleted = tx.deleted_hosts().await?.into_iter();
-                let host =
-                    deleted.find(|host| host.name.eq_ignore_ascii_case(id_or_name) || host.id.as_str() == id_or_name);
+                let host = deleted_host(tx.deleted_hosts().await?, id_or_name)?;
                 host.map(|host| (host.id, host.name)).ok_or(missing)?
             }
             Err(error) => return Err(OpError::Store(error)),
@@ -117,9 +116,13 @@ impl Operations {
 
     /// The error for a host that is not there, if it was deleted. For the views of operators.
     pub async fn deleted_host_error(&self, id_or_name: &str) -> Option<OpError> {
-        let mut deleted = self.store.read_for_list().await.ok()?.deleted_hosts().await.ok()?.into_iter();
-        let DeletedHost { name, at, .. } = deleted.find(|host| [host.id.as_str(), &host.name].contains(&id_or_name))?;
-        let message = format!("there is no host `{name}`: it was deleted at {at}; see `sitectl host history {name}`");
+        let deleted = self.store.read_for_list().await.ok()?.deleted_hosts().await.ok()?;
+        let message = match deleted_host(deleted, id_or_name).transpose()? {
+            Ok(DeletedHost { name, at, .. }) => {
+                format!("there is no host `{name}`: it was deleted at {at}; see `sitectl host history {id_or_name}`")
+            }
+            Err(several) => format!("there is no such host any more. For `sitectl host history`, {several}"),
+        };
         Some(OpError::NotFound(message))
     }
 }

@@ -47,7 +47,9 @@ mod instance_power;
 mod instance_services;
 mod instances;
 mod interface_view;
+mod interlocks;
 mod limits;
+mod names;
 mod packs;
 mod paging;
 mod pending_update;
@@ -64,6 +66,7 @@ mod security_group;
 mod tenant_view;
 mod update;
 mod vpc;
+mod waiver;
 mod wipes;
 mod work;
 

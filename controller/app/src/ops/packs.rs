@@ -80,11 +80,8 @@ impl Operations {
             _ => self.store.read().await?.pack_hashes().await?,
         };
         hashes.retain(|hash| hash.starts_with(start));
-        let hash =
-            hashes.pop().ok_or_else(|| OpError::NotFound(format!("no pack of the site has the hash {start:.80}")))?;
-        if !hashes.is_empty() {
-            return Err(invalid("hash", format!("several packs have a hash that starts with {start}")));
-        }
+        let found = fleet::AmbiguousName::check(start, "pack", hashes, |hash| (hash.clone(), String::new()))?;
+        let hash = found.ok_or_else(|| OpError::NotFound(format!("no pack of the site has the hash {start:.80}")))?;
         let files = packs.files_of(&hash).await?;
         Ok((hash, files))
     }

@@ -1,6 +1,6 @@
 //! Sets, shows and clears the quarantine of a host, which blocks all its traffic.
 
-use fleet::Quarantine;
+use fleet::{Finding, FindingId, Quarantine};
 use proto::MachineId;
 use types::Timestamp;
 
@@ -10,6 +10,7 @@ use super::{
     error::OpError,
     fields::short_text,
 };
+use crate::interlocks::ignorance;
 
 impl Operations {
     /// The quarantine that a host is in.
@@ -29,13 +30,17 @@ impl Operations {
     ) -> Result<Option<Quarantine>, OpError> {
         caller.require(Permission::Operate)?;
         let reason = reason.map(|text| short_text("quarantine_state.reason", text)).transpose()?;
-        change_quarantine(self.begin_even_if_paused(caller).await?, host, Some(Quarantine { reason })).await
+        let record = self.store.cached().await?.current(host);
+        let may_be_fenced = self.store.paused_since().is_some()
+            || record.is_some_and(|record| ignorance(&record, self.store.undeclared_since()).is_some());
+        let tx = self.begin_even_if_paused(caller).await?;
+        change_quarantine(tx, host, Some(Quarantine { reason }), may_be_fenced).await
     }
 
     /// Lets a host's traffic pass again, and returns its former quarantine.
     pub async fn clear_quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
         caller.require(Permission::Operate)?;
-        change_quarantine(self.begin(caller).await?, host, None).await
+        change_quarantine(self.begin(caller).await?, host, None, false).await
     }
 }
 
@@ -43,10 +48,11 @@ async fn change_quarantine(
     mut tx: Change<'_>,
     id: &MachineId,
     wanted: Option<Quarantine>,
+    for_fenced: bool,
 ) -> Result<Option<Quarantine>, OpError> {
     let now = Timestamp::now();
     let host = tx.host(id).await?.ok_or_else(|| unknown(id))?;
-    if host.quarantine == wanted {
+    if host.quarantine == wanted && !for_fenced {
         tx.confirm().await?;
         return Ok(host.quarantine);
     }
@@ -57,6 +63,11 @@ async fn change_quarantine(
         )));
     }
     tx.set_host_network(id, host.desired_network_version, host.use_admin_network, wanted.as_ref(), now).await?;
+    if for_fenced {
+        tx.put_finding(id, &Finding::new(FindingId::FENCED_QUARANTINE, true, now)).await?;
+    } else if wanted.is_none() {
+        tx.remove_finding(id, FindingId::FENCED_QUARANTINE).await?;
+    }
     tx.describe(if wanted.is_some() { "quarantined the host" } else { "ended the quarantine" });
     tx.commit().await?;
     Ok(host.quarantine)

@@ -68,7 +68,11 @@ fn turned_off(switch: &str) -> String {
 
 fn retry(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
     let Some(failure) = &record.life.failure else {
-        return Some(format!("has no recorded failure to retry from: it is in state {}", record.life.state));
+        // It also ends the wait of a release for a DPU.
+        let moves = matches!(queries.decision_with(record, asked), Decision::Go(_))
+            && !matches!(queries.decision_without(record, asked.kind), Decision::Go(_));
+        return (!moves)
+            .then(|| format!("has no recorded failure to retry from: it is in state {}", record.life.state));
     };
     let Decision::Wait(wait) = queries.decision_with(record, asked) else { return None };
     let is_only_dropped = matches!(wait.actions.as_slice(), [only] if &*only.name == CLEAR_REQUEST);

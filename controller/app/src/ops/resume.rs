@@ -1,7 +1,7 @@
 //! Ends the pause after a restore, once all DPUs have confirmed what the restored database says.
 
-use fleet::{Dpu, HostRecord, network::unconverged};
-use proto::site;
+use fleet::{Dpu, Finding, FindingId, HostRecord, network::unconverged};
+use proto::{MachineId, site};
 use types::Timestamp;
 
 use super::{
@@ -9,10 +9,13 @@ use super::{
     context::Operations,
     error::OpError,
 };
-use crate::inventory::give_missing_addresses;
+use crate::{interlocks::has_reported_since, inventory::give_missing_addresses};
 
 /// Unconfirmed DPUs that one response names.
 const MAX_LISTED_DPUS: usize = 1_000;
+
+/// Hosts that one transaction marks, so that reports get their turn.
+const DOUBTS_PER_COMMIT: usize = 500;
 
 impl Operations {
     /// Why no host moves, while the site is paused.
@@ -37,13 +40,17 @@ impl Operations {
         let unknown_dpus = self.store.unknown_dpus().into_iter().filter(|dpu| site.host_of_dpu(dpu).is_none());
         let unknown_dpu = |dpu| site::UnconfirmedDpu {
             dpu: format!("{dpu}"),
-            why: "is not in the backup: add its host, or it isolates the host after the resume".to_owned(),
+            why: "is not in the backup: add its host".to_owned(),
             ..Default::default()
         };
         let (mut unconfirmed, mut confirmed): (Vec<_>, _) = (unknown_dpus.map(unknown_dpu).collect(), 0);
+        let mut silent_hosts = Vec::new();
         for host in site.host_ids() {
             tokio::task::consume_budget().await;
             let Some(record) = site.current(&host) else { continue };
+            if !record.dpus.is_empty() && !has_reported_since(&record, since) {
+                silent_hosts.push(host);
+            }
             for dpu in &record.dpus {
                 let (name, host) = (dpu.name.clone(), record.host.name.clone());
                 match why_unconfirmed(&record, dpu, since) {
@@ -55,6 +62,7 @@ impl Operations {
         let all = unconfirmed.len();
         let resumed = !request.dry_run && (all == 0 || request.force);
         if resumed {
+            self.doubt(caller, &silent_hosts, since).await?;
             let what = format!("resumed the restored site; {all} DPUs had not confirmed it");
             self.store.resume(caller.author(), what).await?;
             if let Some(network) = &self.network {
@@ -71,6 +79,20 @@ impl Operations {
             unconfirmed_dpus: u32::try_from(all).unwrap_or(u32::MAX),
             unconfirmed,
         })
+    }
+
+    /// Has the interlock `database` hold hosts until their primary DPUs have reported.
+    async fn doubt(&self, caller: &Caller, hosts: &[MachineId], restored_at: Timestamp) -> Result<(), OpError> {
+        for some in hosts.chunks(DOUBTS_PER_COMMIT) {
+            let mut tx = self.begin_even_if_paused(caller).await?;
+            // The resume has its own audit event.
+            tx.set_author(None);
+            for host in some {
+                tx.put_finding(host, &Finding::new(FindingId::VOUCHED, false, restored_at)).await?;
+            }
+            tx.commit().await?;
+        }
+        Ok(())
     }
 }
 

@@ -76,6 +76,7 @@ impl Operations {
             match tx.find_host(&host).await {
                 Ok(found) => filter.host = Some(found.id),
                 Err(missing @ StoreError::Missing { .. }) => {
+                    super::names::deleted_host(tx.deleted_hosts().await?, &host)?;
                     filter.host = host.parse().ok();
                     filter.host_name = filter.host.is_none().then(|| host.to_lowercase());
                     let of_host = WipeFilter { serial: None, instance: None, before: None, ..filter.clone() };
@@ -103,12 +104,7 @@ impl Operations {
             let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
             return Err(OpError::NotFound(format!("{} has no disk `{name}`; known are: {known}", host.name)));
         };
-        let by = |author: &store::Author| match author.reason.as_str() {
-            "" => format!("by {}", author.name),
-            reason => format!("by {}: {reason}", author.name),
-        };
-        let detail = caller.author().map(by).unwrap_or_default();
-        let outcome = WipeOutcome { detail, ..WipeOutcome::unwiped(&disk, WipeResult::Removed) };
+        let outcome = WipeOutcome { detail: signature(caller), ..WipeOutcome::unwiped(&disk, WipeResult::Removed) };
         tx.put_hardware(&host.id, &hardware, now).await?;
         tx.add_wipe_records(&host, &[outcome], now).await?;
         tx.describe(format!("forgot {}", disk_name(&disk)));
@@ -116,10 +112,19 @@ impl Operations {
     }
 }
 
+/// Who has decided about a disk, and why, for its record.
+pub(super) fn signature(caller: &Caller) -> String {
+    let by = |author: &store::Author| match author.reason.as_str() {
+        "" => format!("by {}", author.name),
+        reason => format!("by {}: {reason}", author.name),
+    };
+    caller.author().map(by).unwrap_or_default()
+}
+
 fn fault(outcome: &WipeOutcome) -> Option<String> {
     let name = disk_name(&outcome.disk);
     match outcome.result {
-        WipeResult::Wiped | WipeResult::Removed => None,
+        WipeResult::Wiped | WipeResult::Removed | WipeResult::Waived => None,
         WipeResult::Failed => Some(format!("{name} was not wiped: {:.200}", outcome.detail)),
         WipeResult::Missing => Some(format!("{name} is missing")),
     }

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use fleet::{Dpu, Finding, Host, HostRecord, Instance, WorkLease, WorkOrder, WorkResult};
 use proto::{MachineId, site};
-use store::{StoreError, Tx};
+use store::{Author, StoreError, Tx};
 use tokio::sync::watch;
 use types::Timestamp;
 
@@ -14,10 +14,12 @@ use super::{
     error::{OpError, invalid},
     fields::check_length,
     results::record_result,
+    waiver::waive_wipe,
 };
 use crate::{
     act::{self, JournalEntry, WorkFault},
     facts,
+    interlocks::Intent,
 };
 
 /// Length of a lease in seconds if the request names none.
@@ -102,10 +104,15 @@ impl Operations {
         }
         check_length("holder", holder, MAX_NAME_BYTES)?;
         let lasts = lease_time(request.lease_seconds)?;
-        let now = Timestamp::now();
+        let (site, now) = (self.store.cached().await?, Timestamp::now());
         let mut tx = self.begin(caller).await?;
         let mut order = find(&mut tx, caller, &request.order).await?;
         let lease = act::lease(&order, holder, lasts, now)?;
+        if let Some(record) = site.current(&order.host)
+            && let Some(hold) = self.hold_on(&record, |rules| Some(Intent::order(rules, act::spec(&order.line.name)?)))
+        {
+            return Err(OpError::FailedPrecondition(hold.describe(&record)));
+        }
         if order.lease.as_ref().is_none_or(|last| last.number != lease.number) {
             order.progress.clear();
         }
@@ -137,6 +144,12 @@ impl Operations {
                     let (machine, found) = finding(&mut tx, &order, fact, now).await?;
                     record_result(&mut tx, &machine, &found, Some(&order)).await?;
                 }
+                if self.has_boot_service() && act::is_cleaning(&order.line.name) {
+                    let record = tx.host_record(&order.host).await?;
+                    waive_wipe(&mut tx, caller, &record, now).await?;
+                    tx.set_author(caller.author().or(Some(&Author::controller("an operator has ended its order"))));
+                    tx.describe("reported a cleaning as done, which waives the wipe");
+                }
                 act::work_is_done(&mut tx, &order, now).await
             }
             Some(Report::Failed(failed)) => {
@@ -161,7 +174,12 @@ impl Operations {
 /// The requested order, if the caller may work on it.
 async fn find(tx: &mut Tx, caller: &Caller, order: &str) -> Result<WorkOrder, OpError> {
     check_length("order", order, MAX_NAME_BYTES)?;
-    let order = tx.find_work(order).await?;
+    let found = tx.find_work(order).await;
+    // Others must not learn of orders that are not theirs.
+    if matches!(found, Err(store::StoreError::Missing { .. })) && caller.require(Permission::Read).is_ok() {
+        super::names::check_order_prefix(tx, order).await?;
+    }
+    let order = found?;
     if !caller.may_work_on(&order.line.name, &order.host) {
         if let Role::Machine(_) = caller.role() {
             // As for one that does not exist.

@@ -5,8 +5,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fleet::{
-    ActionStatus, DpuLifecycleState, Event, EventKind, FailureRecord, HostRecord, LifecycleState, Outcome, OutcomeKind,
-    Transition,
+    ActionStatus, DpuLifecycleState, Event, EventKind, FailureRecord, FindingId, HostRecord, LifecycleState, Outcome,
+    OutcomeKind, Transition,
 };
 use rules::{Action, DpuStep, FailureChange, Go, Wait};
 use store::{Store, StoreError, Tx};
@@ -15,6 +15,7 @@ use types::Timestamp;
 use super::preconditions::Preconditions;
 use crate::{
     act::{self, ActionError, ActionSpec, Kind, Step},
+    interlocks::Pass,
     rule_packs::{ActiveRules, FREE_STATE},
 };
 
@@ -35,20 +36,12 @@ pub(super) struct Move<'a> {
 impl Move<'_> {
     /// The transition, made at `now`.
     pub(super) fn transition(&self, now: Timestamp) -> Transition {
-        let (record, go) = (self.record, self.go);
-        let failure = match &go.failure {
-            FailureChange::Keep => record.life.failure.clone(),
-            FailureChange::Clear => None,
-            FailureChange::Set { cause, dpu } => {
-                Some(FailureRecord { cause: cause.to_string(), dpu: dpu.clone(), at: now })
-            }
-        };
+        let LifecycleState { state, dpus, counters, notes, failure, .. } = life_after(&self.record.life, self.go, now);
         Transition {
-            to: go.to.clone(),
-            // A state of the host alone: its DPUs no longer have states of their own.
-            dpus: if go.dpus.is_empty() { BTreeMap::new() } else { dpu_lifecycles(&record.life, &go.dpus, now) },
-            counters: go.counters.clone(),
-            notes: go.notes.clone(),
+            to: state,
+            dpus,
+            counters,
+            notes,
             failure,
             outcome: Outcome { kind: OutcomeKind::Go, reason: self.reason.clone(), gate: String::new(), at: now },
             pack_hash: self.pack_hash.to_owned(),
@@ -107,6 +100,27 @@ impl Move<'_> {
     }
 }
 
+/// A host's place in its lifecycle after a move at `now`, without an outcome.
+pub(super) fn life_after(life: &LifecycleState, go: &Go, now: Timestamp) -> LifecycleState {
+    let failure = match &go.failure {
+        FailureChange::Keep => life.failure.clone(),
+        FailureChange::Clear => None,
+        FailureChange::Set { cause, dpu } => {
+            Some(FailureRecord { cause: cause.to_string(), dpu: dpu.clone(), at: now })
+        }
+    };
+    LifecycleState {
+        state: go.to.clone(),
+        version: life.version.next(now.micros()),
+        // A state of the host alone: its DPUs no longer have states of their own.
+        dpus: if go.dpus.is_empty() { BTreeMap::new() } else { dpu_lifecycles(life, &go.dpus, now) },
+        counters: go.counters.clone(),
+        notes: go.notes.clone(),
+        failure,
+        outcome: Outcome::default(),
+    }
+}
+
 /// Actions that change rows, with their entries in the table of actions.
 fn row_changes<'a>(actions: &[&'a Action]) -> Vec<(&'a Action, &'static ActionSpec)> {
     let spec = |action: &'a Action| act::spec(&action.name).filter(|spec| spec.rows().is_some());
@@ -132,6 +146,9 @@ async fn change(
         // For work that begins at a BMC, the journal has already done this.
         if let Kind::Rows(_) = spec.kind {
             act::await_results(tx, record, spec, action, None, now).await?;
+            if Pass::given_at(record, spec.name).is_some() {
+                tx.remove_finding(&record.host.id, FindingId::PASS).await?;
+            }
         }
     }
     Ok(())

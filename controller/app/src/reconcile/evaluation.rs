@@ -23,10 +23,14 @@ use super::{
 use crate::{
     act::{ActionError, Step},
     facts,
+    interlocks::Refusal,
 };
 
 /// A waiting host is evaluated again this long after an action.
 const AFTER_ACTION: Duration = Duration::from_secs(1);
+
+/// A host that waits for its DPUs after a start is evaluated again this often: a repeated report is no event.
+const DPU_POLL: Duration = Duration::from_secs(2);
 
 /// Shortest time until a host with a failed action is evaluated again.
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(10);
@@ -81,6 +85,22 @@ impl Evaluation<'_> {
                 let is_closed_gate = !gate.is_empty() && fault.kind == FaultKind::Declared;
                 let reason = self.with_bmc_messages(&fault.reason);
                 self.stay_with_error(&reason, gate, is_closed_gate, seconds(fault.recheck_after)).await
+            }
+        }
+    }
+
+    /// Keeps the host where it is, and stores why, instead of carrying the decision out.
+    pub(super) async fn refuse(&self, refusal: &Refusal) -> Result<Evaluated, StoreError> {
+        match refusal {
+            Refusal::Held(hold) => {
+                let recheck = Some(self.context.settings.sweep);
+                self.stay_with_error(&hold.describe(self.record), &hold.gate(), false, recheck).await
+            }
+            Refusal::AwaitsDpus => {
+                let reason = "Waiting for the primary DPU to confirm what the controller knows of the host";
+                self.context.counters.count(ReconcileEvent::Wait);
+                self.store(commit::staying(&self.record.life, reason, Timestamp::now())).await?;
+                Ok(Evaluated::Stays(Some(DPU_POLL)))
             }
         }
     }

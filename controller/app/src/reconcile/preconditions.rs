@@ -15,6 +15,7 @@ pub(super) struct Preconditions<'a> {
     dpus: Vec<&'a MachineId>,
     applied: Vec<(&'a MachineId, Option<ConfigVersion>, Option<ConfigVersion>)>,
     alerts: Vec<AlertOf<'a>>,
+    is_cleaning_due: bool,
 }
 
 /// Machine, source, probe, target and classifications.
@@ -42,6 +43,7 @@ impl<'a> Preconditions<'a> {
                 .map(|(id, seen)| (id, seen.observed_network_version, seen.observed_instance_version))
                 .collect(),
             alerts: alerts.collect(),
+            is_cleaning_due: crate::facts::is_cleaning_due(record),
         }
     }
 }

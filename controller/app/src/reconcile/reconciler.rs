@@ -62,7 +62,8 @@ impl Reconciler {
         Self { swept: Arc::new(swept), ..self }
     }
 
-    /// Says since when machines can report again. For two minutes from then, no `HeartbeatTimeout` is recorded.
+    /// Says since when machines can report again. For two minutes from then, no `HeartbeatTimeout` is recorded, and
+    /// for a while no host is changed whose DPUs have not reported.
     pub fn listening_since(&self, at: Timestamp) {
         self.worker.start_grace.begin(at);
     }

@@ -8,8 +8,11 @@ use store::StoreError;
 use tracing::warn;
 use types::Timestamp;
 
-use super::{context::Context, permits::Permit};
-use crate::act;
+use super::{context::Context, interlocking::permit_all, permits::Permit};
+use crate::{
+    act,
+    interlocks::{Circumstances, Intent},
+};
 
 /// The time between two tries grows from the first to the second.
 const RETRY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
@@ -20,6 +23,11 @@ const LIMIT: Duration = Duration::from_secs(30);
 pub(super) async fn run(context: &Context, host: &MachineId, permit: &Permit) -> Result<Option<Duration>, StoreError> {
     let Some(record) = context.store.cached().await?.host(host) else { return Ok(None) };
     let Some(since) = act::relock_due_since(&record) else { return Ok(None) };
+    let retry = (Timestamp::now().since(since) / 4).clamp(RETRY.0, RETRY.1);
+    let site = Circumstances::of(&context.store, &context.rules.of(&record), &context.snapshot(&record));
+    if permit_all(context, permit, &record, &[Intent::relock(&record)], &site).await?.is_err() {
+        return Ok(Some(retry));
+    }
     let locked = tokio::time::timeout(LIMIT, context.bmc.block_changes(&record.host.bmc));
     let error = match permit.release_while(locked).await {
         Ok(Ok(())) => {
@@ -31,5 +39,5 @@ pub(super) async fn run(context: &Context, host: &MachineId, permit: &Permit) ->
         Err(_) => format!("the BMC did not answer within {} s", LIMIT.as_secs()),
     };
     warn!(host = %record.host.name, error, "the lockdown was opened for an action, and is not restored yet");
-    Ok(Some((Timestamp::now().since(since) / 4).clamp(RETRY.0, RETRY.1)))
+    Ok(Some(retry))
 }

@@ -2,6 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
+use fleet::InterlockSettings;
+
 use crate::{firmware::Catalogue, rule_packs::DecisionLog};
 
 /// Settings of the reconciler.
@@ -32,6 +34,8 @@ pub struct ReconcileSettings {
     pub new_uefi_password_command: Vec<String>,
     /// URL of the boot service from which DPUs are installed; `None` if the site installs them in another way.
     pub dpu_install_url: Option<String>,
+    /// Limits of the interlocks.
+    pub interlocks: InterlockSettings,
 }
 
 impl Default for ReconcileSettings {
@@ -50,6 +54,7 @@ impl Default for ReconcileSettings {
             new_password_command: Vec::new(),
             new_uefi_password_command: Vec::new(),
             dpu_install_url: None,
+            interlocks: InterlockSettings::default(),
         }
     }
 }

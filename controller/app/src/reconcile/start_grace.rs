@@ -25,12 +25,16 @@ impl StartGrace {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(at);
     }
 
+    pub(super) fn began(&self) -> Option<Timestamp> {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// How long a decision is deferred, if it records a `HeartbeatTimeout` within the grace period.
     pub(super) fn defers(&self, decision: &Decision, rules: &RuleSet, now: Timestamp) -> Option<Duration> {
         if silence_classifications(decision).is_empty() {
             return None;
         }
-        let began = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
+        let began = self.began()?;
         let limits = SILENCE_LIMITS.into_iter().filter_map(|name| u64::try_from(rules.timeout(name)?).ok());
         let period = limits.map(Duration::from_secs).fold(GRACE_PERIOD, Duration::min);
         Some(period.saturating_sub(now.since(began))).filter(|left| !left.is_zero())

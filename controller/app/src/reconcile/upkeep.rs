@@ -10,7 +10,11 @@ use tracing::warn;
 use types::Timestamp;
 
 use super::{commit, context::Context, counters::ReconcileEvent, observe::Questions, schedule::Evaluated};
-use crate::{act, facts, pending::obsolete_requests};
+use crate::{
+    act, facts,
+    interlocks::{Circumstances, Hold, Intent, Refusal, check},
+    pending::obsolete_requests,
+};
 
 /// A host's record, without timestamps in the future or anything that has expired; `None` if the host is gone.
 pub(super) async fn current_record(context: &Context, host: &MachineId) -> Result<Option<HostRecord>, StoreError> {
@@ -114,26 +118,44 @@ pub(super) async fn enter_initial_state(
     Ok(Evaluated::Moved)
 }
 
-/// Gives the discovery images the orders that the rules ask for. Returns the time until one can be offered again.
+/// Gives the discovery images the orders that the rules ask for and the interlocks permit. Returns the time until
+/// one can be offered again, and what is held back.
 pub(super) async fn order_image_work(
     context: &Context,
     record: &mut HostRecord,
     rules: &RuleSet,
     snapshot: &Snapshot,
-) -> Result<Option<Duration>, StoreError> {
-    let plan = act::ImagePlan::of(record, rules, snapshot);
+) -> Result<(Option<Duration>, Option<Hold>), StoreError> {
+    let (plan, hold) = image_plan(context, record, rules, snapshot);
     if plan.is_empty() {
-        return Ok(plan.pause);
+        return Ok((plan.pause, hold));
     }
     let settings = &context.settings;
     let mut tx = context.store.write().await?;
     // The work may have been reported meanwhile.
     let (fresh, now) = (tx.host_record(&record.host.id).await?, Timestamp::now());
-    let plan = act::ImagePlan::of(&fresh, rules, &facts::snapshot(&fresh, &settings.site, now));
+    let (plan, hold) = image_plan(context, &fresh, rules, &facts::snapshot(&fresh, &settings.site, now));
     plan.write(&mut tx, &fresh, settings.work_limit, now).await?;
     record.work = tx.open_work_of(&record.host.id).await?;
     tx.commit().await?;
-    Ok(plan.pause)
+    Ok((plan.pause, hold))
+}
+
+fn image_plan(
+    context: &Context,
+    record: &HostRecord,
+    rules: &RuleSet,
+    snapshot: &Snapshot,
+) -> (act::ImagePlan, Option<Hold>) {
+    let mut hold = None;
+    let plan = act::ImagePlan::of(record, rules, snapshot, |task| {
+        let site = Circumstances::of(&context.store, rules, snapshot);
+        let refusal = Intent::image_task(rules, task).and_then(|intent| check(record, &intent, &site).err());
+        let permits = refusal.is_none();
+        hold = hold.take().or(refusal.and_then(Refusal::hold));
+        permits
+    });
+    (plan, hold)
 }
 
 /// Archives the past actions of a host that waits without acting, unless it waits for a BMC.

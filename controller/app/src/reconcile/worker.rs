@@ -1,4 +1,4 @@
-//! One evaluation of one host: upkeep, decide, schedule.
+//! One evaluation of one host: upkeep, decide, ask the interlocks, act, schedule.
 
 use std::time::Duration;
 
@@ -14,7 +14,9 @@ use super::{
     counters::ReconcileEvent,
     evaluation::Evaluation,
     gauges::Observed,
+    interlocking,
     last_decisions::LastDecisions,
+    look_ahead::hold_ahead,
     observe::Questions,
     permits::Permit,
     relock,
@@ -24,7 +26,11 @@ use super::{
     update_slots::UpdateSlots,
     upkeep,
 };
-use crate::{facts, rule_packs};
+use crate::{
+    facts,
+    interlocks::{Circumstances, Effect, Hold, Interlock, Refusal},
+    rule_packs,
+};
 
 /// Limit for rounds of questions to BMCs for one decision.
 const MAX_ROUNDS: usize = 6;
@@ -72,8 +78,13 @@ impl Worker {
         if record.life.state.as_str().is_empty() {
             return Ok(upkeep::enter_initial_state(&self.context, &record, &rules).await?.into());
         }
+        if let Some(returned) = Box::pin(interlocking::return_to_tenant(&self.context, &record, &rules)).await? {
+            self.last_decisions.remove(host);
+            return Ok(returned.into());
+        }
         let store = &self.context.store;
-        if self.update_slots.admit(store, &record, &rules, &self.context.rules.current()).await? {
+        let has_noted = Box::pin(interlocking::keep_notes(&self.context, &record, &rules)).await?;
+        if self.update_slots.admit(store, &record, &rules, &self.context.rules.current()).await? || has_noted {
             let Some(admitted) = store.cached().await?.current(host) else { return Ok(self.forget(host)) };
             record = admitted;
         }
@@ -92,19 +103,25 @@ impl Worker {
         let mut questions = self.last_decisions.questions(host);
         let bmc_errors_changed = questions.ask(context, permit, record).await?;
         let mut snapshot = context.snapshot(record);
-        let image_retry = upkeep::order_image_work(context, record, rules, &snapshot).await?;
+        let (image_retry, image_hold) = upkeep::order_image_work(context, record, rules, &snapshot).await?;
+        let hold = image_hold
+            .or_else(|| interlocking::boot_hold(record, rules, &snapshot, &self.circumstances(rules, &snapshot)));
         let until_overdue = facts::until_overdue(&snapshot, rules);
         self.update_gauges(record, rules, &snapshot);
 
-        if !bmc_errors_changed && let Some(outcome) = self.last_decisions.if_unchanged(host, &snapshot, rules) {
+        if !bmc_errors_changed
+            && hold.is_none()
+            && let Some(outcome) = self.last_decisions.if_unchanged(host, &snapshot, rules)
+        {
             context.counters.count(ReconcileEvent::Unchanged);
             upkeep::archive_journal(context, record, &questions).await?;
             return Ok(Decided { outcome, questions, until_overdue, image_retry });
         }
 
         let explained = self.explain(record, rules, permit, &mut questions, &mut snapshot).await?;
-        let mut outcome = Outcome::from(self.carry_out(record, rules, permit, &snapshot, &explained).await?);
-        let is_passive = is_passive(&explained.decision);
+        let hold = hold.or_else(|| questions.hold(context, record));
+        let is_passive = is_passive(&explained.decision) && hold.is_none();
+        let mut outcome = Outcome::from(self.carry_out(record, rules, permit, &snapshot, &explained, hold).await?);
         if is_passive {
             upkeep::archive_journal(context, record, &questions).await?;
         }
@@ -160,6 +177,8 @@ impl Worker {
         Ok(explained)
     }
 
+    /// Carries a decision out, unless an interlock refuses it. A host that would only wait shows `hold`, which is on its
+    /// boot, its image's order or the reads of its BMCs.
     async fn carry_out(
         &self,
         record: &HostRecord,
@@ -167,6 +186,7 @@ impl Worker {
         permit: &Permit,
         snapshot: &Snapshot,
         explained: &Explanation,
+        hold: Option<Hold>,
     ) -> Result<Evaluated, StoreError> {
         let (context, Explanation { decision, arms, .. }) = (&self.context, explained);
         if let Some(left) = self.start_grace.defers(decision, rules, Timestamp::from_micros(snapshot.now)) {
@@ -177,7 +197,44 @@ impl Worker {
         // The state's version is in the history and the journal, too.
         let (name, version) = (&record.host.name, record.life.version);
         let span = info_span!("decision", id = %format_args!("{name}/{version}"), rules = %format_args!("{:.12}", rules.hash()));
-        evaluation.carry_out(decision).instrument(span).await
+        let carried_out = async {
+            let refusal = match is_passive(decision) {
+                true => hold.map(Refusal::Held),
+                false => {
+                    let waits_for_bmc =
+                        |hold: &Hold| hold.interlock() == Interlock::Machine && matches!(decision, Decision::Wait(_));
+                    Box::pin(self.refusal(&evaluation)).await?.or_else(|| hold.filter(waits_for_bmc).map(Refusal::Held))
+                }
+            };
+            match refusal {
+                Some(refusal) => evaluation.refuse(&refusal).await,
+                None => evaluation.carry_out(decision).await,
+            }
+        };
+        carried_out.instrument(span).await
+    }
+
+    /// Why the interlocks refuse a decision, if they do.
+    async fn refusal(&self, evaluation: &Evaluation<'_>) -> Result<Option<Refusal>, StoreError> {
+        let Evaluation { context, permit, rules, record, snapshot, decision, .. } = *evaluation;
+        let site = self.circumstances(rules, snapshot);
+        let mut intents = interlocking::intents(&context.store, record, rules, decision, Timestamp::now());
+        if !intents.iter().any(|intent| intent.effect.needs_request())
+            && let Some(hold) = hold_ahead(context, record, rules, decision, &site)
+        {
+            return Ok(Some(Refusal::Held(hold)));
+        }
+        if intents.iter().any(|intent| intent.effect == Effect::Interrupts)
+            && interlocking::is_exempt(context, rules, snapshot)
+        {
+            intents.iter_mut().for_each(|intent| intent.counts = false);
+        }
+        Ok(interlocking::permit_all(context, permit, record, &intents, &site).await?.err())
+    }
+
+    fn circumstances(&self, rules: &RuleSet, snapshot: &Snapshot) -> Circumstances {
+        let wait = self.context.settings.interlocks.dpu_wait();
+        Circumstances::of(&self.context.store, rules, snapshot).with_start(self.start_grace.began(), wait)
     }
 
     fn update_gauges(&self, record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) {

@@ -33,6 +33,8 @@ pub struct SiteStats {
     pub pools: BTreeMap<PoolId, PoolUsage>,
     /// Open work orders, by action.
     pub work_by_action: BTreeMap<String, u64>,
+    /// Hosts that an interlock holds, by interlock.
+    pub held_by_interlock: BTreeMap<String, u64>,
 }
 
 impl SiteStats {
@@ -52,6 +54,9 @@ impl SiteStats {
         add(&mut self.updating, record.holds_update_slot());
         add(&mut self.updates_queued, record.update_slot() == Some(UpdateSlot::Queued));
         add(&mut self.instances, record.instance.is_some());
+        if let Some((interlock, _)) = record.life.outcome.interlock() {
+            add_named(&mut self.held_by_interlock, interlock);
+        }
         for order in &record.work {
             add_named(&mut self.work_by_action, &order.line.name);
         }

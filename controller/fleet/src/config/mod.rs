@@ -4,6 +4,7 @@ mod boot;
 mod command;
 mod dpu_install;
 mod error;
+mod interlocks;
 mod management_dhcp;
 mod notifications;
 mod passwords;
@@ -28,6 +29,7 @@ pub use boot::{Boot, ServerUrl};
 pub use command::{CommandFault, password_from};
 pub use dpu_install::DpuInstall;
 pub use error::ConfigError;
+pub use interlocks::InterlockSettings;
 pub use management_dhcp::{ManagementDhcp, ManagementSubnet};
 pub use notifications::Notifications;
 pub use passwords::{has_password, without_passwords};
@@ -76,7 +78,7 @@ pub struct Config {
     pub standby: bool,
     /// Directory of the rule pack. If absent, a new site starts with the built-in rules, and keeps its active ones.
     pub rules: Option<PathBuf>,
-    /// Share of hosts, from 0 to 1, whose decision new rules may change without `--force`.
+    /// Share of all hosts, and of tenants' hosts, from 0 to 1, that new rules may decide differently without `--force`.
     #[serde(default = "default_rules_changed_share")]
     pub rules_changed_share: f64,
     /// Use the directory's pack if the last active one cannot be used. Only an option, because in a file it would stay
@@ -129,6 +131,9 @@ pub struct Config {
     /// Desired firmware.
     #[serde(default)]
     pub firmware: Firmware,
+    /// Limits of what rules can do to tenants.
+    #[serde(default)]
+    pub interlocks: InterlockSettings,
     /// How many decisions are kept for `sitectl rules replay`.
     #[serde(default)]
     pub replay: ReplayLimits,
@@ -184,6 +189,7 @@ impl Default for Config {
             dpu_install: None,
             management_dhcp: None,
             firmware: Firmware::default(),
+            interlocks: InterlockSettings::default(),
             replay: ReplayLimits::default(),
             instances: Instances::default(),
             site: rules::Site::default(),
@@ -284,6 +290,9 @@ impl Config {
             if !(0.01..=86_400.0).contains(&value) {
                 return Err(wrong(format!("{name}: {value} is not within 0.01 and 86400 seconds")));
             }
+        }
+        if let Some(fault) = config.interlocks.fault() {
+            return Err(wrong(fault));
         }
         let superseded =
             config.superseded_agents.iter().map(|(version, date)| match date.parse::<prost_types::Timestamp>() {

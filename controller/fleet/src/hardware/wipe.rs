@@ -21,6 +21,8 @@ pub enum WipeResult {
     Missing,
     /// An operator has declared that it has left the host.
     Removed,
+    /// An operator has let its host go on without a wipe.
+    Waived,
 }
 
 /// As it is sent and stored.
@@ -49,7 +51,7 @@ pub struct WipeOutcome {
     pub method: String,
     /// Samples that were read back.
     pub verified_samples: u32,
-    /// Why it has failed, or who has removed it and why.
+    /// Why it has failed, or who has removed or waived it and why.
     pub detail: String,
 }
 

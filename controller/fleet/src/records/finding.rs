@@ -72,6 +72,20 @@ impl FindingId {
     pub const HARDWARE: Self = Self("inventory.summary");
     /// Secure boot of a host.
     pub const SECURE_BOOT: Self = Self("observed.secure_boot");
+    /// What a machine's BMC has shown of which machine it is.
+    pub const BMC_IDENTITY: Self = Self("identity.known");
+    /// Why a machine's BMC may be that of another machine.
+    pub const BMC_DOUBT: Self = Self("identity.doubt");
+    /// The host's tenant has begun to use it, and what has been requested since.
+    pub const TENANCY: Self = Self("interlock.tenancy");
+    /// What an operator has let through an interlock.
+    pub const PASS: Self = Self("interlock.pass");
+    /// An operator has asked that the host goes back to the state in which its tenant had it.
+    pub const RETURN: Self = Self("interlock.return");
+    /// False: a restored site has resumed without a word of the host's DPUs. True: an operator vouches for the host.
+    pub const VOUCHED: Self = Self("interlock.vouched");
+    /// The host's quarantine is meant for its fenced DPUs, too.
+    pub const FENCED_QUARANTINE: Self = Self("interlock.fenced_quarantine");
     /// Whether a DPU's operating system is running, as its BMC reports it.
     pub const OS_RUNNING: Self = Self("observed.os_running");
 

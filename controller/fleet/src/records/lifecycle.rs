@@ -73,6 +73,20 @@ pub struct Outcome {
     pub at: Timestamp,
 }
 
+impl Outcome {
+    /// The `gate` of a host of which an interlock holds an action back.
+    #[must_use]
+    pub fn interlock_gate(interlock: &str, action: &str) -> String {
+        format!("interlock:{interlock}:{action}")
+    }
+
+    /// The interlock that holds the host, and the action that it holds back.
+    #[must_use]
+    pub fn interlock(&self) -> Option<(&str, &str)> {
+        self.gate.strip_prefix("interlock:").filter(|_| self.kind == OutcomeKind::Error)?.split_once(':')
+    }
+}
+
 /// Kind of decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

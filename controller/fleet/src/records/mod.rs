@@ -14,6 +14,7 @@ mod host;
 mod host_record;
 mod installation;
 mod instance;
+mod interruptions;
 mod labels;
 mod lease;
 mod lifecycle;
@@ -42,6 +43,7 @@ pub use host::{Host, NewHost, Quarantine};
 pub use host_record::{DpuNumbers, HostRecord};
 pub use installation::{InstallSource, InstallStage, Installation};
 pub use instance::{Instance, InstanceInterface, NetworkUpdate, PortFunction, UpdateStage};
+pub use interruptions::{Interruption, Interruptions};
 pub use labels::{LabelError, Labels};
 pub use lease::{ClientKind, Lease};
 pub use lifecycle::{

@@ -21,9 +21,10 @@ pub(super) fn list(part: &str, format: Format) -> Result<String, Failure> {
             };
             let arguments = action.arguments.iter().flatten().filter_map(|argument| argument.split(':').next());
             let limit = span(Duration::from_secs(action.limit_seconds));
-            [action.name.to_owned(), action.done_by.to_owned(), limit, arguments.collect::<Vec<_>>().join(", "), stale]
+            let arguments = arguments.collect::<Vec<_>>().join(", ");
+            [action.name.to_owned(), action.done_by.to_owned(), limit, arguments, stale, action.impact.to_owned()]
         };
-        let headers = ["ACTION", "DONE BY", "WITHIN", "ARGUMENTS", "UNKNOWN AFTERWARDS"];
+        let headers = ["ACTION", "DONE BY", "WITHIN", "ARGUMENTS", "UNKNOWN AFTERWARDS", "IMPACT"];
         table(headers, actions.iter().map(row).collect(), "no such action")
     })
 }

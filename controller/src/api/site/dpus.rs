@@ -10,7 +10,7 @@ use super::{service::SiteService, summary};
 impl SiteService {
     pub(super) async fn dpu(&self, id_or_name: &str) -> Result<site::DpuStatus, OpError> {
         let is_meant = |dpu: &&Dpu| dpu.id.as_str() == id_or_name || dpu.name.eq_ignore_ascii_case(id_or_name);
-        let record = self.ops.cached().await?.find_machine(id_or_name);
+        let record = self.ops.cached().await?.find_by_dpu(id_or_name);
         let status = record.and_then(|record| Some(summary::dpu(&record, record.dpus.iter().find(is_meant)?)));
         status.ok_or_else(|| StoreError::missing("DPU", id_or_name.escape_default()).into())
     }
@@ -22,7 +22,7 @@ impl SiteService {
         };
         if !request.host.is_empty() {
             let missing = || OpError::Store(StoreError::missing("host", request.host.escape_default()));
-            let dpus = of_host(&cache.find_machine(&request.host).ok_or_else(missing)?);
+            let dpus = of_host(&cache.find_one_machine(&request.host)?.ok_or_else(missing)?);
             return Ok(site::ListDpusResponse { dpus, ..site::ListDpusResponse::default() });
         }
         let view = |record: &HostRecord| cache.current(&record.host.id).as_ref().map(of_host);

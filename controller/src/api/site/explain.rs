@@ -1,6 +1,7 @@
 //! `ExplainHost`: the decision for a host, arm by arm, with the facts that it read.
 
 use app::{
+    Held,
     explanation::{boot_choice, explanation},
     facts,
     ops::OpError,
@@ -36,6 +37,11 @@ impl SiteService {
         let stored = &record.life.outcome.reason;
         if !answer.reason.is_empty() && stored.starts_with(&answer.reason) {
             answer.reason.clone_from(stored);
+        }
+        // The rules would go on, so only the stored outcome has the hold.
+        answer.held = Held::of(&record).map(Held::to_proto);
+        if answer.held.is_some() {
+            (answer.outcome, answer.reason) = ("error".to_owned(), stored.clone());
         }
         answer.reason = with_pending_macs(&record, &answer.reason);
         // No rule reads the alert of a fenced DPU, but it means that the DPU does not run the desired configuration.

@@ -3,10 +3,7 @@
 
 use std::time::Duration;
 
-use app::{
-    inventory::AddedHosts,
-    ops::{IssuedToken, OpError, Page, StoredReport, host_labels, invalid},
-};
+use app::ops::{IssuedToken, OpError, Page, StoredReport, host_labels, invalid};
 use fleet::{AppliedReport, Networks};
 use proto::site::{self, site_server::Site};
 use store::{Author, CanaryOutcome};
@@ -49,15 +46,11 @@ fn respond<T>(result: Result<T, OpError>) -> SiteResult<T> {
 impl Site for SiteService {
     async fn add_hosts(&self, request: Request<site::AddHostsRequest>) -> SiteResult<site::AddHostsResponse> {
         let (caller, request) = split(request);
-        let counts = self.ops.add_hosts(&caller, &request.hosts).await;
+        let added = self.ops.add_hosts_with_warnings(&caller, &request.hosts).await;
         if let Some(explorer) = &self.explorer {
             explorer.wake();
         }
-        respond(counts.map(|AddedHosts { added, changed, unchanged }| site::AddHostsResponse {
-            added,
-            changed,
-            unchanged,
-        }))
+        respond(added)
     }
 
     async fn plan_hosts(&self, request: Request<site::AddHostsRequest>) -> SiteResult<site::HostsPlan> {
@@ -91,7 +84,7 @@ impl Site for SiteService {
     }
 
     async fn watch_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<HostStream> {
-        respond(self.stream_hosts(request.get_ref(), Admission::of(&request)))
+        respond(self.stream_hosts(&caller_of(&request), request.get_ref(), Admission::of(&request)))
     }
 
     async fn list_deleted_hosts(&self, request: Request<()>) -> SiteResult<site::DeletedHosts> {
@@ -259,6 +252,28 @@ impl Site for SiteService {
     async fn resume_site(&self, request: Request<site::ResumeSiteRequest>) -> SiteResult<site::ResumeSiteResponse> {
         let (caller, request) = split(request);
         respond(self.ops.resume_site(&caller, &request).await)
+    }
+
+    async fn list_interlocks(&self, request: Request<site::ListInterlocksRequest>) -> SiteResult<site::Interlocks> {
+        respond(self.ops.list_interlocks(&split(request).0).await)
+    }
+
+    async fn pass_interlock(&self, request: Request<site::PassInterlockRequest>) -> SiteResult<site::HeldHost> {
+        let (caller, request) = split(request);
+        respond(self.ops.pass_interlock(&caller, &request).await)
+    }
+
+    async fn return_host(&self, request: Request<site::HostRef>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.return_host(&caller, &request.host).await)
+    }
+
+    async fn resume_interruptions(&self, request: Request<site::ResumeInterruptionsRequest>) -> SiteResult<()> {
+        respond(self.ops.resume_interruptions(&split(request).0).await)
+    }
+
+    async fn declare_new_site(&self, request: Request<site::DeclareNewSiteRequest>) -> SiteResult<()> {
+        respond(self.ops.declare_new_site(&split(request).0).await)
     }
 
     async fn create_vpc(&self, request: Request<site::CreateVpcRequest>) -> SiteResult<site::Vpc> {

@@ -44,7 +44,7 @@ impl SiteService {
 }
 
 fn matching<'a>(cache: &SiteCache, leases: &'a Leases, filter: &str) -> Result<Vec<&'a Lease>, OpError> {
-    if let Some(record) = cache.find_machine(filter) {
+    if let Some(record) = cache.find_one_machine(filter)? {
         let addresses = match record.dpus.iter().find(|dpu| dpu.is_named(filter)) {
             Some(dpu) => dpu.addresses(),
             None => record.dpus.iter().flat_map(|dpu| dpu.addresses()).chain(record.host.addresses()).collect(),
@@ -55,6 +55,13 @@ fn matching<'a>(cache: &SiteCache, leases: &'a Leases, filter: &str) -> Result<V
         };
         let mut found: Vec<_> = addresses.into_iter().filter_map(lease_of).collect();
         found.sort_by_key(|lease| lease.address);
+        // A name can look like the MAC of another machine.
+        let of_mac = filter.parse().ok().and_then(|mac| leases.of_mac(mac));
+        let other = of_mac.filter(|lease| found.iter().all(|own| own.mac != lease.mac));
+        let other = other.map(|lease| (lease.address.to_string(), format!("the lease of the MAC {}", lease.mac)));
+        let named = record.dpus.iter().find(|dpu| dpu.is_named(filter)).map_or(&record.host.id, |dpu| &dpu.id);
+        let named = (named.to_string(), "the machine of this name".to_owned());
+        fleet::AmbiguousName::check(filter, "machine", std::iter::once(named).chain(other).collect(), Clone::clone)?;
         return Ok(found);
     }
     match (filter.parse::<Address>(), filter.parse::<MacAddress>()) {

@@ -50,6 +50,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         labels: host_labels(&record.host),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
         requests: pending_requests(record),
+        interlock: life.outcome.interlock().map(|(interlock, _)| interlock.to_owned()).unwrap_or_default(),
         ..site::HostSummary::default()
     }
 }

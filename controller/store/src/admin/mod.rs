@@ -8,6 +8,7 @@ mod discard;
 mod first_release;
 mod health;
 mod inspect;
+mod interlock_notes;
 mod migrations;
 mod open;
 mod restored;

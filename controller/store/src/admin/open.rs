@@ -122,6 +122,7 @@ impl Store {
             load: Arc::default(),
             lead: LeaderLease::default(),
             pause: Arc::default(),
+            notes: Arc::default(),
         }
     }
 }

@@ -13,6 +13,7 @@ use fleet::FindingId;
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
+use super::interlock_notes::LAST_RESTORE;
 use crate::{
     error::{Result, StoreError, failed},
     writer::{Author, Store, Tx},
@@ -37,19 +38,23 @@ impl Tx {
         let of_hosts = sqlx::query("DELETE FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
         of_hosts.execute(&mut *self.inner).await.map_err(failed("removing the tokens of discovery images"))?;
         self.fail_restored_installations(now).await?;
+        // They may have been carried out since, and a second reinstallation would destroy a tenant's data.
+        let once = sqlx::query("DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot', 'maintenance')");
+        once.execute(&mut *self.inner).await.map_err(failed("removing requests that must not be repeated"))?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
+        self.put_site_note(LAST_RESTORE, &now.micros().to_string()).await?;
         self.put_site_note(RESTORED, &now.micros().to_string()).await
     }
 }
 
 impl Store {
-    /// Reads whether the site is paused. For the leader, before it serves.
+    /// Reads whether the site is paused, and what interlocks know of it. For the leader, before it serves.
     pub async fn load_pause(&self) -> Result<()> {
         let (mut tx, micros) = (self.read().await?, |note: Option<String>| note?.parse::<u64>().ok());
         self.pause.newest_version.store(micros(tx.site_note(NEWEST).await?).unwrap_or_default(), Ordering::Relaxed);
         self.pause.since.send_replace(micros(tx.site_note(RESTORED).await?).map(Timestamp::from_micros));
-        Ok(())
+        self.load_interlock_notes(&mut tx).await
     }
 
     /// When the database was restored, as long as the site is paused.
@@ -63,20 +68,19 @@ impl Store {
         self.paused_since().map(|_| paused.to_owned())
     }
 
-    /// Whether a DPU of a paused site runs a network version from between the backup and the restore, and no operator has
-    /// accepted that.
+    /// Whether a DPU runs a network version from between the backup and the restore, or from before an empty start that
+    /// nobody has declared, and no operator has accepted that.
     pub fn is_lost(&self, dpu: &MachineId, version: ConfigVersion) -> bool {
-        self.paused_since().is_some_and(|restored| {
-            (self.pause.newest_version.load(Ordering::Relaxed) + 1..restored.micros()).contains(&version.micros())
-                && !self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).contains(dpu)
-        })
+        let after_backup = self.pause.newest_version.load(Ordering::Relaxed) + 1;
+        let of_restore = self.last_restored_at().map(|restored| after_backup..restored.micros());
+        let of_empty_start = self.undeclared_since().map(|start| 0..start.micros());
+        of_restore.into_iter().chain(of_empty_start).any(|lost| lost.contains(&version.micros()))
+            && !self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).contains(dpu)
     }
 
     /// An operator lets a DPU leave what it runs.
     pub fn accept_lost(&self, dpu: &MachineId) {
-        if self.paused_since().is_some() {
-            self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).insert(dpu.clone());
-        }
+        self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).insert(dpu.clone());
     }
 
     /// Waits until the site is not paused.

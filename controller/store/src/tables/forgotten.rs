@@ -60,6 +60,16 @@ impl Tx {
         Ok(host.clone())
     }
 
+    /// When the site has forgotten a machine that has not come back since.
+    pub async fn forgotten_at(&mut self, id: &MachineId) -> Result<Option<Timestamp>> {
+        let row = sqlx::query("SELECT forgotten_at FROM forgotten_machines WHERE id = $1")
+            .bind(id.as_str())
+            .fetch_optional(&mut *self.inner)
+            .await
+            .map_err(failed("reading forgotten machines"))?;
+        row.map(|row| Row(&row).timestamp("forgotten_at")).transpose()
+    }
+
     /// Whether the site has or ever had a host or DPU. A database without any is new.
     pub async fn has_had_hosts(&mut self) -> Result<bool> {
         let row = sqlx::query(

@@ -121,7 +121,9 @@ impl Tx {
         is_known(new) || is_known(&self.up_to_date(new))
     }
 
-    fn up_to_date(&self, new: &NewHost) -> NewHost {
+    /// A description in which passwords that the controller has replaced are the current ones.
+    #[must_use]
+    pub fn up_to_date(&self, new: &NewHost) -> NewHost {
         let mut new = new.clone();
         self.bring_up_to_date(&new.id, &mut new.bmc);
         for dpu in &mut new.dpus {

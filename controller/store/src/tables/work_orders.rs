@@ -102,20 +102,22 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Missing`] if there is none, or more than one.
     pub async fn find_work(&mut self, beginning: &str) -> Result<WorkOrder> {
-        let missing = || StoreError::missing("work order", beginning.escape_default());
+        let only = <[WorkOrder; 1]>::try_from(self.work_beginning_with(beginning).await?);
+        only.map(|[order]| order).map_err(|_| StoreError::missing("work order", beginning.escape_default()))
+    }
+
+    /// Up to 25 of the orders whose ids begin with this text, open or not.
+    pub async fn work_beginning_with(&mut self, beginning: &str) -> Result<Vec<WorkOrder>> {
         if beginning.is_empty() {
-            return Err(missing());
+            return Ok(Vec::new());
         }
         // Only a whole id is found by the index.
         let found = match beginning.parse::<WorkOrderId>() {
             Ok(_) => select!("WHERE work_orders.id = $1"),
-            Err(_) => select!("WHERE SUBSTR(work_orders.id, 1, LENGTH(CAST($1 AS TEXT))) = $1 LIMIT 2"),
+            Err(_) => select!("WHERE SUBSTR(work_orders.id, 1, LENGTH(CAST($1 AS TEXT))) = $1 LIMIT 25"),
         };
         let rows = sqlx::query(found).bind(beginning).fetch_all(&mut *self.inner).await.map_err(failed(READING))?;
-        match rows.as_slice() {
-            [row] => read(&Row(row)),
-            _ => Err(missing()),
-        }
+        rows.iter().map(|row| read(&Row(row))).collect()
     }
 
     /// Withdraws the open orders of a host whose visit has ended with a transition.

@@ -6,7 +6,9 @@ use arc_swap::ArcSwapOption;
 use fleet::CacheWriter;
 use sqlx::{AnyPool, any::AnyConnectOptions};
 
-use super::{commit_group::WriterQueue, in_use::InUse, lease::LeaderLease, pause::Pause, writing::Writing};
+use super::{
+    commit_group::WriterQueue, in_use::InUse, lease::LeaderLease, pause::Pause, site_notes::SiteNotes, writing::Writing,
+};
 use crate::{
     error::{Result, StoreError, failed},
     logins::Credentials,
@@ -33,6 +35,7 @@ pub struct Store {
     pub(crate) load: Arc<DatabaseLoad>,
     pub(crate) lead: LeaderLease,
     pub(crate) pause: Arc<Pause>,
+    pub(crate) notes: Arc<std::sync::Mutex<SiteNotes>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

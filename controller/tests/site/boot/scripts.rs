@@ -193,6 +193,24 @@ async fn a_tenants_system_never_gets_the_identity_of_the_image(database: &Databa
 }
 
 #[tokio::test]
+async fn an_allocated_host_that_is_wiped_before_its_hand_over_has_an_identity_until_then() {
+    let database = Database::sqlite();
+    let (site, vpc) = booting(&database).await;
+    site.enrol(1, &site.token(1).await, "before").await.unwrap();
+    site.site.rent(1, &vpc).await;
+    site.put(1, Finding::new(rules::Host::cleaning_due, true, Timestamp::now())).await;
+    site.site.put_in_state(&host(1), "WaitingForCleanup/HostCleanup").await;
+    assert!(site.admits(1, "before"));
+    site.restart(1).await;
+    site.enrol(1, &site.token(1).await, "wiping").await.unwrap();
+
+    site.site.put_in_use().await;
+    site.site.put_in_state(&host(1), "WaitingForCleanup/HostCleanup").await;
+    assert!(!site.admits(1, "wiping"));
+    has_no_identity(&site.script(1).await);
+}
+
+#[tokio::test]
 async fn a_system_that_outlives_the_restart_request_gets_no_token() {
     let database = Database::sqlite();
     let (site, vpc) = ready_site(&database).await;
@@ -267,7 +285,9 @@ async fn a_tenants_script_goes_only_through_the_hosts_dpu_whatever_the_rules_say
     site.site.rent(1, &vpc).await;
     let mut instance = site.instance_of(1).await;
     let variant = Some(Variant::Ipxe(forge::InlineIpxe { ipxe_script: SCRIPT.into() }));
-    instance.config.os = Some(forge::InstanceOperatingSystemConfig { variant, ..Default::default() });
+    let os = forge::InstanceOperatingSystemConfig { variant, ..Default::default() };
+    instance.config.os =
+        Some(forge::InstanceOperatingSystemConfig { run_provisioning_instructions_on_every_boot: true, ..os });
     let versions = (instance.config_version, instance.desired_instance_version);
     site.site.write(async |tx| tx.store_instance(&instance, versions.0, versions.1).await.unwrap()).await;
     waits(&site.relayed(1).await, "not on the network of a tenant");

@@ -56,9 +56,10 @@ async fn measured_boot_is_work_for_a_service() {
 async fn managers_of_fabrics_attach_and_detach_a_tenants_host() {
     let site = ManagedSite::start(1, "Ready").await;
     let switches = rules::Site { infiniband: true.into(), nvlink: true.into(), ..bare_site() };
-    let running = site.reconcile(ReconcileSettings { site: switches, ..settings() });
+    let with_fabrics = || ReconcileSettings { site: switches.clone(), ..settings() };
+    let running = site.reconcile(with_fabrics());
     site.event("instance.nvlink_synced", &[("value", "true")]).await.unwrap();
-    site.create_instance(1, &site.create_vpc().await).await;
+    let instance = site.create_instance(1, &site.create_vpc().await).await;
     site.serve("infiniband.attach", &[("instance.infiniband_synced", "true")]).await;
     site.serve("nvlink.attach", &[]).await;
     site.until_state(1, "Assigned/WaitingForNetworkConfig").await;
@@ -68,7 +69,10 @@ async fn managers_of_fabrics_attach_and_detach_a_tenants_host() {
     site.event("instance.nvlink_synced", &[("value", "true")]).await.unwrap();
     site.until_state(1, "Assigned/Ready").await;
 
+    running.stop().await;
+    site.release(&instance).await.unwrap();
     site.put_in_state(&host(1), "Assigned/SwitchToAdminNetwork").await;
+    let running = site.reconcile(with_fabrics());
     site.until_state(1, "Assigned/WaitingForNetworkReconfig").await;
     site.acknowledge_all(1).await;
     site.serve("nvlink.detach", &[]).await;

@@ -29,7 +29,9 @@ pub(crate) fn config_of(dir: &Path, hosts: usize, more: &str) -> Config {
          dpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\nhardware_health = 'disabled'\n",
         shipped_pack().display()
     );
-    fs::write(dir.join("config.toml"), text).unwrap();
+    // Most tests have no agents that the controller could wait for.
+    let interlocks = if more.contains("[interlocks]") { "" } else { "[interlocks]\ndpu_wait_secs = 0\n" };
+    fs::write(dir.join("config.toml"), text + interlocks).unwrap();
     let new_site = !dir.join("site.db").exists();
     Config { new_site, ..Config::read(&dir.join("config.toml")).unwrap() }
 }

@@ -72,9 +72,13 @@ impl Running {
     }
 }
 
-/// Often enough that no test waits for it.
+/// It sweeps often enough that no test waits for that. It has no budget of interruptions, so that a test is held up by
+/// any that the interlocks do not see as requested.
 pub(crate) fn settings() -> ReconcileSettings {
+    let mut interlocks = fleet::InterlockSettings::default();
+    interlocks.max_interruptions = 0;
     ReconcileSettings {
+        interlocks,
         sweep: Duration::from_millis(200),
         site: bare_site(),
         firmware: Arc::new(Catalogue::default().with_dpu_bmc(Some("BF-24.10-17"))),

@@ -1,6 +1,9 @@
 //! What scripts have declared, before names are resolved.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
 
 use rhai::{Engine, EvalAltResult, FnPtr, NativeCallContext, Position};
 use types::HealthAlert;
@@ -10,7 +13,7 @@ use crate::ir::{
     diagnostic::{Diagnostics, Place},
     guard::{Polarity, Selection},
     limits,
-    signature::Signature,
+    signature::{Impact, Signature},
 };
 
 /// A name that is declared at a place.
@@ -177,6 +180,7 @@ pub(crate) struct Declarations {
     pub(crate) boots: Vec<Named<GuardDecl>>,
     pub(crate) causes: Vec<Use>,
     pub(crate) actions: Vec<Named<Signature>>,
+    pub(crate) impacts: BTreeMap<Arc<str>, Impact>,
     pub(crate) timeouts: Vec<Named<i64>>,
     pub(crate) limits: Vec<Named<i64>>,
     /// Counters, with the states between which they survive a move.

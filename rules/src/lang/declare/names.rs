@@ -3,11 +3,18 @@
 use rhai::{Array, Dynamic, Engine, EvalAltResult, FnPtr, ImmutableString, Map, NativeCallContext};
 
 use super::declarations::{Collector, Declarations, GateDecl, Named, Use, call_place, guard, texts, used};
-use crate::ir::{members::UNITS, signature::ArgumentType};
+use crate::ir::{
+    members::UNITS,
+    signature::{ArgumentType, Impact},
+};
 
 /// The gate of a chain.
 #[derive(Clone, Copy)]
 struct GateChain(usize);
+
+/// The action of a chain.
+#[derive(Clone, Copy)]
+struct ActionChain(usize);
 
 /// The counter or note of a chain.
 #[derive(Clone, Copy)]
@@ -57,9 +64,12 @@ fn plain(collector: &Collector, engine: &mut Engine) {
 }
 
 fn actions(collector: &Collector, engine: &mut Engine) {
+    engine.register_type_with_name::<ActionChain>("action");
     let to = collector.clone();
     engine.register_fn("action", move |ctx: NativeCallContext, name: &str| {
-        to.lock().actions.push(Named { name: name.into(), place: call_place(&ctx), value: Vec::new() });
+        let mut to = to.lock();
+        to.actions.push(Named { name: name.into(), place: call_place(&ctx), value: Vec::new() });
+        ActionChain(to.actions.len() - 1)
     });
     let to = collector.clone();
     engine.register_fn("action", move |ctx: NativeCallContext, name: &str, types: Map| {
@@ -76,7 +86,17 @@ fn actions(collector: &Collector, engine: &mut Engine) {
             }
         }
         to.actions.push(Named { name: name.into(), place: call_place(&ctx), value: signature });
+        ActionChain(to.actions.len() - 1)
     });
+    for impact in [Impact::Interrupts, Impact::Destroys] {
+        collector.on(engine, impact.name(), move |to, _, chain: ActionChain| {
+            if let Some(action) = to.actions.get(chain.0) {
+                let declared = to.impacts.entry(action.name.clone()).or_insert(impact);
+                *declared = impact.max(*declared);
+            }
+            chain
+        });
+    }
 }
 
 fn numbers(collector: &Collector, engine: &mut Engine) {

@@ -89,6 +89,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         probes: resolver.names.probes.keys().cloned().collect(),
         classifications: resolver.names.classifications.keys().cloned().collect(),
         actions: declarations.actions.iter().map(|a| (a.name.clone(), a.value.clone())).collect(),
+        impacts: declarations.impacts.clone(),
         timeouts: resolver.names.timeouts.clone(),
         limits: resolver.names.limits.clone(),
     };

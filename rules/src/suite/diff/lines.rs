@@ -48,7 +48,7 @@ impl fmt::Display for Line {
 type Describe = fn(&Pack) -> Declared;
 
 /// All kinds of declarations but states.
-pub(super) const OTHERS: [(&str, Describe); 18] = [
+pub(super) const OTHERS: [(&str, Describe); 19] = [
     ("rule for any state", |pack| {
         grouped(pack.arms.iter().filter_map(|one| Some((one.rule.as_ref()?, arm(one, pack)))))
     }),
@@ -98,6 +98,7 @@ pub(super) const OTHERS: [(&str, Describe); 18] = [
     ("probe", |pack| names(pack.probes())),
     ("classification", |pack| names(pack.classifications())),
     ("action", |pack| names(pack.actions())),
+    ("impact of", |pack| grouped(pack.impacts.iter().map(|(name, impact)| (name, Line::new("is", impact.name()))))),
     ("arguments of", |pack| {
         let all = pack.actions.iter().flat_map(|(action, arguments)| arguments.iter().map(move |one| (action, one)));
         grouped(all.map(|(action, (name, kind))| (action, Line::text(format!("{name} is {}", kind.describe())))))
@@ -132,6 +133,16 @@ pub(super) fn rule_names(pack: &Pack) -> Vec<&str> {
     let mut names: Vec<&str> = pack.arms.iter().filter_map(|arm| arm.rule.as_deref()).collect();
     names.dedup();
     names
+}
+
+/// The answer of a view's line, and the text of its guard.
+pub(super) type ViewLine<'p> = (&'static str, &'p str);
+
+/// The views that [`OTHERS`] groups by their answers, with their lines in the order in which they are tried.
+pub(super) fn ordered_views(pack: &Pack) -> [(&'static str, Vec<ViewLine<'_>>); 2] {
+    let tenant = pack.views.tenant.iter().map(|view| (view.state.name(), &*view.guard.text));
+    let scout = pack.views.scout.iter().map(|view| (view.task.name(), &*view.guard.text));
+    [("what tenants see", tenant.collect()), ("what the discovery image is told", scout.collect())]
 }
 
 /// The states that a rule for any state applies to.

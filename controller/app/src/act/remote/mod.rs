@@ -12,6 +12,7 @@ mod storage;
 mod uefi;
 
 use fleet::{FindingId, HostRecord};
+use proto::MachineId;
 use rules::Action;
 use types::Timestamp;
 
@@ -214,6 +215,14 @@ impl Remote {
             Self::Settings(SettingsWork::Lockdown(_)) => LockdownEffect::Sets,
             _ => LockdownEffect::None,
         }
+    }
+
+    /// The machines whose BMCs it changes.
+    pub(crate) fn machines(self, record: &HostRecord, action: &Action) -> Vec<MachineId> {
+        if self == Self::Power(PowerWork::FactoryResetNextBmc) {
+            return record.machines().cloned().collect();
+        }
+        self.targets(record, action).into_iter().flatten().map(|target| target.id.clone()).collect()
     }
 
     fn open_targets<'a>(

@@ -14,7 +14,7 @@ use super::{
     answers::{BmcReader, KnownMachine},
     question::Question,
 };
-use crate::firmware::FirmwareUpdates;
+use crate::{bmc_identity::doubt, firmware::FirmwareUpdates};
 
 /// Reads from BMCs for people.
 #[derive(Clone)]
@@ -63,6 +63,9 @@ impl BmcQuery {
 
     /// Reads a host's power, model and BMC firmware. A BMC that does not tell the power is asked nothing more.
     pub async fn overview(&self, record: &HostRecord) -> BmcOverview {
+        if let Some(doubt) = doubt(record, &record.host.id) {
+            return BmcOverview { at: Timestamp::now(), fault: doubt.to_string(), ..BmcOverview::default() };
+        }
         let (mut faults, mut failed, access) = (Vec::new(), Vec::new(), &record.host.bmc);
         let mut reader = BmcReader {
             bmc: self.bmc.as_ref(),
@@ -86,7 +89,12 @@ impl BmcQuery {
     }
 
     async fn ask_one(&self, record: &HostRecord, id: &MachineId, access: &Bmc, is_host: bool) -> Vec<Finding> {
-        let (mut faults, mut failed) = (Vec::new(), Vec::new());
+        let doubt = doubt(record, id).map(|doubt| doubt.to_string());
+        // Any other request would replace a factory password.
+        if doubt.is_some() && self.bmc.has_lost_login(access).await == Ok(true) {
+            return vec![Finding::new(FindingId::BMC_FAULT, doubt, Timestamp::now())];
+        }
+        let (mut faults, mut failed) = (Vec::from_iter(doubt), Vec::new());
         let mut interview = BmcReader {
             bmc: self.bmc.as_ref(),
             access,

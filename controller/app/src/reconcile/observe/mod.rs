@@ -27,7 +27,12 @@ use self::{
     question::Question,
 };
 use super::{context::Context, permits::Permit, schedule::Evaluated};
-use crate::{act::FailedWork, rule_packs::POLL_TIMEOUT};
+use crate::{
+    act::FailedWork,
+    bmc_identity::{self, doubt},
+    interlocks::{Cause, Hold, ignorance},
+    rule_packs::POLL_TIMEOUT,
+};
 
 pub use bmc_query::{BmcOverview, BmcQuery};
 
@@ -93,6 +98,22 @@ impl Questions {
         self.0.iter().flat_map(|question| bmcs(record, *question)).map(failing).min().unwrap_or_default()
     }
 
+    /// The hold on a host that needs facts from a BMC which may be another machine's, or an unknown tenant's. Even a read
+    /// replaces a factory password.
+    pub(super) fn hold(&self, context: &Context, record: &HostRecord) -> Option<Hold> {
+        let ignorance = ignorance(record, context.store.undeclared_since()).filter(|_| !self.is_empty());
+        let doubt = || self.in_doubt(record).iter().find_map(|machine| doubt(record, machine));
+        let cause = ignorance.or_else(|| doubt().map(|doubt| Cause::OtherMachine(doubt.to_string())))?;
+        Some(Hold { action: "reads of the BMC", cause })
+    }
+
+    /// The machines whose BMCs would be asked, but are in doubt.
+    fn in_doubt(&self, record: &HostRecord) -> Vec<MachineId> {
+        let asked = self.0.iter().flat_map(|question| bmcs(record, *question)).map(|(machine, _)| machine);
+        let asked: BTreeSet<&MachineId> = asked.collect();
+        asked.into_iter().filter(|machine| doubt(record, machine).is_some()).cloned().collect()
+    }
+
     /// Asks, and stores the answers as findings in the record and in the database. True if a BMC's reason for missing
     /// answers has changed.
     pub(super) async fn ask(
@@ -101,6 +122,17 @@ impl Questions {
         permit: &Permit,
         record: &mut HostRecord,
     ) -> Result<bool, StoreError> {
+        if ignorance(record, context.store.undeclared_since()).is_some() {
+            return Ok(false);
+        }
+        let in_doubt = self.in_doubt(record);
+        if bmc_identity::is_due(record, &in_doubt, Timestamp::now()) {
+            let verify = bmc_identity::verify(&context.store, context.bmc.as_ref(), record, &in_doubt);
+            permit.release_while(Box::pin(verify)).await?;
+            if let Some(read) = context.store.cached().await?.host(&record.host.id) {
+                record.findings = read.findings.clone();
+            }
+        }
         match Box::pin(self.ask_once(context, permit, record, true)).await? {
             Some(errors_changed) => Ok(errors_changed),
             None => Ok(Box::pin(self.ask_once(context, permit, record, false)).await?.unwrap_or(true)),
@@ -121,6 +153,10 @@ impl Questions {
         let mut failures = Vec::new();
         for question in &self.0 {
             for (machine, access) in bmcs(record, *question) {
+                if let Some(doubt) = doubt(record, machine) {
+                    faults.insert(machine.clone(), vec![doubt.to_string()]);
+                    continue;
+                }
                 let (known, entered) = (findings_of(record, machine), record.life.entered_by(machine));
                 let mut failed = Vec::new();
                 let mut reader = BmcReader {
@@ -133,6 +169,11 @@ impl Questions {
                     shut_out: None,
                 };
                 let answer = permit.release_while(reader.ask(*question)).await;
+                // The BMC may have presented a new key just now.
+                let current = context.store.cached().await?.host(&record.host.id);
+                if current.is_some_and(|current| doubt(&current, machine).is_some()) {
+                    continue;
+                }
                 shut_out.extend(reader.shut_out.filter(|_| changes_passwords).map(|error| (machine.clone(), error)));
                 let now = Timestamp::now();
                 let found = answer.into_iter().map(|(id, value)| Finding::new(id, value, now));

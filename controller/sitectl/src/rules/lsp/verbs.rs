@@ -76,6 +76,8 @@ pub(super) const CHAINED: Vocabulary = &[
     ("except(\"Prefix\")", "States that a rule does not apply to, or sources that a part of a report leaves out."),
     ("waits(\"reason\")", "The reason of a host for which the gate is closed."),
     ("kept_in([\"Prefix\"])", "The states between which a counter or note is kept."),
+    ("interrupts()", "The action stops a tenant's system or network for a while."),
+    ("destroys()", "The action costs a tenant data or the host."),
     ("prevents(\"allocation\")", "What alerts of this class prevent: `allocation`, `release` or `readiness`."),
     ("detail(\"text\")", "What the tenant is told beside the status."),
     ("replaced_by(\"source\")", "If this source is present, it replaces the whole report."),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fleet::{HostRecord, SiteCache};
+use fleet::{AmbiguousName, HostRecord, SiteCache};
 use tonic::Status;
 
 /// The host of the instance with this id or name, or the host of this name if it has an instance.
@@ -11,17 +11,15 @@ pub(super) async fn find(cache: &SiteCache, text: &str) -> Result<Arc<HostRecord
     if let Ok(id) = text.parse() {
         return cache.host_of_instance(id).and_then(|host| cache.host(&host)).ok_or_else(missing);
     }
-    let (mut named, mut on_host) = (None, None);
+    let (wanted, mut fitting) = (text.to_lowercase(), Vec::new());
     for record in cache.after("") {
         tokio::task::consume_budget().await;
         let Some(instance) = &record.instance else { continue };
-        if instance.metadata.name == text {
-            if named.replace(record).is_some() {
-                return Err(Status::invalid_argument(format!("Several instances are named `{text:.80}`: use an id.")));
-            }
-        } else if record.host.name == text {
-            on_host = Some(record);
+        if instance.metadata.name.to_lowercase() == wanted || record.host.name == wanted {
+            let words = format!("`{}` of {} on {}", instance.metadata.name, instance.tenant, record.host.name);
+            fitting.push(((instance.id.to_string(), words), record));
         }
     }
-    named.or(on_host).ok_or_else(missing)
+    let found = AmbiguousName::check(text, "instance", fitting, |(described, _)| described.clone());
+    found.map_err(|several| Status::invalid_argument(several.to_string()))?.map(|(_, host)| host).ok_or_else(missing)
 }

@@ -1,0 +1,180 @@
+//! Why an interlock holds a host, in words and as it is stored with the host's last decision.
+
+use std::fmt;
+
+use fleet::{HostRecord, Outcome};
+use proto::site;
+
+use super::tenancy::Tenancy;
+
+/// One of the questions that are asked before a machine is changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Interlock {
+    /// Does a tenant have the host, and has nobody asked for this?
+    Tenant,
+    /// May the database be ignorant of the host?
+    Database,
+    /// Is this the right machine?
+    Machine,
+    /// How many tenants were interrupted lately?
+    Budget,
+    /// Is every disk wiped since the last tenant?
+    Wipe,
+}
+
+impl Interlock {
+    /// Every interlock.
+    pub const ALL: [Self; 5] = [Self::Tenant, Self::Database, Self::Machine, Self::Budget, Self::Wipe];
+
+    /// As commands and metrics name it.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Tenant => "tenant",
+            Self::Database => "database",
+            Self::Machine => "machine",
+            Self::Budget => "budget",
+            Self::Wipe => "wipe",
+        }
+    }
+
+    /// The interlock with this name.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|interlock| interlock.name() == name)
+    }
+}
+
+/// What an interlock has found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// Neither the tenant nor an operator has asked for it.
+    Unrequested,
+    /// The DPU with this name runs a version that the site never assigned.
+    Fenced(String),
+    /// The primary DPU has not reported since the database was restored.
+    Restored,
+    /// The primary DPU has not reported since the database began empty.
+    EmptyStart,
+    /// A BMC may be that of another machine, for this reason.
+    OtherMachine(String),
+    /// The rules have used up their interruptions.
+    BudgetUsedUp,
+    /// A disk may have the data of a former tenant or owner.
+    Unwiped,
+}
+
+/// An action that is held back.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Hold {
+    pub(crate) action: &'static str,
+    pub(crate) cause: Cause,
+}
+
+impl Hold {
+    pub(crate) fn interlock(&self) -> Interlock {
+        match self.cause {
+            Cause::Unrequested => Interlock::Tenant,
+            Cause::Fenced(_) | Cause::Restored | Cause::EmptyStart => Interlock::Database,
+            Cause::OtherMachine(_) => Interlock::Machine,
+            Cause::BudgetUsedUp => Interlock::Budget,
+            Cause::Unwiped => Interlock::Wipe,
+        }
+    }
+
+    /// As the gate of the host's stored outcome.
+    pub(crate) fn gate(&self) -> String {
+        Outcome::interlock_gate(self.interlock().name(), self.action)
+    }
+
+    /// Why, and the command that lets the host through.
+    pub(crate) fn describe(&self, record: &HostRecord) -> String {
+        let (host, interlock) = (&record.host.name, self.interlock());
+        let pass = format!("`sitectl interlock pass {host} {interlock}`");
+        let why = match &self.cause {
+            Cause::Unrequested => {
+                let tenant = record.instance.as_ref().map_or("a tenant", |instance| instance.tenant.as_str());
+                let moved = Tenancy::of(record).filter(|tenancy| tenancy.state != record.life.state);
+                let back = moved.map(|_| format!(" and run `sitectl interlock return {host}`")).unwrap_or_default();
+                format!(
+                    "{tenant} has this host, and nobody has asked for that. Correct the rules{back}; {pass} lets it \
+                     through once"
+                )
+            }
+            Cause::Fenced(dpu) => format!(
+                "DPU {dpu} runs a version that this site never gave, perhaps for a tenant. `sitectl dpu accept {dpu}` \
+                 replaces that"
+            ),
+            Cause::Restored => format!(
+                "its primary DPU has not reported since the restore, so it may have a tenant. {pass} says that the \
+                 database is right about it"
+            ),
+            Cause::EmptyStart => format!(
+                "the database began empty and its primary DPU has not reported, so it may have a tenant. {pass} says \
+                 that it has none, `sitectl interlock new-site` that no host has"
+            ),
+            Cause::OtherMachine(doubt) => format!("{doubt}. Correct the BMC's address; {pass} says that it is right"),
+            Cause::BudgetUsedUp => format!(
+                "the rules have interrupted too many tenants unasked. Correct them and run `sitectl interlock \
+                 resume`; {pass} lets it through once"
+            ),
+            Cause::Unwiped => format!("a disk is not wiped since its last use. {pass} waives the wipe"),
+        };
+        format!("Interlock `{interlock}` holds {}: {why}", self.action)
+    }
+}
+
+impl fmt::Display for Interlock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+/// A host that an interlock held when it was last evaluated.
+#[derive(Debug, Clone, Copy)]
+pub struct Held<'a> {
+    record: &'a HostRecord,
+    interlock: Interlock,
+    action: &'a str,
+}
+
+impl<'a> Held<'a> {
+    /// The host's hold, if it has one.
+    #[must_use]
+    pub fn of(record: &'a HostRecord) -> Option<Self> {
+        let (interlock, action) = record.life.outcome.interlock()?;
+        Some(Self { record, interlock: Interlock::named(interlock)?, action })
+    }
+
+    /// The interlock that holds the host.
+    #[must_use]
+    pub fn interlock(&self) -> Interlock {
+        self.interlock
+    }
+
+    /// What is held back: an action, `boots discovery`, `boots installer` or `delete`.
+    #[must_use]
+    pub fn action(&self) -> &'a str {
+        self.action
+    }
+
+    /// As operators get it.
+    #[must_use]
+    pub fn to_proto(self) -> site::HeldHost {
+        let HostRecord { host, life, instance, .. } = self.record;
+        let instance = instance.as_ref().map(|one| (one.id.to_string(), one.metadata.name.clone(), one.tenant.clone()));
+        let (instance_id, instance_name, tenant) = instance.unwrap_or_default();
+        site::HeldHost {
+            host: host.name.clone(),
+            interlock: self.interlock.name().to_owned(),
+            action: self.action.to_owned(),
+            reason: life.outcome.reason.clone(),
+            since: life.outcome.at.to_string(),
+            state: life.state.to_string(),
+            instance_id,
+            instance_name,
+            tenant,
+        }
+    }
+}

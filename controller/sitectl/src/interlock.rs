@@ -1,0 +1,142 @@
+//! `sitectl interlock`: the hosts that interlocks hold, and how they go on.
+
+use std::time::{Duration, SystemTime};
+
+use proto::site::{
+    DeclareNewSiteRequest, HeldHost, HostRef, Interlocks, ListInterlocksRequest, PassInterlockRequest,
+    ResumeInterruptionsRequest,
+};
+use types::one_line;
+
+use crate::{
+    connect::Controller,
+    failure::Failure,
+    output::{Format, ago, span, table},
+    terminal,
+};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum InterlockCommand {
+    /// Lists the held hosts, and what the rules have used of their budget of interruptions
+    List,
+    /// Lets a held host through once
+    #[command(after_help = "Example:\n  sitectl interlock pass host-1 wipe --reason 'the disk is new'")]
+    Pass {
+        /// The host, by machine id or name
+        host: String,
+        /// The interlock that holds it
+        #[arg(value_parser = app::Interlock::ALL.map(app::Interlock::name))]
+        interlock: String,
+        /// Does not ask on a terminal
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Puts a tenant's host that wrong rules have moved away back into the state in which the tenant had it
+    Return {
+        /// The host, by machine id or name
+        host: String,
+    },
+    /// Gives the rules a new budget of interruptions, after they have been stopped
+    Resume {
+        /// Does not ask on a terminal
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Declares that a database which began empty belongs to a new site, and has lost no tenants
+    NewSite {
+        /// Does not ask on a terminal
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+pub(crate) async fn run(
+    command: InterlockCommand,
+    mut controller: Controller,
+    format: Format,
+) -> Result<String, Failure> {
+    let failure = controller.failure();
+    let asks = |yes: bool| !yes && terminal::is_interactive();
+    match command {
+        InterlockCommand::List => format.answer(&list(&mut controller).await?, overview),
+        InterlockCommand::Pass { host, interlock, yes } => {
+            let mut request = PassInterlockRequest { host, interlock, action: String::new() };
+            if asks(yes) {
+                let host = HostRef { host: request.host.clone() };
+                let explained = controller.site.explain_host(host).await.map_err(&failure)?.into_inner();
+                let held = explained.held.filter(|held| held.interlock == request.interlock).ok_or_else(|| {
+                    Failure::Refused(format!("the interlock `{}` does not hold {}", request.interlock, explained.host))
+                })?;
+                terminal::confirm(&format!("This lets {} happen to {}", held.action, whose(&held)), &held.host)?;
+                (request.host, request.action) = (explained.machine_id, held.action);
+            }
+            let held = controller.site.pass_interlock(request).await.map_err(failure)?.into_inner();
+            format.answer(&held, |held| format!("{} may happen to {}", held.action, whose(held)))
+        }
+        InterlockCommand::Return { host } => {
+            let request = HostRef { host };
+            controller.site.return_host(request.clone()).await.map_err(failure)?;
+            format.answer(&request, |request| format!("{} goes back to its tenant", one_line(&request.host)))
+        }
+        InterlockCommand::Resume { yes } => {
+            if asks(yes) {
+                let site = list(&mut controller).await?;
+                let next: Vec<_> = site.hosts.iter().filter(|held| held.interlock == "budget").map(whose).collect();
+                if !next.is_empty() {
+                    let (budget, next) = (site.max_interruptions, next.join("\n  "));
+                    terminal::confirm(&format!("The rules then interrupt up to {budget} of\n  {next}"), "resume")?;
+                }
+            }
+            let request = ResumeInterruptionsRequest {};
+            controller.site.resume_interruptions(request).await.map_err(failure)?;
+            format.answer(&request, |_| "the rules have a new budget of interruptions".to_owned())
+        }
+        InterlockCommand::NewSite { yes } => {
+            if asks(yes) {
+                let warning = "If this site has lost its database, hosts whose DPUs are silent are then erased under \
+                               their tenants";
+                terminal::confirm(warning, "new")?;
+            }
+            let request = DeclareNewSiteRequest {};
+            controller.site.declare_new_site(request).await.map_err(failure)?;
+            format.answer(&request, |_| "the site is declared new".to_owned())
+        }
+    }
+}
+
+async fn list(controller: &mut Controller) -> Result<Interlocks, Failure> {
+    let failure = controller.failure();
+    Ok(controller.site.list_interlocks(ListInterlocksRequest {}).await.map_err(failure)?.into_inner())
+}
+
+/// A held host with its instance and tenant.
+fn whose(held: &HeldHost) -> String {
+    let instance = if held.instance_name.is_empty() { &held.instance_id } else { &held.instance_name };
+    one_line(&match held.instance_id.as_str() {
+        "" => held.host.clone(),
+        _ => format!("{}, with instance {instance} of {}", held.host, held.tenant),
+    })
+}
+
+fn overview(site: &Interlocks) -> String {
+    let now = SystemTime::now();
+    let row = |held: &HeldHost| {
+        let HeldHost { host, interlock, action, since, state, tenant, .. } = held.clone();
+        [host, interlock, action, one_line(&tenant), ago(&since, now), state]
+    };
+    let head = ["HOST", "INTERLOCK", "HOLDS", "TENANT", "SINCE", "STATE"];
+    let mut lines = vec![table(head, site.hosts.iter().map(row).collect(), "no host is held")];
+    if !site.hosts.is_empty() {
+        lines.push(format!("\n{} held; `sitectl host explain HOST` says why, and how it goes on", site.held_hosts));
+    }
+    let (used, budget) = (site.interruptions, site.max_interruptions);
+    let window = span(Duration::from_secs(site.window_seconds));
+    lines.push(format!("interruptions that nobody has requested: {used} of {budget} within {window}"));
+    if !site.stopped_at.is_empty() {
+        lines.push(format!("they were stopped {}, until `sitectl interlock resume`", ago(&site.stopped_at, now)));
+    }
+    if site.undeclared {
+        lines.push("the database began empty; if the site is new, say so: `sitectl interlock new-site`".to_owned());
+    }
+    lines.join("\n")
+}

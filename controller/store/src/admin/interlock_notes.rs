@@ -1,0 +1,111 @@
+//! What interlocks know of the site as a whole: whether its database may have lost tenants, and how many the rules have
+//! interrupted. It is stored in notes of the site, and asked in memory.
+
+use std::sync::{MutexGuard, PoisonError};
+
+use fleet::Interruptions;
+use types::Timestamp;
+
+use crate::{
+    error::{Result, StoreError},
+    sql::to_json,
+    writer::{SiteNotes, Store, Tx},
+};
+
+/// Site note with the time at which the database began empty, in microseconds, or with [`DECLARED`].
+const EMPTY_START: &str = "empty_start";
+const DECLARED: &str = "declared new";
+/// Site note with the time of the last restore, in microseconds. It outlasts the pause.
+pub(super) const LAST_RESTORE: &str = "last_restored_at";
+/// Site note with [`Interruptions`], as JSON.
+const INTERRUPTIONS: &str = "interruptions";
+
+impl Tx {
+    /// The stored count of interruptions.
+    pub async fn interruptions(&mut self) -> Result<Interruptions> {
+        let Some(note) = self.site_note(INTERRUPTIONS).await? else { return Ok(Interruptions::default()) };
+        serde_json::from_str(&note)
+            .map_err(|error| StoreError::Unreadable { column: "value", fault: error.to_string() })
+    }
+
+    /// Stores the count of interruptions. After the commit, call [`Store::remember_interruptions`].
+    pub async fn put_interruptions(&mut self, count: &Interruptions) -> Result<()> {
+        self.put_site_note(INTERRUPTIONS, &to_json("value", count)?).await
+    }
+
+    /// Stores that the site is new. After the commit, call [`Store::remember_declaration`].
+    pub async fn declare_new_site(&mut self) -> Result<()> {
+        self.put_site_note(EMPTY_START, DECLARED).await
+    }
+
+    async fn time_note(&mut self, name: &str) -> Result<Option<Timestamp>> {
+        Ok(self.site_note(name).await?.and_then(|note| note.parse().ok()).map(Timestamp::from_micros))
+    }
+}
+
+impl Store {
+    /// Notes of a database that never had a host whether its site is declared new. For each start, before
+    /// [`Store::load_pause`].
+    pub async fn note_empty_start(&self, is_declared_new: bool) -> Result<()> {
+        if self.read().await?.has_had_hosts().await? {
+            return Ok(());
+        }
+        let mut tx = self.write().await?;
+        if is_declared_new {
+            tx.declare_new_site().await?;
+        } else if tx.site_note(EMPTY_START).await?.is_none() {
+            tx.put_site_note(EMPTY_START, &Timestamp::now().micros().to_string()).await?;
+        }
+        tx.commit().await
+    }
+
+    pub(super) async fn load_interlock_notes(&self, tx: &mut Tx) -> Result<()> {
+        let undeclared_since = tx.time_note(EMPTY_START).await?;
+        let restored_at = tx.time_note(LAST_RESTORE).await?.max(self.paused_since());
+        let interruptions = tx.interruptions().await?;
+        *self.notes() = SiteNotes { undeclared_since, restored_at, interruptions, unknown_tenant_at: None };
+        Ok(())
+    }
+
+    /// When the database began empty, unless somebody has declared the site new.
+    pub fn undeclared_since(&self) -> Option<Timestamp> {
+        self.notes().undeclared_since
+    }
+
+    /// Takes the committed declaration of a new site into memory.
+    pub fn remember_declaration(&self) {
+        self.notes().undeclared_since = None;
+    }
+
+    /// When the database was last restored, also if the site has resumed since.
+    pub fn last_restored_at(&self) -> Option<Timestamp> {
+        self.notes().restored_at
+    }
+
+    /// Remembers that a DPU has called which serves a tenant of whom the site knows nothing.
+    pub fn remember_unknown_tenant(&self, now: Timestamp) {
+        self.notes().unknown_tenant_at = Some(now);
+    }
+
+    /// When such a DPU has last called.
+    pub fn unknown_tenant_at(&self) -> Option<Timestamp> {
+        self.notes().unknown_tenant_at
+    }
+
+    /// The count of interruptions, from memory.
+    pub fn interruptions(&self) -> Interruptions {
+        self.notes().interruptions.clone()
+    }
+
+    /// Takes a committed count into memory, unless a later one is there.
+    pub fn remember_interruptions(&self, count: Interruptions) {
+        let mut notes = self.notes();
+        if count.revision > notes.interruptions.revision {
+            notes.interruptions = count;
+        }
+    }
+
+    fn notes(&self) -> MutexGuard<'_, SiteNotes> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

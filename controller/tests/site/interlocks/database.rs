@@ -1,0 +1,192 @@
+//! A database that is lost or old changes no host of which it may be ignorant.
+
+use controller::{Config, SiteFile, Timestamp};
+use proto::{
+    common, forge,
+    site::{self, site_server::Site as _},
+};
+use tonic::{Code, Request};
+
+use super::{hold, overview, pass, settle};
+use crate::support::{DPUS, ManagedSite, config, dpu, eventually, healthy, host, settings, site_text, start};
+
+/// A state in which the rules restart the host at once.
+const RESTARTS: &str = "WaitingForCleanup/CreateBossVolume/RebootHost";
+const CLEANING: &str = "WaitingForCleanup/HostCleanup";
+
+/// The report of a DPU that serves a tenant at a version which was made just now.
+fn serving(n: usize, number: u32) -> forge::DpuNetworkStatus {
+    let version = format!("V{number}-T{}", Timestamp::now().micros());
+    forge::DpuNetworkStatus {
+        network_config_version: Some(version.clone()),
+        instance_network_config_version: Some(version),
+        instance_id: Some(common::InstanceId { value: uuid::Uuid::new_v4().to_string() }),
+        ..healthy(&dpu(n, 0))
+    }
+}
+
+async fn accept(site: &ManagedSite) -> Result<(), tonic::Status> {
+    site.operators.accept_dpu(Request::new(site::AcceptDpuRequest { dpu: "host-1-dpu0".into() })).await.map(drop)
+}
+
+async fn quarantine(site: &ManagedSite) {
+    let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+    site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
+}
+
+/// The site after its own database was restored, and resumed by force.
+async fn restored_and_forced(site: ManagedSite) -> ManagedSite {
+    site.store.close().await;
+    ::store::note_restored(&Config { database: site.database.url.clone(), ..Config::default() }, "ada", "")
+        .await
+        .unwrap();
+    let site = site.reopen().await;
+    site.store.load_pause().await.unwrap();
+    site.operators.resume_site(Request::new(site::ResumeSiteRequest { force: true, dry_run: false })).await.unwrap();
+    site
+}
+
+#[tokio::test]
+async fn a_host_with_a_fenced_dpu_gets_no_action_and_no_order_until_that_is_accepted() {
+    let site = ManagedSite::start(1, CLEANING).await;
+    settle(&site, 1).await;
+    assert_eq!(site.record(1).await.work.len(), 1);
+    site.report(serving(1, 7)).await.unwrap();
+    let asking = forge::ForgeAgentControlRequest { machine_id: Some((&host(1)).into()) };
+    let told = forge::forge_server::Forge::forge_agent_control(&site.forge, Request::new(asking)).await.unwrap();
+    assert_eq!(told.get_ref().legacy_action(), forge::forge_agent_control_response::LegacyAction::Noop);
+    settle(&site, 1).await;
+    assert_eq!((hold(&site, 1).await.as_deref(), site.record(1).await.work.len()), (Some("database: scout.clean"), 0));
+
+    site.put_in_state(&host(1), RESTARTS).await;
+    settle(&site, 1).await;
+    assert_eq!(hold(&site, 1).await.as_deref(), Some("database: redfish.force_restart"));
+    assert!(pass(&site, 1, "database").await.unwrap_err().message().contains("`sitectl dpu accept host-1-dpu0`"));
+    assert_eq!(site.bmc(1).resets(), Vec::<String>::new());
+    accept(&site).await.unwrap();
+    settle(&site, 1).await;
+    assert_eq!(site.bmc(1).resets(), ["ForceRestart"]);
+}
+
+#[tokio::test]
+async fn a_host_with_a_fenced_dpu_can_be_quarantined_and_deleted_by_force() {
+    let site = ManagedSite::start(1, "Ready").await;
+    // As a backup has it: it may have ended since.
+    quarantine(&site).await;
+    site.report(serving(1, 7)).await.unwrap();
+    assert_eq!(site.config(&dpu(1, 0)).await.unwrap_err().code(), Code::FailedPrecondition);
+    quarantine(&site).await;
+    assert!(site.config(&dpu(1, 0)).await.unwrap().managed_host_config.unwrap().quarantine_state.is_some());
+
+    let still_serving = serving(1, 7);
+    site.request("force_delete", &[]).await.unwrap();
+    settle(&site, 1).await;
+    assert_eq!(site.report(still_serving).await.unwrap_err().code(), Code::NotFound);
+}
+
+#[tokio::test]
+async fn a_forced_resume_holds_silent_hosts_and_a_lost_tenants_host_is_wiped() {
+    let site = ManagedSite::start(3, RESTARTS).await;
+    let lost = serving(1, 2);
+    let site = restored_and_forced(site).await;
+    for n in 1..=3 {
+        settle(&site, n).await;
+        assert_eq!(hold(&site, n).await.as_deref(), Some("database: redfish.force_restart"));
+    }
+    // Versions that the site has made since do not hide the tenant.
+    for _ in 0..3 {
+        site.use_admin_network(&host(1), true).await;
+    }
+    site.report(lost).await.unwrap();
+    site.acknowledge(&dpu(2, 0)).await;
+    site.acknowledge(&dpu(3, 1)).await;
+    settle(&site, 3).await;
+    pass(&site, 3, "database").await.unwrap();
+    for n in 1..=3 {
+        settle(&site, n).await;
+    }
+    assert_eq!([1, 2, 3].map(|n| site.bmc(n).resets().len()), [0, 1, 1]);
+    accept(&site).await.unwrap();
+    assert!(site.record(1).await.finding(&host(1), rules::Host::cleaning_due).is_some());
+}
+
+#[tokio::test]
+async fn a_restore_repeats_no_reinstallation_and_counts_a_repeated_hand_over() {
+    let site = ManagedSite::start(2, "Ready").await;
+    super::rent(&site, 1).await;
+    site.request("custom_ipxe", &[]).await.unwrap();
+    let vpc = site.vpc("green", &["10.30.0.0/24"]).await;
+    site.create_instance(2, &vpc).await;
+    settle(&site, 2).await;
+    let site = restored_and_forced(site).await;
+    for n in [1, 2] {
+        site.acknowledge_all(n).await;
+        settle(&site, n).await;
+    }
+    assert_eq!([1, 2].map(|n| site.bmc(n).resets().len()), [1, 0]);
+    assert_eq!((hold(&site, 1).await, hold(&site, 2).await.as_deref()), (None, Some("budget: redfish.force_restart")));
+}
+
+#[tokio::test]
+async fn a_former_tenant_does_not_get_the_system_of_the_next() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let former = super::rent(&site, 1).await.remove(0);
+    site.report(serving(1, 9)).await.unwrap();
+    assert!(accept(&site).await.unwrap_err().message().ends_with("release that and quarantine the host first"));
+    site.release(&former).await.unwrap();
+    quarantine(&site).await;
+    accept(&site).await.unwrap();
+}
+
+#[tokio::test]
+async fn after_a_start_a_host_waits_for_a_word_of_its_dpus() {
+    let site = ManagedSite::start(2, RESTARTS).await;
+    let mut patient = settings();
+    patient.interlocks.dpu_wait_secs = 3600.0;
+    let reconciler = site.reconciler(patient);
+    reconciler.listening_since(Timestamp::now());
+    for _ in 0..2 {
+        for n in [1, 2] {
+            reconciler.evaluate(&host(n)).await.unwrap();
+        }
+        if site.bmc(2).resets().is_empty() {
+            assert!(site.record(1).await.life.outcome.reason.starts_with("Waiting for the primary DPU to confirm"));
+            site.report(serving(1, 7)).await.unwrap();
+            site.report(healthy(&dpu(2, 0))).await.unwrap();
+        }
+    }
+    assert_eq!([1, 2].map(|n| site.bmc(n).resets().len()), [0, 1]);
+    assert_eq!(overview(&site).await.hosts[0].host, "host-1");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_empty_start_cuts_nobody_off_and_changes_no_silent_host_until_it_is_declared() {
+    let dir = testbed::test_dir();
+    let lost = Config { new_site: false, ..config(dir.path(), "") };
+    std::fs::write(dir.path().join("site.yaml"), site_text(0).replace("hosts:\n", "")).unwrap();
+    let daemon = start(dir.path(), lost.clone()).await;
+    let hosts =
+        SiteFile::parse("s", &site_text(1).replace("state: Ready", &format!("state: {CLEANING}"))).unwrap().hosts;
+    daemon.operators().await.add_hosts(site::AddHostsRequest { hosts }).await.unwrap();
+    for place in 0..DPUS {
+        let asking = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&dpu(2, place)).into()) };
+        let refusal = daemon.forge().await.get_managed_host_network_config(asking).await.unwrap_err();
+        assert_eq!(refusal.code(), Code::FailedPrecondition, "{refusal}");
+    }
+    daemon.stop().await;
+
+    let daemon = start(dir.path(), lost).await;
+    let held =
+        async || daemon.operators().await.list_interlocks(site::ListInterlocksRequest {}).await.unwrap().into_inner();
+    eventually("the hold", async || held().await.held_hosts == 1).await;
+    let listed = held().await;
+    assert!(listed.undeclared && listed.hosts[0].reason.contains("`sitectl interlock new-site`"), "{listed:?}");
+    daemon.operators().await.declare_new_site(site::DeclareNewSiteRequest {}).await.unwrap();
+    eventually("the end of the hold", async || held().await.held_hosts == 0).await;
+    // Not even a new site isolates a tenant that it has never had.
+    let refusal = daemon.forge().await.record_dpu_network_status(serving(2, 4)).await.unwrap_err();
+    assert_eq!(refusal.code(), Code::FailedPrecondition);
+    let acts = daemon.operators().await.list_acts(site::ListActsRequest::default()).await.unwrap().into_inner().acts;
+    assert_eq!(acts.iter().filter(|act| act.call == "DeclareNewSite").count(), 1, "{acts:?}");
+    daemon.stop().await;
+}
