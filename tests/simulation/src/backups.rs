@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fs};
 
 use anyhow::{Context as _, Result};
-use controller::store::{back_up, restore};
+use controller::store::{HostRecord, RequestKind, back_up, restore};
 use proto::site::{AcceptDpuRequest, DeclareNewSiteRequest, ResumeSiteRequest, site_server::Site as _};
 use tonic::Request;
 
@@ -16,6 +16,13 @@ use crate::{
 const MAX_BACKUPS: usize = 4;
 /// Turns for which the operator leaves fenced DPUs as they are.
 const PATIENT_TURNS: u32 = 6;
+
+/// Whether a host waits for the restart of its hand-over, or for one that its tenant has asked for.
+fn has_restart_due(record: &HostRecord) -> bool {
+    let is_kept = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
+    is_kept && !record.host.use_admin_network && record.life.state.as_str() != "Assigned/Ready"
+        || record.request(RequestKind::InstanceReboot).is_some()
+}
 
 impl Site {
     fn stored_instances(&self) -> BTreeSet<String> {
@@ -41,7 +48,8 @@ impl Site {
             let dir = self.storage.dir().join(format!("backup-{number}"));
             back_up(&self.storage.config()?, &dir).await.context("making a backup")?;
             self.say(&format!("a backup is made of {states:?}"), "");
-            let backup = Backup { dir, instances: self.stored_instances(), states };
+            let has_restart_due = self.truth.hosts.iter().any(|record| has_restart_due(record));
+            let backup = Backup { dir, instances: self.stored_instances(), states, has_restart_due };
             self.careless.iter_mut().for_each(|careless| careless.backups.push(backup.clone()));
         }
         Ok(false)
@@ -49,7 +57,7 @@ impl Site {
 
     async fn go_back_to(&mut self, backup: &Backup) -> Result<()> {
         self.controller.store.close().await;
-        if self.chance(50) {
+        if self.chance(50) || backup.has_restart_due {
             self.say(&format!("the backup of {:?} is restored", backup.states), "");
             restore(&self.storage.config()?, &backup.dir, "operator", "careless").await.context("restoring")?;
             self.count("databases restored");

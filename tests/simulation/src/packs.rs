@@ -77,6 +77,11 @@ impl Pack {
         self.files.iter().any(|file| file.text.contains("\nboots("))
     }
 
+    /// Whether a tenant can change a network that a DPU has refused from the start.
+    pub(crate) fn takes_early_updates(&self) -> bool {
+        self.files.iter().any(|file| file.text.contains("updates_promoted"))
+    }
+
     /// The shipped pack with a mistake: it takes a new host for clean. No operator chooses it.
     pub(crate) fn without_first_wipe() -> Result<&'static Self> {
         static PACK: OnceLock<Pack> = OnceLock::new();

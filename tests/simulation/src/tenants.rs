@@ -169,7 +169,7 @@ impl Site {
                 continue;
             }
             self.count("refused networks left");
-            if self.chance(50) {
+            if self.chance(50) || !self.setup.packs[0].takes_early_updates() {
                 self.release(id).await?;
             } else {
                 let what = format!("instance {} gives up the function that its DPU refuses", short(&id));
