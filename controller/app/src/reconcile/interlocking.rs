@@ -96,7 +96,7 @@ async fn count_interruption(
     let (settings, host) = (&context.settings.interlocks, &record.host.name);
     let mut tx = context.store.write().await?;
     let before = tx.interruptions().await?;
-    let count = before.asked_for(record, settings, Timestamp::now());
+    let count = before.asked_for(record, settings.max_interruptions, settings.window(), Timestamp::now());
     let is_stopped = count.stopped_at.is_some();
     let stops = is_stopped && before.stopped_at.is_none();
     if stops {

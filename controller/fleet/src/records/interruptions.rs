@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
 use super::host_record::HostRecord;
-use crate::config::InterlockSettings;
 
 /// One interruption that the rules were allowed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,9 +41,9 @@ impl Interruptions {
 
     /// The count after the rules have asked to interrupt this host: with it, or stopped.
     #[must_use]
-    pub fn asked_for(&self, record: &HostRecord, settings: &InterlockSettings, now: Timestamp) -> Self {
-        let mut allowed: Vec<_> = self.within(settings.window(), now).cloned().collect();
-        let is_used_up = allowed.len() >= usize::from(settings.max_interruptions);
+    pub fn asked_for(&self, record: &HostRecord, budget: u16, window: Duration, now: Timestamp) -> Self {
+        let mut allowed: Vec<_> = self.within(window, now).cloned().collect();
+        let is_used_up = allowed.len() >= usize::from(budget);
         let stopped_at = self.stopped_at.or(is_used_up.then_some(now));
         if stopped_at.is_none() {
             allowed.push(Interruption {

@@ -9,13 +9,14 @@ use std::{
     sync::{PoisonError, atomic::Ordering},
 };
 
-use fleet::FindingId;
+use fleet::{FindingId, RequestKind};
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
 use super::interlock_notes::LAST_RESTORE;
 use crate::{
     error::{Result, StoreError, failed},
+    sql::Row,
     writer::{Author, Store, Tx},
 };
 
@@ -38,13 +39,23 @@ impl Tx {
         let of_hosts = sqlx::query("DELETE FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
         of_hosts.execute(&mut *self.inner).await.map_err(failed("removing the tokens of discovery images"))?;
         self.fail_restored_installations(now).await?;
-        // They may have been carried out since, and a second reinstallation would destroy a tenant's data.
-        let once = sqlx::query("DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot', 'maintenance')");
-        once.execute(&mut *self.inner).await.map_err(failed("removing requests that must not be repeated"))?;
+        self.drop_restored_requests().await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
         self.put_site_note(LAST_RESTORE, &now.micros().to_string()).await?;
         self.put_site_note(RESTORED, &now.micros().to_string()).await
+    }
+
+    /// Drops the requests that must not be carried out twice: a second reinstallation would destroy a tenant's data.
+    async fn drop_restored_requests(&mut self) -> Result<()> {
+        for kind in [RequestKind::CustomIpxe, RequestKind::InstanceReboot, RequestKind::Maintenance] {
+            let hosts = sqlx::query("SELECT host_id FROM requests WHERE kind = $1").bind(kind.to_string());
+            for row in hosts.fetch_all(&mut *self.inner).await.map_err(failed("reading requests"))? {
+                let host: MachineId = Row(&row).parsed("host_id")?;
+                self.remove_request(&host, kind).await?;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -127,7 +127,7 @@ fn a_watched_pack_is_tested_after_each_change() {
 fn actions_are_listed_with_what_they_make_unknown() {
     let expected = json!([{
         "name": "redfish.enable_lockdown", "done_by": "a BMC", "arguments": [], "limit_seconds": 60,
-        "makes_stale": ["bmc.lockdown"],
+        "makes_stale": ["bmc.lockdown"], "impact": "harmless",
     }]);
     assert_eq!(json(Path::new("."), "rules actions enable_lockdown -o json", 0), expected);
 }

@@ -241,7 +241,7 @@ impl SiteDir {
             "rules": plan.rules,
             "site_file": self.path("site.yaml"),
             "timing": { "sweep_secs": plan.sweep_secs },
-            "interlocks": { "dpu_wait_secs": 2.5 * plan.loop_secs },
+            "interlocks": { "dpu_wait_secs": (2.5 * plan.loop_secs).min(75.0) },
             // This takes minutes on a real site.
             "rule_timeouts": { "power_down_wait": 1, "uefi_boot_wait": 1, "dpu_wait_time": 1, "dpu_reboot_wait": 1 },
             "bmc": { "uefi_password_file": self.write("uefi-password", UEFI_PASSWORD)? },
