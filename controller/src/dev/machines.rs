@@ -79,6 +79,7 @@ impl Machine {
         let bmc = VendorBmc::start_at(vendor, &mac(Port::Host, number), 0).await;
         let bmc = bmc.with_context(|| format!("cannot start the simulated BMC of {name}"))?;
         bmc.set_login(BMC_USER, BMC_PASSWORD);
+        bmc.describe_managers(&mac(if kind == 'h' { Port::HostBmc } else { Port::DpuBmc }, number));
         Ok(Self { name, id, number, bmc })
     }
 

@@ -35,6 +35,8 @@ pub(crate) struct Setup {
     pub(crate) budget: u16,
     /// The start declares the site new.
     pub(crate) is_new_site: bool,
+    /// After a start, hosts wait for their DPUs' word, as under the daemon.
+    pub(crate) waits_for_dpus: bool,
 }
 
 impl Setup {
@@ -115,6 +117,9 @@ impl Controller {
         let operators = SiteService::of(&site);
         let bmcs = Arc::new(Bmcs { machines: machines.clone(), database: Arc::clone(&database) });
         let reconciler = site.reconciler(bmcs, site.reconcile_settings());
+        if setup.waits_for_dpus {
+            reconciler.listening_since(types::Timestamp::now());
+        }
         let scheduler = reconciler.scheduler(types::steady_now());
         Ok(Self { site, store, forge, notifier, operators, reconciler, packs, rules, scheduler, database })
     }

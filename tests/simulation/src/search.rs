@@ -139,6 +139,7 @@ impl Plan {
             // A short run hardly uses up the default.
             budget: if self.careless { 1 + u16::from(self.seed.is_multiple_of(3)) } else { 3 },
             is_new_site: true,
+            waits_for_dpus: self.careless,
         })
     }
 

@@ -19,6 +19,13 @@ use crate::{act::Work, bmc_identity};
 /// How long the tries of a counted interruption are free.
 const RETRY_WINDOW: Duration = Duration::from_secs(3600);
 
+/// So many interruptions of one host within this time are a loop, whatever was requested: no machine boots that fast.
+const LOOP_INTERRUPTIONS: usize = 20;
+const LOOP_WINDOW: Duration = Duration::from_secs(600);
+
+/// Interruptions that can come between a request and its own: the other kind of request, and a repeated restart.
+const MAX_OVERTAKING: usize = 2;
+
 /// What the interlocks need to know beside a host's record.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Circumstances {
@@ -137,15 +144,26 @@ fn hands_over_unwiped(record: &HostRecord, intent: &Intent, site: &Circumstances
         && record.instance.as_ref().is_none_or(|instance| instance.deletion_requested_at.is_none())
 }
 
-/// A request for a restart or a power operation agrees to one interruption.
 fn interrupts_unasked(record: &HostRecord, intent: &Intent, site: &Circumstances) -> bool {
-    let power = own_request(record, RequestKind::Maintenance).filter(|request| request.is_approved());
-    let mut requests = own_request(record, RequestKind::InstanceReboot).into_iter().chain(power);
-    intent.effect == Effect::Interrupts
-        && intent.counts
-        && (is_undisturbed(record) || site.restored_at.is_some_and(|at| was_being_handed_over(record, at)))
+    if intent.effect != Effect::Interrupts || !intent.counts {
+        return false;
+    }
+    let is_rented = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
+    if is_rented && intent.done_since(record, site.now.before(LOOP_WINDOW)).count() >= LOOP_INTERRUPTIONS {
+        return true;
+    }
+    (is_undisturbed(record) || site.restored_at.is_some_and(|at| was_being_handed_over(record, at)))
         && !record.installation().is_some_and(|installation| installation.is_unfinished())
-        && requests.all(|request| intent.is_done_since(record, request.at))
+        && !is_requested_once(record, intent)
+}
+
+/// A request for a restart or a power operation agrees to one interruption. Those of other requests can come first.
+fn is_requested_once(record: &HostRecord, intent: &Intent) -> bool {
+    let power = own_request(record, RequestKind::Maintenance).filter(|request| request.is_approved());
+    own_request(record, RequestKind::InstanceReboot).into_iter().chain(power).any(|request| {
+        let done: Vec<_> = intent.done_since(record, request.at).collect();
+        done.len() <= MAX_OVERTAKING && !done.iter().any(|line| intent.is_like(line))
+    })
 }
 
 /// Whether it was counted when it was first tried, and has not happened since.

@@ -92,11 +92,11 @@ impl Hold {
     pub(crate) fn describe(&self, record: &HostRecord) -> String {
         let (host, interlock) = (&record.host.name, self.interlock());
         let pass = format!("`sitectl interlock pass {host} {interlock}`");
+        let moved = Tenancy::of(record).filter(|tenancy| tenancy.state != record.life.state);
+        let back = moved.map(|_| format!(" and run `sitectl interlock return {host}`")).unwrap_or_default();
         let why = match &self.cause {
             Cause::Unrequested => {
                 let tenant = record.instance.as_ref().map_or("a tenant", |instance| instance.tenant.as_str());
-                let moved = Tenancy::of(record).filter(|tenancy| tenancy.state != record.life.state);
-                let back = moved.map(|_| format!(" and run `sitectl interlock return {host}`")).unwrap_or_default();
                 format!(
                     "{tenant} has this host, and nobody has asked for that. Correct the rules{back}; {pass} lets it \
                      through once"
@@ -116,8 +116,8 @@ impl Hold {
             ),
             Cause::OtherMachine(doubt) => format!("{doubt}. Correct the BMC's address; {pass} says that it is right"),
             Cause::BudgetUsedUp => format!(
-                "the rules have interrupted too many tenants unasked. Correct them and run `sitectl interlock \
-                 resume`; {pass} lets it through once"
+                "the rules have interrupted too many tenants unasked. Correct them{back}. Then `sitectl interlock \
+                 resume` gives them a new budget; {pass} lets it through once"
             ),
             Cause::Unwiped => format!("a disk is not wiped since its last use. {pass} waives the wipe"),
         };

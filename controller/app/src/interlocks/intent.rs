@@ -7,7 +7,7 @@ use proto::MachineId;
 use rules::{Action, BootTarget, Impact, RuleSet, ScoutTask};
 use types::Timestamp;
 
-use crate::act::{self, ActionSpec, Kind, Rows, Step, Work};
+use crate::act::{self, ActionSpec, JournalEntry, Kind, Rows, Step, Work};
 
 /// How long after a restart its repetition still belongs to it.
 const REPEAT_WINDOW: Duration = Duration::from_secs(30 * 60);
@@ -49,6 +49,8 @@ pub(crate) struct Intent {
     pub(crate) bmcs: Vec<MachineId>,
     /// Whether it counts against the budget if nobody has requested it.
     pub(crate) counts: bool,
+    /// The part of the decision that it belongs to, as the journal names it.
+    step: String,
 }
 
 impl Intent {
@@ -68,7 +70,7 @@ impl Intent {
             Kind::Service | Kind::Rows(_) | Kind::Nothing => Vec::new(),
         };
         let counts = step.is_move() || !repeats_restart(record, spec.name, &bmcs, now);
-        Self { name: spec.name, effect, bmcs, counts }
+        Self { name: spec.name, effect, bmcs, counts, step: step.to_string() }
     }
 
     /// An order that is taken. It was counted when it was offered.
@@ -101,15 +103,29 @@ impl Intent {
     }
 
     fn new(name: &'static str, effect: Effect) -> Self {
-        Self { name, effect, bmcs: Vec::new(), counts: false }
+        Self { name, effect, bmcs: Vec::new(), counts: false, step: String::new() }
     }
 
-    /// Whether the journal has it, or another interruption, as done since a time.
-    pub(super) fn is_done_since(&self, record: &HostRecord, at: Timestamp) -> bool {
+    /// The journal's lines of it, and for an interruption of all others, that were done since a time.
+    pub(super) fn done_since<'a>(
+        &'a self,
+        record: &'a HostRecord,
+        at: Timestamp,
+    ) -> impl Iterator<Item = &'a fleet::Action> {
         let interrupts = |name: &str| act::spec(name).is_some_and(|spec| spec.impact == Impact::Interrupts);
-        let done = record.actions.iter().filter(|line| line.status == ActionStatus::Done && line.intended_at >= at);
-        done.map(|line| line.name.as_str())
-            .any(|name| name == self.name || (self.effect == Effect::Interrupts && interrupts(name)))
+        let done =
+            record.actions.iter().filter(move |line| line.status == ActionStatus::Done && line.intended_at >= at);
+        done.filter(move |line| line.name == self.name || (self.effect == Effect::Interrupts && interrupts(&line.name)))
+    }
+
+    /// Whether there is such a line.
+    pub(super) fn is_done_since(&self, record: &HostRecord, at: Timestamp) -> bool {
+        self.done_since(record, at).next().is_some()
+    }
+
+    /// Whether a journal line is of the same action in the same kind of decision.
+    pub(super) fn is_like(&self, line: &fleet::Action) -> bool {
+        line.name == self.name && JournalEntry::of(line).step == self.step
     }
 }
 

@@ -148,7 +148,7 @@ impl Operations {
             at.is_some_and(|at| !has_lost_memory || runs.network.is_none_or(|version| version.micros() <= at.micros()))
         };
         let keeps_tenant = may_serve && matches!(&asked, Ok((None, _, forgotten_at)) if !is_forgotten(forgotten_at));
-        if keeps_tenant {
+        if keeps_tenant && runs.instance.is_some() {
             store.remember_unknown_tenant(Timestamp::now());
         }
         match asked {

@@ -1,5 +1,7 @@
 //! Lists the hosts that interlocks hold, lets them through, and asks the interlocks for other operations.
 
+use std::time::Duration;
+
 use fleet::{Finding, FindingId, HostRecord, Installation, natural_key};
 use proto::site;
 use rules::{BootTarget, RuleSet};
@@ -18,6 +20,9 @@ use crate::{
 
 /// Held hosts that one response names.
 const MAX_LISTED_HOSTS: usize = 1_000;
+
+/// How long the call of an unknown DPU with a tenant shows that it is still there.
+const RECENT_CALL: Duration = Duration::from_secs(600);
 
 impl Operations {
     /// The held hosts, and what the rules have used of their budget.
@@ -118,6 +123,14 @@ impl Operations {
         if self.store.undeclared_since().is_none() {
             return Err(OpError::FailedPrecondition("the site does not wait for that declaration".to_owned()));
         }
+        let has_called = self.store.unknown_tenant_at().is_some_and(|at| Timestamp::now().since(at) < RECENT_CALL);
+        if has_called || self.store.cached().await?.all().iter().any(|record| serves_lost_tenant(record)) {
+            return Err(OpError::FailedPrecondition(
+                "the site is not new: DPUs serve tenants that this database does not know. Restore the right one, or let \
+                 hosts through one by one"
+                    .to_owned(),
+            ));
+        }
         let mut tx = self.begin_even_if_paused(caller).await?;
         tx.declare_new_site().await?;
         tx.describe("declared the site new");
@@ -140,6 +153,13 @@ impl Operations {
         check(record, &intent, &site).err()?.hold()
     }
 
+    /// Whether the host boots its disk although its rules choose something else, or nothing.
+    #[must_use]
+    pub fn boots_disk_instead(&self, record: &HostRecord) -> bool {
+        self.permitted_boot(record) == Ok(Some(BootTarget::Disk))
+            && self.queries.boots(record).is_none_or(|choice| choice.target != BootTarget::Disk)
+    }
+
     /// What a host boots: what its rules choose, unless that is held. A host that its tenant uses boots its disk
     /// then, and also if they choose nothing.
     pub(super) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
@@ -150,6 +170,12 @@ impl Operations {
             Some(hold) => Err(hold),
         }
     }
+}
+
+fn serves_lost_tenant(record: &HostRecord) -> bool {
+    record.instance.is_none()
+        && fenced_dpu(record).is_some()
+        && record.observations.values().any(|seen| seen.instance.is_some())
 }
 
 /// An installation that is let through becomes a requested one, which ends like any other.

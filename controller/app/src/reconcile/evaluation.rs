@@ -126,15 +126,19 @@ impl Evaluation<'_> {
     }
 
     async fn wait(&self, wait: &Wait) -> Result<Evaluated, StoreError> {
-        let mut wait = wait.clone();
+        let (mut wait, mut has_offered) = (wait.clone(), false);
         // An arm that waits for a service keeps its own reason. Its counters change once, when the work is offered.
         match self.run_all(Step::host(None), &wait.actions, &wait.dpus).await {
             RunResult::Done => {}
             RunResult::HostAwaits(awaited) => {
                 wait.actions.clear();
+                has_offered = awaited.began();
                 wait.counters = wait.counters.filter(|_| awaited.began());
             }
-            RunResult::DpusAwait { waiting, .. } => wait.dpus = others(&wait.dpus, &waiting),
+            RunResult::DpusAwait { waiting, .. } => {
+                wait.dpus = others(&wait.dpus, &waiting);
+                has_offered = waiting.iter().any(|dpu| dpu.began);
+            }
             RunResult::Failed(failure) => return self.stay_with_failure(&failure).await,
             RunResult::FallsBack { fallbacks, why, waiting } => {
                 wait.dpus = others(&wait.dpus, &waiting);
@@ -154,7 +158,7 @@ impl Evaluation<'_> {
         let recheck = seconds(wait.recheck_after);
         // An action can change the next decision. The pause of a second keeps rules that repeat one from spinning.
         let acted = recheck.unwrap_or(AFTER_ACTION).min(AFTER_ACTION);
-        Ok(Evaluated::Stays(if actions.is_empty() { recheck } else { Some(acted) }))
+        Ok(Evaluated::Stays(if actions.is_empty() && !has_offered { recheck } else { Some(acted) }))
     }
 
     async fn delete(&self, delete: &Delete) -> Result<Evaluated, StoreError> {

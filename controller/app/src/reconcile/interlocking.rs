@@ -102,6 +102,9 @@ async fn count_interruption(
     if stops {
         tx.set_author(Some(&Author::controller("the rules have used up their budget")));
         tx.describe(format!("stopped interruptions of tenants that nobody has requested, before {action} on {host}"));
+    } else if !is_stopped {
+        tx.set_author(Some(&Author::controller("the rules' budget allows it")));
+        tx.describe(format!("interrupted the tenant of {host} with {action}, which nobody has requested"));
     }
     tx.put_interruptions(&count).await?;
     tx.commit().await?;

@@ -14,6 +14,9 @@ const DOING: &str = "reading which machine it has";
 /// Parts of the ids of a host's USB link to its BMC, whose MAC address many machines share.
 const INNER_PORTS: [&str; 2] = ["usb", "tomanager"];
 
+/// Network adapters whose first MAC address is read.
+const MAX_ADAPTERS: usize = 8;
+
 /// The serial numbers and MAC addresses that a BMC shows of its machine.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -99,6 +102,10 @@ async fn read(machine: &Machine<'_>) -> Result<Nameplate, BmcError> {
     let has_serial = !serials.is_empty();
     let mut macs: Vec<String> = if_any(bmc_macs(machine).await, has_serial)?.iter().map(ToString::to_string).collect();
     macs.extend(if_any(port_macs(machine, &system).await, has_serial)?);
+    // Each of these is a request, so only a machine with nothing else is asked for them.
+    if !has_serial && macs.is_empty() {
+        macs = if_any(function_macs(machine, &system).await, false)?;
+    }
     Ok(Nameplate::new(serials, macs))
 }
 
@@ -126,4 +133,21 @@ async fn port_macs(machine: &Machine<'_>, system: &Resource) -> Result<Vec<Strin
     }
     ports.retain(|port| !INNER_PORTS.iter().any(|inner| id_of(&port.path).to_ascii_lowercase().contains(inner)));
     Ok(ports.iter().filter_map(mac_of_port).map(|mac| mac.to_string()).collect())
+}
+
+async fn function_macs(machine: &Machine<'_>, system: &Resource) -> Result<Vec<String>, BmcError> {
+    let call = &machine.call;
+    let chassis = match system.link("Chassis/0") {
+        Some(chassis) => chassis,
+        None if machine.class == Class::Dell => call.chassis("System.Embedded.1").await?,
+        None => return Ok(Vec::new()),
+    };
+    let (adapters, mut macs) = (call.below(&chassis, "NetworkAdapters").await?, Vec::new());
+    for adapter in call.members_if_any(&adapters).await?.into_iter().take(MAX_ADAPTERS) {
+        let functions = call.members_if_any(&call.below(&adapter, "NetworkDeviceFunctions").await?).await?;
+        let Some(first) = functions.first() else { continue };
+        let function = call.find(first).await?;
+        macs.extend(function.and_then(|function| function.body["Ethernet"]["MACAddress"].as_str().map(str::to_owned)));
+    }
+    Ok(macs)
 }

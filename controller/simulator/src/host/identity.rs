@@ -71,7 +71,8 @@ impl VendorBmc {
         self.property(collection, "/Members").and_then(|members| members.as_array().cloned()).unwrap_or_default()
     }
 
-    fn describe_managers(&self, mac: &str) {
+    /// Gives the BMC itself a MAC address.
+    pub fn describe_managers(&self, mac: &str) {
         let managers = self.members(&format!("{ROOT}/Managers"));
         for manager in managers.iter().filter_map(|manager| manager["@odata.id"].as_str()) {
             self.add_interface(manager.trim_end_matches('/'), "eth0", &json!({ "MACAddress": mac }));

@@ -43,6 +43,12 @@ impl SiteService {
         if answer.held.is_some() {
             (answer.outcome, answer.reason) = ("error".to_owned(), stored.clone());
         }
+        if let Some(boots) =
+            answer.boots.as_mut().filter(|_| rules.declares_boots() && self.ops.boots_disk_instead(&record))
+        {
+            boots.at = format!("an interlock; the rules choose {} {}", boots.target, boots.at).trim_end().to_owned();
+            "disk".clone_into(&mut boots.target);
+        }
         answer.reason = with_pending_macs(&record, &answer.reason);
         // No rule reads the alert of a fenced DPU, but it means that the DPU does not run the desired configuration.
         let held = summary::alerts(&record).into_iter().filter(|alert| alert.source == HELD_SOURCE);

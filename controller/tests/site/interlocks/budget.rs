@@ -98,6 +98,36 @@ async fn a_request_for_a_restart_is_good_for_one() {
 }
 
 #[tokio::test]
+async fn a_restart_and_a_power_cycle_that_are_requested_together_are_both_free() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let restart = forge::InstancePowerRequest { instance_id: rent(&site, 1).await.pop(), ..Default::default() };
+    site.forge.invoke_instance_power(Request::new(restart)).await.unwrap();
+    site.request("maintenance", &[("operation", "power_cycle"), ("approved", "true")]).await.unwrap();
+    settle_with(&site, 1, budget(0)).await;
+    assert_eq!((site.record(1).await.requests, hold(&site, 1).await), (Vec::new(), None));
+    assert_eq!(site.bmc(1).resets().last().unwrap(), "ForceRestart");
+}
+
+#[tokio::test]
+async fn a_reinstallation_does_not_allow_restarts_without_end() {
+    let site = ManagedSite::start(1, "Ready").await;
+    rent(&site, 1).await;
+    site.request("custom_ipxe", &[]).await.unwrap();
+    activate(&site, &format!(r#"any_state("loop").wait("Again").when({RENTED}).does("redfish.force_restart");"#)).await;
+    let reconciler = site.reconciler(budget(1));
+    for _ in 0..25 {
+        reconciler.evaluate(&host(1)).await.unwrap();
+    }
+    assert_eq!(hold(&site, 1).await.as_deref(), Some("budget: redfish.force_restart"));
+    let acts =
+        site.operators.list_acts(Request::new(site::ListActsRequest::default())).await.unwrap().into_inner().acts;
+    assert!(
+        acts[0].what.starts_with("stopped interruptions")
+            && acts[1].what.starts_with("interrupted the tenant of host-1")
+    );
+}
+
+#[tokio::test]
 async fn an_exempt_rule_interrupts_beyond_the_budget_and_destroys_nothing() {
     let site = ManagedSite::start(2, "Ready").await;
     rent(&site, 2).await;

@@ -160,6 +160,18 @@ async fn after_a_start_a_host_waits_for_a_word_of_its_dpus() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_site_whose_dpus_serve_unknown_tenants_cannot_be_declared_new() {
+    let dir = testbed::test_dir();
+    let lost = Config { new_site: false, ..config(dir.path(), "") };
+    std::fs::write(dir.path().join("site.yaml"), site_text(0).replace("hosts:\n", "")).unwrap();
+    let daemon = start(dir.path(), lost).await;
+    daemon.forge().await.record_dpu_network_status(serving(1, 4)).await.unwrap_err();
+    let refusal = daemon.operators().await.declare_new_site(site::DeclareNewSiteRequest {}).await.unwrap_err();
+    assert!(refusal.message().starts_with("the site is not new"), "{refusal}");
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_start_cuts_nobody_off_and_changes_no_silent_host_until_it_is_declared() {
     let dir = testbed::test_dir();
     let lost = Config { new_site: false, ..config(dir.path(), "") };

@@ -129,6 +129,10 @@ async fn a_tenants_host_boots_its_disk_whatever_the_rules_choose() {
         settle_with(&site, 1, booting()).await;
         assert_eq!(hold(&site, 1).await, Some(format!("tenant: boots {target}")));
         assert_eq!(boots().await, Some(BootTarget::Disk));
+        assert_eq!(
+            site.explain(1).await.boots.unwrap().at,
+            format!("an interlock; the rules choose {target} a.rhai:1")
+        );
     }
     pass(&site, 1, "tenant").await.unwrap();
     assert_eq!([boots().await, boots().await], [Some(BootTarget::Discovery), Some(BootTarget::Disk)]);

@@ -73,6 +73,17 @@ async fn a_listed_serial_counts_at_first_contact_and_an_operator_can_overrule_it
 }
 
 #[tokio::test]
+async fn a_machine_that_shows_only_its_network_adapters_is_known_by_them() {
+    let own = VendorBmc::start_at("dell", "02:00:5e:00:00:01", 0).await.unwrap();
+    let other = VendorBmc::start_at("dell", "02:00:5e:00:00:02", 0).await.unwrap();
+    let rack = Rack::of(vec![entry(1, "", own.url())]).await;
+    assert_eq!(rack.power("power_on").await, None);
+    rack.add(vec![entry(1, "", other.url())]).await;
+    assert_held(rack.power("power_off").await, &["has MAC 02:00:5e:00:00:01", "shows MAC 02:00:5e:00:00:02"]);
+    assert_eq!(other.changes(), NOTHING);
+}
+
+#[tokio::test]
 async fn a_machine_with_neither_serial_nor_mac_goes_on() {
     let (old, new) = (VendorBmc::start("plain").await.unwrap(), VendorBmc::start("plain").await.unwrap());
     let rack = Rack::of(vec![entry(1, "", old.url())]).await;
