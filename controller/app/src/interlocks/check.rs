@@ -148,13 +148,20 @@ fn interrupts_unasked(record: &HostRecord, intent: &Intent, site: &Circumstances
     if intent.effect != Effect::Interrupts || !intent.counts {
         return false;
     }
-    let is_rented = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
-    if is_rented && intent.done_since(record, site.now.before(LOOP_WINDOW)).count() >= LOOP_INTERRUPTIONS {
+    if is_loop(record, intent, site.now) {
         return true;
     }
     (is_undisturbed(record) || site.restored_at.is_some_and(|at| was_being_handed_over(record, at)))
         && !record.installation().is_some_and(|installation| installation.is_unfinished())
         && !is_requested_once(record, intent)
+}
+
+/// Whether a tenant's host was interrupted more often than its allocation or its last request can explain.
+fn is_loop(record: &HostRecord, intent: &Intent, now: Timestamp) -> bool {
+    record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none()).is_some_and(|instance| {
+        let asked_at = record.requests.iter().map(|request| request.at).fold(instance.created_at, Timestamp::max);
+        intent.done_since(record, asked_at.max(now.before(LOOP_WINDOW))).count() >= LOOP_INTERRUPTIONS
+    })
 }
 
 /// A request for a restart or a power operation agrees to one interruption. Those of other requests can come first.

@@ -10,7 +10,7 @@ use tonic::{Code, Request};
 use super::{RENTED, activate, activate_changed, hold, overview, pass, rent, settle_with};
 use crate::support::{Database, ManagedSite, host, settings, shipped_pack};
 
-on_each_database!(restarts_stop_at_the_budget_also_after_a_restart_of_the_controller);
+on_each_database!(restarts_stop_at_the_budget_until_an_operator_resumes);
 
 fn budget(interruptions: u16) -> ReconcileSettings {
     let mut settings = settings();
@@ -31,7 +31,7 @@ fn interruptions(site: &ManagedSite, hosts: usize) -> Vec<usize> {
     (1..=hosts).map(|n| site.bmc(n).resets().len() - 1).collect()
 }
 
-async fn restarts_stop_at_the_budget_also_after_a_restart_of_the_controller(database: &Database) {
+async fn restarts_stop_at_the_budget_until_an_operator_resumes(database: &Database) {
     let site = ManagedSite::of_pack(database.shared(), shipped_pack(), 5, "Ready", 0).await;
     rent(&site, 5).await;
     activate(&site, &once("window", "redfish.force_restart")).await;
@@ -44,8 +44,11 @@ async fn restarts_stop_at_the_budget_also_after_a_restart_of_the_controller(data
     assert_eq!((stopped.interruptions, stopped.held_hosts), (2, 3));
     assert_ne!(stopped.stopped_at, "");
 
-    let site = site.reopen().await;
-    site.store.load_pause().await.unwrap();
+    let restarted = ::store::Store::open(&site.database.url).await.unwrap();
+    restarted.load_pause().await.unwrap();
+    assert_eq!(restarted.interruptions(), site.store.interruptions());
+    restarted.close().await;
+
     let held: Vec<usize> = (1..=5).filter(|n| interruptions(&site, 5)[n - 1] == 0).collect();
     // A higher limit does not resume them.
     settle_with(&site, held[0], budget(9)).await;
@@ -106,6 +109,18 @@ async fn a_restart_and_a_power_cycle_that_are_requested_together_are_both_free()
     settle_with(&site, 1, budget(0)).await;
     assert_eq!((site.record(1).await.requests, hold(&site, 1).await), (Vec::new(), None));
     assert_eq!(site.bmc(1).resets().last().unwrap(), "ForceRestart");
+}
+
+#[tokio::test]
+async fn a_tenant_cannot_use_the_budget_up_by_asking_for_restarts() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let restart = forge::InstancePowerRequest { instance_id: rent(&site, 1).await.pop(), ..Default::default() };
+    let reconciler = site.reconciler(budget(0));
+    for _ in 0..25 {
+        site.forge.invoke_instance_power(Request::new(restart.clone())).await.unwrap();
+        reconciler.evaluate(&host(1)).await.unwrap();
+    }
+    assert_eq!((interruptions(&site, 1), hold(&site, 1).await), (vec![25], None));
 }
 
 #[tokio::test]
