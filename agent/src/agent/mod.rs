@@ -32,7 +32,7 @@ use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
 use pacing::Pacing;
-use proof::{prove, uplinks_up};
+use proof::{Baseline, prove};
 
 /// Keeps one DPU at the configuration that its controller wants.
 pub struct Agent {
@@ -125,7 +125,7 @@ impl Agent {
         self.follow(fetched.instruction).await;
         self.install_policy().await;
         self.look_for_drift().await;
-        self.converge().await;
+        self.converge(fetched.reachable).await;
         self.metadata.serve(self.dpu.verified_versions());
         let mut findings = self.check().await;
         self.metadata.listen(&mut findings).await;
@@ -254,7 +254,7 @@ impl Agent {
     }
 
     /// Applies the target to the DPU, if it does not run yet and an attempt is due.
-    async fn converge(&mut self) {
+    async fn converge(&mut self, is_controller_reachable: bool) {
         let Some(target) = self.desired.target() else { return };
         let (marker, verified) = (self.dpu.marker(), self.dpu.is_verified());
         let known = KnownState {
@@ -278,8 +278,8 @@ impl Agent {
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
         let before = FormerState { marker, verified, applied: &self.applied };
         let (site, settings) = (&mut self.site, &self.settings);
-        let up = uplinks_up(settings).await;
-        let prove = async |time| prove(site, settings, &up, time).await;
+        let baseline = Baseline::take(settings, is_controller_reachable).await;
+        let prove = async |time| prove(site, settings, &baseline, time).await;
         match apply(plan, target, &before, settings, prove).await {
             Ok(done) => {
                 let versions = done.marker.versions.as_ref();

@@ -1,28 +1,44 @@
-//! Proves that a change on trial leaves the DPU connected: the same uplinks are up and the controller responds.
+//! Proves that a change on trial leaves the DPU as connected as it was: to its switches, the overlay and the controller.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::time::Duration;
 
 use types::steady_now;
 
-use crate::{Settings, controller::Site, hbn::pause, health::established_uplinks};
+use crate::{
+    Settings,
+    controller::Site,
+    hbn::pause,
+    health::{Peering, peering},
+};
 
-/// Uplinks whose session is up before a change, and must be up after it.
-pub(crate) async fn uplinks_up(settings: &Settings) -> BTreeSet<String> {
-    if settings.hbn.confirm.is_zero() {
-        return BTreeSet::new();
-    }
-    established_uplinks(settings).await
+/// What works before a change, and must work after it.
+#[derive(Debug, Default)]
+pub(crate) struct Baseline {
+    peering: Peering,
+    /// The controller responds, on a way that NVUE configures.
+    has_controller: bool,
 }
 
-/// Waits until the DPU has reached the site as before for a while: the same uplinks are up and the controller responds.
-/// One good sample proves little, as NVUE reports a change as applied before HBN has programmed it.
+impl Baseline {
+    /// What works now. `is_controller_reachable` is what this pass's poll has found.
+    pub(crate) async fn take(settings: &Settings, is_controller_reachable: bool) -> Self {
+        if settings.hbn.confirm.is_zero() {
+            return Self::default();
+        }
+        let has_controller = is_controller_reachable && settings.rpc.vrf.is_none();
+        Self { peering: peering(settings).await, has_controller }
+    }
+}
+
+/// Waits until all of the baseline has worked for a while. One good sample proves little, as NVUE reports a change as
+/// applied before HBN has programmed it.
 ///
 /// # Errors
 /// What was missing last, when `time` has passed.
 pub(crate) async fn prove(
     site: &mut Site,
     settings: &Settings,
-    before: &BTreeSet<String>,
+    before: &Baseline,
     time: Duration,
 ) -> Result<(), String> {
     const PAUSE: Duration = Duration::from_millis(500);
@@ -45,11 +61,14 @@ pub(crate) async fn prove(
     }
 }
 
-async fn sample(site: &mut Site, settings: &Settings, before: &BTreeSet<String>) -> Result<(), String> {
-    let up = if before.is_empty() { BTreeSet::new() } else { established_uplinks(settings).await };
-    let missing: Vec<&str> = before.difference(&up).map(String::as_str).collect();
-    if !missing.is_empty() {
-        return Err(format!("no BGP session on {}", missing.join(", ")));
+async fn sample(site: &mut Site, settings: &Settings, before: &Baseline) -> Result<(), String> {
+    if before.peering != Peering::default()
+        && let Some(loss) = before.peering.loss(&peering(settings).await)
+    {
+        return Err(loss);
     }
-    site.responds().await.map_err(|why| format!("the controller does not answer: {why}"))
+    if before.has_controller {
+        site.responds().await.map_err(|why| format!("the controller does not answer: {why}"))?;
+    }
+    Ok(())
 }

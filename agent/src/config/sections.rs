@@ -117,7 +117,7 @@ pub struct HbnSection {
     /// Time within which the agent confirms a change; NVUE rolls back by itself if it does not. 0: apply at once.
     #[serde(rename = "confirm_secs", deserialize_with = "seconds_or_none")]
     pub confirm: Duration,
-    /// How long the uplinks and the controller must stay reachable before a change is confirmed; at most a quarter of
+    /// How long BGP sessions and the controller must stay up before a change is confirmed; at most a quarter of
     /// `confirm_secs`.
     #[serde(rename = "steady_secs", deserialize_with = "seconds_or_none")]
     pub steady: Duration,

@@ -72,8 +72,36 @@ pub(crate) fn judge(reading: &BgpReading, expected: &Expectations, findings: &mu
     findings.success(Probe::BgpStats, None);
 }
 
+/// The sessions that connect a DPU to the site.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Peering {
+    uplinks: BTreeSet<String>,
+    /// An EVPN session is up. Any will do, since a change may replace the route servers.
+    has_evpn: bool,
+}
+
+impl Peering {
+    pub(super) fn of(reading: &BgpReading, uplinks: &[String]) -> Self {
+        let BgpReading::Summary(summary) = reading else { return Self::default() };
+        let evpn = Sessions::of(summary, Family::L2VpnEvpn);
+        // An unknown session is one of several, of which some work.
+        let works = |peer: &BgpPeer| !matches!(evpn.session(&peer.name), Session::Faulty(_));
+        let has_evpn = evpn.table.is_some_and(|table| table.peers.iter().any(works));
+        Self { uplinks: established(reading, uplinks), has_evpn }
+    }
+
+    /// What `later` lacks of this, if anything.
+    pub(crate) fn loss(&self, later: &Self) -> Option<String> {
+        let missing: Vec<&str> = self.uplinks.difference(&later.uplinks).map(String::as_str).collect();
+        if !missing.is_empty() {
+            return Some(format!("no BGP session on {}", missing.join(", ")));
+        }
+        (self.has_evpn && !later.has_evpn).then(|| "no EVPN session is left; check the route servers".to_owned())
+    }
+}
+
 /// The uplinks whose IPv4 session is up.
-pub(crate) fn established(reading: &BgpReading, uplinks: &[String]) -> BTreeSet<String> {
+fn established(reading: &BgpReading, uplinks: &[String]) -> BTreeSet<String> {
     let BgpReading::Summary(summary) = reading else { return BTreeSet::new() };
     let sessions = Sessions::of(summary, Family::Ipv4Unicast);
     uplinks.iter().filter(|uplink| matches!(sessions.session(uplink), Session::Up)).cloned().collect()

@@ -14,6 +14,7 @@ mod uplinks;
 use std::collections::BTreeSet;
 
 use bgp::BgpReading;
+pub(crate) use bgp::Peering;
 pub(crate) use findings::{Findings, Severity};
 pub use findings::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES};
 pub(crate) use nv_sessions::NEIGHBORS;
@@ -126,10 +127,10 @@ pub(crate) async fn check_once(settings: &Settings, findings: &mut Findings) {
     }
 }
 
-/// Names of the uplinks whose session is up.
-pub(crate) async fn established_uplinks(settings: &Settings) -> BTreeSet<String> {
+/// The sessions that are up now.
+pub(crate) async fn peering(settings: &Settings) -> Peering {
     let uplinks = settings.environment().uplinks_of_any_version();
-    bgp::established(&ProbeRunner { settings }.sessions(&Expectations::default()).await, &uplinks)
+    Peering::of(&ProbeRunner { settings }.sessions(&Expectations::default()).await, &uplinks)
 }
 
 /// Runs the commands of probes.

@@ -9,6 +9,7 @@ mod capturing;
 mod hostile_templates;
 mod installing;
 mod looking;
+mod lost_controller;
 mod metadata;
 mod notifications;
 mod process;

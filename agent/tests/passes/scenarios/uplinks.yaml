@@ -34,6 +34,31 @@
       dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.13/32] } }
       then: { error: no BGP session on p0_if, reported: V2 }
 
+- scenario: a change must leave an EVPN session
+  cases:
+    - by vtysh: { hbn: {} }
+      by nv: { hbn: { vtysh: [] } }
+    - over the uplinks: { servers: [] }
+      with a route server: { servers: [192.0.2.250] }
+  settings: { hbn: $hbn }
+  steps:
+    - controller: { like: V2, change: { /route_servers: $servers } }
+      dpu: { bgp: { peers: { 192.0.2.55: Connect } } }
+      then: { reported: V2, alerts: [] }
+    - controller: { like: V3, change: { /route_servers: [192.0.2.55] } }
+      then: { error: [no EVPN session is left, the previous configuration is back], reported: V2, runs: V2 }
+    # One that answers is enough, also if it is new.
+    - controller: { like: V4, change: { /route_servers: [192.0.2.55, 192.0.2.251] } }
+      then: { reported: V4, runs: V4, alerts: [BgpPeeringRouteServer 192.0.2.55] }
+
+- scenario: a route server that was down before a change need not be up after it
+  steps:
+    - controller: { like: V2, change: { /route_servers: [192.0.2.250] } }
+      then: { reported: V2 }
+    - controller: { like: V3, change: { /route_servers: [192.0.2.250] } }
+      dpu: { bgp: { peers: { 192.0.2.250: Connect } } }
+      then: { reported: V3, runs: V3, alerts: [BgpPeeringRouteServer 192.0.2.250] }
+
 - scenario: the site is told that BGP is not checked
   start: nothing
   cases:
