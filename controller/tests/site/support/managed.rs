@@ -122,6 +122,13 @@ impl ManagedSite {
         Self { vendors, ..Self::on(store, Vec::new(), database, Some(shipped_pack()), 0).await }
     }
 
+    /// One host without DPUs and without a BMC.
+    pub(crate) async fn without_dpus(state: &str) -> Self {
+        let mut new = new_hosts(1);
+        (new[0].dpus, new[0].state) = (Vec::new(), state.into());
+        Self::of_hosts(&new, Vec::new()).await
+    }
+
     /// The same as `start`, with seconds that power needs to drain.
     pub(crate) async fn with_drain(hosts: usize, state: &str, drain: u64) -> Self {
         Self::of_pack(Database::sqlite(), shipped_pack(), hosts, state, drain).await
@@ -299,6 +306,7 @@ impl ManagedSite {
         .await;
     }
 
+    /// Waits until something holds of a host in the database, and calls see that commit too.
     pub(crate) async fn until(&self, n: usize, what: &str, holds: impl Fn(&HostRecord) -> bool) {
         let reached = until(what, PATIENCE, async || Ok(holds(&self.record(n).await).then_some(()))).await;
         if let Err(error) = reached {
@@ -307,6 +315,12 @@ impl ManagedSite {
             let (state, why) = (life.state, life.outcome);
             panic!("{error:#}: {state} {why:?}\nby way of {path:#?}\nfindings {findings:#?}\nactions {actions:#?}");
         }
+        // Calls are answered from memory, which has a commit a moment after the database.
+        super::eventually("memory to have the commit", async || {
+            let cached = self.store.cached().await.unwrap().host(&host(n));
+            cached.is_some_and(|record| holds(&record)) || !holds(&self.record(n).await)
+        })
+        .await;
     }
 
     /// Waits until an action is in a host's journal, whatever became of it.
