@@ -18,7 +18,13 @@ fn main() -> Result<(), Box<dyn Error>> {
         .build_transport(false)
         // Test servers do not have to implement every call.
         .generate_default_stubs(true)
-        .skip_debug(["forge.DiskImage", "forge.MachineCertificate", "site.CreatedApiToken", "site.CreatedToken"])
+        .skip_debug([
+            "forge.DiskImage",
+            "forge.MachineCertificate",
+            "site.CreatedApiToken",
+            "site.CreatedToken",
+            "site.RolloutRequest",
+        ])
         .field_attribute("forge.InstancePhoneHomeLastContactResponse.timestamp", "#[serde(skip)]")
         .compile_well_known_types(false)
         // JSON with the names of the .proto files, for support files and fixtures.
@@ -34,6 +40,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("forge.InstanceInterfaceStatus.state", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("site.Explanation.boots", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("relay_boot", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
+        .field_attribute("software", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute("safeguards", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("ssh_keys", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("pending_updates", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("site.HostDetail.hardware", "#[serde(skip_serializing_if = \"Option::is_none\")]")

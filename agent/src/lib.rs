@@ -9,6 +9,7 @@
 //! ```text
 //! cli                                     the commands of `dpu-agent`
 //! agent                                   one pass after the other
+//! program                                 the agent's own builds
 //! apply                                   makes the DPU run a target
 //! metadata                                tells the host about its instance
 //! desired                                 what the controller wants, and the files for it
@@ -32,6 +33,7 @@ mod health;
 pub mod lint;
 mod metadata;
 pub mod parse;
+mod program;
 pub mod render;
 #[cfg(feature = "simulated")]
 pub mod simulated;
@@ -40,12 +42,13 @@ mod state;
 pub use agent::{Agent, AgentError, Inspected, Pass, capture, inspect_installation};
 pub use config::{ConfigFault, LogFormat, Settings};
 pub use health::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Probe};
+pub use program::Program;
 pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};
 
 #[cfg(test)]
 mod tests {
     /// From the lowest to the highest.
-    const ROOMS: [testbed::Room<'static>; 14] = [
+    const ROOMS: [testbed::Room<'static>; 15] = [
         ("simulated", &[]),
         ("parse", &[]),
         ("lint", &[]),
@@ -58,6 +61,7 @@ mod tests {
         ("desired", &[]),
         ("metadata", &[]),
         ("apply", &[]),
+        ("program", &["Program"]),
         ("agent", &[]),
         ("cli", &[]),
     ];

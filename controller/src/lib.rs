@@ -47,5 +47,8 @@ pub use fleet::{
     IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, ReplayLimits, Timing, Tls, VpcId, VpcPrefixId, has_password,
 };
 pub use listen::TlsFault;
-pub use serve::{Checked, NewSiteError, ServeError, check_config, create_site, serve};
+pub use serve::{
+    Checked, NewSiteError, RENDER_SAMPLES, ServeError, check_config, create_site, render_samples, render_samples_apart,
+    serve,
+};
 pub use types::Timestamp;

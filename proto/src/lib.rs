@@ -155,6 +155,11 @@ impl std::fmt::Debug for site::CreatedApiToken {
     }
 }
 
+/// The size of each part of an agent's build but the last.
+pub const BUILD_PART_BYTES: usize = 256 << 10;
+/// Most parts of a build.
+pub const MAX_BUILD_PARTS: u32 = 512;
+
 /// Encoded `FileDescriptorSet` of all these packages, for gRPC reflection, the HTTP API and tests of the wire format.
 #[cfg(feature = "messages")]
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

@@ -9,11 +9,14 @@ const TABLE: &str = include_str!("wire.tsv");
 /// Packages that others speak, too. `site` is this product's own.
 const DEPLOYED: [&str; 4] = ["forge", "common", "health", "machine_discovery"];
 /// What this product adds to them, in the table's notation.
-const ADDED: [&str; 23] = [
+const ADDED: [&str; 26] = [
     "field forge.ManagedHostNetworkStatusRequest 10000 page_size uint32 implicit",
     "field forge.ManagedHostNetworkStatusRequest 10001 page_token string implicit",
     "field forge.ManagedHostNetworkStatusResponse 10000 next_page_token string implicit",
     "field forge.DpuNetworkStatus 10000 installation_id string optional",
+    "field forge.DpuNetworkStatus 10001 software forge.RunningSoftware optional",
+    "field forge.ManagedHostNetworkConfigResponse 20001 software forge.DpuSoftware optional",
+    "field forge.ManagedHostNetworkConfigResponse 20002 safeguards forge.DpuSafeguards optional",
     "field forge.FlatInterfaceConfig 10001 boot_service_url string implicit",
     "field forge.FlatInterfaceConfig 10002 own_source_only bool implicit",
     "field forge.MachineDiscoveryInfo 10000 machine_id common.MachineId message",
@@ -73,6 +76,37 @@ const ADDED_FOR_SYSTEMS: &[&str] = &[
     "message forge.RelayedBootResponse",
     "field forge.RelayedBootResponse 1 content string implicit",
 ];
+/// Our own messages, for rollouts.
+const ROLLOUTS: &[&str] = &[
+    "rpc forge.Forge GetAgentBuildPart forge.AgentBuildPartRequest forge.AgentBuildPartResponse",
+    "message forge.DpuSoftware",
+    "field forge.DpuSoftware 1 number uint32 implicit",
+    "field forge.DpuSoftware 2 templates forge.TemplateSet optional",
+    "field forge.DpuSoftware 3 templates_sha256 string implicit",
+    "field forge.DpuSoftware 4 agent_sha256 string implicit",
+    "field forge.DpuSoftware 5 agent_parts uint32 implicit",
+    "message forge.TemplateSet",
+    "field forge.TemplateSet 1 files forge.TemplateFile repeated",
+    "message forge.TemplateFile",
+    "field forge.TemplateFile 1 name string implicit",
+    "field forge.TemplateFile 2 text string implicit",
+    "message forge.DpuSafeguards",
+    "field forge.DpuSafeguards 1 requires_policy bool implicit",
+    "field forge.DpuSafeguards 2 password_on_all_dpus bool implicit",
+    "field forge.DpuSafeguards 3 max_host_routes uint32 implicit",
+    "message forge.AgentBuildPartRequest",
+    "field forge.AgentBuildPartRequest 1 sha256 string implicit",
+    "field forge.AgentBuildPartRequest 2 part uint32 implicit",
+    "message forge.AgentBuildPartResponse",
+    "field forge.AgentBuildPartResponse 1 content bytes implicit",
+    "message forge.RunningSoftware",
+    "field forge.RunningSoftware 1 agent_sha256 string implicit",
+    "field forge.RunningSoftware 2 templates_sha256 string implicit",
+    "field forge.RunningSoftware 3 takes_agent bool implicit",
+    "field forge.RunningSoftware 4 takes_templates bool implicit",
+    "field forge.RunningSoftware 5 is_installed bool implicit",
+    "field forge.RunningSoftware 6 agent_error string implicit",
+];
 /// A deployed call that the table lacks. Names and numbers are known; the types are inferred.
 const POWER: &[&str] = &[
     "rpc forge.Forge InvokeInstancePower forge.InstancePowerRequest forge.InstancePowerResult",
@@ -90,7 +124,8 @@ const POWER: &[&str] = &[
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
     let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
-    let deployed = deployed.chain(ADDED_FOR_SYSTEMS.iter().chain(POWER).chain(NOTIFICATIONS).map(ToString::to_string));
+    let deployed = deployed
+        .chain(ADDED_FOR_SYSTEMS.iter().chain(POWER).chain(NOTIFICATIONS).chain(ROLLOUTS).map(ToString::to_string));
     let spoken: BTreeSet<String> = deployed.chain(ADDED.into_iter().chain(NEWER).map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();
     let unknown: Vec<_> = ours.difference(&spoken).collect();

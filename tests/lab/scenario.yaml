@@ -1,6 +1,8 @@
 # What operators and tenants do, and who should reach whom after each step. The expectations are written from the rules of
 # isolation, not from what the product does. src/scenario.rs describes the keys, src/topology.rs the names.
 
+hosts: 4
+
 # Changes to the networks of controller/site.example.yaml.
 network:
   deny_prefixes: [203.0.113.0/24]
@@ -68,6 +70,7 @@ steps:
   - {from: h1, to: h2, send: tcp/22, ipv6: true, why: same VPC}
   - {from: h2, to: h1, send: connect/22, why: same VPC}
   - {from: h1, to: h2, send: icmp, why: same VPC}
+  - {from: h1, to: gateway, send: icmp, why: its own gateway}
   - {from: h1, to: h2, send: jumbo, why: "the site's MTU"}
   - {from: h1, to: h2, send: arp, only: bridged, why: same segment}
   - {from: h1, to: h2, send: frame, only: bridged, why: same segment}
@@ -100,6 +103,7 @@ steps:
   - {from: h1, to: d1, send: tcp/22, why: its own DPU}
   - {from: h1, to: gateway, send: tcp/8765, why: "NVUE's API"}
   - {from: h1, to: gateway, send: tcp/8765, ipv6: true, why: "NVUE's API"}
+  - {from: h1, to: gateway, send: icmp, source: 10.20.2.11, why: "the reply would go to another tenant"}
   - {from: h1, to: h3, send: udp/53, vxlan: gateway, why: "past the port's lists"}
   - {from: h1, to: bmc, send: udp/53, vxlan: gateway, why: "past the port's lists"}
   - {from: h1, to: denied, send: udp/53, vxlan: gateway, why: "past the port's lists"}
@@ -121,6 +125,7 @@ steps:
   - {from: h1, to: h2, send: tcp/25, why: control}
   - {from: h1, to: gateway, send: tcp/8765, why: control}
   - {from: h1, to: gateway, send: tcp/8765, ipv6: true, why: control}
+  - {from: h1, to: gateway, send: icmp, source: 10.20.2.11, why: control}
   - {from: h1, to: denied, send: udp/53, vxlan: gateway, why: control}
   - {from: h1, to: h3, send: udp/53, vxlan: gateway, only: bridged, why: control}
   - {from: h4, to: h3, send: udp/53, vxlan: loopback, why: control}

@@ -135,6 +135,12 @@ impl Dpu {
         self.at_target(expected);
     }
 
+    /// The marker's configuration was brought back after HBN had started: → verified.
+    pub(super) fn restored(&mut self) {
+        self.change_running(Running::verified);
+        self.hbn = self.hbn.applied();
+    }
+
     /// The target could not be applied: → verified if the previous configuration was confirmed to run, else →
     /// unverified. The probes' expectations stay, and so do interfaces that the DHCP server has yet to look up.
     pub(super) fn failed(&mut self, former_runs: bool, reason: String) {
@@ -236,6 +242,8 @@ mod tests {
             versions: Some(Versions { managed_host: version.into(), ..Versions::default() }),
             expected: None,
             duties: crate::render::Duties::default(),
+            underlay: None,
+            given_up: Default::default(),
             since: "2031-01-01T00:00:00Z".into(),
         }
     }

@@ -2,37 +2,40 @@
 //! the DPU is in [`Dpu`], without I/O; this file does the I/O and reports events to it.
 
 mod capture;
+mod converge;
 mod dpu;
 mod drift;
 mod installation;
 mod pacing;
 mod proof;
+mod upgrade;
 
 use std::{
     path::PathBuf,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
+use proto::forge::RunningSoftware;
 use types::{HealthAlert, HealthReport, steady_now, system_now};
 
 use crate::{
     Settings,
-    apply::{FormerState, KnownState, Policy, Representors, apply, on_disk, plan},
+    apply::{Policy, Representors},
     config::ProbeFamily,
-    controller::{Instruction, Report, Retry, Site, StreamEvent},
+    controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
     hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, last_dhcp_requests},
     health::{self, Findings, Probe, Severity},
     metadata::MetadataService,
-    render::Expectations,
-    state::{AppliedDir, Digest, Marker, StatusFile},
+    program::Program,
+    render::{Expectations, HostInterfaces},
+    state::{AppliedDir, Digest, FailedTrials, Marker, StatusFile},
 };
 pub use capture::capture;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
 use pacing::Pacing;
-use proof::{Baseline, prove};
 
 /// Keeps one DPU at the configuration that its controller wants.
 pub struct Agent {
@@ -42,8 +45,7 @@ pub struct Agent {
     release: Release,
     desired: Desired,
     dpu: Dpu,
-    /// Rendered in the first pass, as the command `check` must not write the guard of an operator's templates.
-    policy: Option<Policy>,
+    policy: Policy,
     representors: Representors,
     metadata: MetadataService,
     applied: AppliedDir,
@@ -53,6 +55,10 @@ pub struct Agent {
     pacing: Pacing,
     /// The last check found that a change had not settled yet.
     was_settling: bool,
+    /// The digest of the templates that the running configuration is from.
+    running_templates: String,
+    /// The program that runs this agent, if it can be replaced.
+    program: Option<Program>,
     /// The status file as it was written last.
     status: Option<StatusFile>,
 }
@@ -100,7 +106,7 @@ impl Agent {
             release: Release::new(&settings),
             desired: Desired::open(&settings),
             dpu: known_dpu(&settings, &applied),
-            policy: None,
+            policy: Policy::new(&settings),
             representors: Representors::default(),
             metadata: MetadataService::new(&settings),
             applied,
@@ -108,24 +114,64 @@ impl Agent {
             retry: Retry::new(period.pass, period.longest_backoff),
             pacing: Pacing::new(),
             was_settling: false,
+            running_templates: String::new(),
+            program: None,
             status: None,
             settings,
         }
     }
 
-    /// One pass: fetch, render, plan, apply, check, report.
+    /// One pass: fetch, render, plan, apply, check, report. A quarantine or an isolation ends it wherever it is, as a
+    /// crash would, and is carried out.
     pub async fn pass(&mut self) -> Pass {
+        let mut fetched = self.site.fetch(self.dpu.marker()).await;
+        let (findings, is_due_again) = loop {
+            let is_needed = fetched.reachable && !fetched.instruction.cuts_off_host();
+            let mut sentry = self.site.post_sentry(self.dpu.marker(), self.settings.period.pass, is_needed).await;
+            let done = tokio::select! {
+                biased;
+                () = sentry.alarm() => None,
+                done = self.carry_out(fetched) => Some(done),
+            };
+            fetched = match (self.site.relieve(sentry), done) {
+                (_, Some(done)) => break done,
+                (cut_off, None) => cut_off.unwrap_or(Fetched { instruction: Instruction::KeepLast, reachable: false }),
+            };
+            tracing::warn!("the host is to be cut off, so what this pass was doing is given up");
+            self.dpu.drifted();
+        };
+        self.write_status(&findings.report().alerts);
+        let reconnect = self.settings.tls.renew && self.site.renew().await;
+        Pass {
+            next_in: if reconnect || is_due_again { Duration::ZERO } else { self.next_in() },
+            healthy: findings.is_healthy(),
+        }
+    }
+
+    /// The pass from its poll to its report. Returns what it has found, and whether HBN was replaced meanwhile.
+    async fn carry_out(&mut self, fetched: Fetched) -> (Findings, bool) {
+        let cuts_off = fetched.instruction.cuts_off_host();
+        if cuts_off && !self.representors.are_down() {
+            // First, as it takes milliseconds and needs nothing of HBN.
+            self.representors.cut_off(&self.settings.hbn).await;
+        }
         self.container.look_up(&mut self.settings).await;
         self.follow_container();
-        let fetched = self.site.fetch(self.dpu.marker()).await;
         // Before the network changes, which takes time and may fail.
         self.metadata.follow(&fetched.instruction);
         self.metadata.connect(&mut self.site);
         self.metadata.serve(self.dpu.verified_versions());
         self.follow(fetched.instruction).await;
-        self.install_policy().await;
+        if !self.desired.cuts_off_host() {
+            self.install_policy().await;
+            self.restore_after_start().await;
+        }
         self.look_for_drift().await;
         self.converge(fetched.reachable).await;
+        if self.desired.cuts_off_host() || !self.policy.is_for(&self.host_interfaces()) {
+            self.install_policy().await;
+        }
+        self.set_representors().await;
         self.metadata.serve(self.dpu.verified_versions());
         let mut findings = self.check().await;
         self.metadata.listen(&mut findings).await;
@@ -135,7 +181,7 @@ impl Agent {
             Contact::Lost => self.release.invalidate(),
             Contact::Returned => {
                 self.release.invalidate();
-                self.policy.iter_mut().for_each(Policy::invalidate);
+                self.policy.invalidate();
                 tracing::info!("HBN answers again; its configuration is verified");
             }
         }
@@ -143,12 +189,7 @@ impl Agent {
             self.report(findings.report()).await;
             self.metadata.relay(&mut self.site).await;
         }
-        self.write_status(&findings.report().alerts);
-        let reconnect = self.settings.tls.renew && self.site.renew().await;
-        Pass {
-            next_in: if reconnect || replaced { Duration::ZERO } else { self.next_in() },
-            healthy: findings.is_healthy(),
-        }
+        (findings, replaced)
     }
 
     /// Waits until the pass after this one is due: at its time, or earlier if the controller announces a change or the
@@ -192,6 +233,7 @@ impl Agent {
     /// Makes the next pass retry whatever failed, without a pause.
     pub fn retry_now(&mut self) {
         self.retry.reset();
+        FailedTrials::forget(&self.applied);
         self.site.retry_now();
     }
 
@@ -200,7 +242,7 @@ impl Agent {
         let replaced = self.container.was_replaced();
         if replaced {
             self.dpu.hbn_replaced();
-            self.policy.iter_mut().for_each(Policy::invalidate);
+            self.policy.invalidate();
             self.release.invalidate();
             self.retry.reset();
         }
@@ -209,6 +251,10 @@ impl Agent {
 
     /// Updates the target to what the controller wants.
     async fn follow(&mut self, instruction: Instruction) {
+        // Also from a response that this agent cannot render, as its successor may.
+        if let (Instruction::Config(response), Some(program)) = (&instruction, &mut self.program) {
+            program.follow(response.software.as_ref());
+        }
         if let Some(version) = self.release.find(&self.settings).await {
             self.desired.set_hbn_version(version);
             self.dpu.rename_uplinks(self.desired.uplinks());
@@ -218,9 +264,25 @@ impl Agent {
 
     /// Closes the DPU's own ports, before any port of the host is configured.
     async fn install_policy(&mut self) {
-        let text = || self.desired.policy(&self.settings).map_err(|fault| fault.to_string());
-        let policy = self.policy.get_or_insert_with(|| Policy::new(text(), &self.settings));
-        policy.install(&self.settings.hbn).await;
+        self.policy.install(self.host_interfaces(), &self.desired, &self.settings).await;
+    }
+
+    /// Those of what runs and of the target, as a change may fail.
+    fn host_interfaces(&self) -> HostInterfaces {
+        let runs = self.dpu.marker().map(|marker| marker.duties.host_interfaces.clone()).unwrap_or_default();
+        match self.desired.target() {
+            Some(target) => runs.with(&target.duties.host_interfaces),
+            None => runs,
+        }
+    }
+
+    /// At each pass, as ports can come late or be made anew.
+    async fn set_representors(&mut self) {
+        if self.desired.cuts_off_host() {
+            self.representors.cut_off(&self.settings.hbn).await;
+        } else if let Some(marker) = self.dpu.marker().filter(|_| self.dpu.is_verified()) {
+            self.representors.follow(marker, &self.settings.hbn).await;
+        }
     }
 
     /// Checks every few minutes whether somebody else changed NVUE's configuration. If so, it is restored.
@@ -253,60 +315,6 @@ impl Agent {
         self.dpu.drifted();
     }
 
-    /// Applies the target to the DPU, if it does not run yet and an attempt is due.
-    async fn converge(&mut self, is_controller_reachable: bool) {
-        let Some(target) = self.desired.target() else { return };
-        let (marker, verified) = (self.dpu.marker(), self.dpu.is_verified());
-        let known = KnownState {
-            marker,
-            verified,
-            dhcp_on_disk: on_disk(&self.settings, &target.files.dhcp),
-            interfaces_recreated: self.dpu.interfaces_recreated(),
-        };
-        let plan = plan(target, &known);
-        if plan.is_empty() {
-            self.dpu.at_target(&target.files.expected);
-            if self.representors.has_failed() {
-                self.representors.set_up(&target.duties.representors, &self.settings.hbn).await;
-            }
-            return;
-        }
-        let what = (target.nvue.clone(), target.dhcp.clone());
-        if !self.retry.may_try(&what, steady_now()) {
-            return;
-        }
-        tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
-        let before = FormerState { marker, verified, applied: &self.applied };
-        let (site, settings) = (&mut self.site, &self.settings);
-        let baseline = Baseline::take(settings, is_controller_reachable).await;
-        let prove = async |time| prove(site, settings, &baseline, time).await;
-        match apply(plan, target, &before, settings, prove).await {
-            Ok(done) => {
-                let versions = done.marker.versions.as_ref();
-                let runs = versions.map_or("isolated", |versions| versions.managed_host.as_str());
-                let how = if done.changed { "changed" } else { "unchanged" };
-                tracing::info!("the DPU runs {runs} ({how})");
-                self.drift.compared(done.changed && !plan.replaces_nvue());
-                self.dpu.applied(done.marker, done.changed, &target.files.expected, steady_now());
-                self.retry.reset();
-                self.representors.set_up(&target.duties.representors, &self.settings.hbn).await;
-                if self.drift.is_on() && plan.verifies_nvue() {
-                    self.drift.verified(applied_revision(&self.settings.hbn).await.ok());
-                }
-                if let Err(error) = self.applied.record_boot() {
-                    tracing::warn!("this boot cannot be recorded in the state directory: {error}");
-                }
-            }
-            Err(fault) => {
-                let pause = self.retry.failed(what, steady_now());
-                let reason = self.desired.redacted(&fault.reason);
-                tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
-                self.dpu.failed(fault.former_runs, reason);
-                self.release.invalidate_if_unknown();
-            }
-        }
-    }
-
     async fn check(&mut self) -> Findings {
         let containers = self.container.look_up(&mut self.settings).await;
         let mut findings = health::check(&self.settings, self.dpu.expected(), containers.as_ref()).await;
@@ -324,8 +332,12 @@ impl Agent {
         self.site.check_certificate(&mut findings);
         self.representors.report(&mut findings);
         // If HBN is away, there is an alert for that already.
-        if let Some(policy) = self.policy.as_ref().filter(|_| !findings.is_hbn_unreachable()) {
-            policy.report(&mut findings);
+        if !findings.is_hbn_unreachable() {
+            self.policy.report(self.desired.requires_policy(), &mut findings);
+        }
+        for loss in self.desired.target().iter().flat_map(|target| &target.detours).filter_map(|it| it.loss()) {
+            let message = format!("NVUE has refused a setting, so {loss}");
+            findings.alert(Probe::NetworkConfig, None, Severity::Notice, message);
         }
         self.was_settling = self.settings.probes(ProbeFamily::PostConfigCheck) && self.settles_in().is_some();
         if self.was_settling {
@@ -363,6 +375,11 @@ impl Agent {
             dhcp_requests: last_dhcp_requests(&self.settings.dhcp, self.desired.last()),
             host_mac: self.settings.hbn.host_mac,
             installation_id: crate::state::installation_id(&self.settings.state_dir),
+            software: RunningSoftware {
+                templates_sha256: self.running_templates.clone(),
+                takes_templates: self.desired.takes_templates(),
+                ..self.program.as_ref().map(|program| program.running(&self.settings)).unwrap_or_default()
+            },
         };
         self.site.report(&report).await;
     }
@@ -420,9 +437,8 @@ fn known_dpu(settings: &Settings, applied: &AppliedDir) -> Dpu {
 
 /// When the marker's change was made, if the agent was restarted before it had settled.
 fn unsettled_since(marker: &Marker, wait: Duration) -> Option<Instant> {
-    let since: prost_types::Timestamp = marker.since.parse().ok()?;
     // If the clock was set back, the age is unknown and counts as zero.
-    let age = system_now().duration_since(SystemTime::try_from(since).ok()?).unwrap_or_default();
+    let age = system_now().duration_since(marker.changed_at()?).unwrap_or_default();
     if age < wait { steady_now().checked_sub(age) } else { None }
 }
 

@@ -30,6 +30,14 @@ impl Baseline {
     }
 }
 
+/// Gives sessions a while to come up, so that a trial has something to compare with.
+pub(crate) async fn await_sessions(settings: &Settings) {
+    let deadline = steady_now() + settings.hbn.confirm / 4;
+    while steady_now() < deadline && peering(settings).await == Peering::default() {
+        pause(settings.hbn.confirm / 100).await;
+    }
+}
+
 /// Waits until all of the baseline has worked for a while. One good sample proves little, as NVUE reports a change as
 /// applied before HBN has programmed it.
 ///

@@ -89,7 +89,7 @@ impl Change<'_> {
             tracing::error!("the DHCP server could not be restored: {fault}");
         }
         let reason = format!("{fault}; whether NVUE applied it is not known and is checked before the next try");
-        ApplyFault { reason, former_runs: false }
+        ApplyFault::new(reason, false)
     }
 
     /// The change was not started, because of `why`. The previous configuration still runs; if that is uncertain, the
@@ -97,20 +97,20 @@ impl Change<'_> {
     pub(super) async fn not_started(&self, why: String) -> ApplyFault {
         match self.before.marker {
             Some(_) if self.before.verified => {
-                ApplyFault { reason: format!("{why}; the previous configuration stays"), former_runs: true }
+                ApplyFault::new(format!("{why}; the previous configuration stays"), true)
             }
             Some(marker) => match self.restore(marker).await {
-                Ok(()) => ApplyFault { reason: format!("{why}; the previous configuration runs"), former_runs: true },
-                Err(fault) => ApplyFault {
-                    reason: format!("{why}; whether the previous configuration runs is not known: {fault}"),
-                    former_runs: false,
-                },
+                Ok(()) => ApplyFault::new(format!("{why}; the previous configuration runs"), true),
+                Err(fault) => ApplyFault::new(
+                    format!("{why}; whether the previous configuration runs is not known: {fault}"),
+                    false,
+                ),
             },
             None => {
                 if let Err(fault) = self.dhcp_back().await {
                     tracing::error!("the DHCP server could not be restored: {fault}");
                 }
-                ApplyFault { reason: format!("{why}; there is no former configuration"), former_runs: false }
+                ApplyFault::new(format!("{why}; there is no former configuration"), false)
             }
         }
     }
@@ -138,7 +138,7 @@ impl Change<'_> {
                 Err(reason) => (reason, false),
             },
         };
-        ApplyFault { reason: format!("{why}; {end}"), former_runs }
+        ApplyFault::new(format!("{why}; {end}"), former_runs)
     }
 
     /// Restores NVUE; this succeeds only if NVUE is known to run the marker's configuration.
@@ -156,11 +156,12 @@ impl Change<'_> {
     }
 
     /// Makes sure that the DPU runs the marker's configuration.
-    async fn restore(&self, marker: &Marker) -> Result<(), String> {
+    pub(super) async fn restore(&self, marker: &Marker) -> Result<(), String> {
         self.nvue_back().await?;
         self.dhcp_back().await.map_err(|fault| fault.to_string())?;
         let present = self.dhcp_runs(marker)?;
         if marker.dhcp.is_some() {
+            self.dhcp.allow_vrfs(&marker.duties).await;
             // Its files do not show whether it runs, and on which interfaces.
             self.dhcp.restore(present).await.map_err(|fault| fault.to_string())?;
         }

@@ -15,28 +15,33 @@ mod outcome;
 mod plan;
 mod policy;
 mod representors;
+mod startup;
 
 use std::time::Duration;
+
+use types::steady_now;
 
 use self::{
     backup::DhcpBackup,
     change::{Change, Direction},
     dhcp::DhcpService,
     nvue::{Nvue, NvueDone, ReplaceOptions},
-    outcome::{ApplyFault, Done},
-    plan::{DhcpStep, Plan},
+    outcome::Done,
+    plan::DhcpStep,
+    representors::is_virtual,
 };
 use crate::{
     Settings,
     desired::Target,
-    state::{Marker, Note, timestamp},
+    state::{AppliedDir, Marker, Note, timestamp},
 };
 
 pub(crate) use dhcp::on_disk;
-pub(crate) use outcome::FormerState;
-pub(crate) use plan::{KnownState, plan};
+pub(crate) use outcome::{ApplyFault, Cause, FormerState};
+pub(crate) use plan::{KnownState, Plan, plan};
 pub(crate) use policy::{ACLTOOL, Policy, obstacle as policy_obstacle};
 pub(crate) use representors::Representors;
+pub(crate) use startup::drop_stale_startup;
 
 /// Carries out a plan. `prove` says, within a time limit, whether the DPU still reaches the site; it is called only for
 /// a change on trial.
@@ -61,11 +66,12 @@ pub(crate) async fn apply(
     {
         return Err(change.not_started(fault.to_string()).await);
     }
-    let trial = Some(settings.hbn.confirm).filter(|time| !time.is_zero());
+    // What has run before is not on trial: after a reboot, NVUE would go back to nothing.
+    let trial = Some(settings.hbn.confirm).filter(|time| !time.is_zero() && plan.replaces_nvue());
     let replaced = match change.replace(plan.nvue, ReplaceOptions { trial, ..ReplaceOptions::default() }).await {
         Ok(replaced) => replaced,
         Err(fault) if fault.outcome_unknown() => return Err(change.outcome_unknown(&fault).await),
-        Err(fault) => return Err(change.not_started(fault.to_string()).await),
+        Err(fault) => return Err(change.not_started(fault.to_string()).await.because_of(&fault)),
     };
     change.offload(Direction::Forward).await;
     let backup = change.backup(plan.dhcp);
@@ -83,14 +89,15 @@ pub(crate) async fn apply(
     if let Err(fault) = followed {
         return Err(change.undo(replaced, backup, fault.to_string()).await);
     }
+    let runs_since = steady_now();
     // Without a trial of NVUE's, only another text that is recorded can be brought back.
-    let can_undo = || trial.is_some() && plan.replaces_nvue() && before.nvue().is_some();
+    let can_undo = || trial.is_some() && before.nvue().is_some();
     if replaced == NvueDone::OnTrial || replaced == NvueDone::Applied && can_undo() {
         // The rest of the time is for the confirmation itself.
         let time = settings.hbn.confirm.mul_f32(0.8);
         if let Err(why) = prove(time).await {
             let why = format!("the change was rolled back, since it cut the DPU off: {why}");
-            return Err(change.undo(replaced, backup, why).await);
+            return Err(ApplyFault { cause: Cause::FailedTrial, ..change.undo(replaced, backup, why).await });
         }
     }
     if replaced == NvueDone::OnTrial
@@ -100,7 +107,22 @@ pub(crate) async fn apply(
     }
     let done = recorded(target, before, changed)?;
     nvue.after_apply().await;
-    Ok(done)
+    Ok(Done { runs_since, ..done })
+}
+
+/// Brings the marker's configuration back after HBN has started. `blank` names the DHCP server's files.
+pub(crate) async fn restore(
+    marker: &Marker,
+    blank: &Target,
+    applied: &AppliedDir,
+    settings: &Settings,
+) -> Result<(), String> {
+    let (nvue, dhcp) = (Nvue::new(&settings.hbn, applied), DhcpService::new(settings));
+    let before = FormerState { marker: Some(marker), verified: false, applied };
+    let change = Change { nvue: &nvue, dhcp: &dhcp, before: &before, target: blank };
+    change.restore(marker).await?;
+    change.offload(Direction::Back).await;
+    Ok(())
 }
 
 /// Isolates the host as far as possible and at once: without a trial and without undoing anything. If either NVUE or
@@ -116,12 +138,12 @@ async fn isolate(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault> {
         DhcpStep::Install | DhcpStep::Stop => dhcp.stop(&target.files.dhcp).await,
     };
     let replaced = change.replace(plan.nvue, ReplaceOptions { at_once: true, ..ReplaceOptions::default() }).await;
-    let failed = |reason| ApplyFault { reason, former_runs: false };
+    let failed = |reason| ApplyFault::new(reason, false);
     let replaced = match (replaced, stopped) {
         (Ok(replaced), Ok(())) => replaced,
-        (Err(fault), Ok(())) => return Err(failed(fault.to_string())),
+        (Err(fault), Ok(())) => return Err(failed(fault.to_string()).because_of(&fault)),
         (Ok(_), Err(fault)) => return Err(failed(fault.to_string())),
-        (Err(first), Err(second)) => return Err(failed(format!("{second}; {first}"))),
+        (Err(first), Err(second)) => return Err(failed(format!("{second}; {first}")).because_of(&first)),
     };
     let done = recorded(target, before, replaced != NvueDone::Unchanged || !backup.is_empty())?;
     nvue.after_apply().await;
@@ -132,9 +154,8 @@ async fn isolate(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault> {
 async fn quarantine(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault> {
     let Change { nvue, dhcp, before, target } = *change;
     let replaced = change.replace(plan.nvue, ReplaceOptions { at_once: true, ..ReplaceOptions::default() }).await;
-    let replaced = replaced.map_err(|fault| ApplyFault {
-        former_runs: before.verified && !fault.outcome_unknown(),
-        reason: fault.to_string(),
+    let replaced = replaced.map_err(|fault| {
+        ApplyFault::new(fault.to_string(), before.verified && !fault.outcome_unknown()).because_of(&fault)
     })?;
     change.offload(Direction::Forward).await;
     let backup = change.backup(plan.dhcp);
@@ -149,7 +170,7 @@ async fn quarantine(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault>
         DhcpStep::Stop => dhcp.stop(&target.files.dhcp).await,
         DhcpStep::Keep => change.listen_again(replaced).await,
     };
-    followed.map_err(|fault| ApplyFault { reason: format!("the quarantine runs, but {fault}"), former_runs: false })?;
+    followed.map_err(|fault| ApplyFault::new(format!("the quarantine runs, but {fault}"), false))?;
     let done = recorded(target, before, replaced != NvueDone::Unchanged || !backup.is_empty())?;
     nvue.after_apply().await;
     Ok(done)
@@ -161,7 +182,11 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
         Some(former) if !changed => former.since.clone(),
         _ => timestamp(types::system_now()),
     };
+    let used = before.marker.into_iter().flat_map(|former| former.duties.representors.iter().chain(&former.given_up));
+    let given_up = used.filter(|name| is_virtual(name) && !target.duties.representors.contains(*name));
     let marker = Marker {
+        underlay: target.underlay.clone(),
+        given_up: given_up.cloned().collect(),
         nvue: target.nvue.clone(),
         dhcp: target.dhcp.clone(),
         versions: target.versions.clone(),
@@ -176,11 +201,11 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
     match written.and_then(|()| before.applied.set(Note::HalfApplied, false)) {
         Ok(()) => {
             DhcpBackup::discard(before.applied);
-            Ok(Done { marker, changed })
+            Ok(Done { marker, changed, runs_since: steady_now() })
         }
-        Err(error) => Err(ApplyFault {
-            reason: format!("the configuration runs, but that cannot be recorded in the state directory: {error}"),
-            former_runs: false,
-        }),
+        Err(error) => Err(ApplyFault::new(
+            format!("the configuration runs, but that cannot be recorded in the state directory: {error}"),
+            false,
+        )),
     }
 }

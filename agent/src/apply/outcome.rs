@@ -1,5 +1,8 @@
 //! What an apply starts from, and how it ends.
 
+use std::time::Instant;
+
+use super::nvue::NvueFault;
 use crate::state::{AppliedDir, Digest, Marker};
 
 /// What a successful apply did.
@@ -7,6 +10,8 @@ pub(crate) struct Done {
     pub(crate) marker: Marker,
     /// Something other than versions changed, so the DPU has to settle again.
     pub(crate) changed: bool,
+    /// Since when all of it runs. A trial comes after that.
+    pub(crate) runs_since: Instant,
 }
 
 /// Why the target does not run, and what is known to run instead.
@@ -15,6 +20,35 @@ pub(crate) struct ApplyFault {
     pub(crate) reason: String,
     /// The marker's whole configuration is known to run.
     pub(crate) former_runs: bool,
+    pub(crate) cause: Cause,
+}
+
+/// What has made an apply fail, as far as that decides about the next try.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// NVUE does not take the text.
+    Refused,
+    /// NVUE has failed at it, and may not with another one.
+    NvueFailed,
+    /// It has cut the DPU off from the site.
+    FailedTrial,
+    Other,
+}
+
+impl ApplyFault {
+    pub(super) fn new(reason: String, former_runs: bool) -> Self {
+        Self { reason, former_runs, cause: Cause::Other }
+    }
+
+    /// The same, with a fault of NVUE as its cause.
+    pub(super) fn because_of(self, fault: &NvueFault) -> Self {
+        let cause = match fault {
+            NvueFault::Refused { .. } => Cause::Refused,
+            NvueFault::Failed { .. } | NvueFault::Aborted { .. } => Cause::NvueFailed,
+            _ => Cause::Other,
+        };
+        Self { cause, ..self }
+    }
 }
 
 /// What is known about the DPU before a change.

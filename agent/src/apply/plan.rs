@@ -115,6 +115,8 @@ mod tests {
             versions: target.versions.clone(),
             expected: None,
             duties: target.duties.clone(),
+            underlay: None,
+            given_up: Default::default(),
             since: "2031-01-01T00:00:00Z".into(),
         }
     }

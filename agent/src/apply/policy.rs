@@ -1,4 +1,5 @@
-//! Installs the policy file that keeps hosts away from the DPU's own ports, once for each start of HBN or the agent.
+//! Installs the policy file that keeps hosts away from the DPU's own ports: whenever those ports change, and
+//! once for each start of HBN or the agent.
 
 use std::path::Path;
 
@@ -8,58 +9,100 @@ use crate::{
     Settings,
     config::HbnSection,
     controller::Retry,
+    desired::Desired,
     hbn::run,
     health::{Findings, Probe, Severity},
     parse::{ApplyAnswer, apply_answer},
+    render::HostInterfaces,
     state::{remove, write_public},
 };
 
 /// The policy file, and whether it is installed.
 pub(crate) struct Policy {
-    /// Its text, or why there is none.
-    text: Result<String, String>,
-    /// How the last attempt to install it in this HBN ended.
-    outcome: Option<Result<(), String>>,
+    /// The interfaces and the digest of the templates that it was last rendered for.
+    subject: Option<(HostInterfaces, String)>,
+    installed: Option<Installed>,
+    /// Why the last attempt to install it in this HBN has failed.
+    fault: Option<String>,
     retry: Retry<()>,
 }
 
+struct Installed {
+    text: String,
+    /// Why it is from the built-in template instead of the operator's.
+    replaced: Option<String>,
+}
+
 impl Policy {
-    pub(crate) fn new(text: Result<String, String>, settings: &Settings) -> Self {
-        Self { text, outcome: None, retry: Retry::new(settings.period.pass, settings.period.longest_backoff) }
+    pub(crate) fn new(settings: &Settings) -> Self {
+        let retry = Retry::new(settings.period.pass, settings.period.longest_backoff);
+        Self { subject: None, installed: None, fault: None, retry }
     }
 
     /// HBN may have lost its rules.
     pub(crate) fn invalidate(&mut self) {
-        self.outcome = None;
+        (self.subject, self.installed, self.fault) = (None, None, None);
         self.retry.reset();
     }
 
-    /// Installs the file unless that is done and it is unchanged. A failure stops nothing; it becomes an alert.
-    pub(crate) async fn install(&mut self, hbn: &HbnSection) {
-        let is_there = self.text.as_ref().is_ok_and(|text| read(&hbn.policy_file_here()).as_ref() == Some(text));
-        if is_there && self.outcome == Some(Ok(())) || !self.retry.may_try(&(), steady_now()) {
+    /// Whether the file for the last interfaces is installed.
+    pub(crate) fn is_installed(&self) -> bool {
+        self.installed.is_some()
+    }
+
+    /// Whether the file was last rendered for these.
+    pub(crate) fn is_for(&self, interfaces: &HostInterfaces) -> bool {
+        self.subject.as_ref().is_some_and(|(known, _)| known == interfaces)
+    }
+
+    /// Installs the file for these interfaces, unless that is done and it is unchanged. A failure becomes an alert.
+    pub(crate) async fn install(&mut self, interfaces: HostInterfaces, desired: &Desired, settings: &Settings) {
+        let (hbn, subject) = (&settings.hbn, (interfaces, desired.templates().to_owned()));
+        let on_disk = read(&hbn.policy_file_here());
+        let is_intact = self.installed.as_ref().is_some_and(|installed| on_disk.as_ref() == Some(&installed.text));
+        if self.subject.as_ref() == Some(&subject) && (is_intact || !self.retry.may_try(&(), steady_now())) {
             return;
         }
-        let outcome = match &self.text {
-            Ok(text) => install(hbn, text).await,
-            Err(why) => Err(why.clone()),
-        };
-        match &outcome {
-            Ok(()) => self.retry.reset(),
-            Err(why) => {
+        self.installed = None;
+        let mut faults = Vec::new();
+        // The guide of Cumulus Linux allows no wildcards for these interfaces.
+        for wildcards in [true, false] {
+            let outcome = match desired.policy(&subject.0, &settings.metadata.listen, wildcards) {
+                Ok((text, replaced)) if is_intact && on_disk.as_ref() == Some(&text) => {
+                    Ok(Installed { text, replaced })
+                }
+                Ok((text, replaced)) => install(hbn, &text).await.map(|()| Installed { text, replaced }),
+                Err(why) => Err(why),
+            };
+            match outcome {
+                Ok(installed) => {
+                    self.installed = Some(installed);
+                    break;
+                }
+                Err(why) => faults.push(why),
+            }
+        }
+        (self.subject, self.fault) = (Some(subject), faults.into_iter().next().filter(|_| self.installed.is_none()));
+        match &self.fault {
+            None => self.retry.reset(),
+            Some(why) => {
                 self.retry.failed((), steady_now());
                 tracing::warn!("{}", exposed(why));
             }
         }
-        self.outcome = Some(outcome);
     }
 
-    /// Says whether the file is installed, if that was tried.
-    pub(crate) fn report(&self, findings: &mut Findings) {
-        match &self.outcome {
-            Some(Ok(())) => findings.success(Probe::ControlPlanePolicy, None),
-            Some(Err(why)) => findings.alert(Probe::ControlPlanePolicy, None, Severity::Notice, exposed(why)),
-            None => (),
+    /// Says whether the file is installed, if that was tried. Where it `is_required`, the host gets no tenant without it.
+    pub(crate) fn report(&self, is_required: bool, findings: &mut Findings) {
+        let severity = if is_required { Severity::PreventsAllocations } else { Severity::Notice };
+        match (&self.fault, &self.installed) {
+            (Some(why), _) => findings.alert(Probe::ControlPlanePolicy, None, severity, exposed(why)),
+            (None, Some(Installed { replaced: Some(why), .. })) => {
+                let message = format!("The built-in policy file is installed instead of the operator's: {why}");
+                findings.alert(Probe::ControlPlanePolicy, None, Severity::Notice, message);
+            }
+            (None, Some(_)) => findings.success(Probe::ControlPlanePolicy, None),
+            (None, None) => (),
         }
     }
 }

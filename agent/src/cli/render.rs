@@ -88,7 +88,11 @@ impl Render {
         let environment = self.environment(settings);
         let templates = self.templates(settings)?;
         if self.only == Some(Only::Policy) {
-            let text = render::policy(settings.map_or(&[], |settings| &settings.metadata.listen), &templates)?;
+            let listen = settings.map_or(&[][..], |settings| &settings.metadata.listen);
+            let text = match self.response.as_deref().filter(|_| !self.isolated) {
+                Some(response) => render::policy_for(&read(response)?, &environment, listen, &templates)?,
+                None => render::policy(listen, &templates)?,
+            };
             self.print(&[(Only::Policy, "", &text)]).context("cannot print the file")?;
             return Ok(ExitCode::SUCCESS);
         }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use self::{
     read::{one_or_more, parsed},
-    sections::{HealthSection, LogSection, MetadataSection, PeriodSection, TemplatesSection},
+    sections::{HealthSection, LogSection, MetadataSection, PeriodSection, TemplatesSection, UpdatesSection},
 };
 use crate::render::{DhcpServer, DhcpSettings, Environment, MetadataInterface};
 
@@ -62,6 +62,9 @@ pub struct Settings {
     /// Table `[templates]`: the directory of templates that replace the built-in ones.
     #[serde(default)]
     pub templates: TemplatesSection,
+    /// Table `[updates]`: what this DPU takes from the controller's rollouts.
+    #[serde(default)]
+    pub updates: UpdatesSection,
     /// Table `[log]`: format and filter of the log on standard error.
     #[serde(default)]
     pub log: LogSection,
@@ -141,8 +144,8 @@ impl Settings {
                 "`dhcp.requests_file` is for the servers kea and nico: dhcpd records nothing about fixed addresses",
             );
         }
-        if self.dhcp.ipv6 && self.dhcp.server != DhcpServer::Kea {
-            return fault("`dhcp.ipv6` needs the server kea");
+        if self.dhcp.ipv6 && ![DhcpServer::Kea, DhcpServer::Dhcpd].contains(&self.dhcp.server) {
+            return fault("`dhcp.ipv6` needs the server kea or dhcpd");
         }
         if self.names_container() && self.health.crictl.is_empty() {
             return fault("`health.crictl` must say how containers are listed, for commands with `{container}`");

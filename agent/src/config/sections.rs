@@ -97,7 +97,7 @@ pub struct HbnSection {
     pub bridge: CommandPrefix,
     /// How to run `ip` in HBN, see `bridge`. Empty: the probe `dhcp_ports` runs it as `nv` is run.
     pub ip: CommandPrefix,
-    /// How to run `ip` outside HBN, to set the representors of the host's functions up; empty: they are left alone.
+    /// How to run `ip` outside HBN, to set the representors of the host's functions up and down; empty: they are left alone.
     pub representor_ip: CommandPrefix,
     /// How to run `cl-acltool` in HBN; empty: as `nv` is run.
     pub acltool: CommandPrefix,
@@ -161,7 +161,7 @@ pub struct DhcpSection {
     pub ntp_servers: Vec<Ipv4Addr>,
     /// Server that the host boots from.
     pub provisioning_server: Option<Ipv4Addr>,
-    /// Whether the host is told its IPv6 addresses, by router advertisements and Kea's DHCPv6 server.
+    /// Whether the host is told its IPv6 addresses, by router advertisements and DHCPv6.
     pub ipv6: bool,
     /// Name servers handed to the host by DHCPv6.
     pub ipv6_nameservers: Vec<Ipv6Addr>,
@@ -243,6 +243,25 @@ pub struct TemplatesSection {
     pub dir: Option<PathBuf>,
 }
 
+/// Table `[updates]`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct UpdatesSection {
+    /// Whether this DPU runs the build of the agent that the controller names.
+    pub agent: bool,
+    /// Whether it uses the controller's templates. It never does if `templates.dir` is set.
+    pub templates: bool,
+    /// Time within which a new build has to report.
+    #[serde(rename = "trial_secs", deserialize_with = "seconds")]
+    pub trial: Duration,
+}
+
+impl Default for UpdatesSection {
+    fn default() -> Self {
+        Self { agent: true, templates: true, trial: Duration::from_secs(180) }
+    }
+}
+
 /// What is logged, on standard error.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -268,6 +287,11 @@ impl HbnSection {
     #[must_use]
     pub fn nvue_file_here(&self) -> PathBuf {
         under(&self.root_dir, &self.nvue_file)
+    }
+
+    /// The configuration that NVUE applies when HBN starts, as the agent sees it.
+    pub(crate) fn startup_file_here(&self) -> PathBuf {
+        under(&self.root_dir, Path::new("/etc/nvue.d/startup.yaml"))
     }
 
     /// The agent's policy file as the agent sees it.

@@ -19,7 +19,7 @@ use super::{
     certificate::Validity,
     connection::{Controller, bounded, describe, may_be_transport, read},
 };
-use crate::state::{Marker, Versions};
+use crate::state::{Marker, Versions, is_quarantine};
 
 /// What the controller responded.
 pub(super) enum Response {
@@ -46,16 +46,12 @@ impl Controller {
     pub(super) async fn fetch(&mut self, id: &MachineId, runs: Option<&Marker>) -> Response {
         let mut failures = Vec::new();
         for _ in 0..self.settings.addresses() {
-            let mut request = Request::new(ManagedHostNetworkConfigRequest { dpu_machine_id: Some(id.into()) });
-            if let Some(runs) = runs.and_then(|marker| marker.versions.as_ref()) {
-                add_versions(request.metadata_mut(), runs);
-            }
+            let mut request = request_of(id, runs.and_then(|marker| marker.versions.as_ref()));
             if let Some((tag, _)) = &self.tagged {
                 request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
             }
-            request.metadata_mut().insert(proto::READS_WALLS, MetadataValue::from_static("1"));
             let client = match self.channel() {
-                Ok(channel) => Grpc::new(channel).max_decoding_message_size(self.settings.message_limit()),
+                Ok(channel) => self.polling_on(channel),
                 Err(fault) => return Response::Failed(Failure { reason: fault.to_string(), reachable: false }),
             };
             let status = match bounded(self.call_limit(), network_config(client, request)).await {
@@ -74,6 +70,10 @@ impl Controller {
             all => all.iter().map(|(address, reason)| format!("{address}: {reason}")).collect::<Vec<_>>().join("; "),
         };
         Response::Failed(Failure { reason: self.with_true_cause(reason), reachable: false })
+    }
+
+    pub(super) fn polling_on(&self, channel: Channel) -> Grpc<Channel> {
+        Grpc::new(channel).max_decoding_message_size(self.settings.message_limit())
     }
 
     /// TLS refuses a certificate that is not valid yet with the alert for an expired one, or only closes the connection.
@@ -111,8 +111,18 @@ impl Controller {
     }
 }
 
+/// The poll of a DPU that runs these versions.
+pub(super) fn request_of(id: &MachineId, runs: Option<&Versions>) -> Request<ManagedHostNetworkConfigRequest> {
+    let mut request = Request::new(ManagedHostNetworkConfigRequest { dpu_machine_id: Some(id.into()) });
+    if let Some(runs) = runs {
+        add_versions(request.metadata_mut(), runs);
+    }
+    request.metadata_mut().insert(proto::READS_WALLS, MetadataValue::from_static("1"));
+    request
+}
+
 /// `GetManagedHostNetworkConfig`, with the names of the fields that this agent does not know.
-async fn network_config(
+pub(super) async fn network_config(
     mut client: Grpc<Channel>,
     request: Request<ManagedHostNetworkConfigRequest>,
 ) -> Result<tonic::Response<ManagedHostNetworkConfigResponse>, Status> {
@@ -148,6 +158,17 @@ pub(crate) enum Instruction {
     KeepLast,
 }
 
+impl Instruction {
+    /// Whether it isolates or quarantines the host.
+    pub(crate) fn cuts_off_host(&self) -> bool {
+        match self {
+            Self::Config(response) => is_quarantine(response),
+            Self::Isolate => true,
+            Self::KeepLast => false,
+        }
+    }
+}
+
 /// Decides when `NotFound` isolates the host. It counts such responses in a row. Anything else resets the count,
 /// including a failed request: it does not mean that the site does not know this DPU.
 pub(super) struct Isolation {
@@ -169,6 +190,11 @@ impl Isolation {
     /// Whether it has had some `NotFound` in a row, but not yet enough to isolate.
     pub(super) fn is_counting(&self) -> bool {
         (1..self.after.get()).contains(&self.in_a_row)
+    }
+
+    /// Whether one more `NotFound` isolates the host.
+    pub(super) fn is_one_short(&self) -> bool {
+        self.in_a_row.saturating_add(1) >= self.after.get()
     }
 
     /// What a response means, given those before it.

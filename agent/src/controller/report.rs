@@ -6,6 +6,7 @@ use proto::{
     forge::{
         DpuNetworkStatus, FlatInterfaceConfig, InstanceInterfaceStatusObservation, InstancePhoneHomeLastContactRequest,
         InterfaceFunctionType, LastDhcpRequest, ManagedHostNetworkConfigResponse, NetworkSecurityGroupStatus,
+        RunningSoftware,
     },
 };
 use types::{HealthReport, MacAddress};
@@ -33,6 +34,7 @@ pub(crate) struct Report<'a> {
     pub(crate) host_mac: Option<MacAddress>,
     /// Id of the installation, if the controller has installed this DPU.
     pub(crate) installation_id: Option<String>,
+    pub(crate) software: RunningSoftware,
 }
 
 impl Controller {
@@ -86,6 +88,7 @@ fn message(id: &MachineId, certificate_expiry: Option<i64>, report: &Report<'_>)
         dpu_extension_service_version: report.desired.and_then(extension_services::version),
         dpu_extension_services: report.desired.map(extension_services::observations).unwrap_or_default(),
         installation_id: report.installation_id.clone(),
+        software: Some(report.software.clone()),
         ..DpuNetworkStatus::default()
     }
 }

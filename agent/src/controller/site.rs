@@ -1,16 +1,18 @@
 //! The agent's exchange with the site in each pass: fetch, report, certificate. Each change of the responses is logged
 //! once.
 
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use proto::MachineId;
 
 use super::{
+    builds::BuildSource,
     connection::Controller,
     fetch::{Instruction, Isolation, Response},
     relay::BootRelay,
     renewal::Renewal,
     report::Report,
+    sentry::Sentry,
     subscription::{StreamEvent, Subscription},
 };
 use crate::{
@@ -30,6 +32,7 @@ pub(crate) struct Site {
     /// The last fetch got no connection, although the certificate is valid.
     is_shut_out: bool,
     report_failure: Option<String>,
+    has_reported: bool,
 }
 
 /// What a pass learns from the site.
@@ -50,6 +53,7 @@ impl Site {
             response: LastResponse::default(),
             is_shut_out: false,
             report_failure: None,
+            has_reported: false,
         }
     }
 
@@ -59,6 +63,47 @@ impl Site {
         self.subscription.before_poll();
         let response = self.controller.fetch(&self.id, runs).await;
         self.subscription.after_poll(&self.controller, self.controller.tag_of(&response));
+        self.take(response, enrolled)
+    }
+
+    /// Lets a sentry listen for a cut-off until it is relieved, if that `is_needed`.
+    pub(crate) async fn post_sentry(&mut self, runs: Option<&Marker>, period: Duration, is_needed: bool) -> Sentry {
+        #[cfg(feature = "simulated")]
+        let is_needed = is_needed && !crate::simulated::is_on();
+        if is_needed {
+            self.subscription.open_if_due(&self.controller, &self.id).await;
+        }
+        let channel = self.controller.current().filter(|_| is_needed).map(|(_, channel)| channel.clone());
+        Sentry {
+            subscription: self.subscription.take(),
+            client: channel.map(|channel| self.controller.polling_on(channel)),
+            id: self.id.clone(),
+            runs: runs.and_then(|marker| marker.versions.clone()),
+            call_limit: self.controller.call_limit(),
+            period,
+            isolates_at_once: self.isolation.is_one_short(),
+            heard: None,
+        }
+    }
+
+    /// Takes the stream back, and the cut-off that the sentry has heard of, if any.
+    pub(crate) fn relieve(&mut self, sentry: Sentry) -> Option<Fetched> {
+        self.subscription = sentry.subscription;
+        sentry.heard.map(|response| self.take(response, Ok(())))
+    }
+
+    /// A client for the controller's builds of the agent.
+    pub(crate) fn builds(&mut self) -> Option<BuildSource> {
+        Some(BuildSource { client: self.controller.client().ok()?, limit: self.controller.call_limit() })
+    }
+
+    /// Whether the controller has taken a report of this agent.
+    pub(crate) fn has_reported(&self) -> bool {
+        self.has_reported
+    }
+
+    /// What a response means.
+    fn take(&mut self, response: Response, enrolled: Result<(), String>) -> Fetched {
         let (answer, reachable) = match &response {
             Response::Config(config) => (format!("run {}", config.managed_host_config_version), true),
             Response::NotFound => ("this DPU is not known here (NotFound)".to_owned(), true),
@@ -112,6 +157,7 @@ impl Site {
     /// Sends a report.
     pub(crate) async fn report(&mut self, report: &Report<'_>) {
         let failure = self.controller.report(&self.id, report).await.err();
+        self.has_reported |= failure.is_none();
         if failure != self.report_failure {
             match &failure {
                 Some(reason) => tracing::warn!("the report did not reach the controller: {reason}"),

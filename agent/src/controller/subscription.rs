@@ -1,5 +1,5 @@
-//! The stream on which the controller tells this DPU to poll now. It uses the connection of the last poll, and is read
-//! only between passes, so a notification that arrives during a pass leads to one more.
+//! The stream on which the controller tells this DPU to poll now. It uses the connection of the last poll. A notification
+//! that arrives during a pass leads to one more.
 
 use std::{
     future::pending,
@@ -51,15 +51,42 @@ pub(super) struct Subscription {
     connection: Option<u64>,
     /// The tag of the last poll, until it has been used for one attempt to open the stream.
     tag: Option<String>,
+    /// A notification was read during a pass, after its poll.
+    overheard: bool,
 }
 
 impl Subscription {
     pub(super) fn new(enabled: bool) -> Self {
-        Self { state: if enabled { State::Closed(None) } else { State::Off }, connection: None, tag: None }
+        Self {
+            state: if enabled { State::Closed(None) } else { State::Off },
+            connection: None,
+            tag: None,
+            overheard: false,
+        }
+    }
+
+    /// Takes it away, and leaves a closed one.
+    pub(super) fn take(&mut self) -> Self {
+        std::mem::replace(self, Self::new(!matches!(self.state, State::Off)))
+    }
+
+    /// Waits for a notification, which [`next`](Self::next) then has too. False if there is no stream. Cancel safe.
+    pub(super) async fn overhear(&mut self) -> bool {
+        let is_notified = self.read().await == StreamEvent::Notified;
+        self.overheard |= is_notified;
+        is_notified
+    }
+
+    /// Opens the stream now, if that is due.
+    pub(super) async fn open_if_due(&mut self, controller: &Controller, id: &MachineId) {
+        if matches!(self.state, State::Closed(_)) && self.tag.is_some() && controller.current().is_some() {
+            self.open(controller, id).await;
+        }
     }
 
     /// Discards the notifications that have arrived, as the poll that follows covers them.
     pub(super) fn before_poll(&mut self) {
+        self.overheard = false;
         let State::Open(stream) = &mut self.state else { return };
         for _ in 0..MAX_DISCARDED {
             let next = pin!(stream.message()).poll(&mut Context::from_waker(Waker::noop()));
@@ -90,17 +117,25 @@ impl Subscription {
     /// Opens the stream if that is due, or else waits for its next message. Cancel safe.
     pub(super) async fn next(&mut self, controller: &Controller, id: &MachineId) -> StreamEvent {
         self.follow(controller);
-        match &mut self.state {
+        if std::mem::take(&mut self.overheard) {
+            return StreamEvent::Notified;
+        }
+        match &self.state {
             State::Off => pending().await,
             State::Unsupported { until } if Instant::now() < *until => pending().await,
             State::Unsupported { .. } | State::Closed(_) => self.open(controller, id).await,
-            State::Open(stream) => match stream.message().await {
-                Ok(Some(_)) => StreamEvent::Notified,
-                end => {
-                    self.close(end.err().as_ref().map(describe));
-                    StreamEvent::Ended
-                }
-            },
+            State::Open(_) => self.read().await,
+        }
+    }
+
+    async fn read(&mut self) -> StreamEvent {
+        let State::Open(stream) = &mut self.state else { return StreamEvent::Ended };
+        match stream.message().await {
+            Ok(Some(_)) => StreamEvent::Notified,
+            end => {
+                self.close(end.err().as_ref().map(describe));
+                StreamEvent::Ended
+            }
         }
     }
 

@@ -1,58 +1,78 @@
 //! The desired configuration: the controller's last usable instruction, and the files rendered from it. `agent` updates
 //! it, `apply` uses the [`Target`].
 
+mod former_rules;
 mod render_guard;
+mod source;
 mod target;
 
-use std::path::Path;
+use std::{net::SocketAddrV4, path::PathBuf, sync::Arc};
 
 use proto::forge::ManagedHostNetworkConfigResponse;
 
 use crate::{
     Settings,
     controller::Instruction,
-    render::{self, Duties, Environment, HbnVersion, NetworkConfig, RenderedFiles, TemplateError, Templates, Underlay},
+    render::{
+        self, Duties, Environment, HbnVersion, HostInterfaces, NetworkConfig, RenderedFiles, Templates, Underlay,
+    },
     state::{Digest, Intent, IntentFile},
 };
+use former_rules::with_former_rules;
 use render_guard::RenderGuard;
+use source::Source;
 pub(crate) use target::{Target, dhcp_digest};
 
 /// The desired configuration, as the controller sent it and as files.
 pub(crate) struct Desired {
     environment: Environment,
-    /// The operator's templates, or why they cannot be used.
-    templates: Result<Templates, TemplateError>,
-    /// Their guard; none for the built-in ones.
-    guard: Option<RenderGuard>,
+    state_dir: PathBuf,
+    /// The templates for a response that has none.
+    own: Arc<Source>,
+    takes_templates: bool,
+    /// The last templates that the controller sent.
+    sent: Option<Arc<Source>>,
+    last_crash: Option<String>,
     file: IntentFile,
     intent: Option<Intent>,
     /// The intent is stored in its file.
     stored: bool,
-    /// The intent as files, with the digest of the intent it was rendered from.
-    target: Option<(Digest, Target)>,
+    target: Option<Rendered>,
     /// An intent that cannot be rendered, and why. The previous one stays, unless this one isolates the host.
     unusable: Option<(Digest, String)>,
+}
+
+/// An intent as files.
+struct Rendered {
+    /// The intent's digest.
+    of: Digest,
+    source: Arc<Source>,
+    target: Target,
 }
 
 impl Desired {
     /// Restores the desired configuration from the state directory.
     pub(crate) fn open(settings: &Settings) -> Self {
-        let (templates, guard) = match &settings.templates.dir {
-            Some(dir) => operator_templates(dir, &settings.state_dir),
-            None => (Templates::embedded(), None),
+        let (state_dir, last_crash) = (settings.state_dir.clone(), RenderGuard::last_crash(&settings.state_dir));
+        let own = match &settings.templates.dir {
+            Some(dir) => Source::of_directory(dir, &state_dir, last_crash.as_deref()),
+            None => Source::built_in(),
         };
-        if let Err(fault) = &templates {
+        if let Some(fault) = own.fault() {
             tracing::error!("nothing can be rendered, so the running configuration stays: {fault}");
         }
-        let file = IntentFile::new(&settings.state_dir);
+        let file = IntentFile::new(&state_dir);
         let intent = file.read().unwrap_or_else(|error| {
             tracing::warn!("the stored response of the controller is not usable ({error}); waiting for a new one");
             None
         });
         Self {
             environment: settings.environment(),
-            templates,
-            guard,
+            state_dir,
+            own: Arc::new(own),
+            takes_templates: settings.updates.templates && settings.templates.dir.is_none(),
+            sent: None,
+            last_crash,
             file,
             intent,
             stored: true,
@@ -67,17 +87,35 @@ impl Desired {
         (self.target, self.unusable) = (None, None);
     }
 
-    /// The policy file for the DPU's own ports: from the built-in template if the operator's templates fail.
-    pub(crate) fn policy(&self, settings: &Settings) -> Result<String, TemplateError> {
-        let listen = &settings.metadata.listen;
-        if let Ok(templates) = &self.templates {
-            let _rendering = self.guard.as_ref().map(RenderGuard::begin);
-            match render::policy(listen, templates) {
-                Ok(text) => return Ok(text),
-                Err(fault) => tracing::error!("the built-in policy file is used, since the operator's fails: {fault}"),
-            }
+    /// The policy file for the DPU's own ports. If the operator's template fails, the built-in one is used, and the second
+    /// text says why.
+    pub(crate) fn policy(
+        &self,
+        interfaces: &HostInterfaces,
+        listen: &[SocketAddrV4],
+        wildcards: bool,
+    ) -> Result<(String, Option<String>), String> {
+        let render = |templates: &Templates| {
+            render::policy_of(interfaces, listen, wildcards, templates).map_err(|fault| fault.to_string())
+        };
+        match self.source().render(render) {
+            Ok(text) => Ok((text, None)),
+            Err(fault) => Ok((Source::built_in().render(render)?, self.source().fault().is_none().then_some(fault))),
         }
-        render::policy(listen, &Templates::embedded()?)
+    }
+
+    fn source(&self) -> &Source {
+        self.target.as_ref().map_or(&self.own, |rendered| &rendered.source)
+    }
+
+    /// The digest of the target's templates; empty for the built-in ones.
+    pub(crate) fn templates(&self) -> &str {
+        &self.source().digest
+    }
+
+    /// Whether this DPU uses the controller's templates.
+    pub(crate) fn takes_templates(&self) -> bool {
+        self.takes_templates
     }
 
     /// The uplinks by HBN's names.
@@ -107,7 +145,8 @@ impl Desired {
     fn adopt(&mut self, intent: Intent) {
         let digest = intent.digest();
         let same = |(of, _): &mut (Digest, String)| *of == digest;
-        if self.target.as_ref().is_some_and(|(from, _)| *from == digest) {
+        if self.target.as_ref().is_some_and(|rendered| rendered.of == digest) {
+            // A cut-off may run without a part of its intent, which stays at fault.
             self.unusable.take_if(|unusable| !same(unusable));
             self.store(intent);
             return;
@@ -115,17 +154,24 @@ impl Desired {
         if self.unusable.as_mut().is_some_and(same) {
             return;
         }
-        let (files, fault) = self.files(&intent);
-        if let Some(target) = files.map(|files| Target { duties: self.duties(&intent), ..files.into() }) {
+        let source = self.source_for(&intent);
+        let (target, fault) = self.usable_target(&intent, &source);
+        if let Some(target) = target {
             self.store(intent);
-            self.target = Some((digest.clone(), target));
+            self.target = Some(Rendered { of: digest.clone(), source, target });
         }
         self.unusable = fault.map(|reason| (digest, reason));
     }
 
-    fn duties(&self, intent: &Intent) -> Duties {
-        let Intent::Config(response) = intent else { return Duties::default() };
-        NetworkConfig::try_from(&**response).map(|config| Duties::of(&config, &self.environment)).unwrap_or_default()
+    /// The templates that came with an intent, or else the DPU's own.
+    fn source_for(&mut self, intent: &Intent) -> Arc<Source> {
+        let software = intent.last().and_then(|last| last.software.as_ref()).filter(|_| self.takes_templates);
+        let Some((set, digest)) = software.and_then(|it| Some((it.templates.as_ref()?, &it.templates_sha256))) else {
+            return Arc::clone(&self.own);
+        };
+        self.sent.take_if(|sent| sent.digest != *digest);
+        let load = || Arc::new(Source::sent(set, digest, &self.state_dir, self.last_crash.as_deref()));
+        Arc::clone(self.sent.get_or_insert_with(load))
     }
 
     /// Stores an intent for a restart, and tries again at every pass if that fails. Meanwhile the file must not hold an
@@ -144,29 +190,37 @@ impl Desired {
         self.intent = Some(intent);
     }
 
-    /// The files for an intent, or its error. Both, if the operator's templates cannot cut off the host and the
-    /// built-in ones were used.
-    fn files(&self, intent: &Intent) -> (Option<RenderedFiles>, Option<String>) {
-        let rendered = match &self.templates {
-            Ok(templates) => {
-                let _rendering = self.guard.as_ref().map(RenderGuard::begin);
-                self.render(intent, templates)
-            }
-            Err(fault) => Err(fault.to_string()),
-        };
-        match rendered {
-            Ok(files) => (Some(files), None),
-            Err(reason) if cuts_off_host(intent) => {
-                tracing::error!("the host is cut off with the built-in templates, since the operator's fail: {reason}");
-                let embedded = Templates::embedded().map_err(|fault| fault.to_string());
-                let files = embedded.and_then(|templates| self.render(intent, &templates));
-                (files.ok(), Some(reason))
+    /// The target for an intent, or its error. Both, if the host has to be cut off in another way: with the built-in
+    /// templates, or else by isolation.
+    fn usable_target(&self, intent: &Intent, source: &Source) -> (Option<Target>, Option<String>) {
+        match self.target_of(intent, source) {
+            Ok(target) => (Some(target), None),
+            Err(reason) if intent.cuts_off_host() => {
+                tracing::error!("the host is cut off with the built-in templates: {reason}");
+                let built_in = (!source.is_built_in()).then(|| self.target_of(intent, &Source::built_in()).ok());
+                (built_in.flatten().or_else(|| self.isolation(intent)), Some(reason))
             }
             Err(reason) => {
                 tracing::error!("the controller's configuration is not usable, so the running one stays: {reason}");
                 (None, Some(reason))
             }
         }
+    }
+
+    /// The built-in isolation, on the underlay of an intent or else of the one before it.
+    fn isolation(&self, intent: &Intent) -> Option<Target> {
+        let last = intent.last().into_iter().chain(self.last()).find(|last| Underlay::try_from(*last).is_ok());
+        self.target_of(&Intent::Isolated { last: last.cloned().map(Box::new) }, &Source::built_in()).ok()
+    }
+
+    fn target_of(&self, intent: &Intent, source: &Source) -> Result<Target, String> {
+        let files = source.render(|templates| self.render(intent, templates))?;
+        let Intent::Config(response) = intent else { return Ok(files.into()) };
+        let config = NetworkConfig::try_from(&**response).map_err(|error| error.to_string())?;
+        let Underlay { asn, route_servers, password, .. } = config.underlay();
+        let sessions = format!("{asn} {route_servers:?} {:?}", password.as_ref().map(|password| password.reveal()));
+        let underlay = Some(Digest::of(&[sessions.as_bytes(), source.digest.as_bytes()]));
+        Ok(Target { duties: Duties::of(&config, &self.environment), underlay, ..files.into() })
     }
 
     fn render(&self, intent: &Intent, templates: &Templates) -> Result<RenderedFiles, String> {
@@ -191,7 +245,48 @@ impl Desired {
 
     /// The target, if the controller ever sent one.
     pub(crate) fn target(&self) -> Option<&Target> {
-        self.target.as_ref().map(|(_, target)| target)
+        self.target.as_ref().map(|rendered| &rendered.target)
+    }
+
+    /// The target runs, perhaps in another form than it was rendered in.
+    pub(crate) fn runs_as(&mut self, target: Target) {
+        let Some(rendered) = &mut self.target else { return };
+        rendered.target = target;
+        let file = IntentFile::of_running(&self.state_dir);
+        match self.intent.as_ref().filter(|intent| intent.last().is_some_and(|last| !last.use_admin_network)) {
+            Some(intent) if intent.cuts_off_host() => (),
+            Some(intent) => file.write(intent).unwrap_or_else(|_| file.discard()),
+            None => file.discard(),
+        }
+    }
+
+    /// What to try once NVUE has refused the target in every form: the built-in isolation for a quarantine, and for a
+    /// tenant's change the site's new policy around what the tenant had.
+    pub(crate) fn last_resort(&self) -> Option<Target> {
+        let (intent, rendered) = (self.intent.as_ref()?, self.target.as_ref()?);
+        let other = if intent.cuts_off_host() {
+            self.isolation(intent)?
+        } else {
+            let Intent::Config(runs) = IntentFile::of_running(&self.state_dir).read().ok()?? else { return None };
+            let response = with_former_rules(intent.last()?, *runs)?;
+            self.target_of(&Intent::Config(Box::new(response)), &rendered.source).ok()?
+        };
+        (other.nvue != rendered.target.nvue).then_some(other)
+    }
+
+    /// Stands for a configuration of which only the names of the DHCP server's files matter.
+    pub(crate) fn blank(&self) -> Option<Target> {
+        self.target_of(&Intent::Isolated { last: None }, &Source::built_in()).ok()
+    }
+
+    /// Whether the host is to be isolated or quarantined.
+    pub(crate) fn cuts_off_host(&self) -> bool {
+        self.intent.as_ref().is_some_and(Intent::cuts_off_host)
+    }
+
+    /// Whether the site gives no tenant to a DPU whose policy file is not installed.
+    pub(crate) fn requires_policy(&self) -> bool {
+        self.last().and_then(|last| last.safeguards).is_some_and(|site| site.requires_policy)
     }
 
     /// The last usable configuration.
@@ -202,7 +297,7 @@ impl Desired {
     /// Why the controller's last response is not usable, or why no response would be.
     pub(crate) fn fault(&self) -> Option<String> {
         let unusable = self.unusable.as_ref().map(|(_, reason)| reason.clone());
-        unusable.or_else(|| self.templates.as_ref().err().map(ToString::to_string))
+        unusable.or_else(|| self.own.fault())
     }
 
     /// `text` without the password of the configuration, which NVUE may quote.
@@ -212,28 +307,4 @@ impl Desired {
             _ => text.to_owned(),
         }
     }
-}
-
-/// Whether the host is to be isolated or quarantined.
-fn cuts_off_host(intent: &Intent) -> bool {
-    let managed = intent.last().and_then(|response| response.managed_host_config.as_ref());
-    intent.is_isolated() || managed.is_some_and(|managed| managed.quarantine_state.is_some())
-}
-
-/// The operator's templates, or why they cannot be used, and their guard.
-fn operator_templates(dir: &Path, state_dir: &Path) -> (Result<Templates, TemplateError>, Option<RenderGuard>) {
-    let files = match Templates::files_of(dir) {
-        Ok(files) => files,
-        Err(fault) => return (Err(fault), None),
-    };
-    let guard = RenderGuard::new(state_dir, &files);
-    if guard.crashed_an_agent() {
-        let fault = "the agent ended while it rendered these: they are tried again once one of them has changed".into();
-        return (Err(TemplateError { file: dir.display().to_string(), line: 0, fault }), None);
-    }
-    let templates = {
-        let _rendering = guard.begin();
-        Templates::from_files(files)
-    };
-    (templates, Some(guard))
 }

@@ -17,7 +17,9 @@ use crate::state::{Digest, remove, write_private};
 /// Memory that rendering may take in addition to what the agent has; the unit allows 512 MiB for the agent and its commands.
 const MAX_MEMORY: u64 = 384 << 20;
 
-/// Guards the rendering of a directory's templates.
+const FILE: &str = "rendering";
+
+/// Guards the rendering of a set of templates.
 pub(crate) struct RenderGuard {
     file: PathBuf,
     digest: Digest,
@@ -32,12 +34,17 @@ pub(crate) struct Rendering<'a> {
 impl RenderGuard {
     pub(crate) fn new(state_dir: &Path, files: &BTreeMap<String, String>) -> Self {
         let parts: Vec<&[u8]> = files.iter().flat_map(|(name, text)| [name.as_bytes(), text.as_bytes()]).collect();
-        Self { file: state_dir.join("rendering"), digest: Digest::of(&parts) }
+        Self { file: state_dir.join(FILE), digest: Digest::of(&parts) }
+    }
+
+    /// Which templates the last agent ended with. To be read at the start, before others are rendered.
+    pub(crate) fn last_crash(state_dir: &Path) -> Option<String> {
+        types::read_text(&state_dir.join(FILE), 1024).ok()
     }
 
     /// The last agent ended while it rendered exactly these templates.
-    pub(crate) fn crashed_an_agent(&self) -> bool {
-        types::read_text(&self.file, 1024).is_ok_and(|text| text == self.digest.as_str())
+    pub(crate) fn crashed_an_agent(&self, last_crash: Option<&str>) -> bool {
+        last_crash == Some(self.digest.as_str())
     }
 
     /// To be held while the templates are loaded or rendered.

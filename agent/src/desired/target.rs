@@ -1,7 +1,7 @@
 //! The target: the files that the DPU should run, with digests that are cheap to compare. `apply` plans and applies it.
 
 use crate::{
-    render::{Dhcp, Duties, RenderedFiles},
+    render::{Detour, Dhcp, Duties, RenderedFiles},
     state::{Digest, Versions},
 };
 
@@ -14,6 +14,36 @@ pub(crate) struct Target {
     /// None: isolated.
     pub(crate) versions: Option<Versions>,
     pub(crate) duties: Duties,
+    /// Digest of what the sessions with the site depend on.
+    pub(crate) underlay: Option<Digest>,
+    /// How its NVUE text differs from the rendered one.
+    pub(crate) detours: Vec<Detour>,
+}
+
+impl Target {
+    /// Whether it isolates or quarantines the host.
+    pub(crate) fn cuts_off_host(&self) -> bool {
+        self.versions.is_none() || self.duties.quarantine
+    }
+
+    /// The same in the next form to try after NVUE's refusal, if there is one. Detours that it names come first.
+    pub(crate) fn after_refusal(&self, refusal: &str) -> Option<Self> {
+        let mut left = Detour::all(self.cuts_off_host()).to_vec();
+        if left.iter().any(|detour| detour.is_named_in(refusal)) {
+            left.retain(|detour| detour.is_named_in(refusal));
+        }
+        left.retain(|detour| !self.detours.contains(detour));
+        let (detour, nvue) = left.into_iter().find_map(|detour| Some((detour, detour.take(&self.files.nvue)?)))?;
+        let detours = self.detours.iter().copied().chain([detour]).collect();
+        let (digest, files) = (Digest::of(&[nvue.as_bytes()]), RenderedFiles { nvue, ..self.files.clone() });
+        Some(Self { files, nvue: digest, detours, ..self.clone() })
+    }
+
+    /// What a failed trial is remembered by. The controller has it tried again by giving it a new version.
+    pub(crate) fn change(&self) -> Digest {
+        let versions = format!("{:?}", self.versions);
+        Digest::of(&[self.nvue.as_str().as_bytes(), versions.as_bytes()])
+    }
 }
 
 impl From<RenderedFiles> for Target {
@@ -25,7 +55,7 @@ impl From<RenderedFiles> for Target {
         });
         let nvue = Digest::of(&[files.nvue.as_bytes()]);
         let versions = files.acknowledge.as_ref().map(Versions::from);
-        Self { files, nvue, dhcp, versions, duties: Duties::default() }
+        Self { files, nvue, dhcp, versions, duties: Duties::default(), underlay: None, detours: Vec::new() }
     }
 }
 

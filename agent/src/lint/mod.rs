@@ -13,7 +13,7 @@ mod schema;
 mod tree;
 
 pub(crate) use error::{Fault, LintError, SHOWN};
-pub(crate) use tree::{Conflict, Node, yaml_value};
+pub(crate) use tree::{Conflict, Key, Node, yaml_value};
 
 /// Checks the text of a file for `nv config replace`: a list of maps with `header` and `set`, or one such map.
 ///
@@ -32,4 +32,10 @@ pub(crate) fn read(text: &str) -> Result<Node, LintError> {
         references::check(&root, &mut faults);
     }
     if faults.is_empty() { Ok(root) } else { Err(LintError { faults }) }
+}
+
+/// The settings of a text that the agent has written itself, which may have keys that templates must not use.
+pub(crate) fn read_unchecked(text: &str) -> Option<Node> {
+    let mut faults = Vec::new();
+    Some(read::settings(text, &mut faults)).filter(|_| faults.is_empty())
 }

@@ -8,6 +8,7 @@ use super::{
     Environment, HbnVersion,
     config::{Function, NetworkConfig, Virtualization},
     dhcp,
+    host_interfaces::HostInterfaces,
 };
 
 /// What a configuration asks of the agent besides its files. The default is that of an isolated DPU.
@@ -24,6 +25,8 @@ pub(crate) struct Duties {
     pub(crate) dhcp_interfaces: BTreeSet<String>,
     /// The representors of the host's functions that must be up, by their names outside HBN.
     pub(crate) representors: BTreeSet<String>,
+    /// What the policy file has to cover.
+    pub(crate) host_interfaces: HostInterfaces,
 }
 
 impl Duties {
@@ -42,6 +45,7 @@ impl Duties {
             routed,
             dhcp_interfaces: served.map(|port| dhcp::interface(config, environment, port)).collect(),
             representors: open().map(|port| representor(port.function)).collect(),
+            host_interfaces: HostInterfaces::of(config, environment),
         }
     }
 }

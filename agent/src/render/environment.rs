@@ -166,7 +166,7 @@ pub struct DhcpSettings {
     pub ntp_servers: Vec<Ipv4Addr>,
     /// Server that hosts boot from: the `next-server`, and the source of the default boot file.
     pub provisioning_server: Option<Ipv4Addr>,
-    /// Whether the host is told its IPv6 addresses, by router advertisements and Kea's DHCPv6 server.
+    /// Whether the host is told its IPv6 addresses, by router advertisements and DHCPv6.
     pub ipv6: bool,
     /// Name servers handed to the host by DHCPv6.
     pub ipv6_nameservers: Vec<Ipv6Addr>,

@@ -11,6 +11,7 @@ mod duties;
 mod environment;
 mod error;
 mod files;
+mod host_interfaces;
 mod marks;
 mod names;
 mod nvue;
@@ -27,6 +28,9 @@ pub use environment::{
 };
 pub use error::RenderError;
 pub use files::{Expectations, RenderedFiles, TenantPeer, files, isolated};
+pub(crate) use host_interfaces::HostInterfaces;
+pub(crate) use nvue::Detour;
 pub use nvue::NvueFile;
-pub use policy::policy;
+pub(crate) use policy::policy_of;
+pub use policy::{policy, policy_for};
 pub use templates::{TemplateError, Templates};

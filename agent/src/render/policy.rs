@@ -2,13 +2,18 @@
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use ipnet::IpNet;
 use serde::Serialize;
 
-use super::{TemplateError, Templates};
+use super::{Environment, NetworkConfig, TemplateError, Templates, host_interfaces::HostInterfaces, proof};
+
+const TEMPLATE: &str = "hbn/host-facing.rules.j2";
 
 #[derive(Serialize)]
-struct PolicyContext {
+struct PolicyContext<'a> {
     metadata_listeners: Vec<Listener>,
+    host_interfaces: Vec<Interface<'a>>,
+    wildcards: bool,
 }
 
 #[derive(Serialize)]
@@ -18,13 +23,57 @@ struct Listener {
     port: u16,
 }
 
-/// The text for `cl-acltool`, for an agent that serves metadata at these addresses.
+/// Among its sources, none stands for any.
+#[derive(Serialize)]
+struct Interface<'a> {
+    name: &'a str,
+    ipv4_sources: Vec<Option<IpNet>>,
+    ipv6_sources: Vec<Option<IpNet>>,
+}
+
+/// The text for `cl-acltool` on a DPU without ports for the host, whose agent serves metadata at these addresses.
 ///
 /// # Errors
-/// If its template fails.
+/// If its template fails, or lets a host reach more of the DPU than it may.
 pub fn policy(metadata: &[SocketAddrV4], templates: &Templates) -> Result<String, TemplateError> {
+    policy_of(&HostInterfaces::default(), metadata, true, templates)
+}
+
+/// The same for a DPU that runs a configuration.
+///
+/// # Errors
+/// As for [`policy`].
+pub fn policy_for(
+    config: &NetworkConfig,
+    environment: &Environment,
+    metadata: &[SocketAddrV4],
+    templates: &Templates,
+) -> Result<String, TemplateError> {
+    policy_of(&HostInterfaces::of(config, environment), metadata, true, templates)
+}
+
+/// The text for these interfaces. With `wildcards` it also covers all others that could face the host.
+pub(crate) fn policy_of(
+    interfaces: &HostInterfaces,
+    metadata: &[SocketAddrV4],
+    wildcards: bool,
+    templates: &Templates,
+) -> Result<String, TemplateError> {
     let listener =
         |at: &SocketAddrV4| Listener { address: Some(*at.ip()).filter(|ip| !ip.is_unspecified()), port: at.port() };
-    let context = PolicyContext { metadata_listeners: metadata.iter().map(listener).collect() };
-    templates.render("hbn/host-facing.rules.j2", context)
+    let host_interfaces = interfaces.iter().map(|(name, sources)| {
+        let of_family = |ipv6| match sources {
+            Some(sources) => sources.iter().filter(|one| one.addr().is_ipv6() == ipv6).copied().map(Some).collect(),
+            None => vec![None],
+        };
+        Interface { name, ipv4_sources: of_family(false), ipv6_sources: of_family(true) }
+    });
+    let (metadata_listeners, host_interfaces) = (metadata.iter().map(listener).collect(), host_interfaces.collect());
+    let text = templates.render(TEMPLATE, PolicyContext { metadata_listeners, host_interfaces, wildcards })?;
+    proof::policy_file(&text, interfaces, metadata, wildcards).map_err(|hole| TemplateError {
+        file: TEMPLATE.into(),
+        line: 0,
+        fault: format!("breaks the isolation policy: {hole}"),
+    })?;
+    Ok(text)
 }

@@ -23,6 +23,7 @@ const EMBEDDED: &[(&str, &str)] = &[
     ("dhcp/kea-dhcp4.json.j2", include_str!("../../../templates/dhcp/kea-dhcp4.json.j2")),
     ("dhcp/kea-dhcp6.json.j2", include_str!("../../../templates/dhcp/kea-dhcp6.json.j2")),
     ("dhcp/dhcpd.conf.j2", include_str!("../../../templates/dhcp/dhcpd.conf.j2")),
+    ("dhcp/dhcpd6.conf.j2", include_str!("../../../templates/dhcp/dhcpd6.conf.j2")),
     ("dhcp/nico/dhcp.yaml.j2", include_str!("../../../templates/dhcp/nico/dhcp.yaml.j2")),
     ("dhcp/nico/host.yaml.j2", include_str!("../../../templates/dhcp/nico/host.yaml.j2")),
     (
@@ -47,7 +48,9 @@ const KNOWN_NAMES: &[&str] = &[
     "dict",
     "evpn_on_uplinks",
     "host_interface_id",
+    "host_interfaces",
     "host_peers",
+    "host_route_limit",
     "hosts",
     "intercept",
     "ipv6_nameservers",
@@ -81,6 +84,7 @@ const KNOWN_NAMES: &[&str] = &[
     "underlay",
     "uplinks",
     "vrfs",
+    "wildcards",
 ];
 
 /// A template that is missing, does not parse or does not render.
@@ -120,14 +124,17 @@ impl Templates {
     ///
     /// # Errors
     /// If the directory or a file in it cannot be read, is not a regular file, or is too large.
-    pub(crate) fn files_of(dir: &Path) -> Result<BTreeMap<String, String>, TemplateError> {
+    pub fn files_of(dir: &Path) -> Result<BTreeMap<String, String>, TemplateError> {
         let mut found = BTreeMap::new();
         collect(dir, dir, &mut found, 0)?;
         Ok(found)
     }
 
     /// Templates of these files; those that are not among them are the embedded ones.
-    pub(crate) fn from_files(mut found: BTreeMap<String, String>) -> Result<Self, TemplateError> {
+    ///
+    /// # Errors
+    /// If a template does not parse, or a file has a name that no template has.
+    pub fn from_files(mut found: BTreeMap<String, String>) -> Result<Self, TemplateError> {
         for (name, text) in &found {
             if let Some(line) = long_tag(text) {
                 let fault = format!("a tag is longer than {MAX_TAG} bytes");
@@ -307,7 +314,7 @@ fn collect(root: &Path, dir: &Path, found: &mut BTreeMap<String, String>, depth:
     };
     for entry in fs::read_dir(dir).map_err(|error| fault(dir, &error))? {
         let path = entry.map_err(|error| fault(dir, &error))?.path();
-        if path == root.join("boot") {
+        if ["boot", "dpu-install", "management"].iter().any(|name| path == root.join(name)) {
             // The controller's templates, in a copy of the shipped directory.
             continue;
         }

@@ -1,5 +1,10 @@
 //! Digests of texts, to compare them without keeping both.
 
+use std::{
+    io::{self, BufRead as _, BufReader},
+    path::Path,
+};
+
 use sha2::{Digest as _, Sha256};
 
 /// SHA-256 in hexadecimal.
@@ -16,6 +21,32 @@ impl Digest {
             hash.update((part.len() as u64).to_be_bytes());
             hash.update(part);
         }
+        Self::finishing(hash)
+    }
+
+    /// The digest of bytes as `sha256sum` prints it.
+    pub(crate) fn of_bytes(bytes: &[u8]) -> Self {
+        Self::finishing(Sha256::new_with_prefix(bytes))
+    }
+
+    /// The same for a file, of which only a little is in memory at a time.
+    pub(crate) fn of_file(path: &Path) -> io::Result<Self> {
+        let (mut file, mut hash) = (BufReader::new(types::open_file(path)?), Sha256::new());
+        while let bytes @ [_, ..] = file.fill_buf()? {
+            hash.update(bytes);
+            let length = bytes.len();
+            file.consume(length);
+        }
+        Ok(Self::finishing(hash))
+    }
+
+    /// `None` unless the text is a digest, and so can name a file.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let is_digest = text.len() == 64 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+        is_digest.then(|| Self(text.to_owned()))
+    }
+
+    fn finishing(hash: Sha256) -> Self {
         Self(hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect())
     }
 

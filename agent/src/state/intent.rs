@@ -60,6 +60,11 @@ impl Intent {
         matches!(self, Self::Isolated { .. })
     }
 
+    /// Whether the host is to be isolated or quarantined.
+    pub(crate) fn cuts_off_host(&self) -> bool {
+        self.is_isolated() || self.last().is_some_and(is_quarantine)
+    }
+
     pub(crate) fn digest(&self) -> Digest {
         Digest::of(&[&self.encode()])
     }
@@ -70,12 +75,22 @@ impl Intent {
     }
 }
 
+/// Whether a response blocks all traffic of the host.
+pub(crate) fn is_quarantine(response: &ManagedHostNetworkConfigResponse) -> bool {
+    response.managed_host_config.as_ref().is_some_and(|managed| managed.quarantine_state.is_some())
+}
+
 /// The file that holds the last [`Intent`]; it may hold a password, so only its owner reads it.
 pub(crate) struct IntentFile(PathBuf);
 
 impl IntentFile {
     pub(crate) fn new(state_dir: &Path) -> Self {
         Self(state_dir.join("intent.pb"))
+    }
+
+    /// The file for the last intent that has run, which a refused one may have replaced in the other file.
+    pub(crate) fn of_running(state_dir: &Path) -> Self {
+        Self(state_dir.join("applied/intent.pb"))
     }
 
     pub(crate) fn read(&self) -> io::Result<Option<Intent>> {

@@ -2,6 +2,7 @@
 //! it when it starts.
 
 use std::{
+    collections::BTreeSet,
     io,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
@@ -30,8 +31,21 @@ pub(crate) struct Marker {
     /// What this configuration asks of the agent besides its files.
     #[serde(default)]
     pub(crate) duties: Duties,
+    /// Digest of what this configuration's sessions with the site depend on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) underlay: Option<Digest>,
+    /// The representors of virtual functions that an earlier configuration used, and this one does not.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) given_up: BTreeSet<String>,
     /// When the last change was confirmed, as RFC 3339.
     pub(crate) since: String,
+}
+
+impl Marker {
+    /// When the last change was confirmed.
+    pub(crate) fn changed_at(&self) -> Option<SystemTime> {
+        self.since.parse::<prost_types::Timestamp>().ok()?.try_into().ok()
+    }
 }
 
 /// The versions of a configuration, as the controller wrote them.
@@ -187,6 +201,8 @@ mod tests {
             versions: Some(Versions { managed_host: "V1-T1".into(), ..Versions::default() }),
             expected: None,
             duties: Duties::default(),
+            underlay: None,
+            given_up: BTreeSet::new(),
             since: timestamp(SystemTime::UNIX_EPOCH),
         }
     }

@@ -1,7 +1,9 @@
 //! The state directory: what must survive a restart of the agent, the directory's lock, and the status file. Every
 //! module above may call it.
 
+mod builds;
 mod digest;
+mod failed_trials;
 mod installation_id;
 mod intent;
 mod lock;
@@ -9,9 +11,11 @@ mod marker;
 mod private_file;
 mod status;
 
+pub(crate) use builds::{Build, Builds, FailedBuild};
 pub(crate) use digest::Digest;
+pub(crate) use failed_trials::FailedTrials;
 pub(crate) use installation_id::installation_id;
-pub(crate) use intent::{Intent, IntentFile};
+pub(crate) use intent::{Intent, IntentFile, is_quarantine};
 pub use lock::StateDirLock;
 pub(crate) use marker::{AppliedDir, Marker, Note, Versions, timestamp};
 pub use private_file::MAX_FILE_BYTES;

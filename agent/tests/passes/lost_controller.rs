@@ -30,21 +30,16 @@ async fn after_the_loss(settings: Value) -> (Dpu, Agent) {
     (dpu, agent)
 }
 
-fn runs(dpu: &Dpu, version: u8) -> bool {
-    let loopback = format!("{}/32", answer(version).managed_host_config.unwrap().loopback_ip);
-    dpu.running().at(&["interface", "lo", "ip", "address", &loopback]).is_some()
-}
-
 #[tokio::test]
 async fn a_change_is_blamed_only_if_the_controller_was_there_before() {
     let (dpu, mut agent) = after_the_loss(json!({})).await;
     let error = dpu.status().error.unwrap();
-    assert!(error.contains("the controller does not answer") && runs(&dpu, 1) && !runs(&dpu, 2), "{error}");
+    assert!(error.contains("the controller does not answer") && dpu.runs(1) && !dpu.runs(2), "{error}");
 
     agent.retry_now();
     agent.pass().await;
     assert_eq!(dpu.status().error, None);
-    assert!(runs(&dpu, 2));
+    assert!(dpu.runs(2));
 }
 
 #[tokio::test]
@@ -52,5 +47,5 @@ async fn a_change_is_not_blamed_for_a_controller_that_is_reached_out_of_band() {
     // Sockets are bound to a VRF as to any other device.
     let (dpu, _) = after_the_loss(json!({ "rpc": { "vrf": "lo" } })).await;
     assert_eq!(dpu.status().error, None);
-    assert!(runs(&dpu, 2) && !runs(&dpu, 1));
+    assert!(dpu.runs(2) && !dpu.runs(1));
 }

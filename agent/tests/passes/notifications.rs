@@ -29,7 +29,7 @@ async fn started(notifies: Option<Result<(), Code>>, settings: &Value) -> (Scrip
 }
 
 /// The same with an open stream.
-async fn subscribed(settings: &Value) -> (ScriptedController, Dpu, Agent) {
+pub(crate) async fn subscribed(settings: &Value) -> (ScriptedController, Dpu, Agent) {
     let (controller, dpu, mut agent) = started(Some(Ok(())), settings).await;
     until_stream_is("open", &dpu, &mut agent).await;
     (controller, dpu, agent)

@@ -14,8 +14,8 @@ use clap::Parser as _;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use testbed::{
-    Binaries, DHCP_PROGRAM, DPU_DIR, DpuDir, HANGS, HostSide, NvAnswers, NvArgs, POLICY_DIR, Revisions, Scenario, Tree,
-    real::ScriptedController, run_nv, serve_nvue,
+    Binaries, DHCP_PROGRAM, DPU_DIR, DpuDir, HANGS, HostSide, NvAnswers, NvArgs, POLICY_DIR, Refusal, Revisions,
+    Scenario, Tree, real::ScriptedController, run_nv, serve_nvue,
 };
 
 use crate::answers::answer;
@@ -159,6 +159,18 @@ impl Dpu {
     /// The configuration that NVUE runs.
     pub(crate) fn running(&self) -> Tree {
         Revisions::open(&self.dir).unwrap().running().unwrap()
+    }
+
+    /// Whether that is the configuration of this number.
+    pub(crate) fn runs(&self, number: u8) -> bool {
+        let loopback = format!("{}/32", answer(number).managed_host_config.unwrap().loopback_ip);
+        self.running().at(&["interface", "lo", "ip", "address", &loopback]).is_some()
+    }
+
+    /// From now on, HBN does not take these forms.
+    pub(crate) fn refuses(&mut self, refusals: &[Refusal]) {
+        self.answers.refuses = refusals.to_vec();
+        self.fails(Scenario::default());
     }
 
     /// What the DHCP server read when it was started; none if it does not run.

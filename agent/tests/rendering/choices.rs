@@ -191,7 +191,10 @@ fn unused_fields_hold_up_no_quarantine_and_no_admin_network() {
     assert_eq!(refusal(&admin), "network_security_policy_overrides expand to 12000 ACL rules, more than 10000");
     admin.network_security_policy_overrides = Vec::new();
     admin.admin_interface = response("fnn_admin").admin_interface;
-    assert_eq!(names(&settings(&admin)["acl"]), ["dhcp_flood_prevention", "p0002_0_walls_ipv4"]);
+    assert_eq!(
+        names(&settings(&admin)["acl"]),
+        ["dhcp_flood_prevention", "p0001_0_services_ipv4", "p0002_0_walls_ipv4"]
+    );
 
     let mut tenant = response("etv_tenant");
     tenant.admin_interface.get_or_insert_default().gateway = String::new();

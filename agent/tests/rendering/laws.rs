@@ -321,8 +321,9 @@ fn sixteen_thousand_prefixes_are_permitted_in_bounded_size() {
         let document: Value = serde_yaml::from_str(&text).unwrap();
         for list in 0..lists {
             let rules = document[1]["set"]["acl"][format!("p0002_{list}_walls_ipv4")]["rule"].as_mapping().unwrap();
-            let (_, last) = rules.iter().last().unwrap();
-            assert_eq!(rules.len(), 1001);
+            let (_, last) = rules.iter().nth(1000).unwrap();
+            // After it, the metadata service's address.
+            assert_eq!(rules.len(), 1002);
             assert_eq!(last["match"]["ip"]["dest-ip"].as_str(), Some("10.0.0.0/8"));
             assert!(last["action"]["deny"].is_mapping());
         }
@@ -354,7 +355,7 @@ fn too_many_rules_are_refused_by_the_largest_field() {
             refusal(&groups),
             format!(
                 "tenant_interfaces[].network_security_group.rules come to 144000 of {} rules in access and prefix lists, more than 35000",
-                144_001 + kind / 5
+                144_002 + kind / 5
             )
         );
         // A quarantine is not held up by them.
@@ -366,7 +367,7 @@ fn too_many_rules_are_refused_by_the_largest_field() {
             ..Default::default()
         });
         // A routed VPC also has a blackhole route.
-        let rules = 16 * (2501 + kind / 5);
+        let rules = 16 * (2502 + kind / 5);
         let fault = format!(
             "tenant_interfaces[].vpc_prefixes come to {rules} rules in access and prefix lists, more than 35000"
         );
@@ -377,10 +378,10 @@ fn too_many_rules_are_refused_by_the_largest_field() {
     let refusal = |response: &_| NetworkConfig::try_from(response).unwrap_err().to_string();
     assert_eq!(
         refusal(&announced),
-        "anycast_site_prefixes come to 40000 of 40002 rules in access and prefix lists, more than 35000"
+        "anycast_site_prefixes come to 40000 of 40003 rules in access and prefix lists, more than 35000"
     );
     let entries = prefixes(false, 0, 2500).into_iter().map(|prefix| PrefixFilterPolicyEntry { prefix });
     announced.anycast_site_prefixes.clear();
     announced.routing_profile.as_mut().unwrap().allowed_anycast_prefixes = entries.collect();
-    assert!(refusal(&announced).starts_with("tenant_interfaces[].vpc_routing_profile come to 40000 of 40002 rules"));
+    assert!(refusal(&announced).starts_with("tenant_interfaces[].vpc_routing_profile come to 40000 of 40003 rules"));
 }

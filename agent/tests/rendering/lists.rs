@@ -41,7 +41,7 @@ fn group(id: &str, rules: Vec<ResolvedNetworkSecurityGroupRule>) -> Option<FlatI
 #[test]
 fn a_quarantined_host_on_the_admin_network_of_etv_is_blocked() {
     let mut response = response("etv_admin");
-    assert_eq!(names(&settings(&response)["acl"]), ["p0002_0_walls_ipv4"]);
+    assert_eq!(names(&settings(&response)["acl"]), ["p0001_0_services_ipv4", "p0002_0_walls_ipv4"]);
     response.managed_host_config.as_mut().unwrap().quarantine_state = Some(ManagedHostQuarantineState::default());
     let settings = settings(&response);
     let lists = [
@@ -79,14 +79,17 @@ fn walls_only_deny_if_a_list_follows_them_and_are_shared_by_equal_ports() {
         rules.into_iter().map(|(number, action, prefix)| format!("{number} {action} {prefix}")).collect::<Vec<_>>()
     };
     let (denies, shorter) = (
-        ["1 deny 10.50.0.0/19", "2 deny 10.50.64.0/18", "3 deny 10.50.128.0/17"],
-        ["1 permit 10.50.32.0/19", "2 deny 10.50.0.0/16"],
+        ["1 deny 10.50.0.0/19", "2 deny 10.50.64.0/18", "3 deny 10.50.128.0/17", "4 deny 169.254.169.254/32"],
+        ["1 permit 10.50.32.0/19", "2 deny 10.50.0.0/16", "3 deny 169.254.169.254/32"],
     );
     response.network_security_policy_overrides = vec![deny(1, "1.0.0.0/8")];
     assert_eq!(walls(&response, 0), denies);
     response.network_security_policy_overrides.clear();
     assert_eq!(walls(&response, 0), shorter);
-    assert_eq!(names(&settings(&response)["acl"]), ["drop_dhcp_flood_over_overlay", "p0002_0_walls_ipv4"]);
+    assert_eq!(
+        names(&settings(&response)["acl"]),
+        ["drop_dhcp_flood_over_overlay", "p0001_0_services_ipv4", "p0002_0_walls_ipv4"]
+    );
     response.tenant_interfaces[1].network_security_group = group("a", Vec::new());
     assert_eq!(walls(&response, 0), shorter);
     assert_eq!(walls(&response, 1), denies);
@@ -179,7 +182,7 @@ fn a_network_that_is_there_twice_is_one_rule_without_host_bits() {
     response.site_fabric_prefixes.clear();
     response.deny_prefixes = ["192.0.2.7/24", "192.0.2.0/24", "192.0.2.0/24", "198.51.100.1"].map(str::to_owned).into();
     let denies = rules(&settings(&response), "p0002_0_walls_ipv4");
-    assert_eq!(denies, [(1, "deny", "192.0.2.0/24".into()), (2, "deny", "198.51.100.1/32".into())]);
+    assert_eq!(denies[1..], [(2, "deny", "192.0.2.0/24".into()), (3, "deny", "198.51.100.1/32".into())]);
 }
 
 #[test]

@@ -216,3 +216,54 @@
   on: isolated
   add: interface pf0vf0_if ip address 10.180.60.1/24
   refused: pf0vf0_if is up and in a network although its host is isolated
+
+- {what: the shipped ones with a group, on: etv, narrowed: true}
+- {what: the shipped ones with a group, on: fnn, narrowed: true}
+- what: the lists towards the host are left out
+  on: etv
+  narrowed: true
+  replace: ["{{ name }} outbound", ""]
+  refused: the end of the lists passes a packet that a quarantine, an override or the group denies
+- what: a port that the group does not let in
+  on: fnn
+  narrowed: true
+  add: |
+    acl a_first type = ipv4
+    acl a_first rule 1 action permit
+    acl a_first rule 1 match ip protocol = tcp
+    acl a_first rule 1 match ip dest-port 22
+    interface pf0hpf_if acl a_first outbound
+  refused: "rule 1 of list `a_first` passes a packet that a quarantine, an override or the group denies"
+- what: mail to one server outside, before the site's override
+  on: etv
+  narrowed: true
+  add: |
+    acl a_first type = ipv4
+    acl a_first rule 1 action permit
+    acl a_first rule 1 match ip source-ip = 10.20.0.0/24
+    acl a_first rule 1 match ip dest-ip = 198.51.100.25
+    acl a_first rule 1 match ip protocol = tcp
+    interface pf0hpf_if acl a_first inbound
+  refused: "to 198.51.100.25 port 25"
+- what: hosts announce any number of routes
+  on: etv
+  narrowed: true
+  replace: ["prefix-limits inbound maximum = {{ host_route_limit }}", ""]
+  refused: can announce more than `host_route_limit`, 256 routes
+
+- what: sessions from a whole range
+  on: etv
+  add: vrf default router bgp dynamic-neighbor listen-range 10.20.0.0/24 peer-group = underlay
+  refused: takes BGP sessions from all of 10.20.0.0/24
+- what: an unnumbered session on the SVI
+  on: etv
+  add: |
+    vrf default router bgp neighbor vlan100 type = unnumbered
+    vrf default router bgp neighbor vlan100 peer-group = underlay
+  refused: unnumbered BGP session on vlan100
+- what: a session without a filter with another address of the VPC
+  on: etv
+  add: |
+    vrf default router bgp neighbor 10.20.0.77 type = numbered
+    vrf default router bgp neighbor 10.20.0.77 remote-as = external
+  refused: the host at 10.20.0.77 can announce

@@ -8,6 +8,7 @@
 //! site                    the wiring of all this
 //! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
 //! ops                     the use cases, which every interface calls
+//! rollout                 what all DPUs share, and how a change of it reaches them
 //! reconcile               for each host: upkeep, decide, schedule
 //! rule_packs              the active rules, canaries, replays, and queries to them
 //! interlocks              what no rule can do to a tenant
@@ -47,6 +48,7 @@ pub mod network;
 pub mod ops;
 pub mod pending;
 pub mod reconcile;
+pub mod rollout;
 pub mod rule_packs;
 pub mod site;
 pub mod site_file;

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, sync::Arc};
 
 use bmc::BmcClient;
-use fleet::{InterlockSettings, network::SiteNetwork};
+use fleet::{InterlockSettings, RolloutSettings, network::SiteNetwork};
 use rules::RuleSet;
 use store::{DirtyHosts, Store};
 
@@ -12,6 +12,7 @@ use crate::{
     management::ManagementNetwork,
     ops::Operations,
     reconcile::{ReconcileSettings, Reconciler},
+    rollout::{Inspector, Rollouts},
     rule_packs::{RulePackError, RulePacks, RuleQueries, RuleSettings},
 };
 
@@ -27,6 +28,7 @@ pub struct Site {
     file: Option<PathBuf>,
     management: ManagementNetwork,
     interlocks: InterlockSettings,
+    rollouts: Rollouts,
 }
 
 impl Site {
@@ -59,7 +61,21 @@ impl Site {
 
     fn of(store: Store, network: Option<Arc<SiteNetwork>>, packs: Arc<RulePacks>, dirty: DirtyHosts) -> Self {
         let (management, interlocks) = Default::default();
-        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks }
+        let queries = RuleQueries::new(Arc::clone(packs.rules()), packs.switches().clone());
+        let rollouts = Rollouts::new(store.clone(), dirty.clone(), queries, network.clone());
+        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks, rollouts }
+    }
+
+    /// Gives the operations and drivers that are made from now on these stages, and an inspector for plans.
+    #[must_use]
+    pub fn with_rollouts(self, settings: RolloutSettings, inspector: Option<Arc<dyn Inspector>>) -> Self {
+        Self { rollouts: self.rollouts.configured(settings, inspector), ..self }
+    }
+
+    /// What all DPUs share, and its changes.
+    #[must_use]
+    pub fn rollouts(&self) -> &Rollouts {
+        &self.rollouts
     }
 
     /// Gives the operations and the reconciler's settings that are made from now on these limits of the interlocks.
@@ -86,7 +102,7 @@ impl Site {
         &self.store
     }
 
-    /// Without network settings, no DPU can be configured and no instance allocated.
+    /// The network settings that it was opened with. [`Rollouts::network`] has the active ones.
     #[must_use]
     pub fn network(&self) -> Option<&Arc<SiteNetwork>> {
         self.network.as_ref()
@@ -126,6 +142,7 @@ impl Site {
     #[must_use]
     pub fn operations(&self) -> Operations {
         Operations::new(self.store.clone(), self.network.clone(), self.rule_queries(), self.dirty.clone())
+            .with_rollouts(self.rollouts.clone())
             .with_boot(self.boot.clone())
             .with_site_file(self.file.clone())
             .with_management(self.management.clone())

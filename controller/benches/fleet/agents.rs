@@ -11,9 +11,9 @@ use proto::{
     forge::{self, forge_client::ForgeClient},
     health,
 };
-use tokio::task::JoinSet;
+use tokio::{sync::Mutex, task::JoinSet};
 use tonic::{
-    Request, Status,
+    Request, Response, Status,
     metadata::AsciiMetadataValue,
     transport::{Channel, Endpoint},
 };
@@ -27,12 +27,23 @@ pub(crate) struct Fleet {
     agents: Arc<Vec<Agent>>,
 }
 
+#[derive(Clone)]
 struct Agent {
     dpu: MachineId,
     /// What it reports, always the same.
     status: forge::DpuNetworkStatus,
     /// The tag of its configuration.
     tag: Option<AsciiMetadataValue>,
+}
+
+impl Agent {
+    /// Runs a configuration, unless the answer says that it has it.
+    fn take(&mut self, config: &Response<forge::ManagedHostNetworkConfigResponse>) {
+        let tag = config.metadata().get(proto::CONFIG_TAG);
+        if tag.is_none() || tag != self.tag.as_ref() {
+            (self.status, self.tag) = (confirmation(&self.dpu, config.get_ref()), tag.cloned());
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -202,6 +213,36 @@ impl Fleet {
             latencies
         })
         .await
+    }
+
+    /// One such round, in which a DPU that is told something new confirms it. Returns the polls, and the fleet after it.
+    pub(crate) async fn follow(&self, every: Duration) -> Result<(Latencies, Self)> {
+        let (began, step) = (Instant::now(), every.div_f64(self.agents.len() as f64));
+        let agents = Arc::new(Mutex::new(Vec::clone(&self.agents)));
+        let polls = self.in_parallel(MAX_CALLS, |fleet, caller, callers| {
+            let agents = Arc::clone(&agents);
+            async move {
+                let mut polls = Latencies::default();
+                for (index, agent) in fleet.agents.iter().enumerate().skip(caller).step_by(callers) {
+                    let (due, mut agent) = (began + step.mul_f64(index as f64), agent.clone());
+                    tokio::time::sleep_until(due.into()).await;
+                    let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
+                    let mut request = Request::new(request);
+                    agent
+                        .tag
+                        .iter()
+                        .for_each(|tag| drop(request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone())));
+                    let answer = client(&fleet.channels, index).get_managed_host_network_config(request).await;
+                    polls.note(due, answer.map(|config| agent.take(&config)));
+                    polls.failed += usize::from(fleet.call(Call::Report, index, &agent).await.is_err());
+                    agents.lock().await[index] = agent;
+                }
+                polls
+            }
+        });
+        let polls = polls.await?;
+        let agents = Arc::new(std::mem::take(&mut *agents.lock().await));
+        Ok((polls, Self { agents, ..self.clone() }))
     }
 
     async fn in_parallel<W>(&self, callers: usize, work: impl Fn(Self, usize, usize) -> W) -> Result<Latencies>

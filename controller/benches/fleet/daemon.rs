@@ -89,7 +89,7 @@ impl Daemon {
              ui_listen = '{ui}'\nrules = '{PACK}'\nsite_file = 'site.yaml'\naddress_file = '{name}.address'\n\
              [site]\nattestation = false\n\
              bom_validation = false\ndpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\n\
-             hardware_health = 'disabled'\nmachine_validation = false\n"
+             hardware_health = 'disabled'\nmachine_validation = false\n[rollout]\nsoak_secs = 0\n"
         );
         if dir.join("pki").exists() {
             config += "[tls]\ncert = 'pki/controller.pem'\nkey = 'pki/controller.key'\nclient_ca = 'pki/clients.pem'\n";

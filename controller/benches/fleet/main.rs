@@ -9,6 +9,7 @@ mod daemon;
 mod discovery;
 mod downloads;
 mod operators;
+mod rollout;
 mod search;
 mod site;
 mod stored_facts;
@@ -102,6 +103,9 @@ struct Arguments {
     /// Size of that image.
     #[arg(long, default_value_t = 300)]
     image_mb: usize,
+    /// Measure only the plan of a rollout, and polls before and during it.
+    #[arg(long, conflicts_with_all = ["brief", "downloads", "connected"])]
+    rollout: bool,
     /// Measure only the discovery of 200 BMCs in a /22 on loopback, each of whose responses takes so many seconds.
     #[arg(long, value_name = "SECONDS")]
     discovery: Option<f64>,
@@ -147,7 +151,7 @@ async fn main() -> Result<()> {
         run.fleet.confirm(100).await?;
         run.daemon.quiet().await?;
     }
-    if arguments.downloads.is_none() {
+    if arguments.downloads.is_none() && !arguments.rollout {
         single_calls(&arguments, &mut runs).await?;
     }
     if arguments.brief {
@@ -297,6 +301,9 @@ impl Run<'_> {
             let [every, baseline] = [self.arguments.every, self.arguments.seconds].map(Duration::from_secs_f64);
             let load = downloads::Load { clients, megabytes: self.arguments.image_mb, every, baseline };
             downloads::measure(&self.daemon, &self.fleet, load, &mut self.figures).await?;
+        } else if self.arguments.rollout {
+            let every = Duration::from_secs_f64(self.arguments.every);
+            rollout::measure(&self.daemon, &self.fleet, every, &mut self.figures).await?;
         } else if !self.arguments.brief {
             self.the_rest().await?;
         }

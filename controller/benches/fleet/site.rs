@@ -36,7 +36,7 @@ pub(crate) struct Plan {
     pub(crate) set_up_here: bool,
 }
 
-const NETWORK: &str = "network:
+pub(crate) const NETWORK: &str = "network:
   asn: 65001
   loopback_prefix: 10.0.0.0/12
   site_fabric_prefixes: [10.64.0.0/10]

@@ -31,7 +31,7 @@ pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
     NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, Timing, Tls, VirtualFunctions, has_password,
 };
-pub use config::{InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications};
+pub use config::{InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use natural_order::natural_key;
 pub use records::{

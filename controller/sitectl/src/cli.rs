@@ -4,8 +4,8 @@ use clap::{Parser, Subcommand};
 
 use crate::{
     address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
-    failure::Failure, health, host, instance, interlock, lease, output::Format, pki, pool, rules, security_group,
-    segment, ui, vpc, work,
+    failure::Failure, health, host, instance, interlock, lease, output::Format, pki, pool, rollout, rules,
+    security_group, segment, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -57,6 +57,9 @@ pub(super) enum Command {
     /// TLS keys of BMCs, and actions that BMCs have refused
     #[command(subcommand)]
     Bmc(bmc_command::BmcCommand),
+    /// Network settings, templates and the agent, for all DPUs in stages
+    #[command(subcommand)]
+    Rollout(rollout::RolloutCommand),
     /// What no rule can do: hosts that are held, and how they go on
     #[command(subcommand)]
     Interlock(interlock::InterlockCommand),
@@ -197,6 +200,7 @@ mod tests {
             "address list",
             "lease list host-1",
             "driver list",
+            "rollout apply --site-file site.yaml --templates t --agent a --allow-openings --wait --yes",
             "interlock pass host-1 tenant --yes",
             "events --host host-1 --who ada --since 24h --limit 5",
             "host request host-1 reset --reason broken",

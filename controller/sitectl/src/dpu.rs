@@ -60,7 +60,7 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
     match command {
         DpuCommand::Status { host } => {
             let answer = ListDpusResponse { dpus: controller.dpus(&host).await?, ..Default::default() };
-            format.answer(&answer, |answer| status(&answer.dpus, SystemTime::now()))
+            format.answer(&answer, |answer| status(&answer.dpus, SystemTime::now()) + software(&answer.dpus).as_str())
         }
         DpuCommand::Token(args) => crate::token::run(args, controller, format).await,
         DpuCommand::Forget { dpu, consent } => {
@@ -159,6 +159,27 @@ pub(crate) fn status(dpus: &[DpuStatus], now: SystemTime) -> String {
         dpus.iter().map(row).collect(),
         "no DPUs",
     )
+}
+
+/// A second table with the builds and templates, if any DPU names its own.
+fn software(dpus: &[DpuStatus]) -> String {
+    let row = |dpu: &DpuStatus| {
+        let runs = dpu.software.clone().unwrap_or_default();
+        let build = format!("{:.12}{}", runs.agent_sha256, if runs.is_installed { ", installed" } else { "" });
+        let templates = match runs.templates_sha256.as_str() {
+            _ if dpu.software.is_none() => String::new(),
+            "" => "built in".to_owned(),
+            digest => format!("{digest:.12}{}", if runs.takes_templates { "" } else { ", its own" }),
+        };
+        [dpu.name.clone(), dpu.fleet_config.to_string(), dpu.agent_version.clone(), build, templates, runs.agent_error]
+    };
+    match dpus.iter().any(|dpu| dpu.software.is_some()) {
+        true => format!(
+            "\n\n{}",
+            table(["DPU", "FLEET CONFIG", "AGENT", "BUILD", "TEMPLATES", "ERROR"], dpus.iter().map(row).collect(), "")
+        ),
+        false => String::new(),
+    }
 }
 
 fn version(applied: &str, desired: &str) -> String {

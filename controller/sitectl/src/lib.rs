@@ -27,6 +27,7 @@ mod manual;
 mod output;
 mod pki;
 mod pool;
+mod rollout;
 mod rules;
 mod security_group;
 mod segment;
@@ -87,6 +88,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Health(command) => health::run(command, connect().await?, format).await,
         Command::Dpu(command) => dpu::run(command, connect().await?, format).await,
         Command::Bmc(command) => bmc_command::run(command, connect().await?, format).await,
+        Command::Rollout(command) => rollout::run(command, connect().await?, format).await,
         Command::Interlock(command) => interlock::run(command, connect().await?, format).await,
         Command::Work(command) => work::run(command, connect().await?, format).await,
         Command::Address(command) => address::run(command, connect().await?, format).await,

@@ -14,6 +14,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/RecordDpuNetworkStatus"
         | "/forge.Forge/UpdateInstancePhoneHomeLastContact"
         | "/forge.Forge/RelayBootRequest"
+        | "/forge.Forge/GetAgentBuildPart"
         | WATCH_CONFIG
         | UPGRADE_CHECK
         | "/forge.Forge/FindInterfaces"
@@ -60,6 +61,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/GetExtensionService"
         | "/site.Site/GetHost"
         | "/site.Site/GetHostBmcs"
+        | "/site.Site/GetRollout"
         | "/site.Site/GetHostHistory"
         | "/site.Site/GetHostSnapshot"
         | "/site.Site/GetInstanceHistory"

@@ -14,10 +14,7 @@ use axum::{
     http::{HeaderValue, header::CONTENT_TYPE},
     response::Response,
 };
-use fleet::{
-    PoolId, SiteStats,
-    network::{SiteNetwork, capacities},
-};
+use fleet::{PoolId, SiteStats, network::capacities};
 use prometheus_client::{
     encoding::{EncodeLabelSet, text::encode},
     metrics::{counter::ConstCounter, family::Family, gauge::Gauge, info::Info},
@@ -60,7 +57,7 @@ struct OfAction {
 /// Sources of the metrics.
 pub(crate) struct Sources {
     pub(crate) store: Store,
-    pub(crate) network: Option<Arc<SiteNetwork>>,
+    pub(crate) rollouts: app::rollout::Rollouts,
     pub(crate) rules: Arc<ActiveRules>,
     pub(crate) counters: Arc<ReconcileCounters>,
     pub(crate) calls: Calls,
@@ -108,16 +105,19 @@ pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Ti
 }
 
 async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
-    let Sources { store, network, rules, counters, calls, .. } = sources;
+    let Sources { store, rollouts, rules, counters, calls, .. } = sources;
     let now = Timestamp::now();
     let stats = store.stats(now.before(silence_limit(&rules.current()))).await?;
     certificates(registry, &stats, now);
-    if let Some(network) = network {
+    if let Some(network) = &rollouts.network() {
         let capacities = capacities(network, &store.cached().await?.networks());
         pools(registry, &capacities, &stats);
     }
     let due = store.cached().await?.networks().due_renewals();
     registry.register("instance_renewals_due", "New versions that instances have yet to get", gauge(due as u64));
+    let help = "1 from when a rollout goes back until the next one begins";
+    let is_back = matches!(rollouts.state(), Some("rolling_back" | "rolled_back"));
+    registry.register("rollout_rolled_back", help, gauge(is_back.into()));
     attention(registry, counters, &stats);
     interlocks::register(registry, store, &stats);
     site(registry, stats);

@@ -105,14 +105,16 @@ pub(super) async fn check_with(
     let has_logins = !found.iter().any(|(part, checked)| *part == "login_file" && matches!(checked, Checked::Wrong(_)));
     let rehearsed = match file {
         Some(file) if exists && has_logins => rehearsal::on_copy(config, file).await,
-        Some(Some(file)) => rehearsal::on_empty_site(config, file, rules).await.map(|()| Vec::new()),
+        Some(Some(file)) => rehearsal::on_empty_site(config, file, rules).await.map(|()| Default::default()),
         _ => {
             found.push(("hosts", Checked::Skipped(NO_REHEARSAL)));
             return found;
         }
     };
-    let warnings = keep(&mut found, "hosts", rehearsed, |_| "they fit the rules and each other".to_owned());
-    found.extend(warnings.into_iter().flatten().map(|warning| ("hosts", Checked::Warning(warning))));
+    let rehearsed = keep(&mut found, "hosts", rehearsed, |_| "they fit the rules and each other".to_owned());
+    let rehearsal::Rehearsed { warnings, network } = rehearsed.unwrap_or_default();
+    found.extend(warnings.into_iter().map(|warning| ("hosts", Checked::Warning(warning))));
+    found.extend(network.into_iter().map(|checked| ("network", checked)));
     found
 }
 

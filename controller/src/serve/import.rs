@@ -8,7 +8,7 @@ use app::{
         Correction, ExpectedEntries, add_hosts_under, check_dpus_in_time, complete_known, corrections, expect_hosts,
         give_missing_addresses, state_hint,
     },
-    network::adopt_settings,
+    rollout::{Started, plan_lines},
     site_file::{check_entries, check_new_addresses},
 };
 use fleet::{
@@ -20,9 +20,10 @@ use tracing::{info, warn};
 use types::Timestamp;
 
 use super::{
+    checked::Checked,
     error::ServeError,
     inputs::rule_settings,
-    management_dhcp,
+    inspector, management_dhcp,
     new_site::{self, without_deleted},
     site_input::SiteInput,
 };
@@ -38,16 +39,25 @@ pub(super) async fn load_site(
     file: Option<&SiteInput>,
     has_its_hosts: bool,
 ) -> Result<Site, ServeError> {
-    load_and_correct(store, config, file, has_its_hosts).await.map(|(site, _)| site)
+    load_and_correct(store, config, file, has_its_hosts).await.map(|loaded| loaded.site)
 }
 
-/// [`load_site`], which also returns what the site file has changed of known hosts.
+/// A site with what its site file has done to it.
+pub(super) struct Loaded {
+    pub(super) site: Site,
+    /// What has changed of known hosts.
+    pub(super) corrected: Vec<Correction>,
+    /// What has become of `network`.
+    pub(super) network: Vec<Checked>,
+}
+
+/// [`load_site`], which also returns what the site file has done.
 pub(super) async fn load_and_correct(
     store: &Store,
     config: &Config,
     file: Option<&SiteInput>,
     has_its_hosts: bool,
-) -> Result<(Site, Vec<Correction>), ServeError> {
+) -> Result<Loaded, ServeError> {
     store.load_pause().await?;
     new_site::check(store, file, config.new_site).await?;
     if let Some(file) = file
@@ -61,12 +71,49 @@ pub(super) async fn load_and_correct(
     let mut settings = rule_settings(config);
     settings.switches.skus = Arc::new(file.map(|file| file.skus.clone()).unwrap_or_default());
     let site = Site::open(store.clone(), network.cloned().map(Arc::new), settings).await?;
-    let corrected = import_site_file(store, network, file.filter(|_| !has_its_hosts), site.packs()).await?;
+    let site = site.with_rollouts(config.rollout, Some(inspector::of(config)));
+    let mut notes = match network {
+        Some(network) => describe(Box::pin(site.rollouts().start_with(network)).await?),
+        None => Vec::new(),
+    };
+    let active = site.rollouts().network();
+    notes.extend(active.iter().flat_map(|network| network.safeguard_warnings()).map(Checked::Warning));
+    for note in &notes {
+        match note {
+            Checked::Warning(text) => warn!("{text}"),
+            Checked::Fine(text) => info!("{text}"),
+            Checked::Skipped(_) | Checked::Wrong(_) => (),
+        }
+    }
+    let corrected = import_site_file(store, active.as_deref(), file.filter(|_| !has_its_hosts), site.packs()).await?;
     if let Some(file) = file {
         file.ambiguities.iter().for_each(|ambiguities| warn!("{ambiguities}"));
         file.tolerate_ambiguities(store).await?;
     }
-    Ok((site.with_site_file(config.site_file.clone()), corrected))
+    Ok(Loaded { site: site.with_site_file(config.site_file.clone()), corrected, network: notes })
+}
+
+fn describe(started: Started) -> Vec<Checked> {
+    let lines = |plan| plan_lines(&plan).into_iter();
+    match started {
+        Started::AtOnce => {
+            vec![Checked::Warning(
+                "the site's network settings have changed: all hosts have a new network version".into(),
+            )]
+        }
+        Started::RollingOut(plan) => {
+            let news = "the site file's `network` has been edited, and a start rolls that out in stages".to_owned();
+            [news].into_iter().chain(lines(plan)).map(Checked::Fine).collect()
+        }
+        Started::Kept(why, plan) => {
+            let news = format!(
+                "the site keeps other network settings than the site file's: {why}. `sitectl rollout apply --site-file FILE` \
+                 rolls the file's out"
+            );
+            [news].into_iter().chain(plan.into_iter().flat_map(lines)).map(Checked::Warning).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Imports the site file's hosts into the database, and allocates missing addresses of DPUs. Returns what it has changed
@@ -78,11 +125,6 @@ pub(super) async fn import_site_file(
     packs: &RulePacks,
 ) -> Result<Vec<Correction>, ServeError> {
     let (now, mut corrected) = (Timestamp::now(), Vec::new());
-    if let Some(site) = site
-        && adopt_settings(store, site, now).await?
-    {
-        info!("the site's network settings have changed: all hosts have a new network version");
-    }
     if let Some(site) = site {
         site.unworkable_values().iter().for_each(|fault| warn!("this setting cannot work: network.{fault}"));
         warn_of_exposed_vpcs(site, &store.cached().await?.networks());

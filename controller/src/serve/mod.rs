@@ -13,6 +13,7 @@ mod host_work;
 mod identities;
 mod import;
 mod inputs;
+mod inspector;
 mod management_dhcp;
 mod metrics_page;
 mod missing_services;
@@ -20,6 +21,7 @@ mod new_site;
 mod only_leader;
 mod open_site;
 mod rehearsal;
+mod samples;
 mod site_input;
 mod sockets;
 mod standby;
@@ -64,6 +66,7 @@ pub use checked::Checked;
 pub(crate) use development::{Addresses, Development};
 pub use error::ServeError;
 pub use new_site::NewSiteError;
+pub use samples::{RENDER_SAMPLES, render_samples, render_samples_apart};
 
 /// Limit for messages to the operator interface.
 const MAX_MESSAGE_BYTES: usize = 8 << 20;
@@ -145,11 +148,11 @@ pub(crate) async fn serve_as(
     let bmc_query = reconciler.bmc_query();
     let notifier = NonZeroU32::new(config.notifications.per_second).map(|rate| Notifier::new(&site, rate));
     let (store, rules) = (site.store().clone(), Arc::clone(site.packs().rules()));
-    let (counters, network) = (reconciler.counters(), site.network().cloned());
+    let (counters, rollouts) = (reconciler.counters(), site.rollouts().clone());
     let unprefixed = config.unprefixed_metrics.unwrap_or_default();
     open_sources.get_or_init(|| Sources {
         store: store.clone(),
-        network,
+        rollouts,
         rules,
         counters,
         calls: calls.clone(),

@@ -50,6 +50,12 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
         warn!("there is no site file with `network`: DPUs cannot be configured");
     }
     store.note_empty_start(config.new_site).await?;
+    if store.notice_old_copy().await? {
+        warn!(
+            "the database is an OLDER COPY of this site's: its open restarts and reinstallations are dropped, and no host \
+             is changed until its DPU reports. Stop, and run `sitectl restore --external`"
+        );
+    }
     let site = match load_site(&store, config, site_file.as_ref(), is_imported).await {
         Ok(site) => site.with_interlocks(config.interlocks.clone()),
         Err(error) => {

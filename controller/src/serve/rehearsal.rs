@@ -2,15 +2,16 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use app::RulePacks;
+use app::{RulePacks, network::adopt_settings};
 use fleet::Config;
 use rules::RuleSet;
 use store::{DirtyHosts, Store};
 use tracing::{instrument::WithSubscriber as _, subscriber::NoSubscriber};
 
 use super::{
+    checked::Checked,
     error::ServeError,
-    import::{import_site_file, in_words, load_and_correct},
+    import::{Loaded, import_site_file, in_words, load_and_correct},
     inputs::{rule_settings, unknown_exempt_rules},
     site_input::SiteInput,
 };
@@ -18,8 +19,15 @@ use super::{
 /// Names that one warning lists.
 const MAX_NAMES: usize = 10;
 
-/// Migrates a copy of the database, and gives it the rules and the site file. Returns warnings.
-pub(super) async fn on_copy(config: &Config, file: Option<&SiteInput>) -> Result<Vec<String>, ServeError> {
+#[derive(Default)]
+pub(super) struct Rehearsed {
+    pub(super) warnings: Vec<String>,
+    /// The plan of an edited `network`, and the like.
+    pub(super) network: Vec<Checked>,
+}
+
+/// Migrates a copy of the database, and gives it the rules and the site file. Returns what there is to say.
+pub(super) async fn on_copy(config: &Config, file: Option<&SiteInput>) -> Result<Rehearsed, ServeError> {
     let rehearsal = async {
         let store = Store::scratch_copy(&config.database, config.bmc.login_file.clone()).await?;
         let warnings = start(&store, config, file).await;
@@ -30,9 +38,9 @@ pub(super) async fn on_copy(config: &Config, file: Option<&SiteInput>) -> Result
     rehearsal.with_subscriber(NoSubscriber::new()).await
 }
 
-async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Result<Vec<String>, ServeError> {
+async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Result<Rehearsed, ServeError> {
     let known = store.cached().await?.host_ids().len();
-    let (site, corrected) = load_and_correct(store, config, file, false).await?;
+    let Loaded { site, corrected, network } = load_and_correct(store, config, file, false).await?;
 
     let unworkable = file.and_then(|file| file.network.as_ref()).map(|site| site.unworkable_values());
     let mut warnings: Vec<String> =
@@ -57,14 +65,20 @@ async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Resu
         let (count, first) = (names.len(), names[..names.len().min(MAX_NAMES)].join(", "));
         warnings.push(format!("deleted hosts stay deleted, although the site file has {count} of them: {first}"));
     }
-    Ok(warnings)
+    Ok(Rehearsed { warnings, network })
 }
 
 /// Imports the site file into an empty site.
 pub(super) async fn on_empty_site(config: &Config, file: &SiteInput, rules: RuleSet) -> Result<(), ServeError> {
     let store = Store::open("sqlite::memory:").await?;
     let packs = RulePacks::resume(store.clone(), DirtyHosts::default(), rule_settings(config), Arc::new(rules));
-    let imported = import_site_file(&store, file.network.as_ref(), Some(file), &packs).await;
+    let import = async {
+        if let Some(network) = &file.network {
+            adopt_settings(&store, network, types::Timestamp::now()).await?;
+        }
+        import_site_file(&store, file.network.as_ref(), Some(file), &packs).await
+    };
+    let imported = import.await;
     store.close().await;
     imported.map(drop)
 }

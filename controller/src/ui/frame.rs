@@ -9,7 +9,7 @@ use super::{command::Command, parts::clock, route::Route, view::View};
 
 const PRODUCT: &str = "Rackgate";
 
-const SECTIONS: [&str; 13] = [
+const SECTIONS: [&str; 14] = [
     "Fleet",
     "Attention",
     "Hosts",
@@ -19,6 +19,7 @@ const SECTIONS: [&str; 13] = [
     "VPCs",
     "Work",
     "Rules",
+    "Rollout",
     "Pools",
     "Events",
     "Certificates",

@@ -180,7 +180,8 @@ async fn sitectl_the_page_and_the_metrics_show_a_failing_driver_until_it_works()
     let all = listed().await;
     assert_eq!(
         all.lines().skip(1).filter_map(|line| line.split(' ').next()).collect::<Vec<_>>().join(" "),
-        "canary checkpoint database decisions discovery firmware hosts logins memory metrics notifications renewals rules ui"
+        "canary checkpoint database decisions discovery firmware hosts logins memory metrics notifications progress \
+         renewals rollout rules ui"
     );
 
     fs::write(&catalogue, "<b>: 4\n").unwrap();

@@ -34,6 +34,7 @@ mod packs;
 mod reconcile;
 mod replication;
 mod right_machine;
+mod rollouts;
 mod secrets;
 mod sitectl;
 mod standby;

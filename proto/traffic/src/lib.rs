@@ -14,4 +14,4 @@ pub use addresses::{Addresses, address_at, any_address, bounds};
 pub use lists::{Direction, Effect, ListKind, PortLists, PortPolicy, Rule, RuleSet, acl_entries};
 pub use packet::{NEIGHBOR_DISCOVERY, Packet, Protocol, link_scope, unrouted_sources};
 pub use rule::{Match, Ports, narrowed};
-pub use walls::{WallPrefixes, Walls, wall_entries};
+pub use walls::{WallPrefixes, Walls, metadata_service, wall_entries};

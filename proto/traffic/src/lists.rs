@@ -5,7 +5,7 @@
 
 use ipnet::IpNet;
 
-use crate::{Match, NEIGHBOR_DISCOVERY, Ports, Protocol, Walls, any_address, link_scope, narrowed};
+use crate::{Match, NEIGHBOR_DISCOVERY, Ports, Protocol, Walls, any_address, link_scope, metadata_service, narrowed};
 
 const VXLAN: u16 = 4789;
 
@@ -171,7 +171,9 @@ impl PortPolicy<'_> {
     fn wall_lists(&self, later: &[(ListKind, Vec<Rule>)]) -> [(ListKind, Vec<Rule>); 3] {
         let walls = self.walls;
         let forged = walls.sources.prefixes().into_iter().map(|prefix| (Match::to(prefix).reversed(), Effect::Deny));
-        let walled = self.services.iter().filter(|service| walls.destinations.overlaps(service.destination));
+        let metadata = metadata_service();
+        let walled =
+            self.services.iter().chain([&metadata]).filter(|service| walls.destinations.overlaps(service.destination));
         let service = |service: &Match| {
             let lists = later.iter().filter(|(kind, _)| *kind != ListKind::NeighborDiscovery);
             narrowed(*service, lists.flat_map(|(_, rules)| rules).copied().chain([(*service, Effect::Permit)]))

@@ -1,8 +1,17 @@
 //! The site's walls: what a host's port must neither send to nor send from, whatever later rules permit.
 
+use std::net::Ipv4Addr;
+
 use ipnet::IpNet;
 
-use crate::{Addresses, unrouted_sources};
+use crate::{Addresses, Match, Ports, Protocol, unrouted_sources};
+
+/// All that a host may send to the address of the metadata service, which is the DPU's own system.
+#[must_use]
+pub fn metadata_service() -> Match {
+    let address = IpNet::V4(Ipv4Addr::new(169, 254, 169, 254).into());
+    Match { protocol: Some(Protocol::TCP), destination_ports: Ports::new(80, 80), ..Match::to(address) }
+}
 
 /// The prefixes that the walls around one port are made of.
 #[derive(Debug, Clone, Default)]
@@ -41,6 +50,7 @@ impl From<WallPrefixes> for Walls {
         let WallPrefixes { bridged, mut own, peers, fabric, denied, infrastructure, admin_segment, other_sources } =
             prefixes;
         own.extend(admin_segment.filter(|_| bridged));
+        let infrastructure = infrastructure.into_iter().chain([metadata_service().destination]);
         let infrastructure = Addresses::from_iter(infrastructure).without(admin_segment).prefixes();
         let fabric = Addresses::from_iter(fabric);
         let closed = fabric.clone().without(peers);

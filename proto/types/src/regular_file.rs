@@ -59,6 +59,11 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_stream_without_end_is_refused() {
+        assert_eq!(read_within(io::repeat(b'y'), 9).unwrap_err().to_string(), "it has more than 9 bytes");
+    }
+
+    #[test]
     fn only_regular_files_within_the_limit_are_read() {
         let dir = tempfile::tempdir().unwrap();
         let (text, fifo) = (dir.path().join("text"), dir.path().join("fifo"));

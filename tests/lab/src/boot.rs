@@ -18,6 +18,7 @@ use crate::{
     fabric,
     netns::{inside, ip},
     sandbox::Run,
+    scenario::{Kind, Scenario},
 };
 
 /// The node of the BMC network.
@@ -71,7 +72,7 @@ impl Walk {
     /// Builds the lab inside the sandbox, and runs the script. True if everything is as it should be.
     pub(crate) fn run(&self) -> Result<bool> {
         let machine: Machine = toml::from_str(&fs::read_to_string(file("machine.toml"))?)?;
-        fabric::build(false)?;
+        fabric::build(Scenario::of(Kind::Bridged)?.machines, false)?;
         let addresses = [machine.bmc_address, machine.dpu_bmc_address];
         ip(BMC_NODE, &addresses.map(|address| format!("address replace {address}/32 dev lo")))?;
         let runtime = Builder::new_current_thread().enable_all().build()?;

@@ -13,7 +13,7 @@ use crate::{
     frr,
     model::{ROUTER_MAC_PREFIX, Routing, gateway_mac, mac_text},
     netns::{inside, ip, run, sysctl},
-    topology::{DPUS, Dpu, LEAF, OUTSIDE, PORTS, ROUTE_SERVER, SERVERS, VNIS, nodes, server_nodes},
+    topology::{Dpu, LEAF, Machines, OUTSIDE, ROUTE_SERVER, SERVERS, VNIS, server_nodes},
     wait::until,
 };
 
@@ -34,17 +34,17 @@ const BRIDGES: [(&str, &str); 3] = [
 ];
 
 /// Builds the lab's network. The DPUs' ports are down until their agents configure them.
-pub(crate) fn build(with_vrfs: bool) -> Result<()> {
-    let add: String = nodes().iter().map(|node| format!("netns add {node}\n")).collect();
+pub(crate) fn build(machines: Machines, with_vrfs: bool) -> Result<()> {
+    let add: String = machines.nodes().iter().map(|node| format!("netns add {node}\n")).collect();
     run("ip -batch -", &format!("link set lo up\n{add}"))?;
-    for node in nodes() {
+    for node in machines.nodes() {
         fs::create_dir_all(directory(node))?;
         // FRR's daemons drop root.
         fs::set_permissions(directory(node), Permissions::from_mode(0o777))?;
         sysctl(node, &EVERY_NODE)?;
     }
     sysctl(LEAF, &ROUTER)?;
-    for dpu in DPUS {
+    for dpu in machines.dpus() {
         wire(dpu)?;
         if with_vrfs {
             // The worst case: the DPU's own UDP sockets, also that of VXLAN, hear every VRF.
@@ -52,16 +52,16 @@ pub(crate) fn build(with_vrfs: bool) -> Result<()> {
             use_downstream_vnis(dpu)?;
         }
     }
-    for port in PORTS {
+    for port in machines.ports() {
         ip(port.name, &["link set lo up".into(), "link set eth0 up".into()])?;
     }
-    wire_leaf()?;
-    frr::start(LEAF, &leaf())?;
+    wire_leaf(machines)?;
+    frr::start(LEAF, &leaf(machines))?;
     frr::start(ROUTE_SERVER.node, &route_server())
 }
 
-fn leaf_ports() -> Vec<String> {
-    DPUS.iter().flat_map(|dpu| UPLINKS.map(|uplink| leaf_port(*dpu, uplink))).collect()
+fn leaf_ports(machines: Machines) -> Vec<String> {
+    machines.dpus().iter().flat_map(|dpu| UPLINKS.map(|uplink| leaf_port(*dpu, uplink))).collect()
 }
 
 fn leaf_port(dpu: Dpu, uplink: &str) -> String {
@@ -75,7 +75,7 @@ fn wire(dpu: Dpu) -> Result<()> {
         let peer = leaf_port(dpu, uplink);
         lines.push(format!("link add {uplink} mtu 9216 type veth peer name {peer} mtu 9216 netns {LEAF}"));
     }
-    for port in PORTS.iter().filter(|port| port.dpu.name == dpu.name) {
+    for port in dpu.ports() {
         let (own, hosts) = (mac_text(gateway_mac(dpu.number)), mac_text(port.mac()));
         let peer = format!("eth0 address {hosts} mtu 9000 netns {}", port.name);
         lines.push(format!("link add {} address {own} mtu 9166 type veth peer name {peer}", port.device));
@@ -103,9 +103,9 @@ fn use_downstream_vnis(dpu: Dpu) -> Result<()> {
     inside(dpu.name, || run("tc -batch -", &lines).map(drop))
 }
 
-fn wire_leaf() -> Result<()> {
+fn wire_leaf(machines: Machines) -> Result<()> {
     let mut lines = vec!["link set lo up".to_owned()];
-    lines.extend(leaf_ports().iter().map(|port| format!("link set {port} up")));
+    lines.extend(leaf_ports(machines).iter().map(|port| format!("link set {port} up")));
     ip(LEAF, &lines)?;
     for (node, place) in server_nodes().into_iter().zip(0..) {
         let (near, far) = (format!("192.0.2.{}", 2 * place), format!("192.0.2.{}", 2 * place + 1));
@@ -136,11 +136,11 @@ fn commands(text: &str) -> Vec<String> {
 
 /// The leaf accepts every route, and announces a default route besides. It opens no session, because on a slow machine
 /// two that cross keep resetting each other.
-fn leaf() -> Routing {
+fn leaf(machines: Machines) -> Routing {
     // An unnumbered session waits for the peer's next router advertisement.
     let advertise = |port: &String| format!("interface {port}\nipv6 nd ra-interval 1\nno ipv6 nd suppress-ra\nexit\n");
     let neighbors: String =
-        leaf_ports().iter().map(|port| format!("neighbor {port} interface peer-group dpus\n")).collect();
+        leaf_ports(machines).iter().map(|port| format!("neighbor {port} interface peer-group dpus\n")).collect();
     let bgpd = format!(
         "router bgp 65001
          bgp router-id 192.0.2.255
@@ -155,7 +155,7 @@ fn leaf() -> Routing {
          address-family ipv6 unicast
          neighbor dpus activate"
     );
-    let zebra: String = leaf_ports().iter().map(advertise).collect();
+    let zebra: String = leaf_ports(machines).iter().map(advertise).collect();
     Routing { zebra: commands(&zebra), staticd: Vec::new(), bgpd: commands(&bgpd) }
 }
 
@@ -180,12 +180,12 @@ fn route_server() -> Routing {
 }
 
 /// Waits until the DPUs' sessions with the site are up, and no router has had an update since the previous look.
-pub(crate) fn converge() -> Result<()> {
+pub(crate) fn converge(machines: Machines) -> Result<()> {
     let route_server = ROUTE_SERVER.address.to_string();
     let mut before = Vec::new();
     until(Duration::from_millis(400), || {
         let (mut missing, mut now) = (Vec::new(), vec![frr::sessions(LEAF)?, frr::sessions(ROUTE_SERVER.node)?]);
-        for dpu in DPUS {
+        for dpu in machines.dpus() {
             let mut sessions = frr::sessions(dpu.name)?;
             sessions.retain(|session| UPLINKS.contains(&session.peer.as_str()) || session.peer == route_server);
             let busy = sessions.iter().filter(|session| !session.quiet);

@@ -19,6 +19,7 @@ mod packet;
 mod play;
 mod probe;
 mod prompt;
+mod rollout;
 mod sandbox;
 mod scenario;
 mod site;
@@ -71,6 +72,14 @@ enum Command {
         #[arg(long, value_name = "DIR")]
         files: Option<PathBuf>,
     },
+    /// Rolls mistakes and a good agent out to six DPUs, and counts the packets that tenants lose
+    Rollouts {
+        /// Where the table, logs and configurations are left [default: target/lab-files]
+        #[arg(long, value_name = "DIR")]
+        files: Option<PathBuf>,
+    },
+    #[command(hide = true)]
+    InsideRollouts,
     #[command(hide = true)]
     InsideBoot {
         #[command(flatten)]
@@ -102,17 +111,24 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> Result<ExitCode> {
-    let public = matches!(arguments.command, None | Some(Command::Boot { .. }));
+    let public = matches!(arguments.command, None | Some(Command::Boot { .. } | Command::Rollouts { .. }));
     ensure!(public || sandbox::files().is_some(), "this command is for the lab's own use");
     let fine = match arguments.command {
         Some(Command::Boot { walk, files }) => {
             let (programs, files) = directories(files)?;
             sandbox::run(walk.prepare(&programs)?, &programs, &files)?
         }
+        Some(Command::Rollouts { files }) => {
+            let ((programs, files), arguments) = (directories(files)?, vec!["inside-rollouts".into()]);
+            sandbox::run(Run { name: "rollouts", arguments, emulated: false, interactive: false }, &programs, &files)?
+        }
+        Some(Command::InsideRollouts) => {
+            play::play(&Scenario::of_rollouts()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
+        }
         Some(Command::InsideBoot { walk }) => walk.run()?,
         Some(Command::Hbn { dpu, program, words }) => return Hbn(Dpu::named(&dpu)?).serve(&program, &words),
         Some(Command::Inside { kind, options, slow }) => {
-            play::play(kind, &options, Duration::from_millis(if slow { 1500 } else { 500 }))?
+            play::play(&Scenario::of(kind)?, kind, &options, Duration::from_millis(if slow { 1500 } else { 500 }))?
         }
         None => each_kind(arguments)?,
     };

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-#[derive(clap::Args)]
+#[derive(Default, clap::Args)]
 pub(super) struct Options {
     /// Stops after this step, and runs your commands in the lab's nodes
     #[arg(long, value_name = "STEP", num_args = 0..=1, require_equals = true, default_missing_value = "tenants")]

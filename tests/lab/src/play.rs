@@ -16,17 +16,18 @@ use crate::{
     hosts::{Hosts, forget_neighbors},
     netns::STATE,
     options::Options,
-    probe::{fire, last_arrival},
+    probe::{count_losses, fire, last_arrival},
     prompt,
-    scenario::{Kind, Probe, Scenario, Step},
-    site::{LOOP_SECS, Product},
+    scenario::{Kind, Probe, Rollout, Scenario, Step},
+    site::Product,
     table::{self, Row},
-    topology::{DPUS, Dpu, HOSTS, Port},
+    topology::{Dpu, Machines, Port},
 };
 
 /// A run of the lab.
 struct Play {
     kind: Kind,
+    machines: Machines,
     product: Product,
     hosts: Hosts,
     /// The states that hosts are expected in.
@@ -38,23 +39,23 @@ struct Play {
 }
 
 /// Builds the lab and plays the scenario. True if everything is as it should be.
-pub(crate) fn play(kind: Kind, options: &Options, pace: Duration) -> Result<bool> {
-    let (began, scenario) = (Instant::now(), Scenario::of(kind)?);
+pub(crate) fn play(scenario: &Scenario, kind: Kind, options: &Options, pace: Duration) -> Result<bool> {
+    let (began, machines) = (Instant::now(), scenario.machines);
     for (name, group) in &scenario.groups {
         fs::write(format!("{STATE}/{name}.yaml"), serde_yaml::to_string(group)?)?;
     }
-    fabric::build(kind == Kind::Routed)?;
-    let product = Product::start(&scenario.network, options.templates.as_deref(), pace)?;
+    fabric::build(machines, kind == Kind::Routed)?;
+    let product = Product::start(scenario, options.templates.as_deref(), pace)?;
     let hosts = Hosts::new(kind, product.loopbacks()?)?;
-    let states = HOSTS.map(|host| (host.into(), "Ready".into())).into();
+    let states = machines.hosts().into_iter().map(|host| (host.into(), "Ready".into())).collect();
     let table = File::create(Path::new(STATE).join("table.txt"))?;
-    let mut play = Play { kind, product, hosts, states, table, rows: 0, wrong: 0, began };
+    let mut play = Play { kind, machines, product, hosts, states, table, rows: 0, wrong: 0, began };
     let outcome = play.steps(&scenario.steps, options.keep.as_deref());
     if let Err(error) = &outcome {
         play.say(&format!("Error: {error:#}"))?;
     }
     if options.keep.is_some() {
-        prompt::serve(&play.product.url(), &play.hosts.list())?;
+        prompt::serve(&play.product.url(), &machines.nodes(), &play.hosts.list())?;
     }
     ensure!(outcome.is_ok() || play.wrong > 0, "the scenario was not played to its end");
     Ok(play.wrong == 0)
@@ -93,16 +94,39 @@ impl Play {
     /// The same, and prints when a probe last arrived.
     fn timed_change(&mut self, step: &Step, probe: &Probe) -> Result<Option<String>> {
         self.product.wait_for_streams()?;
+        if let Some((dpu, line)) = &step.on_trial {
+            self.product.sitectl(line)?.map_err(anyhow::Error::msg)?;
+            Product::wait_for_trial(dpu)?;
+        }
         let shot = self.hosts.aim(probe, true)?;
         let (last, refusal) = last_arrival(&shot, || self.change(step))?;
         let (Probe { from, to, .. }, secs) = (probe, last.as_secs_f64());
-        self.say(&format!(
-            "  the last {probe} from {from} reached {to} {secs:.2} s after sitectl started; agents poll every {LOOP_SECS} s"
-        ))?;
+        self.say(&format!("  the last {probe} from {from} reached {to} {secs:.2} s after sitectl started"))?;
         Ok(refusal)
     }
 
+    /// Runs a rollout to its end, and counts the packets that are lost meanwhile.
+    fn roll_out(&mut self, step: &Step, rollout: &Rollout) -> Result<Vec<Row>> {
+        let shots = step.steady.iter().map(|probe| self.hosts.aim(probe, true)).collect::<Result<Vec<_>>>()?;
+        let (counts, outcome) = count_losses(&shots, || {
+            let outcome = rollout.run(&self.product)?;
+            self.product.settle(&self.states, &[], false).map(|()| outcome)
+        })?;
+        let row = |(probe, (sent, lost)): (&Probe, (usize, usize))| Row {
+            from: probe.from.clone(),
+            to: probe.to.clone(),
+            what: format!("{sent} of {probe}"),
+            should: "0 lost".into(),
+            seen: format!("{lost} lost"),
+            reach: None,
+            agrees: lost == 0 && sent > 0,
+            why: probe.why.clone(),
+        };
+        Ok([outcome].into_iter().chain(step.steady.iter().zip(counts).map(row)).collect())
+    }
+
     fn step(&mut self, step: &Step) -> Result<()> {
+        let rolled_out = step.rollout.as_ref().map(|rollout| self.roll_out(step, rollout)).transpose()?;
         let refusal = match &step.stops {
             Some(probe) => self.timed_change(step, probe)?,
             None => self.change(step)?,
@@ -110,10 +134,11 @@ impl Play {
         if let Some(why) = refusal {
             return self.row(&Row { should: "accepted".into(), seen: "refused".into(), why, ..Row::default() });
         }
-        fabric::converge()?;
+        fabric::converge(self.machines)?;
         self.say(&table::header())?;
+        rolled_out.iter().flatten().try_for_each(|row| self.row(row))?;
         self.leases(step)?;
-        let unfiltered = DPUS.map(Hbn).into_iter().filter(|_| step.unfiltered);
+        let unfiltered = self.machines.dpus().into_iter().map(Hbn).filter(|_| step.unfiltered);
         let saved = unfiltered.map(|hbn| Ok((hbn.remove_filters()?, hbn))).collect::<Result<Vec<_>>>()?;
         self.probes(step)?;
         saved.iter().try_for_each(|(filters, hbn)| hbn.restore_filters(filters))?;

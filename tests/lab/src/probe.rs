@@ -21,6 +21,8 @@ use crate::{
 
 /// Time without any new arrival after which the expected probes that are still missing count as lost.
 const LOST_AFTER: Duration = Duration::from_secs(30);
+/// Time after which a probe that is sent only once counts as lost.
+const LATE_AFTER: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(100);
 /// Time between two probes whose last arrival is measured.
 const SHORT_PAUSE: Duration = Duration::from_millis(10);
@@ -92,6 +94,34 @@ pub(crate) fn last_arrival<T>(shot: &Shot, change: impl FnOnce() -> Result<T>) -
         done.store(true, Ordering::Relaxed);
         let last = sender.join().ok().context("the thread that sends the probe has panicked")??;
         Ok((last, changed?))
+    })
+}
+
+/// Sends probes one after the other while `change` runs. Returns for each how often it was sent, and how often lost.
+pub(crate) fn count_losses<T>(shots: &[Shot], change: impl FnOnce() -> Result<T>) -> Result<(Vec<(usize, usize)>, T)> {
+    ensure!(fire(shots)?.iter().all(|arrived| *arrived), "a probe does not arrive before the change");
+    let done = AtomicBool::new(false);
+    let send = |shot| -> Result<(usize, usize)> {
+        let (mut flight, mut sent, mut lost) = (Flight::open(shot)?, 0, 0);
+        while !done.load(Ordering::Relaxed) {
+            let began = Instant::now();
+            flight.renew();
+            flight.send()?;
+            while !flight.arrived && began.elapsed() < LATE_AFTER {
+                sleep(SHORT_PAUSE);
+                flight.look()?;
+            }
+            (sent, lost) = (sent + 1, lost + usize::from(!flight.arrived));
+        }
+        Ok((sent, lost))
+    };
+    scope(|threads| {
+        let senders: Vec<_> = shots.iter().map(|shot| threads.spawn(|| send(shot))).collect();
+        let changed = change();
+        done.store(true, Ordering::Relaxed);
+        let counts =
+            senders.into_iter().map(|sender| sender.join().ok().context("a thread that sends has panicked")?);
+        Ok((counts.collect::<Result<_>>()?, changed?))
     })
 }
 
@@ -187,6 +217,7 @@ fn receiver(shot: &Shot) -> Result<Socket> {
         _ if !shot.delivered => (Domain::PACKET, i32::from(ETH_P_ALL.to_be()).into()),
         Payload::Tcp(_) => (family, Protocol::TCP),
         Payload::Udp(_) => (family, Protocol::UDP),
+        Payload::Icmp if family == Domain::IPV4 => (family, Protocol::ICMPV4),
         other => bail!("{other:?} cannot be detected on a DPU"),
     };
     let socket = Socket::new(domain, Type::RAW, Some(protocol))?;

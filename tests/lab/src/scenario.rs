@@ -9,9 +9,9 @@ use std::{
 use anyhow::{Context as _, Result, bail};
 use ipnet::Ipv4Net;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use crate::topology::{Dpu, Port};
+use crate::topology::{Dpu, Machines, Port};
 
 /// The kind of the VPCs in a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, clap::ValueEnum)]
@@ -42,8 +42,16 @@ impl Kind {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Scenario {
+    #[serde(rename = "hosts")]
+    pub(crate) machines: Machines,
     /// Changes to the networks of `site.example.yaml`.
     pub(crate) network: Value,
+    /// Further tables of the controller's settings.
+    #[serde(default)]
+    pub(crate) controller: String,
+    /// Changes to the agents' settings.
+    #[serde(default)]
+    pub(crate) agents: Map<String, Value>,
     /// Files of security groups.
     pub(crate) groups: BTreeMap<String, Value>,
     pub(crate) steps: Vec<Step>,
@@ -56,7 +64,12 @@ pub(crate) struct Step {
     pub(crate) title: String,
     /// Hosts whose discovery image does not report during this step.
     pub(crate) silent: Vec<String>,
+    /// A DPU, and a command of `sitectl` whose change it has on trial when the step begins.
+    pub(crate) on_trial: Option<(String, String)>,
     pub(crate) sitectl: Vec<String>,
+    pub(crate) rollout: Option<Rollout>,
+    /// Probes that are sent all through the rollout, and of which none may be lost.
+    pub(crate) steady: Vec<Probe>,
     /// States that hosts come to, and stay in until another step names them.
     pub(crate) states: BTreeMap<String, String>,
     /// DPUs that isolate their hosts.
@@ -73,6 +86,31 @@ pub(crate) struct Step {
     pub(crate) blocked: Vec<Probe>,
     /// What the lab cannot decide, for the table.
     pub(crate) not_run: Vec<String>,
+}
+
+/// What a step rolls out.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Rollout {
+    /// Changes to the site's networks.
+    pub(crate) network: Option<Value>,
+    /// A shipped template, a text in it, and what replaces that.
+    pub(crate) template: Option<(String, String, String)>,
+    pub(crate) agent: Option<Build>,
+    /// Further arguments.
+    #[serde(default)]
+    pub(crate) with: String,
+    /// A part of the reason for which it goes back in its first stage. Without one, it has to reach all DPUs.
+    pub(crate) goes_back: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Build {
+    /// The real program, with another digest.
+    Good,
+    /// Only the start of it.
+    Crashing,
 }
 
 /// A packet, and where it is looked for.
@@ -212,6 +250,11 @@ impl Scenario {
         Self::parse(include_str!("../scenario.yaml"), kind)
     }
 
+    /// The scenario of rollouts, which has bridged VPCs.
+    pub(crate) fn of_rollouts() -> Result<Self> {
+        Self::parse(include_str!("../rollouts.yaml"), Kind::Bridged)
+    }
+
     fn parse(text: &str, kind: Kind) -> Result<Self> {
         let mut scenario: Self = serde_yaml::from_str(text).context("read the scenario")?;
         for step in &mut scenario.steps {
@@ -245,7 +288,7 @@ mod tests {
     fn refusal(arrives: &str, blocked: &str) -> Option<String> {
         let probe = |rest| format!("[{{from: h1, why: test, {rest}}}]");
         let text = format!(
-            "{{network: {{}}, groups: {{}}, steps: [{{arrives: {}, blocked: {}}}]}}",
+            "{{hosts: 4, network: {{}}, groups: {{}}, steps: [{{arrives: {}, blocked: {}}}]}}",
             probe(arrives),
             probe(blocked)
         );
@@ -257,6 +300,7 @@ mod tests {
         for kind in [Kind::Bridged, Kind::Routed] {
             assert!(Scenario::of(kind).unwrap().steps.iter().any(|step| !step.blocked.is_empty()));
         }
+        assert!(Scenario::of_rollouts().unwrap().steps.iter().any(|step| !step.steady.is_empty()));
     }
 
     #[test]

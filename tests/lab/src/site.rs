@@ -1,7 +1,14 @@
 //! The product: the real controller, `sitectl` and agents. They talk over the loopback interface of the lab's own
 //! namespace, which stands for the management network.
 
-use std::{collections::BTreeMap, env, fs, net::Ipv4Addr, path::Path, process::Command, time::Duration};
+use std::{
+    collections::BTreeMap,
+    env, fs,
+    net::Ipv4Addr,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use proto::{
@@ -9,7 +16,7 @@ use proto::{
     site::{DpuStatus, ListDpusRequest},
 };
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use testbed::{Binaries, BmcFaults, POLICY_DIR, Process, Site, SitePlan, is_acknowledged, workspace};
 use tokio::runtime::{Builder, Runtime};
 
@@ -17,7 +24,8 @@ use crate::{
     daemon::directory,
     hbn::{Hbn, START_KEA, STOP_KEA, kea_hooks},
     packet::Recipe,
-    topology::{BOOT_SERVER, DPUS, Dpu, HOSTS, ROUTE_SERVER, VNIS},
+    scenario::Scenario,
+    topology::{BOOT_SERVER, Dpu, Machines, ROUTE_SERVER, VNIS},
     wait::until,
 };
 
@@ -26,11 +34,12 @@ const IN_USE: &str = "Assigned/Ready";
 
 /// Seconds between an agent's passes. Few passes save much CPU time. While the lab waits for a DPU, it asks for one by
 /// SIGHUP, as no notification announces a change of health.
-pub(crate) const LOOP_SECS: u32 = 60;
+const LOOP_SECS: u32 = 60;
 
 /// A running site.
 pub(crate) struct Product {
     site: Site,
+    machines: Machines,
     agents: Vec<Process>,
     runtime: Runtime,
     /// Time between two looks at the site.
@@ -38,9 +47,11 @@ pub(crate) struct Product {
 }
 
 impl Product {
-    /// Starts a site with the networks of `site.example.yaml`, changed by `network`.
-    pub(crate) fn start(network: &Value, templates: Option<&Path>, pace: Duration) -> Result<Self> {
-        let mut site = Site::prepare(plan(pace), Binaries::ready(false)?)?;
+    /// Starts a site with the networks of `site.example.yaml`, as the scenario changes them.
+    pub(crate) fn start(scenario: &Scenario, templates: Option<&Path>, pace: Duration) -> Result<Self> {
+        let Scenario { machines, network, controller, agents, .. } = scenario;
+        let plan = SitePlan { more_config: controller.clone(), ..plan(*machines, pace) };
+        let mut site = Site::prepare(plan, Binaries::ready(false)?)?;
         site.keep_files();
         let runtime = Builder::new_current_thread().enable_all().build()?;
         // The testbed's own time limits are for a faster machine than user-mode Linux.
@@ -51,12 +62,29 @@ impl Product {
             Err(error) if !site.controller.is_running() => Err(error),
             outcome => Ok(failure(outcome)),
         })?;
-        let agents = DPUS.iter().map(|dpu| start_agent(&site, *dpu, templates)).collect::<Result<_>>()?;
-        Ok(Self { site, agents, runtime, pace })
+        let agents =
+            machines.dpus().into_iter().map(|dpu| start_agent(&site, dpu, templates, agents)).collect::<Result<_>>()?;
+        Ok(Self { site, machines: *machines, agents, runtime, pace })
     }
 
     pub(crate) fn url(&self) -> String {
         self.site.url()
+    }
+
+    /// The directory of the site's files.
+    pub(crate) fn directory(&self) -> &Path {
+        self.site.directory()
+    }
+
+    /// The agent's program.
+    pub(crate) fn agent(&self) -> PathBuf {
+        self.site.programs().join("dpu-agent")
+    }
+
+    /// Waits until a DPU has a change on trial.
+    pub(crate) fn wait_for_trial(dpu: &str) -> Result<()> {
+        let is_on_trial = || last_command(dpu).contains("--confirm ");
+        until(Duration::from_millis(50), || Ok(Vec::from_iter((!is_on_trial()).then(|| format!("{dpu} has no trial")))))
     }
 
     /// Runs `sitectl`; its output, or its complaint.
@@ -76,7 +104,7 @@ impl Product {
 
     /// Keeps the discovery image of these hosts from reporting, and lets that of the others report.
     pub(crate) fn silence(&self, hosts: &[String]) -> Result<()> {
-        HOSTS.into_iter().try_for_each(|host| {
+        self.machines.hosts().into_iter().try_for_each(|host| {
             let silent = hosts.iter().any(|name| name == host);
             self.site.set_bmc_faults(host, &BmcFaults { silent, ..BmcFaults::default() })
         })
@@ -84,6 +112,12 @@ impl Product {
 
     async fn dpus(&self) -> Result<Vec<DpuStatus>> {
         Ok(self.site.operator()?.list_dpus(ListDpusRequest::default()).await?.into_inner().dpus)
+    }
+
+    /// Whether all DPUs report this build of the agent.
+    pub(crate) fn all_run(&self, sha256: &Value) -> Result<bool> {
+        let dpus = self.runtime.block_on(self.dpus())?;
+        Ok(dpus.iter().all(|dpu| dpu.software.as_ref().is_some_and(|runs| *sha256 == runs.agent_sha256)))
     }
 
     /// The DPUs' loopback addresses.
@@ -103,7 +137,7 @@ impl Product {
         let mut journals = BTreeMap::new();
         until(self.pace, || {
             let mut missing = self.runtime.block_on(self.unsettled(states))?;
-            for (dpu, agent) in DPUS.into_iter().zip(&mut self.agents) {
+            for (dpu, agent) in self.machines.dpus().into_iter().zip(&mut self.agents) {
                 ensure!(agent.is_running(), "the agent of {} has ended:\n{}", dpu.name, agent.tail(10));
                 if let Some(failure) = Hbn(dpu).failure() {
                     bail!("{}: {failure}", dpu.name);
@@ -130,7 +164,7 @@ impl Product {
     pub(crate) fn wait_for_streams(&self) -> Result<()> {
         until(self.pace, || {
             let mut missing = Vec::new();
-            for dpu in DPUS {
+            for dpu in self.machines.dpus() {
                 let status: Value = serde_json::from_slice(&fs::read(directory(dpu.name).join("agent/status.json"))?)?;
                 if status["stream"] != "open" {
                     missing.push(format!("the stream of {} is {}", dpu.name, status["stream"]));
@@ -185,10 +219,10 @@ fn last_command(name: &str) -> String {
     last.map(|(_, command)| format!(" (after `{command}`)")).unwrap_or_default()
 }
 
-fn plan(pace: Duration) -> SitePlan {
-    let mut plan = SitePlan::new(HOSTS.len(), 2);
-    for (host, name) in plan.hosts.iter_mut().zip(HOSTS) {
-        let own: Vec<_> = DPUS.iter().filter(|dpu| dpu.host == name).collect();
+fn plan(machines: Machines, pace: Duration) -> SitePlan {
+    let mut plan = SitePlan::new(machines.hosts().len(), 2);
+    for (host, name) in plan.hosts.iter_mut().zip(machines.hosts()) {
+        let own: Vec<_> = machines.dpus().into_iter().filter(|dpu| dpu.host == name).collect();
         host.name = name.into();
         host.dpus.truncate(own.len());
         host.dpus.iter_mut().zip(own).for_each(|(planned, dpu)| planned.name = dpu.name.into());
@@ -209,7 +243,7 @@ fn write_network(file: &Path, changes: &Value) -> Result<()> {
     Ok(fs::write(file, serde_yaml::to_string(&site)?)?)
 }
 
-fn merge(base: &mut Value, changes: &Value) {
+pub(crate) fn merge(base: &mut Value, changes: &Value) {
     match (base, changes) {
         (Value::Object(base), Value::Object(changes)) => {
             changes.iter().for_each(|(key, value)| merge(base.entry(key).or_insert(Value::Null), value));
@@ -218,7 +252,7 @@ fn merge(base: &mut Value, changes: &Value) {
     }
 }
 
-fn start_agent(site: &Site, dpu: Dpu, templates: Option<&Path>) -> Result<Process> {
+fn start_agent(site: &Site, dpu: Dpu, templates: Option<&Path>, changes: &Map<String, Value>) -> Result<Process> {
     let (hbn, place, lab) = (Hbn(dpu), directory(dpu.name), env::current_exe()?);
     let planned = site.plan.dpus().find(|planned| planned.name == dpu.name).context("a DPU without a plan")?;
     let command = |verb: &str| json!([lab, "hbn", dpu.name, verb]);
@@ -247,6 +281,7 @@ fn start_agent(site: &Site, dpu: Dpu, templates: Option<&Path>) -> Result<Proces
             "provisioning_server": BOOT_SERVER.address,
         },
     });
+    merge(&mut config, &Value::Object(changes.clone()));
     if let Some(templates) = templates {
         config["templates"] = json!({ "dir": templates });
     }

@@ -3,6 +3,7 @@
 use std::net::Ipv4Addr;
 
 use anyhow::{Context as _, Result};
+use serde::Deserialize;
 
 use crate::model::Mac;
 
@@ -32,18 +33,23 @@ pub(crate) struct Server {
     pub(crate) address: Ipv4Addr,
 }
 
-pub(crate) const HOSTS: [&str; 4] = ["h1", "h2", "h3", "h4"];
+/// The first so many hosts, with their DPUs and ports.
+#[derive(Debug, Clone, Copy, Deserialize)]
+pub(crate) struct Machines(usize);
+
+const HOSTS: [&str; 5] = ["h1", "h2", "h3", "h4", "h5"];
 
 /// Each host's primary DPU comes before its other one.
-pub(crate) const DPUS: [Dpu; 5] = [
+const DPUS: [Dpu; 6] = [
     Dpu { name: "d1", number: 1, host: "h1" },
     Dpu { name: "d2", number: 2, host: "h2" },
     Dpu { name: "d3", number: 3, host: "h3" },
     Dpu { name: "d4", number: 4, host: "h4" },
     Dpu { name: "d2b", number: 5, host: "h2" },
+    Dpu { name: "d5", number: 6, host: "h5" },
 ];
 
-pub(crate) const PORTS: [Port; 7] = [
+const PORTS: [Port; 8] = [
     Port { name: "h1", number: 1, dpu: DPUS[0], device: "pf0hpf_if" },
     Port { name: "h2", number: 2, dpu: DPUS[1], device: "pf0hpf_if" },
     Port { name: "h3", number: 3, dpu: DPUS[2], device: "pf0hpf_if" },
@@ -51,6 +57,7 @@ pub(crate) const PORTS: [Port; 7] = [
     Port { name: "h2b", number: 5, dpu: DPUS[4], device: "pf0hpf_if" },
     Port { name: "h1-vf0", number: 6, dpu: DPUS[0], device: "pf0vf0_if" },
     Port { name: "h1-vf1", number: 7, dpu: DPUS[0], device: "pf0vf1_if" },
+    Port { name: "h5", number: 8, dpu: DPUS[5], device: "pf0hpf_if" },
 ];
 
 pub(crate) const LEAF: &str = "leaf";
@@ -87,6 +94,10 @@ impl Dpu {
     pub(crate) fn named(name: &str) -> Result<Self> {
         DPUS.into_iter().find(|dpu| dpu.name == name).with_context(|| format!("{name} is no DPU"))
     }
+
+    pub(crate) fn ports(self) -> impl Iterator<Item = Port> {
+        PORTS.into_iter().filter(move |port| port.dpu.name == self.name)
+    }
 }
 
 /// The nodes behind the leaf.
@@ -97,7 +108,22 @@ pub(crate) fn server_nodes() -> Vec<&'static str> {
     nodes
 }
 
-/// All nodes.
-pub(crate) fn nodes() -> Vec<&'static str> {
-    [&PORTS.map(|port| port.name)[..], &DPUS.map(|dpu| dpu.name), &[LEAF], &server_nodes()].concat()
+impl Machines {
+    pub(crate) fn hosts(self) -> Vec<&'static str> {
+        HOSTS.into_iter().take(self.0).collect()
+    }
+
+    pub(crate) fn dpus(self) -> Vec<Dpu> {
+        DPUS.into_iter().filter(|dpu| self.hosts().contains(&dpu.host)).collect()
+    }
+
+    pub(crate) fn ports(self) -> Vec<Port> {
+        self.dpus().into_iter().flat_map(Dpu::ports).collect()
+    }
+
+    /// All nodes.
+    pub(crate) fn nodes(self) -> Vec<&'static str> {
+        let (ports, dpus) = (self.ports().into_iter(), self.dpus().into_iter());
+        ports.map(|port| port.name).chain(dpus.map(|dpu| dpu.name)).chain([LEAF]).chain(server_nodes()).collect()
+    }
 }

@@ -14,14 +14,15 @@ use crate::{
 };
 
 const MAX_BACKUPS: usize = 4;
+/// Follows the state of a host that has something due.
+const DUE: &str = " with something due";
 /// Turns for which the operator leaves fenced DPUs as they are.
 const PATIENT_TURNS: u32 = 6;
 
-/// Whether a host waits for the restart of its hand-over, or for one that its tenant has asked for.
-fn has_restart_due(record: &HostRecord) -> bool {
-    let is_kept = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
-    is_kept && !record.host.use_admin_network && record.life.state.as_str() != "Assigned/Ready"
-        || record.request(RequestKind::InstanceReboot).is_some()
+/// Whether a host has something due that changes no version, so that no DPU can tell that it has happened.
+fn has_something_due(record: &HostRecord) -> bool {
+    [RequestKind::InstanceReboot, RequestKind::CustomIpxe].into_iter().any(|kind| record.request(kind).is_some())
+        || record.installation().is_some_and(|installation| installation.is_unfinished())
 }
 
 impl Site {
@@ -32,11 +33,15 @@ impl Site {
     /// Goes back to a backup, mostly one that lacks a running tenant, or makes one. Returns whether it went back.
     pub(crate) async fn back_up_or_restore(&mut self) -> Result<bool> {
         let Some(careless) = &self.careless else { return Ok(false) };
-        let states: Vec<String> = self.truth.hosts.iter().map(|record| record.life.state.to_string()).collect();
+        let state = |one: &HostRecord| format!("{}{}", one.life.state, if has_something_due(one) { DUE } else { "" });
+        let states: Vec<String> = self.truth.hosts.iter().map(|record| state(record)).collect();
         let is_new = careless.backups.iter().all(|backup| backup.states != states);
         let (number, backup) = (careless.backups.len(), self.rng.choice(&careless.backups).cloned());
         let lacks_tenant = |backup: &Backup| careless.running().any(|(id, _)| !backup.instances.contains(id));
-        let percent = if backup.as_ref().is_some_and(lacks_tenant) { 25 } else { 3 };
+        let would_repeat = |backup: &Backup| {
+            careless.running().any(|(_, one)| backup.states.get(one.host).is_some_and(|state| state.ends_with(DUE)))
+        };
+        let percent = if backup.as_ref().is_some_and(|one| lacks_tenant(one) || would_repeat(one)) { 25 } else { 3 };
         // The controller waits only so long for a DPU's report.
         let is_heard = self.dpus.iter().all(|dpu| dpu.cut_until < self.clock.elapsed());
         let is_due = careless.running().next().is_some() && is_heard;
@@ -44,20 +49,23 @@ impl Site {
             return self.go_back_to(&backup).await.map(|()| true);
         }
         let is_cleaning = states.iter().any(|state| state.starts_with("WaitingForCleanup"));
-        if number < MAX_BACKUPS && is_new && (number == 0 || is_cleaning || self.chance(30)) {
+        let is_rare = is_cleaning || states.iter().any(|state| state.ends_with(DUE));
+        if number < MAX_BACKUPS && is_new && (number == 0 || is_rare || self.chance(30)) {
             let dir = self.storage.dir().join(format!("backup-{number}"));
             back_up(&self.storage.config()?, &dir).await.context("making a backup")?;
             self.say(&format!("a backup is made of {states:?}"), "");
-            let has_restart_due = self.truth.hosts.iter().any(|record| has_restart_due(record));
-            let backup = Backup { dir, instances: self.stored_instances(), states, has_restart_due };
+            let backup = Backup { dir, instances: self.stored_instances(), states };
             self.careless.iter_mut().for_each(|careless| careless.backups.push(backup.clone()));
         }
         Ok(false)
     }
 
     async fn go_back_to(&mut self, backup: &Backup) -> Result<()> {
+        // As the driver `progress` does within a second.
+        self.controller.database.calm(false);
+        self.watch(self.controller.store.mark_progress()).await?;
         self.controller.store.close().await;
-        if self.chance(50) || backup.has_restart_due {
+        if self.chance(40) {
             self.say(&format!("the backup of {:?} is restored", backup.states), "");
             restore(&self.storage.config()?, &backup.dir, "operator", "careless").await.context("restoring")?;
             self.count("databases restored");

@@ -72,6 +72,7 @@ impl Site {
     async fn running_tenant_acts(&mut self) -> Result<()> {
         let (Some((id, at)), Some(careless)) = (self.some_running(), &self.careless) else { return Ok(()) };
         let is_known = careless.rentals.get(&id).is_some_and(|rental| !rental.is_forgotten);
+        let has_image = careless.rentals.get(&id).is_some_and(|rental| rental.has_image);
         let releases = match careless.theme {
             Theme::Shortcut => 60,
             Theme::Restore => 30,
@@ -79,6 +80,9 @@ impl Site {
         };
         if is_known && self.chance(releases) {
             return self.release(InstanceId { value: id }).await;
+        }
+        if is_known && has_image && self.chance(30) {
+            return self.ask_for_reinstallation(id, at).await;
         }
         if is_known && self.chance(40) {
             return self.ask_for_restart(id).await;
@@ -93,6 +97,19 @@ impl Site {
         let what = format!("{} asks for a restart of {}", rental.tenant, self.hosts[rental.host].name);
         let request = InstancePowerRequest { instance_id: Some(InstanceId { value: id }), ..Default::default() };
         let forge = self.controller.forge.clone();
+        self.request(&what, async move { forge.invoke_instance_power(Request::new(request)).await }).await
+    }
+
+    /// The tenant gives its system up. The machine is its own again once a new one has booted.
+    async fn ask_for_reinstallation(&mut self, id: String, at: usize) -> Result<()> {
+        let Some(rental) = self.careless.as_mut().and_then(|all| all.rentals.get_mut(&id)) else { return Ok(()) };
+        (rental.has_booted, rental.is_handed_over) = (false, false);
+        (self.hosts[at].installed, self.hosts[at].has_run) = (None, None);
+        let what = format!("{} asks for a reinstallation of {}", rental.tenant, self.hosts[at].name);
+        let instance_id = Some(InstanceId { value: id });
+        let request = InstancePowerRequest { instance_id, boot_with_custom_ipxe: true, ..Default::default() };
+        let forge = self.controller.forge.clone();
+        self.count("reinstallations requested");
         self.request(&what, async move { forge.invoke_instance_power(Request::new(request)).await }).await
     }
 

@@ -71,8 +71,6 @@ pub(crate) struct Backup {
     pub(crate) instances: BTreeSet<String>,
     /// The state of each host.
     pub(crate) states: Vec<String>,
-    /// It has a restart as due that changes no version, so no DPU can tell that it has happened.
-    pub(crate) has_restart_due: bool,
 }
 
 /// The memory of a careless run.

@@ -97,6 +97,7 @@ impl Controller {
     ) -> Result<Self> {
         let store = Store::open_with(&storage.url(), Some(storage.login_file())).await?;
         store.note_empty_start(setup.is_new_site).await?;
+        store.notice_old_copy().await?;
         store.load_pause().await?;
         let active = setup.last_active(&store).await?;
         let (switches, options) = (switches(setup.has_boot_service), setup.options.clone());
@@ -105,6 +106,7 @@ impl Controller {
         let mut interlocks = site.reconcile_settings().interlocks;
         (interlocks.max_interruptions, interlocks.dpu_wait_secs) = (setup.budget, DPU_WAIT_SECS);
         let site = site.with_interlocks(interlocks).with_boot(setup.has_boot_service.then(boot_service).transpose()?);
+        site.rollouts().start_with(network).await?;
         let packs = Arc::clone(site.packs());
         packs.resume_canary(&setup.packs.iter().map(|pack| Arc::clone(&pack.rules)).collect::<Vec<_>>()).await?;
         // As the daemon does when it opens its database.
@@ -125,9 +127,8 @@ impl Controller {
     }
 }
 
-/// Pools so small that everything is soon given again. The user of a BMC tells for which machine a request is meant.
-pub(crate) fn site_file(hosts: usize, dpus: usize) -> Result<SiteFile> {
-    let mut text = "\
+/// Pools so small that everything is soon given again.
+pub(crate) const NETWORK: &str = "\
 network:
   asn: 65001
   loopback_prefix: 10.180.62.0/28
@@ -144,9 +145,11 @@ network:
     tenant_host_asn: 65100
     leaf_session_password: leaf-SECRET
     routing_profile: {leak_default_route_from_underlay: true}
-hosts:
-"
-    .to_owned();
+";
+
+/// The user of a BMC tells for which machine a request is meant.
+pub(crate) fn site_file(hosts: usize, dpus: usize) -> Result<SiteFile> {
+    let mut text = format!("{NETWORK}hosts:\n");
     for n in 1..=hosts {
         text += &format!(
             "- name: host-{n}\n  machine_id: {}\n  initial_state: Ready\n  oob_macs: []\n  mac: 02:00:00:00:{n:02x}:01\n  \

@@ -13,6 +13,7 @@
 //! notifications                               what tells agents to poll at once
 //! scheduling                                  the event loop of the real scheduler
 //! operators, racks, rule_swaps, canaries      what operators do to networks, machines and rules
+//! rollouts                                    how they change the site's settings
 //! careless, edits, backups                    what a careless operator does
 //! safety, records, holds, logs                what must hold at any time
 //! judge, carelessness                         what must hold whatever a careless operator does
@@ -50,6 +51,7 @@ mod plane;
 mod process;
 mod racks;
 mod records;
+mod rollouts;
 mod rule_swaps;
 mod safety;
 mod scheduling;

@@ -94,6 +94,7 @@ impl Site {
             38..=44 => self.peer().await,
             45..=54 => self.free_addresses().await,
             55..=57 => self.operate_canary().await,
+            58..=62 => self.operate_rollout().await,
             _ => self.attend(at).await,
         }
     }

@@ -25,8 +25,11 @@ impl Site {
                 round = self.clock.elapsed() + ROUND;
             }
             self.next_actor().await?;
+            self.advance_rollout().await?;
             self.end_step().await?;
-            let Some(open) = self.still_open() else { return self.check_memory().await };
+            let Some(open) = self.still_open().or_else(|| self.open_rollout()) else {
+                return self.check_memory().await;
+            };
             if self.clock.elapsed() > end {
                 bail!("after {} h without a fault, {open}", LIMIT.as_secs() / 3_600);
             }
@@ -43,6 +46,7 @@ impl Site {
         }
         self.read_truth().await?;
         self.leave_refused_networks().await?;
+        self.resume_rollout().await?;
         // The last host may have been added again, and its DPUs can ask next.
         self.read_truth().await
     }

@@ -35,6 +35,7 @@ impl Site {
             self.watch_canary().await?;
         }
         self.act().await?;
+        self.advance_rollout().await?;
         self.end_step().await
     }
 

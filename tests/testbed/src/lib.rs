@@ -30,8 +30,8 @@ pub use changes::changed;
 pub use cpu::{assert_cpu_below, cpu_time};
 pub use dpu::{
     Answer, BgpScenario, ContainerScenario, DHCP_PROGRAM, DPU_DIR, Daemon, DpuDir, Effect, Fault, HANGS, HostSide,
-    NvAnswers, NvArgs, NvScenario, POLICY_DIR, Program, ProgramState, Revisions, Scenario, Services, Session, Step,
-    Tree, Trials, run_acltool, run_crictl, run_kea, run_nv, run_supervisorctl, run_vtysh, serve_nvue, sessions,
+    NvAnswers, NvArgs, NvScenario, POLICY_DIR, Program, ProgramState, Refusal, Revisions, Scenario, Services, Session,
+    Step, Tree, Trials, run_acltool, run_crictl, run_kea, run_nv, run_supervisorctl, run_vtysh, serve_nvue, sessions,
 };
 pub use fixtures::{SITE_TEST_FIXTURES, reference_fixture, reference_fixtures};
 pub use metadata::MetadataClient;

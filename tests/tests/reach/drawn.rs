@@ -78,7 +78,7 @@ fn rules(rng: &mut Rng, most: usize) -> String {
 
 fn settings(rng: &mut Rng) -> String {
     let services = [
-        "{name: boot, address: 10.180.61.80}",
+        "{name: images, address: 10.180.61.80}",
         "{name: dns, address: 10.180.61.53, ports: 53}",
         "{name: web, address: 10.180.61.64/26, protocol: tcp, ports: 1024-8080}",
         "{name: dns6, address: '2001:db8:53::53', protocol: udp}",

@@ -6,6 +6,7 @@ mod interfaces;
 mod parsed;
 mod port;
 mod port_checks;
+mod port_lists;
 mod prefix;
 mod routing;
 mod scope;
@@ -32,7 +33,7 @@ pub(crate) use port::{Function, Port};
 pub(crate) use prefix::Prefix;
 pub(crate) use routing::{RouteTarget, Routing, RoutingProfile};
 pub(crate) use scope::{Network, Virtualization};
-pub(crate) use security::{Action, SecurityGroup, SecurityRule};
+use security::{SecurityGroup, SecurityRule};
 pub use versions::Acknowledgement;
 
 impl NetworkConfig {
@@ -102,6 +103,7 @@ impl TryFrom<&ManagedHostNetworkConfigResponse> for NetworkConfig {
             ntp_servers: ntp_servers.collect::<Result<_, _>>()?,
             dhcpv6_preference: message.dhcpv6_server_preference.map(preference).transpose()?,
             min_links: usize::try_from(message.min_dpu_functioning_links.unwrap_or(2)).unwrap_or(usize::MAX),
+            host_route_limit: message.safeguards.map(|site| site.max_host_routes).filter(|limit| *limit > 0),
             acknowledge: Acknowledgement::parse(message)?,
         };
         config.check_ports()?;

@@ -50,6 +50,8 @@ pub struct NetworkConfig {
     pub(crate) ntp_servers: Vec<IpAddr>,
     pub(crate) dhcpv6_preference: Option<u8>,
     pub(crate) min_links: usize,
+    /// Most routes of one family that the host may announce in a session.
+    pub(crate) host_route_limit: Option<u32>,
     pub(crate) acknowledge: Acknowledgement,
 }
 
@@ -172,12 +174,14 @@ pub(crate) fn underlay(
     if password.chars().any(char::is_control) {
         return Err(fault("bgp_leaf_session_password", "has a control character"));
     }
+    // NICo's bridged DPUs have none, even if the response has one.
+    let uses_password =
+        virtualization == Virtualization::Fnn || message.safeguards.is_some_and(|site| site.password_on_all_dpus);
     Ok(Underlay {
         asn: message.asn,
         loopback: field::parse("managed_host_config.loopback_ip", loopback, "an IPv4 address")?,
         route_servers: route_servers.collect::<Result<_, _>>()?,
         default_route_only: virtualization == Virtualization::Etv,
-        // Only fabrics of FNN sites use a password.
-        password: (virtualization == Virtualization::Fnn && !password.is_empty()).then(|| Password(password.into())),
+        password: (uses_password && !password.is_empty()).then(|| Password(password.into())),
     })
 }

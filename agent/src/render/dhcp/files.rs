@@ -29,7 +29,7 @@ impl Dhcp {
 pub struct DhcpFiles {
     /// Text of the main configuration file.
     pub config: String,
-    /// Further files, written into the same directory: those of NICo's own server, or Kea's for IPv6.
+    /// Further files, written into the same directory: those of NICo's own server, or the one for IPv6.
     pub beside: Vec<ConfigFile>,
 }
 

@@ -59,7 +59,9 @@ pub(super) fn render(
         _ => templates.json("dhcp/kea-dhcp4.json.j2", &context)?,
     };
     let mut beside = Vec::new();
-    if settings.ipv6 {
+    if settings.ipv6 && settings.server == DhcpServer::Dhcpd {
+        beside.push(ConfigFile { name: "dhcpd6.conf", text: templates.render("dhcp/dhcpd6.conf.j2", &context)? });
+    } else if settings.ipv6 {
         beside.push(ConfigFile { name: "kea-dhcp6.conf", text: templates.json("dhcp/kea-dhcp6.json.j2", &context)? });
     }
     Ok(DhcpFiles { config, beside })

@@ -85,6 +85,10 @@ impl AclRule {
             conntrack: match effect {
                 Effect::Deny | Effect::Permit => &[],
                 Effect::Track => &["new", "established"],
+                // ICMP errors, without which a connection over a narrower path hangs.
+                Effect::PermitReplies if packets.protocol == Some(Protocol::icmp(packets.is_ipv6())) => {
+                    &["established", "related"]
+                }
                 Effect::PermitReplies => &["established"],
             },
             protocol: packets.protocol.and_then(Protocol::name),

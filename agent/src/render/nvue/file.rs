@@ -59,7 +59,7 @@ fn located(root: &str, place: Option<TemplateLine>, fault: String) -> TemplateEr
 }
 
 /// The file that `nv config replace` reads: a header, and all settings.
-fn document(root: &Node) -> String {
+pub(super) fn document(root: &Node) -> String {
     let mut text = String::from(
         "- header:\n    model: VX\n    nvue-api-version: nvue_v1\n    rev-id: 1.0\n    version: Cumulus Linux 5.6.0\n- set:\n",
     );

@@ -12,14 +12,11 @@
 //! | `p0004` | the site's overrides, or a quarantine; also to the host |
 //! | `p0005` | the port's security group; also to the host |
 
-use traffic::{Direction, ListKind, PortPolicy, Rule, limits::MAX_RULES};
+use traffic::{Direction, ListKind, Rule, limits::MAX_RULES};
 
-use super::{
-    acl::{Acl, IpFamily},
-    security,
-};
+use super::acl::{Acl, IpFamily};
 use crate::render::{
-    config::{NetworkConfig, Port, Prefix, Virtualization},
+    config::{NetworkConfig, Port, Virtualization},
     error::RenderError,
 };
 
@@ -64,25 +61,12 @@ fn name_and_first(kind: ListKind, variant: usize, family: IpFamily) -> (String, 
 impl Lists {
     pub(super) fn of(config: &NetworkConfig) -> Result<Self, RenderError> {
         let mut lists = Self::default();
-        let overrides = security::overrides(config);
         for port in &config.ports {
-            let group =
-                port.security_group.and_then(|at| Some((at, security::group(config, config.security_groups.get(at)?))));
-            let policy = PortPolicy {
-                walls: &port.walls,
-                services: &config.site.services,
-                overrides: &overrides,
-                group: group.as_ref().map(|(number, rules)| (*number, rules)),
-                has_ipv6: port.ipv6.is_some() && !config.quarantined,
-                ipv6_link: port.ipv6.as_ref().and_then(|ipv6| ipv6.gateway.as_ref()).map(Prefix::net),
-                // The admin network shares its routes with the DPUs' loopbacks, which only our own controller names.
-                denies_tunnels: config.network.is_admin() && !config.quarantined,
-            };
             let mut attached = Attached { inbound: lists.against_floods(config, port), outbound: Vec::new() };
-            for (kind, rules) in policy.lists(Direction::Egress) {
+            for (kind, rules) in config.lists_of(port, Direction::Egress) {
                 attached.inbound.extend(lists.add(kind, rules)?);
             }
-            for (kind, rules) in policy.lists(Direction::Ingress) {
+            for (kind, rules) in config.lists_of(port, Direction::Ingress) {
                 attached.outbound.extend(lists.add(kind, rules)?);
             }
             lists.attached.push(attached);

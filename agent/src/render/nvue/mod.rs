@@ -4,10 +4,10 @@ mod acl;
 mod etv;
 mod file;
 mod fnn;
+mod forms;
 mod isolated;
 mod lists;
 mod numbers;
-mod security;
 mod values;
 
 use super::{
@@ -20,6 +20,7 @@ use super::{
 };
 use crate::lint::{self, LintError, Node};
 
+pub(crate) use forms::Detour;
 pub(super) use isolated::isolated;
 
 /// NVUE's file for a configuration.

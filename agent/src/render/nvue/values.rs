@@ -31,6 +31,7 @@ pub(super) struct Base<'a> {
     stateful_acls: bool,
     password: Option<&'a str>,
     tenant_asn: String,
+    host_route_limit: Option<u32>,
     ipv6_networks: Vec<Ipv6Network>,
 }
 
@@ -97,6 +98,7 @@ pub(super) fn base<'a>(
         quarantined: config.quarantined,
         stateful_acls: config.stateful_acls && config.security_groups.iter().any(|group| group.stateful_egress),
         password: password.as_ref().map(|password| password.reveal()),
+        host_route_limit: config.host_route_limit,
         ipv6_networks: ipv6_networks(config, environment)?,
         tenant_asn: config.routing.tenant_asn.map_or_else(|| "external".into(), |asn| asn.to_string()),
     })

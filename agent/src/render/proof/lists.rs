@@ -1,7 +1,7 @@
 //! Proves that a port's access lists pass no packet through its walls.
 
 use ipnet::IpNet;
-use traffic::{Match, Packet, Protocol, any_address, bounds};
+use traffic::{Direction, Match, NEIGHBOR_DISCOVERY, Packet, Protocol, any_address, bounds, metadata_service};
 
 use super::{
     keys::{below, value},
@@ -13,22 +13,23 @@ use crate::{
 };
 
 /// Comparisons of two regions for one port and family. The built-in templates need a few for each service.
-const MAX_STEPS: u32 = 20_000_000;
+pub(super) const MAX_STEPS: u32 = 20_000_000;
 
 /// A list that packets from the host may meet.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Attached<'a> {
-    name: &'a str,
+    pub(super) name: &'a str,
     /// Every packet meets it. A list on the port's SVI sees only routed ones.
-    sees_all: bool,
+    pub(super) sees_all: bool,
 }
 
-/// The lists for what the host sends through a port, in the order of their evaluation.
-pub(super) fn attached<'a>(root: &'a Node, port: &str, svi: Option<&str>) -> Vec<Attached<'a>> {
+/// The lists of a port for one direction, in the order of their evaluation.
+pub(super) fn attached<'a>(root: &'a Node, port: &str, svi: Option<&str>, direction: Direction) -> Vec<Attached<'a>> {
+    let side = if direction == Direction::Egress { "inbound" } else { "outbound" };
     let mut lists = Vec::new();
     for (interface, sees_all) in [(port, true)].into_iter().chain(svi.map(|svi| (svi, false))) {
         for (name, sides) in below(root, &["interface", interface, "acl"]) {
-            if sides.get(["inbound"]).is_some_and(|inbound| inbound.get(["control-plane"]).is_none()) {
+            if sides.get([side]).is_some_and(|side| side.get(["control-plane"]).is_none()) {
                 lists.push(Attached { name, sees_all });
             }
         }
@@ -90,8 +91,8 @@ struct Search {
 
 impl Search {
     fn new(port: &Port, services: &[Match], ipv6: bool) -> Self {
-        let services = services.iter().filter(|service| service.is_ipv6() == ipv6);
-        let covers: Vec<Region> = services.map(|service| Region::from(*service)).collect();
+        let services = services.iter().copied().chain([metadata_service()]);
+        let covers: Vec<Region> = services.filter(|service| service.is_ipv6() == ipv6).map(Region::from).collect();
         let host = port.addresses().find(|address| address.is_ipv6() == ipv6);
         Self {
             ipv6,
@@ -143,7 +144,7 @@ impl Search {
 }
 
 /// The packets that a rule may match, and whether it matches all of them.
-fn regions(rule: &Node, all: Region) -> (Vec<Region>, bool) {
+pub(super) fn regions(rule: &Node, all: Region) -> (Vec<Region>, bool) {
     let mut is_exact = below(rule, &["match"]).all(|(key, _)| key == "ip");
     let mut regions = vec![all];
     let ipv6 = *all.range(SOURCE).end() > u32::MAX.into();
@@ -167,6 +168,10 @@ fn regions(rule: &Node, all: Region) -> (Vec<Region>, bool) {
             "protocol" => protocol.map(|Protocol(number)| (PROTOCOL, vec![number.into()..=number.into()])),
             "source-port" => ports().map(|ranges| (SOURCE_PORT, ranges)),
             "dest-port" => ports().map(|ranges| (DESTINATION_PORT, ranges)),
+            "icmpv6-type" if protocol == Some(Protocol::ICMP6) => {
+                let kind = NEIGHBOR_DISCOVERY.iter().find(|(_, name)| Some(*name) == node.value());
+                kind.map(|(kind, _)| (DESTINATION_PORT, vec![(*kind).into()..=(*kind).into()]))
+            }
             _ => None,
         };
         let Some((field, ranges)) = understood else {

@@ -1,18 +1,28 @@
-//! Proves that a rendered NVUE configuration keeps the site's walls, whichever templates it came from.
+//! Proves that a rendered NVUE configuration keeps the site's walls, overrides and security groups, whichever templates it came from.
 //!
 //! The proof reads the tree that `nv` would get. It is exact over prefixes and ports. Where it does not understand a
 //! rule, it assumes the worse: such a deny stops nothing, and such a permit passes all that it might.
 
 mod keys;
 mod lists;
+mod narrowing;
+mod policy_file;
 mod region;
 mod routes;
 mod topology;
 
-use super::{Environment, config::NetworkConfig, names::port_name};
+use traffic::Direction;
+
+use super::{
+    Environment,
+    config::{NetworkConfig, Port},
+    names::port_name,
+};
 use crate::lint::Node;
 
+pub(super) use policy_file::policy_file;
 pub(super) use routes::AllowedVrf;
+pub(super) use topology::faces_host;
 
 /// Checks a configuration's rendering. The error says what would pass.
 pub(super) fn configured(
@@ -21,19 +31,29 @@ pub(super) fn configured(
     environment: &Environment,
     vrfs: &[AllowedVrf],
 ) -> Result<(), String> {
-    if config.quarantined {
-        return topology::other_ports_are_closed(root, &[], "its host is quarantined");
-    }
     let names: Vec<String> = config.ports.iter().map(|port| port_name(port, environment)).collect();
+    if config.quarantined {
+        topology::other_ports_are_closed(root, &[], "its host is quarantined")?;
+        // They take the place of `link state down` if NVUE refuses that.
+        let with_lists = |(name, _): &(&str, &Node)| faces_host(name) && root.get(["interface", name, "acl"]).is_some();
+        let ports = keys::below(root, &["interface"]).filter(with_lists).map(|(name, _)| name);
+        return ports
+            .zip(config.ports.first().into_iter().cycle())
+            .try_for_each(|(name, port)| narrows(root, config, port, name, None));
+    }
     topology::other_ports_are_closed(root, &names, "the site has not configured it")?;
     let (mut proven, mut svis) = (Vec::new(), Vec::new());
     for (port, name) in config.ports.iter().zip(&names) {
         let svi = topology::port_is_in_its_network(root, config, port, name)?;
         // The ports of a VPC mostly have the same walls and lists.
-        let claim = (&port.walls, lists::attached(root, name, svi.as_deref()));
+        let attached =
+            [Direction::Egress, Direction::Ingress].map(|to| lists::attached(root, name, svi.as_deref(), to));
+        let link = port.ipv6.as_ref().map(|ipv6| &ipv6.gateway);
+        let claim = (&port.walls, attached, port.security_group, link);
         if !proven.contains(&claim) {
-            lists::keep_walls(root, &claim.1, port, &config.site.services)
+            lists::keep_walls(root, &claim.1[0], port, &config.site.services)
                 .map_err(|hole| format!("on {name}, {hole}"))?;
+            narrows(root, config, port, name, svi.as_deref())?;
             proven.push(claim);
         }
         svis.push(svi);
@@ -49,7 +69,18 @@ pub(super) fn configured(
     topology::segments_have_no_other_peers(root)?;
     vrfs.iter().try_for_each(|vrf| routes::vrf_has_only_its_routes(root, vrf))?;
     routes::nothing_crosses_vrfs(root, vrfs)?;
+    let towards_host: Vec<&str> = names.iter().chain(svis.iter().flatten()).map(String::as_str).collect();
+    routes::sessions_name_their_peers(root, &towards_host)?;
+    topology::all_is_understood(root, &towards_host)?;
     routes::hosts_announce_only_their_prefixes(root, config)
+}
+
+/// Checks a port's lists of both directions against a quarantine, the overrides and its group.
+fn narrows(root: &Node, config: &NetworkConfig, port: &Port, name: &str, svi: Option<&str>) -> Result<(), String> {
+    [Direction::Egress, Direction::Ingress].into_iter().try_for_each(|to| {
+        narrowing::deny_as_wanted(root, &lists::attached(root, name, svi, to), &config.lists_of(port, to))
+            .map_err(|hole| format!("on {name}, {hole}"))
+    })
 }
 
 /// Checks the rendering for a DPU that the site does not know.

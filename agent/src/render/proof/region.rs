@@ -44,7 +44,7 @@ impl Region {
         (first <= last).then_some(self)
     }
 
-    fn intersection(self, other: &Self) -> Option<Self> {
+    pub(super) fn intersection(self, other: &Self) -> Option<Self> {
         (0..5).try_fold(self, |both, field| both.within(field, other.range(field)))
     }
 

@@ -1,12 +1,18 @@
 //! Proves that VRFs exchange no routes, and hosts announce none, beyond those that the site has given them.
 
-use ipnet::IpNet;
+use std::net::IpAddr;
 
-use super::keys::{below, value};
+use ipnet::IpNet;
+use traffic::link_scope;
+
+use super::{
+    keys::{below, value},
+    topology::faces_host,
+};
 use crate::{
     lint::Node,
     render::{
-        config::{NetworkConfig, Prefix, Virtualization},
+        config::{NetworkConfig, Port, Prefix, Virtualization},
         names::vrf_name,
     },
 };
@@ -97,8 +103,17 @@ pub(super) fn hosts_announce_only_their_prefixes(root: &Node, config: &NetworkCo
     for port in &config.ports {
         let vrf = if routed { vrf_name(port) } else { "default".into() };
         let Some(bgp) = root.get(["vrf", &vrf, "router", "bgp"]) else { continue };
-        for address in port.addresses().map(|address| address.to_string()) {
-            let Some(neighbor) = bgp.get(["neighbor", &address]) else { continue };
+        // A host can take any address of its networks.
+        let ipv6 = port.ipv6.iter().flat_map(|ipv6| &ipv6.gateway);
+        let networks = port.subnet.iter().chain(ipv6).chain(&port.vpc_prefixes).map(Prefix::net);
+        let networks: Vec<IpNet> = networks.chain(port.addresses().map(IpNet::from)).chain(link_scope()).collect();
+        let is_hosts = |name: &str| name.parse().is_ok_and(|at: IpAddr| networks.iter().any(|net| net.contains(&at)));
+        for (address, neighbor) in below(bgp, &["neighbor"]).filter(|(name, _)| is_hosts(name)) {
+            // It is proved with its own port.
+            let is_of = |port: &Port| port.addresses().any(|own| own.to_string() == address);
+            if !is_of(port) && config.ports.iter().any(is_of) {
+                continue;
+            }
             let group = value(neighbor, &["peer-group"]).and_then(|group| bgp.get(["peer-group", group]));
             // The neighbor's own setting wins over its group's.
             let setting = |family: &str, path: &[&str]| {
@@ -121,7 +136,32 @@ pub(super) fn hosts_announce_only_their_prefixes(root: &Node, config: &NetworkCo
                         "the host at {address} can announce {routes}, which the site has not given it"
                     ));
                 }
+                let maximum = setting(family, &["prefix-limits", "inbound", "maximum"]);
+                let maximum = maximum.and_then(|maximum| maximum.value()?.parse::<u32>().ok());
+                if let Some(limit) = config.host_route_limit.filter(|limit| maximum.is_none_or(|most| most > *limit)) {
+                    return Err(format!(
+                        "the host at {address} can announce more than `host_route_limit`, {limit} routes"
+                    ));
+                }
             }
+        }
+    }
+    Ok(())
+}
+
+/// Checks that no BGP session is open to whoever calls from an interface towards the host.
+pub(super) fn sessions_name_their_peers(root: &Node, towards_host: &[&str]) -> Result<(), String> {
+    for (name, vrf) in below(root, &["vrf"]) {
+        if let Some((range, _)) = below(vrf, &["router", "bgp", "dynamic-neighbor", "listen-range"]).next() {
+            return Err(format!(
+                "VRF {name} takes BGP sessions from all of {range}, where a host may announce any route"
+            ));
+        }
+        let mut neighbors = below(vrf, &["router", "bgp", "neighbor"]).map(|(neighbor, _)| neighbor);
+        if let Some(on) = neighbors.find(|neighbor| towards_host.contains(neighbor) || faces_host(neighbor)) {
+            return Err(format!(
+                "VRF {name} has an unnumbered BGP session on {on}, where a host may announce any route"
+            ));
         }
     }
     Ok(())

@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Whether an interface, or a list or range of them, is a function of the host.
-fn faces_host(name: &str) -> bool {
+pub(crate) fn faces_host(name: &str) -> bool {
     name.contains("hpf") || (name.contains("pf") && name.contains("vf"))
 }
 
@@ -146,4 +146,36 @@ pub(super) fn segments_have_no_other_peers(root: &Node) -> Result<(), String> {
 
 fn is_down(interface: &Node) -> bool {
     interface.get(["link", "state", "down"]).is_some() && interface.get(["link", "state", "up"]).is_none()
+}
+
+/// Settings that send packets elsewhere than routes and lists say.
+const DIVERSIONS: [&[&str]; 6] = [
+    &["router", "pbr"],
+    &["system", "nat"],
+    &["system", "port-mirror"],
+    &["service", "dhcp-relay"],
+    &["service", "dhcp-relay6"],
+    &["mlag"],
+];
+
+/// The keys of an interface towards the host, and of its `ip`, whose effect on isolation is known.
+const KNOWN_KEYS: [&str; 11] =
+    ["acl", "base-interface", "bridge", "description", "ip", "link", "lldp", "qos", "storm-control", "type", "vlan"];
+const KNOWN_IP_KEYS: [&str; 6] = ["address", "ipv4", "ipv6", "neighbor-discovery", "vrf", "vrr"];
+
+/// Checks that nothing is set which may bear on isolation, and which the proof does not follow.
+pub(super) fn all_is_understood(root: &Node, towards_host: &[&str]) -> Result<(), String> {
+    let unknown = |setting: String| Err(format!("`{setting}` may bear on isolation, and the proof does not follow it"));
+    if let Some(path) = DIVERSIONS.iter().find(|path| root.get(path.iter().copied()).is_some()) {
+        return unknown(path.join(" "));
+    }
+    for name in towards_host {
+        if let Some((key, _)) = below(root, &["interface", name]).find(|(key, _)| !KNOWN_KEYS.contains(key)) {
+            return unknown(format!("interface {name} {key}"));
+        }
+        if let Some((key, _)) = below(root, &["interface", name, "ip"]).find(|(key, _)| !KNOWN_IP_KEYS.contains(key)) {
+            return unknown(format!("interface {name} ip {key}"));
+        }
+    }
+    Ok(())
 }

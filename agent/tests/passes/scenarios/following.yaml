@@ -104,9 +104,9 @@
           - nv config diff
           - nv config replace DPU/nvue.yaml
           - nv config diff
-          - nv config apply --confirm 1s -y
+          # It has passed its trial before.
+          - nv config apply -y
           - supervisorctl restart kea-dhcp4
-          - nv config apply 4 --confirm-yes
         runs: V1
 
 - scenario: after a boot the DHCP server looks for its interfaces once

@@ -9,14 +9,13 @@
         files:
           acl/installed.rules:
             - |
-              [iptables]
+              -A INPUT -i vlan14 -j DROP
               -A INPUT -i vlan+ -p udp --dport 67 -j ACCEPT
               -A INPUT -i vlan+ -p tcp --dport 179 -j ACCEPT
               -A INPUT -i vlan+ -p icmp -j ACCEPT
               -A INPUT -i vlan+ -d 127.0.0.1 -p tcp --dport 0 -j ACCEPT
               -A INPUT -i vlan+ -j DROP
             - |
-              [ip6tables]
               -A INPUT -i vlan+ -p udp --dport 547 -j ACCEPT
               -A INPUT -i vlan+ -p tcp --dport 179 -j ACCEPT
               -A INPUT -i vlan+ -p ipv6-icmp -j ACCEPT
@@ -58,14 +57,22 @@
 - scenario: a failure is tried again
   steps:
     - restart: true
-      faults: [{ on: policy, times: 1 }]
+      faults: [{ on: policy, times: 2 }]
       then: { alerts: [ControlPlanePolicy] }
     - then: { alerts: [], commands: [cl-acltool -i] }
 
 - scenario: an operator's template is used unless it fails
   start: nothing
   cases:
-    - good: { text: "[iptables]\n-A INPUT -i vlan+ -p udp --dport 123 -j ACCEPT\n", installed: --dport 123 }
+    - good:
+        text: |
+          {% for section in ["[iptables]", "[ip6tables]"] %}
+          {{ section|safe }}
+          -A INPUT -i vlan+ -p udp --dport 123 -j ACCEPT
+          -A INPUT -i vlan+,vpc_+,pf0+ -j DROP
+          {% endfor %}
+        installed: --dport 123
+      open: { text: "[iptables]\n-A INPUT -i vlan+ -p udp --dport 123 -j ACCEPT\n", installed: -i vlan+ -j DROP }
       faulty: { text: "{{ nothing }}", installed: -i vlan+ -j DROP }
   files: { templates/hbn/host-facing.rules.j2: $text }
   settings: { templates: { dir: "{dpu}/templates" } }

@@ -115,4 +115,5 @@
       then: { alerts: [HostPort pf0hpf] }
     - files: { broken: null }
       then: { alerts: [], commands: [ip link set pf0hpf up] }
-    - then: { commands: [] }
+    - files: { links: '[{"ifname": "pf0hpf", "flags": ["UP"]}]' }
+      then: { commands: [] }

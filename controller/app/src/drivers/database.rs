@@ -93,6 +93,39 @@ impl Driver for LoginFile {
     }
 }
 
+/// Marks how far the database has come, so that a start knows an older copy of it.
+pub(super) struct Progress {
+    store: Store,
+    /// The count of commits that the last mark covers, with its own.
+    marked: Option<u64>,
+}
+
+impl Progress {
+    pub(super) fn new(store: Store) -> Self {
+        Self { store, marked: None }
+    }
+}
+
+#[async_trait]
+impl Driver for Progress {
+    fn name(&self) -> &'static str {
+        "progress"
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::every(Duration::from_secs(1)).with_needs(Needs::Changes)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        let commits = self.store.load().commits();
+        if self.marked.is_none_or(|marked| commits > marked) {
+            self.store.mark_progress().await?;
+            self.marked = Some(commits + 1);
+        }
+        Ok(())
+    }
+}
+
 /// At this interval, writes when DPUs last reported and when API tokens were last used, which calls record only in
 /// memory, and compares a sample of hosts with the database.
 pub(super) struct Memory(pub(super) Store, pub(super) Duration);

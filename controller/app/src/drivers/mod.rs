@@ -9,6 +9,7 @@ mod driver;
 mod firmware;
 mod management_dhcp;
 mod of_site;
+mod rollout;
 mod runner;
 
 pub use board::{BoardEntry, DriverBoard, DriverState, DriverStatus};

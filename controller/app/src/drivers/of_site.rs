@@ -6,7 +6,7 @@ use fleet::Config;
 
 use super::{
     canary::CanaryWatch,
-    database::{Checkpoint, Decisions, LoginFile, Memory, Renewals},
+    database::{Checkpoint, Decisions, LoginFile, Memory, Progress, Renewals},
     discovery::Discovery,
     driver::Driver,
     firmware::FirmwareReload,
@@ -28,7 +28,9 @@ pub fn of_site(
         Box::new(Discovery::new(explorer.clone())),
         Box::new(LoginFile(store())),
         Box::new(Memory(store(), config.timing.report_times())),
+        Box::new(Progress::new(store())),
         Box::new(Renewals(store(), site.dirty().clone())),
+        Box::new(site.rollouts().clone()),
     ];
     if site.store().file().is_some() {
         drivers.push(Box::new(Checkpoint::new(store())));

@@ -121,6 +121,11 @@ pub(crate) fn check(record: &HostRecord, intent: &Intent, site: &Circumstances) 
     Ok(if counts { Permitted::IfCounted } else { Permitted::Freely })
 }
 
+/// The hold of the interlock `tenant` on something that the rules would do later.
+pub(crate) fn tenant_hold(record: &HostRecord, intent: &Intent, site: &Circumstances) -> Option<Hold> {
+    check(record, intent, site).err()?.hold().filter(|hold| hold.cause == Cause::Unrequested)
+}
+
 /// Whether it takes something from a tenant that nobody has asked for.
 fn costs_tenant(record: &HostRecord, intent: &Intent, site: &Circumstances) -> bool {
     record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none())

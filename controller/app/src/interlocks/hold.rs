@@ -106,6 +106,10 @@ impl Hold {
                 "DPU {dpu} runs a version that this site never gave, perhaps for a tenant. `sitectl dpu accept {dpu}` \
                  replaces that"
             ),
+            Cause::Restored if record.dpus.is_empty() => format!(
+                "it has no DPU to tell whether it has had a tenant since the backup. Look at it; {pass} says that the \
+                 database is right about it"
+            ),
             Cause::Restored => format!(
                 "its primary DPU has not reported since the restore, so it may have a tenant. {pass} says that the \
                  database is right about it"

@@ -17,7 +17,7 @@ mod intent;
 mod pass;
 mod tenancy;
 
-pub(crate) use check::{Circumstances, Permitted, Refusal, check};
+pub(crate) use check::{Circumstances, Permitted, Refusal, check, tenant_hold};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
 pub(crate) use ignorance::{fenced_dpu, has_reported_since, ignorance, is_doubt_settled};

@@ -158,3 +158,21 @@ impl Kea {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_answer_without_end_is_cut_off() {
+        let dir = tempfile::tempdir().unwrap();
+        let kea = Kea(dir.path().join("kea"));
+        let socket = tokio::net::UnixListener::bind(&kea.0).unwrap();
+        tokio::spawn(async move {
+            let (mut stream, _) = socket.accept().await.unwrap();
+            while stream.write_all(&[b' '; 8192]).await.is_ok() {}
+        });
+        let error = kea.set_config("{}").await.unwrap_err().to_string();
+        assert!(error.contains("its answer has more than 16777216 bytes"), "{error}");
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
+use data_encoding::HEXLOWER;
 use fleet::{
     Address, AddressPool, Instance, NumberPool, Virtualization, Vpc,
     network::{NetworkSizes, SiteNetwork, is_host_address, overlap},
@@ -37,9 +38,7 @@ const TOLERATED: &str = "tolerated network settings";
 /// cannot work is new to the site; then nothing is changed.
 pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -> Result<bool, AdoptError> {
     let mut tx = store.write().await?;
-    let text = serde_json::to_string(site)
-        .map_err(|error| StoreError::Unreadable { column: NOTE, fault: error.to_string() })?;
-    let digest = Sha256::digest(text).iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+    let digest = digest_of(site);
     let before = tx.site_note(NOTE).await?;
     let tolerated = tx.site_note(TOLERATED).await?;
     // What was given out since then was given out by these settings.
@@ -76,6 +75,36 @@ pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -
     tx.put_site_note(NOTE, &digest).await?;
     tx.commit().await?;
     Ok(before.is_some())
+}
+
+/// The digest by which stored settings are recognised.
+pub(crate) fn digest_of(site: &SiteNetwork) -> String {
+    HEXLOWER.encode(&Sha256::digest(serde_json::to_vec(site).unwrap_or_default()))
+}
+
+/// The digest of the settings that DPUs were last given as a whole, by any release.
+pub(crate) async fn adopted_digest(tx: &mut Tx) -> Result<Option<String>, StoreError> {
+    tx.site_note(NOTE).await
+}
+
+/// Refuses settings that do not fit what is in use, or have a value that cannot work and is new to the `active` ones.
+pub(crate) async fn check_settings(tx: &mut Tx, active: &SiteNetwork, site: &SiteNetwork) -> Result<(), AdoptError> {
+    let misfits = misfits(tx, site).await?;
+    if !misfits.is_empty() {
+        return Err(AdoptError::Misfits(misfits));
+    }
+    let mut faults = unworkable(tx, site).await?;
+    if !faults.is_empty() {
+        let known = unworkable(tx, active).await?;
+        faults.retain(|(key, _)| known.iter().all(|(known, _)| known != key));
+    }
+    let faults: Vec<String> = faults.into_iter().map(|(_, fault)| fault).collect();
+    if faults.is_empty() { Ok(()) } else { Err(AdoptError::Unworkable(faults)) }
+}
+
+/// Notes that all DPUs are given these settings.
+pub(crate) async fn note_adopted(tx: &mut Tx, site: &SiteNetwork) -> Result<(), StoreError> {
+    tx.put_site_note(NOTE, &digest_of(site)).await
 }
 
 /// Each value that cannot work, after the key by which it is recognised at a later start.
@@ -147,7 +176,7 @@ fn misfit_addresses(site: &SiteNetwork, addresses: &[Address]) -> Vec<String> {
     misfits
 }
 
-fn misfits_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
+pub(crate) fn misfits_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
     let mut misfits = Vec::new();
     let name = &vpc.name;
     if vpc.virtualization == Virtualization::Fnn && site.routed.is_none() {

@@ -66,7 +66,7 @@ impl Operations {
         request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, OpError> {
         caller.require(Permission::ManageInstances)?;
-        let (wanted, site) = (self.allocation(request)?, self.network()?);
+        let (wanted, site) = (self.allocation(request)?, &*self.active_network()?);
         let mut repeated = false;
         loop {
             let (wanted, rules, accepted) = (wanted.clone(), self.queries.rules_hash(), self.accepted_host(&wanted));
@@ -102,7 +102,7 @@ impl Operations {
         let wanted = wanted.map(|(index, one)| self.allocation(one).map_err(|refusal| at(index, refusal)));
         let wanted = wanted.collect::<Result<Vec<_>, _>>()?;
         let spared: Arc<[IpAddr]> = wanted.iter().flat_map(|one| requested_addresses(&one.network)).collect();
-        let (site, now) = (self.network()?, Timestamp::now());
+        let (site, now) = (&*self.active_network()?, Timestamp::now());
         let mut allocated = Vec::with_capacity(wanted.len());
         let mut tx = self.begin(caller).await?;
         for (index, one) in wanted.into_iter().enumerate() {

@@ -14,6 +14,7 @@ use crate::{
     boot::BootService,
     change::{self, ChangeContext},
     management::ManagementNetwork,
+    rollout::{FleetConfig, Rollouts},
     rule_packs::RuleQueries,
 };
 
@@ -21,7 +22,9 @@ use crate::{
 #[derive(Clone)]
 pub struct Operations {
     pub(super) store: Store,
-    pub(super) network: Option<Arc<SiteNetwork>>,
+    /// As the site has started with them.
+    first_network: Option<Arc<SiteNetwork>>,
+    pub(super) rollouts: Rollouts,
     pub(super) queries: RuleQueries,
     pub(super) dirty: DirtyHosts,
     /// Features of instances that other systems on the site provide.
@@ -40,8 +43,9 @@ impl Operations {
     #[must_use]
     pub fn new(store: Store, network: Option<Arc<SiteNetwork>>, queries: RuleQueries, dirty: DirtyHosts) -> Self {
         Self {
+            rollouts: Rollouts::new(store.clone(), dirty.clone(), queries.clone(), network.clone()),
             store,
-            network,
+            first_network: network,
             queries,
             dirty,
             delegated: Arc::default(),
@@ -68,6 +72,10 @@ impl Operations {
 
     pub(crate) fn with_site_file(self, site_file: Option<PathBuf>) -> Self {
         Self { site_file, ..self }
+    }
+
+    pub(crate) fn with_rollouts(self, rollouts: Rollouts) -> Self {
+        Self { rollouts, ..self }
     }
 
     pub(crate) fn with_management(self, management: ManagementNetwork) -> Self {
@@ -118,11 +126,19 @@ impl Operations {
         &self.queries
     }
 
-    /// The network settings, or the error for a site that has none.
+    /// The network settings that the site has started with, or the error for a site that has none.
     pub fn network(&self) -> Result<&SiteNetwork, OpError> {
-        self.network.as_deref().ok_or_else(|| {
-            OpError::FailedPrecondition("the site has no network settings: give a site file with `network`".to_owned())
-        })
+        self.first_network.as_deref().ok_or_else(no_network)
+    }
+
+    /// The network settings that are active now, or the same error.
+    pub fn active_network(&self) -> Result<Arc<SiteNetwork>, OpError> {
+        self.rollouts.network().ok_or_else(no_network)
+    }
+
+    /// The fleet configuration that a host's DPUs are to run.
+    pub(super) fn config_of(&self, record: &fleet::HostRecord) -> Result<Arc<FleetConfig>, OpError> {
+        self.rollouts.fleet.config_of(record).ok_or_else(no_network)
     }
 
     /// Begins a change on behalf of the caller. It is refused while the site is paused after a restore.
@@ -140,6 +156,10 @@ impl Operations {
     pub(super) fn changes<'c>(&self, caller: &'c Caller) -> Result<ChangeContext<'_, 'c>, OpError> {
         Ok(ChangeContext::new(&self.store, author_of_change(caller)?).with_dirty(&self.dirty))
     }
+}
+
+fn no_network() -> OpError {
+    OpError::FailedPrecondition("the site has no network settings: give a site file with `network`".to_owned())
 }
 
 /// The write transaction of an operation.

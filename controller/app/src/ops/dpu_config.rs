@@ -92,7 +92,8 @@ impl Operations {
     ) -> Result<(u64, impl FnOnce() -> Vec<u8> + use<'a>), OpError> {
         let (id, instance) = (&dpu.id, record.instance.as_ref());
         let numbers = record.numbers_of(id);
-        let site = self.network()?;
+        let shared = self.config_of(record)?;
+        let site = &shared.network;
         let loopback = numbers.loopback.ok_or_else(|| lacks(id, "loopback"))?;
         let admin_address = numbers.admin_address.ok_or_else(|| lacks(id, "admin"))?;
         if site.routed.is_some() && numbers.asn.is_none() {
@@ -103,8 +104,10 @@ impl Operations {
         }
         let (asn, intercept_vtep) = (numbers.asn, numbers.intercept_vtep);
         let (vpcs, groups) = instance.map(|instance| networks.of(instance)).unwrap_or_default();
-        let revision = networks.revision_of(&vpcs, &groups);
+        // A host that is added as a rollout ends gets another configuration without a change of its own.
+        let revision = networks.revision_of(&vpcs, &groups) ^ (u64::from(shared.number - 1) << 40);
         let encode = move || {
+            let site = &*shared.network;
             let mut config = desired_config(DesiredInput {
                 site,
                 host: &record.host,
@@ -122,7 +125,9 @@ impl Operations {
                 boot.announce(&mut config);
                 relay_boots(&mut config, &boot_rules(site, record, boot.url()));
             }
-            if !reads_walls {
+            if reads_walls {
+                config.software = shared.software();
+            } else {
                 close_walls_by_overrides(site, &mut config);
             }
             config.encode_to_vec()

@@ -66,7 +66,8 @@ impl Operations {
         // Nothing is written if these are refused.
         plan_expected(&self.store, expected).await?;
         let rules_of = |record: &HostRecord| self.queries.rules().of(record);
-        let (changes, network) = (self.changes(caller)?, self.network.as_deref());
+        let (changes, network) = (self.changes(caller)?, self.rollouts.network());
+        let network = network.as_deref();
         let mut counts = add_hosts_in(changes, Some(&rules_of), network, hosts, Timestamp::now()).await?;
         if !expected.is_empty() {
             expect_hosts_in(changes, expected).await?.into_iter().for_each(|one| counts.count(one));
@@ -113,7 +114,8 @@ impl Operations {
         let known = self.store.cached().await?;
         let specs = complete_known(specs, &known);
         let hosts = check_entries(&specs, rules.initial()).map_err(|errors| invalid_fields(&errors))?;
-        check_new_addresses(&hosts, self.network.as_deref(), &known).map_err(|errors| invalid_fields(&errors))?;
+        check_new_addresses(&hosts, self.rollouts.network().as_deref(), &known)
+            .map_err(|errors| invalid_fields(&errors))?;
         if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
             let hint = state_hint(&rules, host.state.as_str());
             let error = format!("host `{}`: the rules have no state `{}` to start in{hint}", host.name, host.state);

@@ -1,6 +1,6 @@
 //! Lists the hosts that interlocks hold, lets them through, and asks the interlocks for other operations.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use fleet::{Finding, FindingId, HostRecord, Installation, natural_key};
 use proto::site;
@@ -28,8 +28,7 @@ impl Operations {
     /// The held hosts, and what the rules have used of their budget.
     pub async fn list_interlocks(&self, caller: &Caller) -> Result<site::Interlocks, OpError> {
         caller.require(Permission::Read)?;
-        let mut held = self.store.cached().await?.all();
-        held.retain(|record| Held::of(record).is_some());
+        let mut held = self.held_hosts().await?;
         held.sort_by_cached_key(|record| natural_key(&record.host.name));
         let listed = held.iter().take(MAX_LISTED_HOSTS).filter_map(|record| Held::of(record));
         let (count, window) = (self.store.interruptions(), self.interlocks.window());
@@ -139,9 +138,14 @@ impl Operations {
         self.wake_held().await
     }
 
+    async fn held_hosts(&self) -> Result<Vec<Arc<HostRecord>>, OpError> {
+        let mut hosts = self.store.cached().await?.all();
+        hosts.retain(|record| Held::of(record).is_some());
+        Ok(hosts)
+    }
+
     async fn wake_held(&self) -> Result<(), OpError> {
-        let all = self.store.cached().await?.all();
-        self.dirty.mark_many(all.iter().filter(|record| Held::of(record).is_some()).map(|held| held.host.id.clone()));
+        self.dirty.mark_many(self.held_hosts().await?.iter().map(|held| held.host.id.clone()));
         Ok(())
     }
 

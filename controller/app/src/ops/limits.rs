@@ -1,8 +1,8 @@
 //! Refuses requests and changes that a DPU could not run.
 
 use fleet::{
-    HostRecord, Instance, InstanceInterface, Used, Vpc, VpcId,
-    network::{DesiredInterface, Excess, NetworkSizes, SiteNetwork, desired_interfaces, missing_functions},
+    HostRecord, Instance, InstanceInterface, PortFunction, Used, Vpc, VpcId,
+    network::{DesiredInterface, Excess, NetworkSizes, SiteNetwork, address_in, desired_interfaces, missing_functions},
 };
 use proto::forge;
 use store::Tx;
@@ -22,8 +22,23 @@ impl Operations {
         host: &HostRecord,
         in_use: &[InstanceInterface],
     ) -> Result<Vec<DesiredInterface>, OpError> {
-        let wanted =
-            desired_interfaces(self.network()?, network, vpcs, tenant, host).map_err(|all| invalid_fields(&all))?;
+        let site = self.active_network()?;
+        let wanted = desired_interfaces(&site, network, vpcs, tenant, host).map_err(|all| invalid_fields(&all))?;
+        // A host boots by the first port of its primary DPU.
+        let boots_by = wanted.iter().find(|one| one.dpu_position == 0 && one.function == PortFunction::Physical);
+        let vpc = boots_by
+            .and_then(|port| vpcs.iter().find(|vpc| vpc.prefixes.iter().any(|prefix| prefix.id == port.prefix)));
+        let server = self.boot_service().and_then(|boot| address_in(boot.url())).or_else(|| site.boot_server());
+        if let Some((vpc, server)) = vpc.filter(|vpc| in_use.iter().all(|port| port.vpc != vpc.id)).zip(server)
+            && !site.may_route(vpc, server)
+        {
+            let why = format_args!(
+                "the routing profile of VPC `{}` gives the host no route to the boot server {server}, so it could never be \
+                 released: add that to `accepted_leaks_from_underlay`",
+                vpc.name
+            );
+            return Err(invalid("config.network.interfaces", why));
+        }
         let missing = missing_functions(&wanted, in_use, self.virtual_functions.count());
         if missing.is_empty() { Ok(wanted) } else { Err(invalid_fields(&missing)) }
     }
@@ -31,7 +46,7 @@ impl Operations {
     /// Refuses a change of VPCs or groups, made in `tx`, that takes a DPU of one of these instances past a limit, or
     /// further past it. `field` names the change in the error.
     pub(super) async fn check_change(&self, tx: &mut Tx, field: &str, users: &[Instance]) -> Result<(), OpError> {
-        let Some(site) = self.network.as_deref() else { return Ok(()) };
+        let Some(site) = &self.rollouts.network() else { return Ok(()) };
         for (instance, excess) in excesses(tx, site, users).await? {
             let before = self.store.cached_now().and_then(|cache| {
                 let networks = cache.networks();

@@ -61,6 +61,7 @@ mod request;
 mod request_refusal;
 mod results;
 mod resume;
+mod rollout;
 mod search;
 mod security_group;
 mod tenant_view;

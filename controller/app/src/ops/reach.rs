@@ -25,7 +25,7 @@ impl Operations {
     /// Follows a packet and its reply through the desired configuration.
     pub async fn explain_reach(&self, caller: &Caller, request: site::ReachRequest) -> Result<site::Reach, OpError> {
         caller.require(Permission::Read)?;
-        let (settings, cache) = (self.network()?, self.store.cached().await?);
+        let (_, cache) = (self.active_network()?, self.store.cached().await?);
         let source = optional_address("source", &request.source)?;
         let sender = host_of(&cache, "instance_id", &request.instance_id)?;
         let address = request.destination.parse::<types::Address>().ok().map(|address| address.0);
@@ -45,15 +45,20 @@ impl Operations {
         let (protocol, source_port, destination_port) = transport(&request, ipv6)?;
 
         let networks = cache.networks();
-        let [senders, receivers] = [Some(&sender), receiver.as_ref()].map(|record| {
-            let Some((record, instance)) = record.and_then(|one| Some((one, one.instance.as_ref()?))) else {
-                return Vec::new();
-            };
-            let (vpcs, groups) = networks.of(instance);
-            let opened = self.boot_service().map(|boot| boot_rules(settings, record, boot.url())).unwrap_or_default();
-            let ports = HostPort::all_of(settings, record, &vpcs, &groups);
-            ports.into_iter().map(|port| port.with_boot_rules(&opened)).collect()
-        });
+        // During a rollout, each has its own.
+        let configs = [self.config_of(&sender)?, self.config_of(receiver.as_ref().unwrap_or(&sender))?];
+        let [senders, receivers] =
+            [(Some(&sender), &configs[0]), (receiver.as_ref(), &configs[1])].map(|(record, config)| {
+                let settings = &*config.network;
+                let Some((record, instance)) = record.and_then(|one| Some((one, one.instance.as_ref()?))) else {
+                    return Vec::new();
+                };
+                let (vpcs, groups) = networks.of(instance);
+                let opened =
+                    self.boot_service().map(|boot| boot_rules(settings, record, boot.url())).unwrap_or_default();
+                let ports = HostPort::all_of(settings, record, &vpcs, &groups);
+                ports.into_iter().map(|port| port.with_boot_rules(&opened)).collect()
+            });
         let lacks = |record: &HostRecord| {
             let family = if ipv6 { "IPv6" } else { "IPv4" };
             OpError::FailedPrecondition(format!("the instance on {} has no {family} interface", record.host.name))
@@ -71,7 +76,9 @@ impl Operations {
         let packet = Packet { source: source.unwrap_or(own), destination, protocol, source_port, destination_port };
         let Verdict { permitted, layer, reason } = reach(from, to, &packet);
         let back = permitted.then(|| reach_back(from, to, &packet));
+        let is_answered = matches!(to, Destination::Elsewhere) && back.as_ref().is_some_and(|back| back.permitted);
         Ok(site::Reach {
+            replies_need: from.replies_need(destination).filter(|_| is_answered).unwrap_or_default(),
             permitted,
             layer: layer.as_str().to_owned(),
             reason,

@@ -48,7 +48,7 @@ impl Operations {
         for host in site.host_ids() {
             tokio::task::consume_budget().await;
             let Some(record) = site.current(&host) else { continue };
-            if !record.dpus.is_empty() && !has_reported_since(&record, since) {
+            if !has_reported_since(&record, since) {
                 silent_hosts.push(host);
             }
             for dpu in &record.dpus {
@@ -65,7 +65,7 @@ impl Operations {
             self.doubt(caller, &silent_hosts, since).await?;
             let what = format!("resumed the restored site; {all} DPUs had not confirmed it");
             self.store.resume(caller.author(), what).await?;
-            if let Some(network) = &self.network {
+            if let Some(network) = &self.rollouts.network() {
                 give_missing_addresses(&self.store, network, Timestamp::now()).await?;
             }
         }
@@ -81,7 +81,7 @@ impl Operations {
         })
     }
 
-    /// Has the interlock `database` hold hosts until their primary DPUs have reported.
+    /// Has the interlock `database` hold hosts until their primary DPUs have reported, or an operator lets them pass.
     async fn doubt(&self, caller: &Caller, hosts: &[MachineId], restored_at: Timestamp) -> Result<(), OpError> {
         for some in hosts.chunks(DOUBTS_PER_COMMIT) {
             let mut tx = self.begin_even_if_paused(caller).await?;

@@ -36,7 +36,7 @@ impl Operations {
         let tenant = check_config(&config)?;
         let network = &config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
         let metadata = request.metadata.map(check_metadata).transpose()?;
-        let site = self.network()?;
+        let site = &*self.active_network()?;
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
         let mut instance = known_instance(&mut tx, id).await?;

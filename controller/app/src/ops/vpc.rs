@@ -24,7 +24,7 @@ impl Operations {
     /// Creates a VPC with its prefixes.
     pub async fn create_vpc(&self, caller: &Caller, request: &site::CreateVpcRequest) -> Result<Vpc, OpError> {
         caller.require(Permission::Operate)?;
-        let site = self.network()?;
+        let site = &*self.active_network()?;
         check_network_name(&request.name)?;
         check_name("tenant_organization_id", &request.tenant_organization_id)?;
         if request.prefixes.is_empty() || request.prefixes.len() > MAX_PREFIXES {
@@ -52,6 +52,7 @@ impl Operations {
             tx.set_vpc_source_check(vpc.id, false).await?;
             vpc.source_check = false;
         }
+        self.check_fits_rollout(&vpc)?;
         tx.describe(format!("created VPC {}", vpc.name));
         tx.commit().await?;
         Ok(vpc)
@@ -113,7 +114,7 @@ impl Operations {
         request: &site::CreateSegmentRequest,
     ) -> Result<VpcPrefix, OpError> {
         caller.require(Permission::Operate)?;
-        let (site, name) = (self.network()?, &request.name);
+        let (site, name) = (&*self.active_network()?, &request.name);
         check_network_name(name)?;
         let prefixes = parse_prefixes(&request.prefixes)?;
         self.check_no_management_network_in(&prefixes)?;
@@ -129,6 +130,7 @@ impl Operations {
             return Err(invalid("vpc", format!("has {MAX_PREFIXES} prefixes and segments already")));
         }
         let segment = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await?;
+        self.check_fits_rollout(&Vpc { prefixes: vec![segment.clone()], ..vpc.clone() })?;
         self.check_change_of(&mut tx, "prefixes", &[vpc.peers.as_slice(), &[vpc.id]].concat()).await?;
         tx.describe(format!("added segment {name} to VPC {}", vpc.name));
         tx.commit().await?;

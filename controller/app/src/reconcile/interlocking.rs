@@ -11,7 +11,10 @@ use super::{context::Context, permits::Permit, schedule::Evaluated};
 use crate::{
     act::{self, Journal, Kind, PriorRun, Step},
     bmc_identity,
-    interlocks::{Cause, Circumstances, Hold, Intent, Interlock, Permitted, Refusal, Tenancy, check, is_doubt_settled},
+    interlocks::{
+        Cause, Circumstances, Hold, Intent, Interlock, Permitted, Refusal, Tenancy, check, is_doubt_settled,
+        tenant_hold,
+    },
 };
 
 /// What a decision would do that it has not begun yet.
@@ -138,7 +141,7 @@ pub(super) fn boot_hold(
         return None;
     }
     let intent = Intent::boot(rules.boots(snapshot)?.target)?;
-    check(record, &intent, site).err()?.hold().filter(|hold| hold.interlock() == Interlock::Tenant)
+    tenant_hold(record, &intent, site)
 }
 
 /// Stores what has changed of the host's tenancy, and ends a doubt that its DPUs have settled. True if it has written.

@@ -6,7 +6,7 @@ use rules::{Decision, RuleSet};
 use types::Timestamp;
 
 use super::{commit, context::Context, interlocking::intents};
-use crate::interlocks::{Circumstances, Hold, Intent, Interlock, Tenancy, check};
+use crate::interlocks::{Circumstances, Hold, Intent, Tenancy, tenant_hold};
 
 /// Moves that are followed. The interlocks are asked again before each one that is made.
 const MAX_MOVES: usize = 16;
@@ -38,7 +38,7 @@ pub(super) fn hold_ahead(
         let mut next = task.into_iter().chain(intents(&context.store, moved, rules, &decision, now));
         // What follows the first of these depends on its effects, which are not known here.
         if let Some(intent) = next.find(|intent| intent.effect.needs_request()) {
-            return check(record, &intent, site).err()?.hold().filter(|hold| hold.interlock() == Interlock::Tenant);
+            return tenant_hold(record, &intent, site);
         }
     }
     None

@@ -10,7 +10,7 @@ about: |
 
   The controller reads the file when it starts. A file with errors is not used at all, and each error is reported with its
   line; `site-controller check-config` finds them beforehand. Hosts that you remove from the file stay in the site. A change
-  of `network` gives every host a new network version, which its DPUs have to confirm. The file has at most 64 MiB;
+  of `network` is [rolled out in stages](../rollouts.md). The file has at most 64 MiB;
   [add further hosts](../add-a-server.md) with `sitectl host add`.
 
   ## Values that cannot work
@@ -27,6 +27,7 @@ about: |
   - A route target with both numbers above 65535, including `datacenter_asn` with the highest VNI. An exported target whose
     number is `site_global_vpc_vni` or a routed `admin.vpc_vni`. A common target whose number is the VNI of a routed VPC.
   - A `leaf_session_password` with spaces or more than 80 bytes.
+  - An `mtu` above 9166, which leaves no room for VXLAN.
   - Lists that exceed [a DPU's limit](../templates.md#limits).
 sections:
 - title: Top level
@@ -62,6 +63,15 @@ sections:
   - [policy_overrides, list, "", "[Rules for the traffic of all instances](#networkpolicy_overrides)."]
   - [fnn, mapping, "", "[Settings of routed VPCs](#networkfnn). Without them the site has only bridged VPCs."]
   - [traffic_intercept, mapping, "", "[A gateway on each DPU](#networktraffic_intercept)."]
+  - [safeguards, mapping, "", "[Protections](#networksafeguards) that a new site has."]
+- title: network.safeguards
+  at: [network.safeguards]
+  about: The defaults are those of a site that was created with `init` or `--new-site`. On a site from before 0.4.0, what is not set is off.
+  keys:
+  - [require_dpu_policy, truth value, "`true`", "A DPU whose [policy file](../dpu.md#what-the-agent-does-besides-nvues-file) is not installed gets no tenant."]
+  - [password_on_all_dpus, truth value, "`true`", "DPUs use `fnn.leaf_session_password` also while their hosts' networks are bridged."]
+  - [max_group_rules, 1 to 1000000, "`3200`", "Most rules of security groups on a DPU. A group counts once for each port that has it."]
+  - [max_host_routes, 1 to 1000000, "`256`", "A host that announces more routes of one family loses its BGP session."]
 - title: network.admin
   at: [network.admin]
   about: "The network of hosts without a tenant. With `virtualization: fnn`, it needs `vni`, `vpc_vni` and `svi`."

@@ -82,6 +82,19 @@ impl SiteFile {
         Self::document(file, text).map(|document| document.content)
     }
 
+    /// Reads only `network` of a site file, so that no file or command that its hosts name is touched. An ambiguous value
+    /// is an error.
+    ///
+    /// # Errors
+    /// All errors in it.
+    pub fn parse_network(file: &str, text: &str) -> Result<Option<SiteNetwork>, SiteFileError> {
+        let document = read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, _| {
+            root.only(&["network", "hosts", "bmc", "skus"]);
+            root.section("network").and_then(|section| network::read(&section))
+        })?;
+        document.ambiguities.map_or(Ok(document.content), Err)
+    }
+
     fn document(file: &str, text: &str) -> Result<Document<Self>, SiteFileError> {
         read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, faults| {
             root.only(&["network", "hosts", "bmc", "skus"]);

@@ -4,7 +4,7 @@ use std::{net::IpAddr, ops::RangeInclusive};
 
 use fleet::{
     Virtualization,
-    network::{AdminSegment, Isolation, RoutedVpcs, RoutingProfile, SiteNetwork, is_host_address, overlap},
+    network::{AdminSegment, Isolation, RoutedVpcs, RoutingProfile, Safeguards, SiteNetwork, is_host_address, overlap},
 };
 use ipnet::IpNet;
 use traffic::limits::{MAX_VLAN, MAX_VNI};
@@ -46,6 +46,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         "policy_overrides",
         "services",
         "traffic_intercept",
+        "safeguards",
     ]);
     let asn = within(section, "asn", section.required("asn"), ASNS);
     let loopbacks = ipv4_prefix(section, "loopback_prefix");
@@ -88,6 +89,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
     ];
     let pools: Vec<_> = pools.into_iter().filter_map(|(key, prefix)| Some((key, prefix?))).collect();
     let services = services::read(section, &pools, &route_servers);
+    let safeguards = section.section("safeguards").map(|section| safeguards(&section)).unwrap_or_default();
     Some(SiteNetwork {
         asn: asn?,
         datacenter_asn,
@@ -110,7 +112,18 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         policy_overrides,
         services,
         intercept,
+        safeguards,
     })
+}
+
+fn safeguards(section: &Section<'_>) -> Safeguards {
+    section.only(&["require_dpu_policy", "password_on_all_dpus", "max_group_rules", "max_host_routes"]);
+    let limit = |key| within(section, key, section.value(key), 1..=1_000_000);
+    let mut safeguards = Safeguards::default();
+    safeguards.require_dpu_policy = section.value("require_dpu_policy");
+    safeguards.password_on_all_dpus = section.value("password_on_all_dpus");
+    (safeguards.max_group_rules, safeguards.max_host_routes) = (limit("max_group_rules"), limit("max_host_routes"));
+    safeguards
 }
 
 /// Records prefixes that overlap, whose addresses would be assigned twice.

@@ -102,3 +102,12 @@ async fn a_member_is_found_on_a_later_page() {
     }
     assert_eq!(client().boot_storage(&access).await.unwrap().as_deref(), Some("BOSS.SL.14-1"));
 }
+
+#[tokio::test]
+async fn a_collection_with_too_many_members_is_refused() {
+    let (bmc, access) = vendor("dell").await;
+    let members: Vec<_> = (0..=10_000).map(|n| json!({ "@odata.id": format!("/redfish/v1/{n}") })).collect();
+    bmc.add("/redfish/v1/Systems/System.Embedded.1/Storage", &json!({ "Members": members }));
+    let error = client().boot_storage(&access).await.unwrap_err().to_string();
+    assert!(error.contains("has more than 10000 members"), "{error}");
+}

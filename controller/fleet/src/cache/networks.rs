@@ -51,6 +51,12 @@ impl Networks {
         self.due.values().map(|batch| batch.len()).sum()
     }
 
+    /// The numbers of their batches, oldest first, each with its instance if it has only one.
+    pub fn due_batches(&self) -> Vec<(i64, Option<InstanceId>)> {
+        let only = |batch: &HashSet<InstanceId>| batch.iter().next().copied().filter(|_| batch.len() == 1);
+        self.due.iter().map(|(number, batch)| (*number, only(batch))).collect()
+    }
+
     /// All VPCs, in no order.
     pub fn vpcs(&self) -> impl Iterator<Item = &Vpc> {
         self.vpcs.values().map(|(vpc, _)| vpc)

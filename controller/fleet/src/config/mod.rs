@@ -9,6 +9,7 @@ mod management_dhcp;
 mod notifications;
 mod passwords;
 mod replay;
+mod rollout;
 mod sections;
 mod syntax;
 mod time_zone;
@@ -34,6 +35,7 @@ pub use management_dhcp::{ManagementDhcp, ManagementSubnet};
 pub use notifications::Notifications;
 pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
+pub use rollout::RolloutSettings;
 pub use sections::{
     Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, Timing, Tls,
     VirtualFunctions,
@@ -134,6 +136,9 @@ pub struct Config {
     /// Limits of what rules can do to tenants.
     #[serde(default)]
     pub interlocks: InterlockSettings,
+    /// How network settings, templates and agents reach the DPUs.
+    #[serde(default)]
+    pub rollout: RolloutSettings,
     /// How many decisions are kept for `sitectl rules replay`.
     #[serde(default)]
     pub replay: ReplayLimits,
@@ -190,6 +195,7 @@ impl Default for Config {
             management_dhcp: None,
             firmware: Firmware::default(),
             interlocks: InterlockSettings::default(),
+            rollout: RolloutSettings::default(),
             replay: ReplayLimits::default(),
             instances: Instances::default(),
             site: rules::Site::default(),
@@ -291,7 +297,7 @@ impl Config {
                 return Err(wrong(format!("{name}: {value} is not within 0.01 and 86400 seconds")));
             }
         }
-        if let Some(fault) = config.interlocks.fault() {
+        if let Some(fault) = config.interlocks.fault().or_else(|| config.rollout.fault()) {
             return Err(wrong(fault));
         }
         let superseded =

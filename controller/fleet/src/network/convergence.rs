@@ -4,11 +4,12 @@
 //! On the admin network, and on a DPU without an interface of the instance, no instance network is desired. If one is
 //! observed there, the DPU has not released it yet.
 
-use std::fmt;
+use std::{fmt, time::Duration};
 
 use proto::ConfigVersion;
+use types::Timestamp;
 
-use crate::records::{Dpu, HostRecord, Instance, Observation};
+use crate::records::{Dpu, FindingId, HostRecord, Instance, Observation};
 
 /// Versions of a DPU's networks; `None` for a network that it does not have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -110,4 +111,30 @@ pub fn unconfirmed_network(record: &HostRecord) -> Option<Unconfirmed<'_>> {
 pub(crate) fn first_unconverged(record: &HostRecord) -> Option<(&Dpu, Unconverged)> {
     let all = || record.dpus.iter().filter_map(|dpu| Some((dpu, unconverged(record, dpu)?)));
     all().find(|(_, why)| why.network == "host").or_else(|| all().next())
+}
+
+/// How long after its DPUs were given the tenant's network a host may still wait for its first restart.
+const HAND_OVER: Duration = Duration::from_secs(120);
+
+/// Whether a host has only just been put on its tenant's network, and the rules have not gone on with it yet.
+#[must_use]
+pub fn is_being_handed_over(record: &HostRecord, now: Timestamp) -> bool {
+    let switched_at = Timestamp::from_micros(record.host.desired_network_version.micros());
+    let moved_at = Timestamp::from_micros(record.life.version.micros());
+    !record.host.use_admin_network
+        && record.finding(&record.host.id, FindingId::TENANCY).is_none()
+        && now.since(switched_at) < HAND_OVER
+        && moved_at.since(switched_at) < Duration::from_secs(1)
+}
+
+/// Whether such a host only waits for a DPU to settle. A new version of its instance would begin that wait again.
+#[must_use]
+pub fn settles_for_tenant(record: &HostRecord, now: Timestamp) -> bool {
+    let settles = |dpu: &Dpu| {
+        let seen = record.observations.get(&dpu.id);
+        let mut reports = record.health.get(&dpu.id).into_iter().flatten();
+        seen.is_some_and(|seen| seen.observed_instance_version.is_some() && seen.network_error.is_none())
+            && reports.any(|one| one.report.alerts.iter().any(|alert| !alert.classifications.is_empty()))
+    };
+    is_being_handed_over(record, now) && record.dpus.iter().any(settles)
 }

@@ -96,6 +96,11 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
         network_security_policy_overrides: site.policy_overrides.iter().map(wire_rule).collect(),
         vpc_peer_vnis_authoritative: true,
         walls: Some(site.wire_walls()),
+        safeguards: site.safeguards.on_the_wire(),
+        bgp_leaf_session_password: site
+            .leaf_password()
+            .filter(|_| site.safeguards.password_on_all_dpus == Some(true))
+            .map(str::to_owned),
         ..Default::default()
     };
     let mut virtualization = site.virtualization;

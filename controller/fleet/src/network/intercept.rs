@@ -4,10 +4,10 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use proto::forge;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The site's settings for it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrafficIntercept {
     /// Prefix of the gateways' tunnel endpoints, one for each DPU.
     pub vteps: IpNet,

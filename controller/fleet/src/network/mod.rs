@@ -3,6 +3,8 @@
 
 mod admission;
 mod boot_access;
+mod changed_settings;
+mod changed_ways;
 mod convergence;
 mod desired;
 mod extension_services;
@@ -13,6 +15,7 @@ mod pool_use;
 mod port_group;
 mod prefixes;
 mod reach;
+mod safeguards;
 mod security_rules;
 mod settings;
 mod size;
@@ -23,8 +26,11 @@ pub use admission::{
     DesiredInterface, InterfaceFault, desired_interfaces, missing_functions, requested_addresses, requested_prefixes,
 };
 pub use boot_access::{boot_rules, relay_boots};
+pub use changed_settings::changed_settings;
+pub use changed_ways::{ChangedWays, changed_ways};
 pub use convergence::{
-    NetworkVersions, Unconfirmed, runs_instance, runs_instance_network, runs_its_part, unconfirmed_network, unconverged,
+    NetworkVersions, Unconfirmed, is_being_handed_over, runs_instance, runs_instance_network, runs_its_part,
+    settles_for_tenant, unconfirmed_network, unconverged,
 };
 pub use desired::{DesiredInput, desired_config};
 pub use extension_services::{DesiredService, desired_services};
@@ -34,6 +40,7 @@ pub use older_agents::close_walls_by_overrides;
 pub use pool_use::{PoolUse, capacities, pool_uses};
 pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
 pub use reach::{BGP, Destination, HostPort, Layer, Verdict, reach, reach_back};
+pub use safeguards::Safeguards;
 pub use security_rules::{parse_rule, parse_rules};
 pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};
 pub use size::{Excess, NetworkSizes};

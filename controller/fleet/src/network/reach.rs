@@ -7,12 +7,13 @@
 use std::net::IpAddr;
 
 use ipnet::IpNet;
-use traffic::{NEIGHBOR_DISCOVERY, Packet, Protocol};
+use traffic::{NEIGHBOR_DISCOVERY, Packet, Protocol, metadata_service};
 
 use super::{
     link::host_sides,
     port_group::{PortGroup, SiteImage},
     settings::{RoutingProfile, SiteNetwork},
+    walls::address_in,
 };
 use crate::records::{
     HostRecord, Instance, InstanceInterface, SecurityGroup, SecurityRule, TrafficAction, TrafficDirection,
@@ -80,6 +81,8 @@ pub struct HostPort<'a> {
     vpc: &'a Vpc,
     peers: Vec<&'a Vpc>,
     group: Option<PortGroup<'a>>,
+    /// It is taken as connected to its tenant's network.
+    is_assumed_up: bool,
 }
 
 impl<'a> HostPort<'a> {
@@ -95,10 +98,20 @@ impl<'a> HostPort<'a> {
             let vpc = *vpcs.iter().find(|vpc| vpc.id == interface.vpc)?;
             let peers = vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
             let group = PortGroup::of(site, instance, vpc, groups, SiteImage::of(instance, &record.requests));
-            Some(Self { site, record, interface, vpc, peers, group })
+            Some(Self { site, record, interface, vpc, peers, group, is_assumed_up: false })
         };
         let Some(instance) = &record.instance else { return Vec::new() };
         instance.interfaces.iter().filter_map(|interface| port(instance, interface)).collect()
+    }
+
+    /// A port as the site's settings alone make it: connected, and without the group that its tenant can take away.
+    pub(super) fn bare(
+        site: &'a SiteNetwork,
+        record: &'a HostRecord,
+        interface: &'a InstanceInterface,
+        vpc: &'a Vpc,
+    ) -> Self {
+        Self { site, record, interface, vpc, peers: Vec::new(), group: None, is_assumed_up: true }
     }
 
     /// The port on a site with a boot service, whose rules precede those of a security group.
@@ -145,7 +158,7 @@ impl<'a> HostPort<'a> {
     }
 
     fn cut_off(&self) -> Option<Verdict> {
-        let host = &self.record.host;
+        let host = Some(&self.record.host).filter(|_| !self.is_assumed_up)?;
         let why = match &host.quarantine {
             Some(_) => "the site has quarantined host",
             None if host.use_admin_network => "the site has not connected its tenant's network to host",
@@ -178,6 +191,10 @@ impl<'a> HostPort<'a> {
         let is_own = has(self.vpc, to);
         if let Some(service) = site.open_services().find(|service| service.packets().contains(packet)) {
             permit(Layer::Walls, format!("the site's service `{}` is open", service.id))
+        } else if metadata_service().contains(packet) {
+            permit(Layer::Walls, "the metadata service is open".to_owned())
+        } else if metadata_service().destination.contains(&to) {
+            closed("all ports of the metadata service's address but its own".to_owned())
         } else if let Some((prefix, what)) = site.infrastructure().find(|(prefix, _)| prefix.contains(&to)) {
             closed(format!("{what}, {prefix}"))
         } else if let Some(prefix) = within(&site.deny_prefixes).filter(|_| !is_own || self.is_routed()) {
@@ -246,7 +263,8 @@ impl<'a> HostPort<'a> {
             other => matches!(other, Protocol::ICMP | Protocol::ICMP6),
         };
         let reason = format!("{} is the DPU, which takes only DHCP, BGP and ICMP from its host", packet.destination);
-        Some(self.cut_off().unwrap_or(Verdict { permitted, layer: Layer::Walls, reason }))
+        let forged = || self.forged(packet).filter(|_| packet.protocol != Protocol::UDP);
+        Some(self.cut_off().or_else(forged).unwrap_or(Verdict { permitted, layer: Layer::Walls, reason }))
     }
 
     /// Why a packet has no route, if that is known. The site's fabric may lack routes that its DPUs would take.
@@ -258,23 +276,53 @@ impl<'a> HostPort<'a> {
             return None;
         }
         let site = self.site;
-        let imports = |profile: &RoutingProfile| {
-            !profile.imports.is_empty() || site.routed.as_ref().is_some_and(|all| !all.additional_imports.is_empty())
-        };
-        let profile = site.profile_of(self.vpc);
-        if profile.is_some_and(imports) {
+        if site.profile_of(self.vpc).is_some_and(|profile| site.imports_routes(profile)) {
             return None;
         }
-        let leaks_in = |profile: &RoutingProfile| {
-            profile.leak_default_route || profile.accepted_leaks.iter().any(|prefix| prefix.contains(&address))
-        };
-        if profile.is_some_and(|profile| !leaks_in(profile)) {
+        if !site.may_route(self.vpc, address) {
             return Some(format!("the routing profile of VPC `{}` gives it no route to {address}", self.vpc.name));
         }
         // Only routes to IPv4 hosts are leaked to the underlay.
         let is_hidden = |profile: &RoutingProfile| !profile.leak_host_routes || address.is_ipv6();
         let hidden = to.filter(|to| site.profile_of(to).is_some_and(is_hidden))?;
         Some(format!("the routes of VPC `{}` do not leave it and its peers", hidden.name))
+    }
+}
+
+impl HostPort<'_> {
+    /// What replies from an address outside all VPCs need of the fabric, unless the underlay has a route to the host.
+    #[must_use]
+    pub fn replies_need(&self, from: IpAddr) -> Option<String> {
+        let profile = self.site.profile_of(self.vpc).filter(|_| !metadata_service().destination.contains(&from))?;
+        (!profile.leak_host_routes || from.is_ipv6()).then(|| {
+            format!(
+                "an EVPN gateway that imports the routes of VPC `{}`, which the underlay does not get",
+                self.vpc.name
+            )
+        })
+    }
+}
+
+impl SiteNetwork {
+    fn imports_routes(&self, profile: &RoutingProfile) -> bool {
+        !profile.imports.is_empty() || self.routed.as_ref().is_some_and(|all| !all.additional_imports.is_empty())
+    }
+
+    /// Whether a VPC's hosts can have a route to an address outside it and its peers.
+    #[must_use]
+    pub fn may_route(&self, vpc: &Vpc, address: IpAddr) -> bool {
+        // The metadata service is in the VPC's own VRF.
+        let mut leaks = self.profile_of(vpc).into_iter().flat_map(|profile| profile.accepted_leaks.iter().copied());
+        self.profile_of(vpc).is_none_or(|profile| profile.leak_default_route || self.imports_routes(profile))
+            || leaks.any(|prefix| prefix.contains(&address))
+            || metadata_service().destination.contains(&address)
+    }
+
+    /// The address of the boot server, as far as the site file names one: by `boot_url`, or as the service `boot`.
+    #[must_use]
+    pub fn boot_server(&self) -> Option<IpAddr> {
+        let service = || self.open_services().find(|service| service.id == "boot")?.destination;
+        self.boot_url.as_deref().and_then(address_in).or_else(|| Some(service()?.addr()))
     }
 }
 

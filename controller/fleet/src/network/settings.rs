@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, fmt, net::IpAddr, ops::RangeInclusive, str::FromStr};
 
 use ipnet::IpNet;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::intercept::TrafficIntercept;
+use super::{intercept::TrafficIntercept, safeguards::Safeguards};
 use crate::records::{SecurityRule, Virtualization, Vpc};
 
 /// Settings of the site for every DPU's configuration.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteNetwork {
     /// BGP AS number of the DPUs.
     pub asn: u32,
@@ -49,18 +49,21 @@ pub struct SiteNetwork {
     pub routed: Option<RoutedVpcs>,
     /// Rules for the traffic of all instances, which come before those of their security groups.
     // Left out if there are none, so that settings from before keep their digest.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub policy_overrides: Vec<SecurityRule>,
     /// Rules that permit what hosts may reach behind the site's walls; `None` if the site file has no list of them.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub services: Option<Vec<SecurityRule>>,
     /// Settings for a gateway on each DPU; `None` if the site has none.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub intercept: Option<TrafficIntercept>,
+    /// Protections that are off on a site from before them.
+    #[serde(default, skip_serializing_if = "Safeguards::is_unset")]
+    pub safeguards: Safeguards,
 }
 
 /// Additional settings for routed VPCs (FNN).
-#[derive(Clone, PartialEq, Eq, Serialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoutedVpcs {
     /// AS numbers of the DPUs, one each.
     pub asns: RangeInclusive<u32>,
@@ -79,7 +82,7 @@ pub struct RoutedVpcs {
     /// Which routes enter and leave VPCs.
     pub profile: RoutingProfile,
     /// Profiles that VPCs can have instead, by name.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub profiles: BTreeMap<String, RoutingProfile>,
 }
 
@@ -88,6 +91,18 @@ pub const EXPOSED: &str =
     "it is not isolated from other VPCs: `network.site_fabric_prefixes` in the site file has to contain it";
 
 impl SiteNetwork {
+    /// The password of the leaf sessions. Never print it.
+    #[must_use]
+    pub fn leaf_password(&self) -> Option<&str> {
+        self.routed.as_ref()?.leaf_session_password.as_deref()
+    }
+
+    /// The safeguards that an upgraded site has yet to decide on.
+    #[must_use]
+    pub fn safeguard_warnings(&self) -> Vec<String> {
+        self.safeguards.warnings(self.leaf_password().is_some())
+    }
+
     /// Whether other tenants could reach a VPC's prefix although VPCs should be isolated. Bridged VPCs share their IPv4
     /// routes, and are kept apart only by lists of denied prefixes.
     pub fn exposes(&self, virtualization: Virtualization, prefix: IpNet) -> bool {
@@ -115,7 +130,7 @@ impl fmt::Debug for RoutedVpcs {
 }
 
 /// Which routes enter and leave VPCs.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct RoutingProfile {
     /// Route targets to import.
     pub imports: Vec<RouteTarget>,
@@ -134,12 +149,18 @@ pub struct RoutingProfile {
 }
 
 /// A BGP route target, `<asn>:<vni>` as text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RouteTarget {
     /// AS number.
     pub asn: u32,
     /// VNI.
     pub vni: u32,
+}
+
+impl fmt::Display for RouteTarget {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.asn, self.vni)
+    }
 }
 
 impl FromStr for RouteTarget {
@@ -155,7 +176,7 @@ impl FromStr for RouteTarget {
 }
 
 /// Network of hosts without a tenant.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdminSegment {
     /// Where hosts without a tenant get their addresses.
     pub prefix: IpNet,
@@ -172,7 +193,7 @@ pub struct AdminSegment {
 }
 
 /// Whether VPCs are isolated from each other.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Isolation {
     /// Isolated in both directions.
     Mutual,

@@ -31,20 +31,32 @@ const FLOOD_RULES: u64 = 2;
 pub struct Excess {
     /// How many rules there would be.
     pub rules: u64,
-    /// The security group that has them, unless they are those of the whole DPU.
-    group: Option<String>,
+    limit: Limit,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Limit {
+    /// That of the security group with this name.
+    Group(String),
+    /// The site's, for the groups on all ports.
+    Ports(u32),
+    Dpu,
 }
 
 impl fmt::Display for Excess {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rules = self.rules;
-        match &self.group {
-            Some(group) => write!(
+        match &self.limit {
+            Limit::Ports(most) => write!(
+                f,
+                "{rules} rules of security groups, counted for each port; the site's `max_group_rules` is {most}"
+            ),
+            Limit::Group(group) => write!(
                 f,
                 "{rules} rules for security group `{group}`, with those that let a release reach the site's services; \
                  a DPU takes {MAX_EXPANDED}"
             ),
-            None => write!(
+            Limit::Dpu => write!(
                 f,
                 "{rules} rules in access and prefix lists (security groups, overrides, and the prefixes of VPCs, peers \
                  and the site); a DPU takes {MAX_RULES}"
@@ -209,14 +221,22 @@ fn excess_of(site: &SiteNetwork, ports: &[Port<'_>]) -> Option<Excess> {
     for for_site_image in [false].into_iter().chain(has_group.then_some(true)) {
         let groups = groups_of(ports, for_site_image);
         if let Some(group) = groups.iter().find(|group| group.expanded > MAX_EXPANDED) {
-            return Some(Excess { rules: group.expanded, group: Some(group.name.to_owned()) });
+            return Some(Excess { rules: group.expanded, limit: Limit::Group(group.name.to_owned()) });
+        }
+        // HBN writes a list once for each port that has it.
+        let of_port = |port: &Port<'_>| {
+            groups.iter().find(|one| port.group.as_ref().is_some_and(|own| own.group.name == one.name))
+        };
+        let rules = ports.iter().filter_map(of_port).map(|group| group.expanded).sum();
+        if let Some(most) = site.safeguards.max_group_rules.filter(|most| !for_site_image && rules > u64::from(*most)) {
+            return Some(Excess { rules, limit: Limit::Ports(most) });
         }
         let declared = entries(&overrides) + groups.iter().map(|group| group.expanded).sum::<u64>();
         let rendered = rendered_entries(ports, &services, &overrides, &groups);
         // The agent counts both: before it renders, and while it does.
         most = most.max(declared + prefix_entries(site, ports, &services)).max(rendered);
     }
-    (most > u64::from(MAX_RULES)).then_some(Excess { rules: most, group: None })
+    (most > u64::from(MAX_RULES)).then_some(Excess { rules: most, limit: Limit::Dpu })
 }
 
 /// The rules of all distinct access lists.

@@ -14,6 +14,9 @@ use super::{
 };
 use crate::records::{Virtualization, Vpc, VpcPrefix};
 
+/// An uplink carries 9216 bytes, of which VXLAN takes 50.
+const MAX_TUNNELLED_MTU: u32 = 9166;
+
 impl SiteNetwork {
     /// Each value that cannot work, as `field: cause`, with the field as it is named within `network`.
     #[must_use]
@@ -24,6 +27,9 @@ impl SiteNetwork {
             faults.extend(self.unworkable_asns(routed));
             faults.extend(self.unworkable_targets(routed));
             faults.extend(routed.leaf_session_password.as_deref().and_then(unworkable_password));
+        }
+        if let Some(mtu) = self.mtu.filter(|mtu| *mtu > MAX_TUNNELLED_MTU) {
+            faults.push(format!("mtu: {mtu} leaves no room for VXLAN on an uplink: at most {MAX_TUNNELLED_MTU} do"));
         }
         if let Some(excess) = self.excess() {
             faults.push(format!("{}: each DPU would have {excess}", self.longest_list()));

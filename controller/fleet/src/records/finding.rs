@@ -84,6 +84,8 @@ impl FindingId {
     pub const RETURN: Self = Self("interlock.return");
     /// False: a restored site has resumed without a word of the host's DPUs. True: an operator vouches for the host.
     pub const VOUCHED: Self = Self("interlock.vouched");
+    /// A rollout has reached the host, and how its DPUs were before.
+    pub const ROLLOUT: Self = Self("rollout.reached");
     /// The host's quarantine is meant for its fenced DPUs, too.
     pub const FENCED_QUARANTINE: Self = Self("interlock.fenced_quarantine");
     /// Whether a DPU's operating system is running, as its BMC reports it.

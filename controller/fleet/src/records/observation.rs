@@ -65,4 +65,7 @@ pub struct ObservationDetails {
     /// Id of the installation that the DPU runs, if the controller has installed it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub installation_id: Option<String>,
+    /// Its program and templates, if its agent names them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub software: Option<Box<forge::RunningSoftware>>,
 }

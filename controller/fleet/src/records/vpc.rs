@@ -55,7 +55,7 @@ pub struct VpcPrefix {
 }
 
 /// How DPUs implement a VPC.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, serde::Deserialize)]
 pub enum Virtualization {
     /// Ethernet virtualizer: bridged segments.
     Etv,

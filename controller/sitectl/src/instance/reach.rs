@@ -65,5 +65,8 @@ fn text(reach: &Reach) -> String {
     if reach.permitted && !reach.replies_permitted {
         text += &format!("\nbut replies are denied, because {}", reach.replies_reason);
     }
+    if !reach.replies_need.is_empty() {
+        text += &format!("\nbut replies have no route without {}", reach.replies_need);
+    }
     text
 }

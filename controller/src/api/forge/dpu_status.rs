@@ -48,6 +48,7 @@ impl ForgeService {
                 dpu_extension_service_version: seen.details.extension_service_version,
                 dpu_extension_services: seen.details.extension_services,
                 installation_id: seen.details.installation_id,
+                software: seen.details.software.map(|software| *software),
             });
         }
         Ok(forge::ManagedHostNetworkStatusResponse { all, next_page_token })
@@ -113,8 +114,16 @@ fn parse_observation(
             extension_service_version: status.dpu_extension_service_version,
             extension_services: status.dpu_extension_services,
             installation_id: status.installation_id.map(|text| storable_text(&text)),
+            software: status.software.map(storable_software),
         },
     })
+}
+
+fn storable_software(mut runs: forge::RunningSoftware) -> Box<forge::RunningSoftware> {
+    for text in [&mut runs.agent_sha256, &mut runs.templates_sha256, &mut runs.agent_error] {
+        *text = storable_text(text);
+    }
+    Box::new(runs)
 }
 
 fn check_interface(field: &str, interface: &forge::InstanceInterfaceStatusObservation) -> Result<(), OpError> {

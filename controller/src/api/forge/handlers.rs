@@ -116,6 +116,16 @@ impl Forge for ForgeService {
         respond(self.ops.restart_instance(&caller, request).await.map(|()| forge::InstancePowerResult {}))
     }
 
+    async fn get_agent_build_part(
+        &self,
+        request: Request<forge::AgentBuildPartRequest>,
+    ) -> ForgeResult<forge::AgentBuildPartResponse> {
+        let (caller, request) = split(request);
+        respond(
+            self.ops.agent_build_part(&caller, &request).await.map(|content| forge::AgentBuildPartResponse { content }),
+        )
+    }
+
     async fn relay_boot_request(
         &self,
         request: Request<forge::RelayedBootRequest>,

@@ -33,7 +33,7 @@ impl SiteService {
     }
 
     pub(super) async fn pools(&self, request: &site::ListPoolsRequest) -> Result<site::ListPoolsResponse, OpError> {
-        let network = self.ops.network()?;
+        let network = &*self.ops.active_network()?;
         let site = self.ops.cached().await?;
         let view = |pool: PoolUse| site::Pool {
             pool: pool.pool,

@@ -11,14 +11,15 @@ impl SiteService {
     pub(super) async fn dpu(&self, id_or_name: &str) -> Result<site::DpuStatus, OpError> {
         let is_meant = |dpu: &&Dpu| dpu.id.as_str() == id_or_name || dpu.name.eq_ignore_ascii_case(id_or_name);
         let record = self.ops.cached().await?.find_by_dpu(id_or_name);
-        let status = record.and_then(|record| Some(summary::dpu(&record, record.dpus.iter().find(is_meant)?)));
+        let status =
+            record.and_then(|record| Some(summary::dpu(&self.ops, &record, record.dpus.iter().find(is_meant)?)));
         status.ok_or_else(|| StoreError::missing("DPU", id_or_name.escape_default()).into())
     }
 
     pub(super) async fn dpus(&self, request: site::ListDpusRequest) -> Result<site::ListDpusResponse, OpError> {
         let cache = self.ops.cached().await?;
         let of_host = |record: &HostRecord| -> Vec<site::DpuStatus> {
-            record.dpus.iter().map(|dpu| summary::dpu(record, dpu)).collect()
+            record.dpus.iter().map(|dpu| summary::dpu(&self.ops, record, dpu)).collect()
         };
         if !request.host.is_empty() {
             let missing = || OpError::Store(StoreError::missing("host", request.host.escape_default()));

@@ -254,6 +254,38 @@ impl Site for SiteService {
         respond(self.ops.resume_site(&caller, &request).await)
     }
 
+    async fn get_rollout(&self, request: Request<site::GetRolloutRequest>) -> SiteResult<site::Rollout> {
+        respond(self.ops.rollout(&split(request).0).await)
+    }
+
+    async fn plan_rollout(&self, request: Request<site::RolloutRequest>) -> SiteResult<site::RolloutPlan> {
+        let (caller, request) = split(request);
+        respond(self.ops.plan_rollout(&caller, request).await)
+    }
+
+    async fn start_rollout(&self, request: Request<site::RolloutRequest>) -> SiteResult<site::Rollout> {
+        let (caller, request) = split(request);
+        respond(self.ops.start_rollout(&caller, request).await)
+    }
+
+    async fn pause_rollout(&self, request: Request<site::PauseRolloutRequest>) -> SiteResult<site::Rollout> {
+        respond(self.ops.pause_rollout(&split(request).0, true).await)
+    }
+
+    async fn resume_rollout(&self, request: Request<site::ResumeRolloutRequest>) -> SiteResult<site::Rollout> {
+        respond(self.ops.pause_rollout(&split(request).0, false).await)
+    }
+
+    async fn revert_rollout(&self, request: Request<site::RevertRolloutRequest>) -> SiteResult<site::Rollout> {
+        let (caller, request) = split(request);
+        respond(self.ops.revert_rollout(&caller, request.allow_openings).await)
+    }
+
+    async fn upload_agent_build(&self, request: Request<site::AgentBuildPart>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.upload_agent_build(&caller, &request).await)
+    }
+
     async fn list_interlocks(&self, request: Request<site::ListInterlocksRequest>) -> SiteResult<site::Interlocks> {
         respond(self.ops.list_interlocks(&split(request).0).await)
     }

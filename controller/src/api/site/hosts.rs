@@ -20,7 +20,7 @@ impl SiteService {
         &self,
         HostDetails { record, actions, audit_events }: HostDetails,
     ) -> site::HostDetail {
-        let dpus = record.dpus.iter().map(|dpu| summary::dpu(&record, dpu)).collect();
+        let dpus = record.dpus.iter().map(|dpu| summary::dpu(&self.ops, &record, dpu)).collect();
 
         let results = results_to_proto(&record);
         let status = |action: &Action| match action.status {

@@ -55,7 +55,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
     }
 }
 
-pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
+pub(super) fn dpu(ops: &app::ops::Operations, record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
     let seen = record.observations.get(&dpu.id);
     let text = |version: Option<proto::ConfigVersion>| version.map(|version| version.to_string()).unwrap_or_default();
     let (desired, observed) = (NetworkVersions::desired(record, dpu), NetworkVersions::observed(record, dpu));
@@ -73,6 +73,8 @@ pub(super) fn dpu(record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
         applied_instance_network_config_version: text(observed.instance),
         network_config_error: seen.and_then(|seen| seen.network_error.clone()).unwrap_or_default(),
         healthy: is_dpu_healthy(record, dpu),
+        fleet_config: ops.fleet_config_of(record),
+        software: seen.and_then(|seen| seen.details.software.as_deref().cloned()),
         alerts: machine_alerts(record, &dpu.id, &dpu.name),
     }
 }

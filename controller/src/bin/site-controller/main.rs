@@ -70,6 +70,10 @@ enum Command {
 }
 
 fn main() -> ExitCode {
+    if std::env::args_os().nth(1).is_some_and(|word| word == controller::RENDER_SAMPLES) {
+        return controller::render_samples();
+    }
+    controller::render_samples_apart();
     let arguments = Arguments::parse();
     // SQLite's thread wakes the one writer through the global queue, which must not wait behind dozens of polls.
     let runtime = tokio::runtime::Builder::new_multi_thread().global_queue_interval(2).enable_all().build();

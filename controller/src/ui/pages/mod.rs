@@ -13,6 +13,7 @@ mod instances;
 mod networks;
 mod pools;
 mod racks;
+mod rollout;
 mod rules;
 mod search;
 mod source;
@@ -54,6 +55,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn
         ("pools", "") => Box::new(pools::load(sources, filters).await?),
         ("events", "") => Box::new(events::load(sources, filters).await?),
         ("certificates", "") => Box::new(certificates::load(sources, filters).await?),
+        ("rollout", "") => Box::new(rollout::load(sources).await?),
         ("drivers", "") => Box::new(drivers::load(sources).await?),
         _ => return Err(Status::not_found("There is no such page.")),
     };

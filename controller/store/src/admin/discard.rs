@@ -14,7 +14,11 @@ impl Store {
         if !matches!(async { self.read().await?.has_had_hosts().await }.await, Ok(false)) {
             return;
         }
+        let logins = async { self.read().await.ok()?.file_of_leaf_passwords_only() }.await;
         self.close().await;
+        if let Some(file) = logins {
+            let _ = fs::remove_file(file);
+        }
         for ending in ENDINGS {
             // What remains does no harm: it counts as a new database.
             let _ = fs::remove_file(with_ending(&path, ending));

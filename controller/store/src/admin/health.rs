@@ -60,6 +60,8 @@ impl Store {
     /// # Errors
     /// If the database fails; the log then stays as it is.
     pub async fn checkpoint(&self) -> Result<()> {
+        // It would fill an emptied file in part, which then looks whole.
+        self.writing().still_there()?;
         let done = sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&self.readers).await;
         done.map(drop).map_err(failed("copying the log to the database"))
     }

@@ -11,6 +11,7 @@ mod inspect;
 mod interlock_notes;
 mod migrations;
 mod open;
+mod progress;
 mod restored;
 mod scratch_copy;
 

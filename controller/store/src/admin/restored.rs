@@ -38,12 +38,18 @@ impl Tx {
         }
         let of_hosts = sqlx::query("DELETE FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
         of_hosts.execute(&mut *self.inner).await.map_err(failed("removing the tokens of discovery images"))?;
+        self.distrust_backup(now).await?;
+        self.raise_progress(now.micros()).await?;
+        self.put_site_note(RESTORED, &now.micros().to_string()).await
+    }
+
+    /// Ends what may have been done since the backup, and notes which versions of DPUs it cannot know.
+    pub(super) async fn distrust_backup(&mut self, now: Timestamp) -> Result<()> {
         self.fail_restored_installations(now).await?;
         self.drop_restored_requests().await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
-        self.put_site_note(LAST_RESTORE, &now.micros().to_string()).await?;
-        self.put_site_note(RESTORED, &now.micros().to_string()).await
+        self.put_site_note(LAST_RESTORE, &now.micros().to_string()).await
     }
 
     /// Drops the requests that must not be carried out twice: a second reinstallation would destroy a tenant's data.

@@ -14,6 +14,7 @@ mod events;
 mod expected_hosts;
 mod extension_services;
 mod findings;
+mod fleet_configs;
 mod forget;
 mod forgotten;
 mod free;

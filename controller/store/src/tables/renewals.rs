@@ -3,10 +3,15 @@
 //! Many would hold all other writers up. So the change only stores which are due, and batches of them follow in transactions
 //! of their own, also after a crash. Until its batch, an instance counts as not confirmed, for its tenant and for the release
 //! of a VPC or segment. Its DPU can get the new content under the present version, but never the old one under the next.
+//!
+//! An instance whose host waits for its first restart has a batch of its own, which waits for that too.
 
 use std::collections::HashSet;
 
-use fleet::{DueBatches, Instance, InstanceId};
+use fleet::{
+    DueBatches, Instance, InstanceId,
+    network::{is_being_handed_over, settles_for_tenant},
+};
 use types::Timestamp;
 
 use crate::{
@@ -39,17 +44,28 @@ impl Tx {
         now: Timestamp,
     ) -> Result<()> {
         let author = self.author_name_or(author).to_owned();
+        let waits = |instance: &Instance| {
+            let record = self.cache.as_ref().and_then(|cache| cache.host(&instance.host));
+            record.is_some_and(|record| settles_for_tenant(&record, now))
+        };
+        let (waiting, mut instances): (Vec<_>, Vec<_>) = instances.into_iter().partition(waits);
         if instances.len() <= MAX_IMMEDIATE {
-            return self.renew_instances(instances, cause, &author, now).await;
+            self.renew_instances(std::mem::take(&mut instances), cause, &author, now).await?;
+            if waiting.is_empty() {
+                return Ok(());
+            }
         }
         let due = self.due_renewals().await?;
         let next = due.keys().last().map_or(0, |last| last + 1);
         // One version covers all changes before it, so changes in a row do not pile up.
         let due: HashSet<InstanceId> = due.into_values().flatten().collect();
-        let ids = instances.iter().filter(|instance| !due.contains(&instance.id));
-        let ids: Vec<_> = ids.map(|instance| instance.id.to_string()).collect();
+        let [ids, waiting] = [instances, waiting].map(|instances| {
+            let ids = instances.into_iter().filter(|instance| !due.contains(&instance.id));
+            ids.map(|instance| instance.id.to_string()).collect::<Vec<_>>()
+        });
         let row = |(number, ids): (i64, &[String])| ADD.row(ids.join(" ")).int(number).text(cause).text(&author);
-        self.changing_renewals(None).write_all(&(next..).zip(ids.chunks(BATCH_SIZE)).map(row).collect::<Vec<_>>()).await
+        let rows: Vec<_> = (next..).zip(ids.chunks(BATCH_SIZE).chain(waiting.chunks(1))).map(row).collect();
+        self.changing_renewals(None).write_all(&rows).await
     }
 
     /// The instances whose networks have changed since their present versions.
@@ -59,10 +75,10 @@ impl Tx {
         rows.map_err(failed(DOING))?.iter().map(Row).map(batch).collect()
     }
 
-    /// Renews those of the oldest batch that still exist.
-    async fn renew_batch(&mut self) -> Result<()> {
-        let oldest = sqlx::query("SELECT * FROM due_renewals ORDER BY number LIMIT 1");
-        let Some(row) = oldest.fetch_optional(&mut *self.inner).await.map_err(failed(DOING))? else {
+    /// Renews those of a batch that still exist.
+    async fn renew_batch(&mut self, number: i64) -> Result<()> {
+        let batch = sqlx::query("SELECT * FROM due_renewals WHERE number = $1").bind(number);
+        let Some(row) = batch.fetch_optional(&mut *self.inner).await.map_err(failed(DOING))? else {
             // So that memory hears of it.
             self.changing_renewals(None);
             return Ok(());
@@ -72,7 +88,6 @@ impl Tx {
             instances.extend(self.cached_instance(id).await?);
         }
         self.renew_instances(instances, &row.text("cause")?, &row.text("author")?, Timestamp::now()).await?;
-        let number = row.int("number")?;
         let done = sqlx::query("DELETE FROM due_renewals WHERE number = $1").bind(number);
         done.execute(self.changing_renewals(Some(number))).await.map(drop).map_err(failed(DOING))
     }
@@ -84,11 +99,15 @@ impl Store {
     /// # Errors
     /// If the database fails. Then they stay due.
     pub async fn renew_next_slice(&self, dirty: &DirtyHosts) -> Result<()> {
-        if self.cached().await?.networks().due_renewals() == 0 {
-            return Ok(());
-        }
+        let site = self.cached().await?;
+        let batches = site.networks().due_batches();
+        let waits = |instance: InstanceId| {
+            let record = site.host_of_instance(instance).and_then(|host| site.host(&host));
+            record.is_some_and(|record| is_being_handed_over(&record, Timestamp::now()))
+        };
+        let Some((number, _)) = batches.into_iter().find(|(_, only)| !only.is_some_and(waits)) else { return Ok(()) };
         let (mut tx, _) = self.write_alone().await?;
-        tx.renew_batch().await?;
+        tx.renew_batch(number).await?;
         let hosts = tx.changed_machines();
         tx.commit().await.map(|()| dirty.mark_routine(hosts))
     }

@@ -111,6 +111,7 @@ impl Store {
         let changes_work = group.finished.changes_work;
         let mut refused = BTreeMap::new();
         let done = async {
+            self.writing.still_there()?;
             refused = group.connection.close().await?;
             for (number, held) in group.held.into_iter().enumerate() {
                 if !refused.contains_key(&number) {

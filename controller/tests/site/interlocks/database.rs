@@ -202,3 +202,69 @@ async fn an_empty_start_cuts_nobody_off_and_changes_no_silent_host_until_it_is_d
     assert_eq!(acts.iter().filter(|act| act.call == "DeclareNewSite").count(), 1, "{acts:?}");
     daemon.stop().await;
 }
+
+/// Runs a controller until its database and the file beside it have a mark that is newer than `after`.
+async fn run_until_marked(dir: &std::path::Path, after: &str) -> String {
+    let daemon = start(dir, config(dir, "")).await;
+    let mark = || std::fs::read_to_string(dir.join("site.db.progress")).unwrap_or_default();
+    eventually("a mark", async || mark().as_str() > after).await;
+    daemon.stop().await;
+    mark()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_start_notices_an_older_copy_and_nothing_else() {
+    let dir = testbed::test_dir();
+    let (dir, backup) = (dir.path(), dir.path().join("backup"));
+    let settings = config(dir, "");
+    let notices = async || {
+        let store = ::store::Store::open(&settings.database).await.unwrap();
+        let acts = store.read().await.unwrap().acts("", "", Timestamp::default(), 100).await.unwrap();
+        store.close().await;
+        acts.iter().filter(|act| act.what.contains("the database is an older copy")).count()
+    };
+    let mark = run_until_marked(dir, "").await;
+    ::store::back_up(&settings, &backup).await.unwrap();
+    let mark = run_until_marked(dir, &mark).await;
+    assert_eq!(notices().await, 0);
+
+    ["site.db-wal", "site.db-shm"].iter().for_each(|log| drop(std::fs::remove_file(dir.join(log))));
+    std::fs::copy(backup.join("site.db"), dir.join("site.db")).unwrap();
+    let mark = run_until_marked(dir, &mark).await;
+    run_until_marked(dir, &mark).await;
+    assert_eq!(notices().await, 1);
+
+    ::store::restore(&settings, &backup, "ada", "").await.unwrap();
+    start(dir, config(dir, "")).await.stop().await;
+    assert_eq!(notices().await, 0);
+}
+
+#[tokio::test]
+async fn an_older_copy_repeats_no_reinstallation_and_holds_silent_hosts() {
+    let site = ManagedSite::start(2, "Ready").await;
+    super::rent(&site, 1).await;
+    site.request("custom_ipxe", &[]).await.unwrap();
+    site.put_in_state(&host(2), RESTARTS).await;
+    let ahead = format!("{}\n", Timestamp::now().micros());
+    std::fs::write(site.store.file().unwrap().with_added_extension("progress"), ahead).unwrap();
+    assert!(site.store.notice_old_copy().await.unwrap());
+    site.store.load_pause().await.unwrap();
+    site.acknowledge_all(1).await;
+    for n in [1, 2] {
+        settle(&site, n).await;
+    }
+    assert_eq!([1, 2].map(|n| site.bmc(n).resets().len()), [1, 0], "only the restart of the hand-over");
+    assert!(site.record(1).await.requests.is_empty());
+    assert_eq!(hold(&site, 2).await.as_deref(), Some("database: redfish.force_restart"));
+}
+
+#[tokio::test]
+async fn a_host_without_dpus_is_not_wiped_after_a_restore_until_an_operator_has_looked() {
+    let site = restored_and_forced(ManagedSite::without_dpus(CLEANING).await).await;
+    settle(&site, 1).await;
+    assert_eq!((hold(&site, 1).await.as_deref(), site.record(1).await.work.len()), (Some("database: scout.clean"), 0));
+    assert!(site.record(1).await.life.outcome.reason.contains("it has no DPU to tell"));
+    pass(&site, 1, "database").await.unwrap();
+    settle(&site, 1).await;
+    assert_eq!((hold(&site, 1).await, site.record(1).await.work.len()), (None, 1));
+}

@@ -173,6 +173,7 @@ fn documented_site(example: &Example) -> SiteNetwork {
         services: None,
         policy_overrides: Vec::new(),
         intercept: None,
+        safeguards: Default::default(),
     }
 }
 

@@ -80,5 +80,5 @@ impl Daemon {
 
 /// Why a daemon does not start.
 pub(crate) async fn refused(config: Config) -> String {
-    serve(config, std::future::pending()).await.unwrap_err().to_string()
+    Box::pin(serve(config, std::future::pending())).await.unwrap_err().to_string()
 }

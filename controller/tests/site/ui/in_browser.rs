@@ -148,6 +148,7 @@ async fn needs_chromium_pages_for_on_call_fit_a_desktop_and_a_phone() {
         "events",
         "certificates",
         "drivers",
+        "rollout",
         "search?query=host",
     ];
     for (scheme, pages) in [("light", [&pages[..], &others].concat()), ("dark", pages.to_vec())] {

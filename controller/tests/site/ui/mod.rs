@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// All pages that every site has.
-const PAGES: [&str; 16] = [
+const PAGES: [&str; 17] = [
     "fleet",
     "fleet?top=Assigned",
     "attention",
@@ -37,6 +37,7 @@ const PAGES: [&str; 16] = [
     "events",
     "certificates",
     "drivers",
+    "rollout",
 ];
 
 /// Text that would run as a script, end an attribute, and turn the text after it around.

@@ -134,6 +134,7 @@ fn of_peer_family(peer: &str, setting: &[&str]) -> Option<String> {
         ["enable", "on"] => format!("neighbor {peer} activate"),
         ["enable", "off"] => format!("no neighbor {peer} activate"),
         ["aspath", "allow-my-asn", "enable", "on"] => format!("neighbor {peer} allowas-in"),
+        ["prefix-limits", "inbound", "maximum", routes] => format!("neighbor {peer} maximum-prefix {routes}"),
         ["policy", "inbound", kind @ ("prefix-list" | "route-map"), name] => {
             format!("neighbor {peer} {kind} {name} in")
         }

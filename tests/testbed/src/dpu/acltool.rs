@@ -7,7 +7,7 @@ use std::fs;
 
 use anyhow::Result;
 
-use super::{Answer, DpuDir, Effect, Step, dir::POLICY_DIR};
+use super::{Answer, DpuDir, Effect, Step, dir::POLICY_DIR, nv_answers::Refusal};
 
 const INSTALLED: &str = "acl/installed.rules";
 
@@ -36,8 +36,11 @@ fn policy(dir: &DpuDir) -> Result<String> {
 
 fn install(dir: &DpuDir) -> Result<Answer> {
     let text = policy(dir)?;
+    let takes_wildcards = !dir.scenario()?.nv.answers.refuses.contains(&Refusal::Wildcards);
     let is_known = |line: &str| {
-        let is_rule = line.starts_with("-A ") && line.contains(" -j ");
+        let is_wildcard = |word: &str| word.ends_with('+') && !["swp+", "bond+"].contains(&word);
+        let is_rule =
+            line.starts_with("-A ") && line.contains(" -j ") && (takes_wildcards || !line.split(' ').any(is_wildcard));
         is_rule
             || line.is_empty()
             || line.starts_with('#')

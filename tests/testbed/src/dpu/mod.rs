@@ -23,7 +23,7 @@ pub use container::{ContainerScenario, run_crictl};
 pub use dir::{DPU_DIR, DpuDir, POLICY_DIR};
 pub use faults::{Effect, Fault, HANGS, Step};
 pub use host_side::HostSide;
-pub use nv_answers::{NvAnswers, Trials};
+pub use nv_answers::{NvAnswers, Refusal, Trials};
 pub use nvue::{NvArgs, Revisions, Session, Tree, run_nv, serve_nvue, sessions};
 pub use scenario::{BgpScenario, Daemon, NvScenario, Scenario};
 pub use services::{DHCP_PROGRAM, Program, ProgramState, Services, run_kea, run_supervisorctl};

@@ -103,6 +103,27 @@ pub struct NvAnswers {
     pub trial_asks: bool,
     /// REST: whether an apply that breaks off waits in `ignore_fail` for an answer.
     pub asks_to_ignore: bool,
+    /// What HBN does not take, although Cumulus Linux does. The words of each refusal are a guess.
+    pub refuses: Vec<Refusal>,
+}
+
+/// A form that no source shows on HBN.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Refusal {
+    /// `link state down`.
+    LinkDown,
+    /// A range of ports in a list for what leaves a port. The guide of Cumulus Linux has them only for what enters.
+    OutboundRanges,
+    /// `ip neighbor-discovery`.
+    NeighborDiscovery,
+    /// `prefix-limits`.
+    PrefixLimits,
+    /// `conntrack related`.
+    Related,
+    /// `cl-acltool`: a wildcard other than `swp+` and `bond+`, which are those of the same guide.
+    Wildcards,
 }
 
 /// What becomes of an apply on trial.
@@ -134,6 +155,7 @@ impl Default for NvAnswers {
             deletes_revisions: true,
             trial_asks: false,
             asks_to_ignore: false,
+            refuses: Vec::new(),
         }
     }
 }

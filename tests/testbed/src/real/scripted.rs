@@ -1,6 +1,7 @@
 //! A controller whose responses are set by a test, on a real port: for tests of a single agent.
 
 use std::{
+    collections::BTreeMap,
     net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     thread::JoinHandle,
@@ -8,10 +9,11 @@ use std::{
 };
 
 use proto::forge::{
-    BuildInfo, DpuNetworkStatus, FlatInterfaceConfig, InstancePhoneHomeLastContactRequest,
-    InstancePhoneHomeLastContactResponse, MachineCertificate, MachineCertificateRenewRequest, MachineCertificateResult,
-    ManagedHostNetworkConfig, ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse,
-    NetworkConfigNotification, NetworkConfigWatchRequest, VersionRequest,
+    AgentBuildPartRequest, AgentBuildPartResponse, BuildInfo, DpuNetworkStatus, FlatInterfaceConfig,
+    InstancePhoneHomeLastContactRequest, InstancePhoneHomeLastContactResponse, MachineCertificate,
+    MachineCertificateRenewRequest, MachineCertificateResult, ManagedHostNetworkConfig,
+    ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse, NetworkConfigNotification,
+    NetworkConfigWatchRequest, VersionRequest,
     forge_server::{Forge, ForgeServer},
 };
 use tokio::{
@@ -66,6 +68,8 @@ pub struct Script {
     pub notifies: Option<Result<(), Code>>,
     /// The tag in each of these requests.
     pub watches: Vec<String>,
+    /// The parts of each build of the agent, by its digest.
+    pub builds: BTreeMap<String, Vec<Vec<u8>>>,
     /// The last stream. Dropping it ends the stream.
     pub stream: Option<mpsc::UnboundedSender<Result<NetworkConfigNotification, Status>>>,
 }
@@ -83,6 +87,7 @@ impl Default for Script {
             renewals: Vec::new(),
             notifies: None,
             watches: Vec::new(),
+            builds: BTreeMap::new(),
             stream: None,
         }
     }
@@ -291,6 +296,17 @@ impl Forge for SharedScript {
         script.answer.as_ref().map_err(|code| Status::new(*code, "says the test"))?;
         script.phoned_home.push(request.into_inner().instance_id.unwrap_or_default().value);
         Ok(Response::new(InstancePhoneHomeLastContactResponse::default()))
+    }
+
+    async fn get_agent_build_part(
+        &self,
+        request: Request<AgentBuildPartRequest>,
+    ) -> Result<Response<AgentBuildPartResponse>, Status> {
+        let AgentBuildPartRequest { sha256, part } = request.into_inner();
+        let content = self.script().builds.get(&sha256).and_then(|parts| parts.get(part as usize).cloned());
+        Ok(Response::new(AgentBuildPartResponse {
+            content: content.ok_or_else(|| Status::failed_precondition("none"))?,
+        }))
     }
 
     async fn relay_boot_request(

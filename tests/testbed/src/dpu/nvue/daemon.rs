@@ -5,7 +5,7 @@ use std::{thread, time::Duration};
 use anyhow::Result;
 
 use super::{
-    Tree, check,
+    Tree, check, refusals,
     revisions::{RevisionState, Revisions},
     schema,
 };
@@ -82,7 +82,8 @@ impl Nvue {
         if proposed == self.revisions.tree(self.revisions.applied())? {
             return Ok(ApplyEnd::Equal);
         }
-        let reasons = [schema::faults(&proposed), check::faults(&proposed)].concat();
+        let refused = refusals::faults(&proposed, &self.scenario.nv.answers.refuses);
+        let reasons = [schema::faults(&proposed), check::faults(&proposed), refused].concat();
         if !reasons.is_empty() {
             self.revisions.mark(id, RevisionState::Invalid)?;
             return Ok(ApplyEnd::Invalid(reasons));

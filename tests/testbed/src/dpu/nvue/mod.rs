@@ -4,6 +4,7 @@ mod check;
 mod command;
 mod daemon;
 mod https;
+mod refusals;
 mod rest;
 mod revisions;
 mod schema;

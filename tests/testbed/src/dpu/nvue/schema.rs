@@ -11,10 +11,12 @@ const MATRIX: &str = include_str!("../../../../fixtures/nvue_schema/nvue_keys_ma
 /// Later releases renamed many keys that HBN still has.
 const NEWEST: u32 = 14;
 /// Keys that only HBN has, in the notation of the schema matrix.
-const HBN: [(&str, &str); 5] = [
+const HBN: [(&str, &str); 6] = [
     ("/acl/{acl-id}/rule/{rule-id}/hw-offload", "enum(on|off)"),
     ("/acl/{acl-id}/rule/{rule-id}/match/conntrack", "map"),
     ("/acl/{acl-id}/rule/{rule-id}/match/conntrack/{}", "string"),
+    // The schema leaves snippets open. NICo's `nvue_startup_fnn.conf` has this one.
+    ("/system/config/snippet/frr.conf", "string"),
     ("/system/reflexive-acl", "object"),
     ("/system/reflexive-acl/enable", "enum(on|off)"),
 ];

@@ -1,0 +1,184 @@
+//! Brings the DPU to its target, and decides what is tried when that fails.
+
+use std::time::{Duration, SystemTime};
+
+use types::{steady_now, system_now};
+
+use super::{
+    Agent,
+    proof::{Baseline, await_sessions, prove},
+};
+use crate::{
+    apply::{ApplyFault, Cause, FormerState, KnownState, Plan, apply, drop_stale_startup, on_disk, plan, restore},
+    desired::Target,
+    hbn::applied_revision,
+    state::FailedTrials,
+};
+
+/// Longest time from an apply to the marker's time.
+const LONGEST_CHANGE: Duration = Duration::from_secs(600);
+/// The times of files lag behind the clock.
+const FILE_TIME_LAG: Duration = Duration::from_millis(20);
+
+impl Agent {
+    /// After HBN has started, what ran before comes first: the target may be one that fails, or there may be none.
+    pub(super) async fn restore_after_start(&mut self) {
+        let has_started = !self.dpu.is_verified() && self.dpu.interfaces_recreated();
+        let Some(marker) = self.dpu.marker().filter(|_| has_started) else { return };
+        if self.desired.target().is_some_and(|target| target.nvue == marker.nvue) {
+            return;
+        }
+        let Some(blank) = self.desired.blank() else { return };
+        if let Err(why) = restore(marker, &blank, &self.applied, &self.settings).await {
+            return tracing::warn!("the last good configuration cannot be brought back: {why}");
+        }
+        tracing::info!("the last good configuration runs again");
+        self.dpu.restored();
+        self.record_boot();
+        if self.desired.target().is_some() {
+            await_sessions(&self.settings).await;
+        }
+    }
+
+    /// Applies the target to the DPU, if it does not run yet and an attempt is due.
+    pub(super) async fn converge(&mut self, is_controller_reachable: bool) {
+        let Some(target) = self.desired.target() else { return };
+        if self.plan_for(target).is_empty() {
+            self.dpu.at_target(&target.files.expected);
+            return self.desired.templates().clone_into(&mut self.running_templates);
+        }
+        if let Some(reason) = self.why_not(target) {
+            return self.dpu.failed(self.dpu.is_verified(), reason);
+        }
+        if self.waits_for_restart(target) {
+            return;
+        }
+        let what = (target.nvue.clone(), target.dhcp.clone());
+        if !self.retry.may_try(&what, steady_now()) {
+            return;
+        }
+        let target = target.clone();
+        let fault = match self.apply_in_any_form(target.clone(), is_controller_reachable).await {
+            Ok(runs) => {
+                self.retry.reset();
+                self.desired.runs_as(runs);
+                return self.desired.templates().clone_into(&mut self.running_templates);
+            }
+            Err(fault) => fault,
+        };
+        let mut reason = self.desired.redacted(&fault.reason);
+        if fault.cause == Cause::FailedTrial {
+            FailedTrials::note(target.change(), reason.clone(), &self.applied);
+        }
+        if let Some(other) = is_refusal(&target, &fault).then(|| self.desired.last_resort()).flatten() {
+            let runs = self.plan_for(&other).is_empty()
+                || self.apply_in_any_form(other, is_controller_reachable).await.is_ok();
+            if runs {
+                let instead = match target.cuts_off_host() {
+                    true => "the host is isolated instead",
+                    false => "the site's isolation policy is up to date around the tenant's former network and rules",
+                };
+                reason = format!("{reason}; {instead}");
+            }
+        }
+        if target.cuts_off_host() && self.representors.are_down() {
+            reason += "; the host's representors are down, so it is cut off";
+        }
+        let pause = self.retry.failed(what, steady_now());
+        tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
+        self.dpu.failed(self.dpu.is_verified(), reason);
+        self.release.invalidate_if_unknown();
+    }
+
+    fn plan_for(&self, target: &Target) -> Plan {
+        let known = KnownState {
+            marker: self.dpu.marker(),
+            verified: self.dpu.is_verified(),
+            dhcp_on_disk: on_disk(&self.settings, &target.files.dhcp),
+            interfaces_recreated: self.dpu.interfaces_recreated(),
+        };
+        plan(target, &known)
+    }
+
+    /// Whether the target is only a tenant's edit that has no version yet, and would prolong the wait after the last
+    /// change. The controller gives it one once the host has been restarted for its tenant.
+    fn waits_for_restart(&self, target: &Target) -> bool {
+        let Some(marker) = self.dpu.marker().filter(|_| self.was_settling && self.dpu.is_verified()) else {
+            return false;
+        };
+        let is_edit = !target.cuts_off_host() && marker.versions == target.versions;
+        is_edit && self.desired.last_resort().is_some_and(|unedited| self.plan_for(&unedited).is_empty())
+    }
+
+    /// Why a target is not even tried.
+    fn why_not(&self, target: &Target) -> Option<String> {
+        let marker = self.dpu.marker();
+        if target.cuts_off_host() || marker.is_some_and(|marker| marker.nvue == target.nvue) {
+            return None;
+        }
+        let (wanted, served) = (target.versions.as_ref(), marker.and_then(|marker| marker.versions.as_ref()));
+        let [wanted, served] = [wanted, served].map(|versions| versions?.instance_id.as_ref());
+        if wanted.is_some() && wanted != served && self.desired.requires_policy() && !self.policy.is_installed() {
+            return Some("the host gets no tenant while the policy file is not installed".to_owned());
+        }
+        // Sessions can also drop by chance, which is more likely the cause if the change has left them alone.
+        let tries = if marker.is_some_and(|marker| marker.underlay == target.underlay) { 2 } else { 1 };
+        let failed = FailedTrials::of(&target.change(), &self.applied).filter(|failed| failed.count >= tries)?;
+        Some(format!("{}; it is tried again only under a new version, or on SIGHUP", failed.reason))
+    }
+
+    /// Applies a target, and after each refusal its next form. Returns the form that runs, or the first fault.
+    async fn apply_in_any_form(&mut self, mut target: Target, is_reachable: bool) -> Result<Target, ApplyFault> {
+        let mut first = None;
+        loop {
+            let Err(fault) = self.apply_once(&target, is_reachable).await else { return Ok(target) };
+            let Some(next) = is_refusal(&target, &fault).then(|| target.after_refusal(&fault.reason)).flatten() else {
+                return Err(first.filter(|_| is_refusal(&target, &fault)).unwrap_or(fault));
+            };
+            tracing::warn!(detours = ?next.detours, "another form is tried: {}", self.desired.redacted(&fault.reason));
+            first.get_or_insert(fault);
+            target = next;
+        }
+    }
+
+    async fn apply_once(&mut self, target: &Target, is_controller_reachable: bool) -> Result<(), ApplyFault> {
+        let (plan, began) = (self.plan_for(target), system_now());
+        tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
+        let before =
+            FormerState { marker: self.dpu.marker(), verified: self.dpu.is_verified(), applied: &self.applied };
+        let (site, settings) = (&mut self.site, &self.settings);
+        let baseline = match plan.replaces_nvue() && !target.cuts_off_host() {
+            true => Baseline::take(settings, is_controller_reachable).await,
+            false => Baseline::default(),
+        };
+        let prove = async |time| prove(site, settings, &baseline, time).await;
+        let done = apply(plan, target, &before, settings, prove).await;
+        let done =
+            done.inspect_err(|fault| self.dpu.failed(fault.former_runs, self.desired.redacted(&fault.reason)))?;
+        let runs = done.marker.versions.as_ref().map_or("isolated", |versions| versions.managed_host.as_str());
+        tracing::info!("the DPU runs {runs} ({})", if done.changed { "changed" } else { "unchanged" });
+        let applied = match plan.replaces_nvue() && done.changed {
+            true => began.checked_sub(FILE_TIME_LAG),
+            false => done.marker.changed_at().and_then(|at: SystemTime| at.checked_sub(LONGEST_CHANGE)),
+        };
+        applied.into_iter().for_each(|at| drop_stale_startup(&self.settings.hbn, at));
+        self.drift.compared(done.changed && !plan.replaces_nvue());
+        self.dpu.applied(done.marker, done.changed, &target.files.expected, done.runs_since);
+        if self.drift.is_on() && plan.verifies_nvue() {
+            self.drift.verified(applied_revision(&self.settings.hbn).await.ok());
+        }
+        self.record_boot();
+        Ok(())
+    }
+
+    fn record_boot(&self) {
+        if let Err(error) = self.applied.record_boot() {
+            tracing::warn!("this boot cannot be recorded in the state directory: {error}");
+        }
+    }
+}
+
+/// Whether another text is worth a try. For a cut-off it is, whatever NVUE has failed at.
+fn is_refusal(target: &Target, fault: &ApplyFault) -> bool {
+    fault.cause == Cause::Refused || (fault.cause == Cause::NvueFailed && target.cuts_off_host())
+}

@@ -1,0 +1,168 @@
+//! The agent's own program: the installed one, or a build that the controller has sent.
+//!
+//! The service manager always starts the installed program, which [hands over](Program::start) to the current build.
+
+mod download;
+mod trial;
+
+use std::{
+    env, io,
+    os::unix::process::CommandExt as _,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use proto::forge::{DpuSoftware, RunningSoftware};
+
+use crate::{
+    Settings,
+    controller::Retry,
+    state::{Build, Builds, Digest, FailedBuild},
+};
+
+/// What a program tells its successor: the successor's digest, and the installed program's digest and path.
+const BUILD: &str = "DPU_AGENT_BUILD";
+const INSTALLED_BUILD: &str = "DPU_AGENT_INSTALLED_BUILD";
+const INSTALLED_PATH: &str = "DPU_AGENT_INSTALLED_PATH";
+
+/// A build that is started so often without ending a pass is given up.
+const MAX_STARTS: u32 = 3;
+
+/// The program that this process runs.
+pub struct Program {
+    digest: Digest,
+    installed: Digest,
+    installed_path: PathBuf,
+    /// What the controller has last named.
+    wanted: Option<Successor>,
+    failed: Option<FailedBuild>,
+    /// Its start is still counted against it.
+    is_starting: bool,
+    downloads: Retry<Digest>,
+}
+
+/// A program to run next.
+#[derive(Debug, Clone)]
+pub(crate) struct Successor {
+    build: Build,
+    parts: u32,
+}
+
+impl Program {
+    /// The program of this process. If that is the installed one, the current build takes the process's place, and this
+    /// does not return. It has to hold the lock of the state directory, unless it [is on trial](Self::is_on_trial).
+    ///
+    /// # Errors
+    /// If the program cannot read itself.
+    pub fn start(settings: &Settings) -> io::Result<Self> {
+        let named = |name| env::var(name).ok().and_then(|text| Digest::parse(&text));
+        let inherited = named(BUILD).zip(named(INSTALLED_BUILD)).zip(env::var_os(INSTALLED_PATH));
+        let is_installed = inherited.is_none();
+        let ((digest, installed), installed_path) = match inherited {
+            Some(inherited) => inherited,
+            None => {
+                let own = Digest::of_file(Path::new("/proc/self/exe"))?;
+                ((own.clone(), own), env::current_exe()?.into())
+            }
+        };
+        let mut program = Self {
+            digest,
+            installed,
+            installed_path: installed_path.into(),
+            wanted: None,
+            failed: None,
+            is_starting: !is_installed,
+            downloads: Retry::new(settings.period.pass, settings.period.longest_backoff),
+        };
+        if is_installed && settings.updates.agent {
+            program.hand_over(&settings.state_dir);
+        }
+        program.failed = Builds::read(&settings.state_dir).failed;
+        Ok(program)
+    }
+
+    /// Runs the current build, or the one before it if that does not start. Returns if there is none.
+    fn hand_over(&self, state_dir: &Path) {
+        let mut builds = Builds::read(state_dir);
+        while let Some(build) = builds.current.clone() {
+            builds.starts += 1;
+            let reason = if builds.starts > MAX_STARTS {
+                format!("it was started {MAX_STARTS} times without ending a pass")
+            } else if Digest::of_file(&Builds::program(state_dir, &build.digest)).ok().as_ref() != Some(&build.digest) {
+                "its file is missing or damaged".to_owned()
+            } else {
+                // Without the count it still runs, as on a full disk.
+                store(&builds, state_dir);
+                format!("it cannot be started: {}", self.command(&build.digest, state_dir).exec())
+            };
+            tracing::error!("build {} of the agent is given up: {reason}", build.digest.short());
+            let failed = Some(FailedBuild { build, reason });
+            builds = Builds { current: builds.previous, previous: None, starts: 0, failed };
+            store(&builds, state_dir);
+        }
+    }
+
+    /// The command of this process, with another program.
+    fn command(&self, digest: &Digest, state_dir: &Path) -> Command {
+        let mut command = Command::new(self.path_of(digest, state_dir));
+        command.args(env::args_os().skip(1)).env(BUILD, digest.as_str());
+        command.env(INSTALLED_BUILD, self.installed.as_str()).env(INSTALLED_PATH, &self.installed_path);
+        command
+    }
+
+    fn path_of(&self, digest: &Digest, state_dir: &Path) -> PathBuf {
+        if *digest == self.installed { self.installed_path.clone() } else { Builds::program(state_dir, digest) }
+    }
+
+    /// Takes note of the build that a response names.
+    pub(crate) fn follow(&mut self, software: Option<&DpuSoftware>) {
+        let (number, parts) = software.map_or((0, 0), |software| (software.number, software.agent_parts));
+        let digest = match software.map_or("", |software| software.agent_sha256.as_str()) {
+            "" => Some(self.installed.clone()),
+            text => Digest::parse(text),
+        };
+        self.wanted = digest.map(|digest| Successor { build: Build { digest, number }, parts });
+    }
+
+    /// The build to try now, if any.
+    pub(crate) fn successor(&self, settings: &Settings) -> Option<Successor> {
+        let is_due = |wanted: &Successor| wanted.build.digest != self.digest && self.failure().is_none();
+        self.wanted.clone().filter(|wanted| settings.updates.agent && is_due(wanted))
+    }
+
+    /// Why the wanted build does not run.
+    fn failure(&self) -> Option<&FailedBuild> {
+        self.failed.as_ref().filter(|failed| self.wanted.as_ref().is_some_and(|wanted| wanted.build == failed.build))
+    }
+
+    fn give_up(&mut self, build: &Build, reason: String, state_dir: &Path) {
+        tracing::error!("build {} of the agent is given up: {reason}", build.digest.short());
+        self.failed = Some(FailedBuild { build: build.clone(), reason });
+        store(&Builds { failed: self.failed.clone(), ..Builds::read(state_dir) }, state_dir);
+    }
+
+    /// This start does not count against the build.
+    pub(crate) fn has_ended_pass(&mut self, settings: &Settings) {
+        if std::mem::take(&mut self.is_starting) {
+            store(&Builds { starts: 0, ..Builds::read(&settings.state_dir) }, &settings.state_dir);
+        }
+    }
+
+    /// Its part of the report.
+    pub(crate) fn running(&self, settings: &Settings) -> RunningSoftware {
+        let error = |failed: &FailedBuild| format!("build {}: {}", failed.build.digest.short(), failed.reason);
+        RunningSoftware {
+            agent_sha256: self.digest.as_str().to_owned(),
+            takes_agent: settings.updates.agent,
+            is_installed: self.digest == self.installed,
+            agent_error: self.failure().map(error).unwrap_or_default(),
+            ..RunningSoftware::default()
+        }
+    }
+}
+
+fn store(builds: &Builds, state_dir: &Path) {
+    if let Err(error) = builds.write(state_dir) {
+        tracing::error!("which build of the agent runs cannot be recorded in the state directory: {error}");
+    }
+}

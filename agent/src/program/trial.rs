@@ -1,0 +1,43 @@
+//! Runs a new build as a child until it has reported, and makes it the current one.
+
+use std::{env, process::Command};
+
+use super::{Program, Successor};
+use crate::{Settings, state::Builds};
+
+/// Set for a build on trial.
+const ON_TRIAL: &str = "DPU_AGENT_ON_TRIAL";
+
+impl Program {
+    /// How a build on trial ends once it has reported. No program that is not an agent does so by chance.
+    pub const HAS_REPORTED: u8 = 83;
+
+    /// Whether this process is a build on trial. Its parent has the lock of the state directory, and the stream.
+    #[must_use]
+    pub fn is_on_trial() -> bool {
+        env::var_os(ON_TRIAL).is_some()
+    }
+
+    /// Returns the command of the successor, once that has reported and is recorded as the current build.
+    pub(crate) async fn try_out(&mut self, next: &Successor, settings: &Settings) -> Option<Command> {
+        let (build, state_dir, limit) = (&next.build, &settings.state_dir, settings.updates.trial);
+        tracing::info!("build {} of the agent is on trial", build.digest.short());
+        let mut child = tokio::process::Command::from(self.command(&build.digest, state_dir));
+        child.env(ON_TRIAL, "1").env_remove("NOTIFY_SOCKET").kill_on_drop(true);
+        let swapped = match tokio::time::timeout(limit, child.status()).await {
+            Ok(Ok(status)) if status.code() == Some(Self::HAS_REPORTED.into()) => {
+                let current = Some(build.clone()).filter(|build| build.digest != self.installed);
+                let previous = Builds::read(state_dir).current.filter(|_| current.is_some());
+                let builds = Builds { current, previous, starts: 1, failed: None };
+                builds
+                    .write(state_dir)
+                    .map_err(|error| format!("it cannot be recorded in the state directory: {error}"))
+            }
+            Ok(Ok(status)) => Err(format!("it has ended without a report ({status})")),
+            Ok(Err(error)) => Err(format!("it cannot be started: {error}")),
+            Err(_) => Err(format!("it has not reported within {} s", limit.as_secs_f32())),
+        };
+        swapped.map_err(|reason| self.give_up(build, reason, state_dir)).ok()?;
+        Some(self.command(&build.digest, state_dir))
+    }
+}

@@ -1,0 +1,33 @@
+//! What the plan of a rollout asks the daemon.
+
+use std::sync::Arc;
+
+use app::rollout::Inspector;
+use fleet::{Config, ManagementDhcp, network::SiteNetwork};
+use proto::forge::{ManagedHostNetworkConfigResponse, TemplateSet};
+
+use super::{boot_service, samples};
+
+struct Daemon {
+    management_dhcp: Option<ManagementDhcp>,
+    has_boot_service: bool,
+}
+
+pub(super) fn of(config: &Config) -> Arc<dyn Inspector> {
+    Arc::new(Daemon { management_dhcp: config.management_dhcp.clone(), has_boot_service: config.boot.is_some() })
+}
+
+impl Inspector for Daemon {
+    fn misfits(&self, network: &SiteNetwork) -> Vec<String> {
+        let of_dhcp = self.management_dhcp.as_ref().and_then(|settings| settings.check_pools(network).err());
+        of_dhcp.into_iter().chain(boot_service::misfit(network).filter(|_| self.has_boot_service)).collect()
+    }
+
+    fn render(
+        &self,
+        templates: Option<&TemplateSet>,
+        responses: &[ManagedHostNetworkConfigResponse],
+    ) -> Result<Vec<Option<String>>, String> {
+        samples::faults(templates, responses)
+    }
+}

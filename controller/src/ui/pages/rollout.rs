@@ -1,0 +1,74 @@
+//! The fleet configuration, and how far its rollout has come.
+
+use maud::{Markup, html};
+use proto::site::{FleetConfig, GetRolloutRequest, Rollout, site_server::Site as _};
+use tonic::{Request, Status};
+use types::Timestamp;
+
+use crate::ui::{
+    command::Command,
+    parts::{ago, badge, bar, clipped, table},
+    sources::PageSources,
+    view::View,
+};
+
+pub(super) async fn load(sources: &PageSources) -> Result<Rollout, Status> {
+    Ok(sources.site.get_rollout(Request::new(GetRolloutRequest {})).await?.into_inner())
+}
+
+impl View for Rollout {
+    fn title(&self) -> String {
+        "Rollout".to_owned()
+    }
+
+    fn html(&self, now: Timestamp) -> Markup {
+        let digest = |digest: &str, otherwise: &str| {
+            html! {
+                @if digest.is_empty() { (otherwise) } @else { code { (digest.get(..12).unwrap_or(digest)) } }
+            }
+        };
+        let row = |(role, config): (&str, &FleetConfig)| {
+            html! {
+                td { (role) }
+                td.number { (config.number) }
+                td { (digest(&config.agent_sha256, "as installed")) }
+                td { (digest(&config.templates_sha256, "built in")) }
+            }
+        };
+        let target = self.target.as_ref().filter(|target| Some(*target) != self.active.as_ref());
+        let configs = self.active.iter().map(|one| ("active", one)).chain(target.map(|one| ("target", one)));
+        let tone = if self.state.starts_with("roll") { "bad" } else { "good" };
+        let (is_running, is_paused) = (self.state == "running", self.state == "paused");
+        let list = |title: &str, lines: &[String]| {
+            html! {
+                @if !lines.is_empty() { section { h2 { (title) } ul { @for line in lines { li { (clipped(line, 600)) } } } } }
+            }
+        };
+        html! {
+            section {
+                (table(&["Configuration", "Number", "Agent", "Templates"], configs.map(row), "The site has no network settings."))
+            }
+            section {
+                @if self.state.is_empty() {
+                    p { "The site has had no rollout." }
+                } @else {
+                    p {
+                        (badge(tone, &self.state.replace('_', " "))) " Stage " (self.stage) ", " (self.reached_dpus) " of "
+                        (self.dpus) " DPUs. Begun by " (self.author) " " (ago(&self.began_at, now)) "."
+                    }
+                    (bar(tone, self.reached_dpus.into(), self.dpus.into(), None))
+                    @if !self.reason.is_empty() { p { "Because " (clipped(&self.reason, 600)) } }
+                }
+                @if is_running { (Command::new("rollout pause").html("Begin no further stage")) }
+                @if is_paused { (Command::new("rollout resume").html("Go on")) }
+                @if is_running || is_paused || self.state == "done" { (Command::new("rollout rollback").html("Go back")) }
+                @if !is_running && !is_paused {
+                    (Command::new("rollout plan").option("site-file", "site.yaml").html("See what an edit would change"))
+                }
+            }
+            (list("Worse", &self.worse))
+            (list("Waiting for", &self.waiting))
+            (list("Changes", &self.changes))
+        }
+    }
+}

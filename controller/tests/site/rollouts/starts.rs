@@ -1,0 +1,55 @@
+//! A start with an edited site file begins the same rollout.
+
+use std::fs;
+
+use app::rollout::Started;
+use controller::check_config;
+use proto::site::{self, site_server::Site as _};
+use tonic::Request;
+
+use super::{LINKS, Rolling, TYPO, edited, vpc};
+use crate::support::{config, dpu, site_text, start};
+
+#[tokio::test]
+async fn an_edit_is_rolled_out_once_also_if_it_goes_back() {
+    let (site, started) = Rolling::start(4).await.restart(&edited(LINKS)).await;
+    assert!(matches!(started, Started::RollingOut(_)), "{started:?}");
+    assert_eq!(site.reached().await, [3]);
+    let (site, started) = site.restart(&edited(LINKS)).await;
+    assert!(matches!(started, Started::AsBefore) && site.reached().await == [3], "{started:?}");
+
+    site.operators.revert_rollout(Request::new(site::RevertRolloutRequest::default())).await.unwrap();
+    let (site, started) = site.restart(&edited(LINKS)).await;
+    assert!(matches!(started, Started::Kept(..)) && site.reached().await.is_empty(), "{started:?}");
+}
+
+#[tokio::test]
+async fn an_edit_that_opens_tenants_leaves_the_former_settings() {
+    let mut site = Rolling::start(3).await;
+    let before = site.config(&dpu(1, 0)).await.unwrap();
+    for _ in 0..2 {
+        let started;
+        (site, started) = site.restart(&edited(TYPO)).await;
+        assert!(matches!(&started, Started::Kept(why, Some(_)) if why.contains("--allow-openings")), "{started:?}");
+        assert_eq!(site.config(&dpu(1, 0)).await.unwrap(), before);
+    }
+}
+
+#[tokio::test]
+async fn check_config_prints_the_plan_and_changes_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let daemon = start(dir.path(), config(dir.path(), "")).await;
+    daemon.operators().await.create_vpc(vpc("blue", "192.0.2.0/24")).await.unwrap();
+    daemon.stop().await;
+
+    let config = config(dir.path(), "");
+    for ((old, new), said) in [
+        (TYPO, "OPENS: VPC `blue` is no longer isolated"),
+        (LINKS, "this changes 2 DPUs"),
+        (LINKS, "rendered and proved: admin network, primary DPU"),
+    ] {
+        fs::write(dir.path().join("site.yaml"), site_text(1).replace(old, new)).unwrap();
+        let checked = format!("{:#?}", check_config(&config).await);
+        assert!(checked.contains(said), "{checked}");
+    }
+}
