@@ -24,7 +24,8 @@ impl Agent {
     /// After HBN has started, what ran before comes first: the target may be one that fails, or there may be none.
     pub(super) async fn restore_after_start(&mut self) {
         let has_started = !self.dpu.is_verified() && self.dpu.interfaces_recreated();
-        let Some(marker) = self.dpu.marker().filter(|_| has_started) else { return };
+        // An intent that could not be stored may have been a cut-off.
+        let Some(marker) = self.dpu.marker().filter(|_| has_started && self.desired.last().is_some()) else { return };
         if self.desired.target().is_some_and(|target| target.nvue == marker.nvue) {
             return;
         }
@@ -123,8 +124,9 @@ impl Agent {
         }
         // Sessions can also drop by chance, which is more likely the cause if the change has left them alone.
         let tries = if marker.is_some_and(|marker| marker.underlay == target.underlay) { 2 } else { 1 };
-        let failed = FailedTrials::of(&target.change(), &self.applied).filter(|failed| failed.count >= tries)?;
-        Some(format!("{}; it is tried again only under a new version, or on SIGHUP", failed.reason))
+        let failed = FailedTrials::of(&target.change(), &self.applied)?;
+        let hours = failed.pause(tries, system_now())?;
+        Some(format!("{}; it is tried again after {hours} h, under a new version, or on SIGHUP", failed.reason))
     }
 
     /// Applies a target, and after each refusal its next form. Returns the form that runs, or the first fault.

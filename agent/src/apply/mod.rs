@@ -198,6 +198,14 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
         true => Ok(()),
         false => before.applied.write(&marker, &target.files.nvue),
     };
+    if written.is_err()
+        && target.cuts_off_host()
+        && let Err(error) = before.applied.forget_nvue()
+    {
+        tracing::error!(
+            "the configuration from before the cut-off cannot be removed from the state directory: {error}"
+        );
+    }
     match written.and_then(|()| before.applied.set(Note::HalfApplied, false)) {
         Ok(()) => {
             DhcpBackup::discard(before.applied);

@@ -1,4 +1,6 @@
-//! The change that has cut this DPU off from the site, so that not even a restarted agent repeats it.
+//! The change that has cut this DPU off from the site, so that not even a restarted agent repeats it soon.
+
+use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
@@ -11,11 +13,20 @@ const FILE: &str = "failed-trials.json";
 pub(crate) struct FailedTrials {
     /// Digest of its text and versions.
     pub(crate) change: Digest,
-    pub(crate) count: u32,
+    count: u32,
+    at: SystemTime,
     pub(crate) reason: String,
 }
 
 impl FailedTrials {
+    /// The hours for which the change is not tried after its last failure, if they still last. They begin after so many
+    /// `tries` and double, as the cause may have been an outage at the same time.
+    pub(crate) fn pause(&self, tries: u32, now: SystemTime) -> Option<u64> {
+        let hours = (1 << self.count.checked_sub(tries)?.min(5)).min(24);
+        let away = now.duration_since(self.at).unwrap_or_else(|back| back.duration());
+        (away < Duration::from_secs(hours * 3_600)).then_some(hours)
+    }
+
     pub(crate) fn of(change: &Digest, applied: &AppliedDir) -> Option<Self> {
         let stored: Self = serde_json::from_slice(&types::read_file(&applied.file(FILE), 1 << 20).ok()?).ok()?;
         (stored.change == *change).then_some(stored)
@@ -24,7 +35,7 @@ impl FailedTrials {
     /// Counts one more.
     pub(crate) fn note(change: Digest, reason: String, applied: &AppliedDir) {
         let count = Self::of(&change, applied).map_or(1, |before| before.count.saturating_add(1));
-        let json = serde_json::to_vec(&Self { change, count, reason }).unwrap_or_default();
+        let json = serde_json::to_vec(&Self { change, count, at: types::system_now(), reason }).unwrap_or_default();
         if let Err(error) = write_private(&applied.file(FILE), &json) {
             tracing::error!("the failed trial cannot be recorded in the state directory: {error}");
         }
@@ -34,5 +45,21 @@ impl FailedTrials {
         if let Err(error) = remove(&applied.file(FILE)) {
             tracing::error!("the failed trial cannot be removed from the state directory: {error}");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pause_doubles_up_to_a_day() {
+        let pause = |count, minutes: u64| {
+            let failed =
+                FailedTrials { change: Digest::of(&[]), count, at: SystemTime::UNIX_EPOCH, reason: String::new() };
+            failed.pause(2, failed.at + Duration::from_secs(60 * minutes))
+        };
+        assert_eq!([1, 2, 3, 4, 99].map(|count| pause(count, 59)), [None, Some(1), Some(2), Some(4), Some(24)]);
+        assert_eq!([2, 3].map(|count| pause(count, 60)), [None, Some(2)]);
     }
 }

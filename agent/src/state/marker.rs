@@ -105,6 +105,11 @@ impl AppliedDir {
         types::read_text(&self.directory.join("nvue.yaml"), crate::MAX_FILE_BYTES).ok()
     }
 
+    /// Removes that text, which also works on a full disk.
+    pub(crate) fn forget_nvue(&self) -> io::Result<()> {
+        remove(&self.directory.join("nvue.yaml"))
+    }
+
     /// Whether a note exists.
     pub(crate) fn notes(&self, note: Note) -> bool {
         self.directory.join(note.file()).exists()

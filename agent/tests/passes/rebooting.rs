@@ -35,7 +35,7 @@ fn reboot(dpu: &Dpu) {
 }
 
 #[tokio::test]
-async fn a_change_that_has_cut_the_dpu_off_is_not_tried_again() {
+async fn a_change_that_has_cut_the_dpu_off_is_not_tried_again_soon() {
     let (controller, dpu) = new_dpu();
     let mut agent = dpu.agent();
     agent.pass().await;

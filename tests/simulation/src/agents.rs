@@ -11,7 +11,7 @@ use proto::forge::{
 use tonic::{Code, Request, Response, Status};
 
 use crate::{
-    config::{is_refused, versions},
+    config::{acknowledged, is_refused, versions},
     hbn::Effect,
     logs::SECRET,
     machines::Instruction,
@@ -177,6 +177,7 @@ impl Site {
             self.read_truth().await?;
             is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
         }
+        let is_due = self.is_renewal_due().await;
         let dpu = &mut self.dpus[at];
         match &answer {
             Ok(response) => {
@@ -186,7 +187,7 @@ impl Site {
                 if !is_same && dpu.given.last().is_none_or(|last| **last != *response.get_ref()) {
                     ensure!(!expects_no_change, "{} gets a changed configuration without a notification", dpu.name);
                     let config = Arc::new(response.get_ref().clone());
-                    self.given.check(&dpu.id, &config)?;
+                    self.given.check(&dpu.id, &config, is_due)?;
                     dpu.given.push(config);
                     dpu.has_update = true;
                 }
@@ -230,11 +231,15 @@ impl Site {
         let dpu = &mut self.dpus[at];
         let (name, error) = (&dpu.name, report.network_config_error());
         ensure!(!error.contains(SECRET), "{name} reports a secret: {error}");
+        if error.contains("it is tried again after") {
+            // The end of the run shows that it is.
+            dpu.disturbed_until = dpu.disturbed_until.max(self.clock.elapsed());
+        }
         let Some(network) = report.network_config_version.clone() else { return Ok(()) };
         let said = (network, report.instance_network_config_version().to_owned());
-        let index = dpu.given.iter().position(|config| versions(config) == said);
-        let index = index.with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
-        if let Some(why) = dpu.hbn.differs_from(&dpu.given[index]).filter(|_| !dpu.hbn.has_forgotten) {
+        let (index, config) = acknowledged(&dpu.given, &said)
+            .with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
+        if let Some(why) = dpu.hbn.differs_from(&config).filter(|_| !dpu.hbn.has_forgotten) {
             bail!("{name} acknowledges {said:?}, but {why}");
         }
         dpu.given.drain(..index);

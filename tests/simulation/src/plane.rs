@@ -32,7 +32,6 @@ pub(crate) struct Port {
     exports: BTreeSet<String>,
     from_host: Filter,
     to_host: Filter,
-    is_down: bool,
 }
 
 /// Rules about any IPv4 traffic from a prefix to a prefix, and whether they permit it. The first that fits decides.
@@ -107,7 +106,6 @@ impl Port {
             exports: targets("route-export", "to-evpn"),
             from_host: Filter::of(tree, port, "inbound").ok()?,
             to_host: Filter::of(tree, port, "outbound").ok()?,
-            is_down: is_down(port),
         })
     }
 
@@ -119,8 +117,9 @@ impl Port {
                 && [&self.from_host, &other.to_host].iter().all(|filter| filter.permits(self.address, other.address))
     }
 
+    /// By its lists, as the agent does without `link state down` after a failure.
     fn is_blocked(&self) -> bool {
-        self.is_down && self.from_host.permits_nothing() && self.to_host.permits_nothing()
+        self.from_host.permits_nothing() && self.to_host.permits_nothing()
     }
 }
 
@@ -155,7 +154,8 @@ impl Plane {
         if self.loopback != address_of(&managed.loopback_ip) || self.asn != Some(config.asn) {
             return Some(format!("it has loopback {:?} and AS number {:?}", self.loopback, self.asn));
         }
-        if has != wanted {
+        // A quarantine may leave the ports out.
+        if has != wanted && !(has.is_empty() && managed.quarantine_state.is_some()) {
             return Some(format!("it forwards for {has:?}, not for {wanted:?}"));
         }
         let wrong = self.ports.iter().find(|port| port.is_blocked() != managed.quarantine_state.is_some())?;

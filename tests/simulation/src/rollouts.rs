@@ -20,7 +20,7 @@ impl Site {
         self.controller.site.rollouts().state().unwrap_or_default()
     }
 
-    fn is_rolling(&self) -> bool {
+    pub(crate) fn is_rolling(&self) -> bool {
         ["running", "paused", "rolling_back"].contains(&self.rollout_state())
     }
 

@@ -25,7 +25,7 @@ impl Site {
                 round = self.clock.elapsed() + ROUND;
             }
             self.next_actor().await?;
-            self.advance_rollout().await?;
+            self.run_drivers().await?;
             self.end_step().await?;
             let Some(open) = self.still_open().or_else(|| self.open_rollout()) else {
                 return self.check_memory().await;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
 use crate::{machines::System, site::Site};
 
@@ -12,6 +12,8 @@ enum Actor {
     Agent(usize),
     Host(usize),
     Scheduler,
+    /// Its driver, which takes a longer pause for an outage.
+    Rollout,
 }
 
 impl Site {
@@ -35,8 +37,25 @@ impl Site {
             self.watch_canary().await?;
         }
         self.act().await?;
-        self.advance_rollout().await?;
+        self.run_drivers().await?;
         self.end_step().await
+    }
+
+    /// The controller's regular work on rollouts, and on instances whose new versions have waited.
+    pub(crate) async fn run_drivers(&mut self) -> Result<()> {
+        if !self.controller.database.is_killed() && self.is_renewal_due().await {
+            let site = self.controller.site.clone();
+            let renewed = self.call(async move { site.store().renew_next_slice(site.dirty()).await }).await?;
+            ensure!(renewed.is_ok() || self.faults > 0, "instances get no new versions: {renewed:?}");
+        }
+        self.advance_rollout().await
+    }
+
+    /// It may be, if that cannot be seen.
+    pub(crate) async fn is_renewal_due(&self) -> bool {
+        let store = &self.controller.store;
+        store.hosts_in_memory().is_none()
+            || self.watch(store.cached()).await.is_ok_and(|site| site.networks().due_renewals() > 0)
     }
 
     pub(crate) async fn act(&mut self) -> Result<()> {
@@ -64,7 +83,10 @@ impl Site {
     pub(crate) async fn next_actor(&mut self) -> Result<()> {
         let agents = self.dpus.iter().enumerate().map(|(at, dpu)| (dpu.next_pass, Actor::Agent(at)));
         let looks = self.hosts.iter().enumerate().map(|(at, host)| (host.next_look, Actor::Host(at)));
-        let Some((mut due, mut actor)) = agents.chain(looks).min_by_key(|(due, _)| *due) else { return Ok(()) };
+        let driver = self.is_rolling().then(|| (self.clock.elapsed() + Duration::from_secs(10), Actor::Rollout));
+        let Some((mut due, mut actor)) = agents.chain(looks).chain(driver).min_by_key(|(due, _)| *due) else {
+            return Ok(());
+        };
         if self.schedule_until(due).await {
             (due, actor) = (self.clock.elapsed(), Actor::Scheduler);
         }
@@ -73,6 +95,7 @@ impl Site {
             Actor::Agent(at) => self.agent_pass(at).await,
             Actor::Host(at) => self.host_looks(at).await,
             Actor::Scheduler => self.evaluate().await,
+            Actor::Rollout => self.advance_rollout().await,
         }
     }
 

@@ -72,8 +72,8 @@ struct Last {
 }
 
 impl Given {
-    /// Versions rise, and the same versions always mean the same.
-    pub(crate) fn check(&mut self, dpu: &MachineId, config: &Config) -> Result<()> {
+    /// Versions rise, and the same versions mean the same unless an instance's next one `is_due`.
+    pub(crate) fn check(&mut self, dpu: &MachineId, config: &Config, is_due: bool) -> Result<()> {
         let instance = match &config.instance_id {
             Some(id) => Some((id.value.clone(), config.instance_network_config_version.parse()?)),
             None => None,
@@ -91,7 +91,7 @@ impl Given {
             }
             let same = (next.network, &next.instance) == (last.network, &last.instance);
             ensure!(
-                !same || next.content == last.content,
+                !same || is_due || next.content == last.content,
                 "{dpu} got something else with the same versions, {} {:?}",
                 next.network,
                 next.instance
