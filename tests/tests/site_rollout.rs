@@ -34,6 +34,11 @@ async fn settings_templates_and_agents_are_rolled_out_under_a_running_tenant() -
         let (fine, said) = site.sitectl(&format!("rollout apply {templates}"))?;
         ensure!(!fine && said.contains("breaks the isolation policy"), "{said}");
 
+        // No DPU has a routed VPC now.
+        write("unused/nvue/fnn.nv.j2", "{{ nope }}")?;
+        let (fine, said) = site.sitectl(&format!("rollout plan --templates {}", dir.join("unused").display()))?;
+        ensure!(!fine && said.contains("`nope` is undefined"), "{said}");
+
         let crashing = write("crashing", "#!/bin/sh\nexit 3\n")?;
         let (fine, said) = site.sitectl(&format!("rollout apply --agent {crashing} --wait"))?;
         ensure!(!fine && said.contains("rolled back in stage 1") && said.contains("host-2-dpu"), "{said}");

@@ -1,7 +1,6 @@
 //! What controllers answer in tests: a row of configurations for the admin network.
 
 use proto::forge::{self, FlatInterfaceConfig, ManagedHostNetworkConfig, ManagedHostNetworkConfigResponse};
-use serde_json::{Value, json};
 
 /// The configuration of a number, an ETV admin network: `V1-T1` has the loopback address 192.0.2.11 and the host address
 /// 198.51.100.49, `V2-T2` those that follow, and so on.
@@ -32,28 +31,4 @@ pub(crate) fn answer(number: u8) -> ManagedHostNetworkConfigResponse {
         }),
         ..ManagedHostNetworkConfigResponse::default()
     }
-}
-
-/// The same for an instance with one bridged port, whose fields `more` adds to. The site's VPCs are in 10.20.0.0/14.
-pub(crate) fn rented(number: u8, more: &Value) -> ManagedHostNetworkConfigResponse {
-    let mut port = json!({
-        "vlan_id": 100, "vni": 10_001, "vpc_vni": 10_000, "is_l2_segment": true, "source_check": true,
-        "gateway": "10.20.0.1/24", "ip": "10.20.0.3", "vpc_prefixes": ["10.20.0.0/24"],
-    });
-    more.as_object().unwrap().iter().for_each(|(key, value)| port[key] = value.clone());
-    ManagedHostNetworkConfigResponse {
-        use_admin_network: false,
-        tenant_interfaces: vec![serde_json::from_value(port).unwrap()],
-        site_fabric_prefixes: vec!["10.20.0.0/14".into()],
-        stateful_acls_enabled: true,
-        instance_id: Some(serde_json::from_value(json!({ "value": "i-1" })).unwrap()),
-        instance_network_config_version: format!("V{number}-T{number}"),
-        ..answer(number)
-    }
-}
-
-/// A configuration whose host is in quarantine.
-pub(crate) fn quarantined(mut config: ManagedHostNetworkConfigResponse) -> ManagedHostNetworkConfigResponse {
-    config.managed_host_config.as_mut().unwrap().quarantine_state = Some(Default::default());
-    config
 }

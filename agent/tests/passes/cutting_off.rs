@@ -6,10 +6,11 @@ use serde_json::json;
 use testbed::{Fault, HostSide, Refusal, Scenario, Step, real::ScriptedController};
 
 use crate::{
-    answers::{answer, quarantined, rented},
+    answers::answer,
     notifications::subscribed,
     process::until,
     sim::{Dpu, new_dpu},
+    tenants::{quarantined, rented},
 };
 
 /// Much less than what is interrupted would take.

@@ -5,8 +5,9 @@ use serde_json::{Value, json};
 use testbed::{Fault, Refusal, Scenario, Step, Tree};
 
 use crate::{
-    answers::{answer, rented},
+    answers::answer,
     sim::{Dpu, new_dpu},
+    tenants::rented,
 };
 
 const ALL: [Refusal; 6] = [

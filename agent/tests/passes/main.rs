@@ -20,5 +20,6 @@ mod renewal;
 mod scenario;
 mod sim;
 mod stories;
+mod tenants;
 mod transport;
 mod updating;

@@ -77,7 +77,7 @@ fn here(set: &TemplateSet, responses: &[ManagedHostNetworkConfigResponse]) -> Fa
     let environments: Vec<Environment> = environments.collect();
     render::policy(&[], &templates).map_err(|fault| fault.to_string())?;
     render::isolated(&Environment::default(), None, &templates).map_err(|fault| fault.to_string())?;
-    let render = |response| -> Result<(), Box<dyn std::error::Error>> {
+    let render = |response: &ManagedHostNetworkConfigResponse| -> Result<(), Box<dyn std::error::Error>> {
         let config = NetworkConfig::try_from(response)?;
         for environment in &environments {
             render::files(&config, environment, &templates)?;
@@ -85,5 +85,24 @@ fn here(set: &TemplateSet, responses: &[ManagedHostNetworkConfigResponse]) -> Fa
         render::isolated(&Environment::default(), Some(config.underlay()), &templates)?;
         Ok(render::policy_for(&config, &Environment::default(), &[], &templates).map(drop)?)
     };
+    // The site's next tenant may need a template that no DPU uses now.
+    for (kind, is_routed) in [("bridged", false), ("routed", true)].into_iter().filter(|_| !set.files.is_empty()) {
+        let rendered = example(is_routed).map_err(Into::into).and_then(|example| render(&example));
+        rendered.map_err(|fault| format!("for an example of a {kind} VPC: {fault}"))?;
+    }
     Ok(responses.iter().map(|response| render(response).err().map(|fault| fault.to_string())).collect())
+}
+
+/// The configuration of a DPU whose tenant has one port.
+fn example(is_routed: bool) -> serde_json::Result<ManagedHostNetworkConfigResponse> {
+    serde_json::from_value(serde_json::json!({
+        "asn": 65_001, "datacenter_asn": 65_001, "managed_host_config": { "loopback_ip": "192.0.2.1" },
+        "managed_host_config_version": "V1-T1", "is_primary_dpu": true, "vpc_isolation_behavior": 1,
+        "network_virtualization_type": if is_routed { 5 } else { 0 }, "site_fabric_prefixes": ["198.51.100.0/24"],
+        "tenant_interfaces": [{
+            "vlan_id": 100, "vni": 10_001, "vpc_vni": 10_000, "is_l2_segment": !is_routed, "source_check": true,
+            "gateway": if is_routed { "198.51.100.2/31" } else { "198.51.100.1/25" }, "ip": "198.51.100.3", "vpc_prefixes": ["198.51.100.0/25"],
+            "vpc_routing_profile": {},
+        }],
+    }))
 }

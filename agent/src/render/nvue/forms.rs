@@ -124,7 +124,8 @@ fn remove(node: &mut Node, path: &[&str]) {
         }
         let had_more = child.entries().next().is_some();
         remove(child, rest);
-        !rest.is_empty() && !(rest.len() == 1 && had_more && child.entries().next().is_none())
+        let is_emptied = rest.len() == 1 && had_more && child.entries().next().is_none();
+        !rest.is_empty() && !is_emptied
     });
 }
 

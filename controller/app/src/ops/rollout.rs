@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
-use fleet::{HostRecord, Vpc};
+use fleet::{HostRecord, Vpc, network::Isolation};
 use proto::{BUILD_PART_BYTES, MAX_BUILD_PARTS, forge, site};
 use sha2::{Digest as _, Sha256};
 
@@ -140,7 +140,7 @@ impl Operations {
     pub(super) fn check_fits_rollout(&self, vpc: &Vpc) -> Result<(), OpError> {
         let Some(view) = self.rollouts.fleet.view() else { return Ok(()) };
         let Some(target) = &view.target else { return Ok(()) };
-        let agreed = view.state.open_rollout().is_some_and(|rollout| rollout.may_open);
+        let agreed = target.network.isolation == Isolation::Open;
         let is_opened = !agreed && target.network.leaves_open(vpc) && !view.active.network.leaves_open(vpc);
         let opened = is_opened.then(|| "it would not be isolated from other VPCs".to_owned());
         match misfits_with_vpc(&target.network, vpc).into_iter().chain(opened).next() {

@@ -129,7 +129,11 @@ impl Rollouts {
             for (at, some) in hosts.chunks(HOSTS_PER_COMMIT).enumerate() {
                 let mut tx = self.begin_change(Some(&author).filter(|_| at == 0)).await?;
                 self.reach(&mut tx, some, target, Some(stage)).await?;
-                tx.describe(format!("began stage {stage} of rollout {} with {} hosts", target.number, hosts.len()));
+                tx.describe(format!(
+                    "began stage {stage} of rollout {} with {} of the hosts",
+                    target.number,
+                    hosts.len()
+                ));
                 self.commit(tx, view).await?;
             }
             self.look_at_dpus(view, target, site);
@@ -227,6 +231,9 @@ impl Rollouts {
     async fn close(&self, view: &mut FleetView, phase: Phase) -> Result<(), StoreError> {
         let (Some(rollout), Some(target)) = (&mut view.state.rollout, view.target.take()) else { return Ok(()) };
         rollout.phase = phase;
+        if phase == Phase::Done && rollout.stage == 0 {
+            rollout.reason = "no working DPU is affected, so all have got it at once, unwatched".to_owned();
+        }
         let author = Author::controller("it has reached all DPUs");
         let mut tx = self.begin_change(Some(&author).filter(|_| phase == Phase::Done)).await?;
         tx.describe(format!("finished rollout {}", target.number));

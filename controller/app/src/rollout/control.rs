@@ -242,7 +242,12 @@ impl Rollouts {
         let mut turn = self.turn().await?;
         let state = &turn.view.state;
         let former = match (state.rollout.as_ref().map(|rollout| rollout.phase), state.former) {
-            (Some(Phase::RollingBack | Phase::RolledBack), _) => return Ok(()),
+            (Some(Phase::RollingBack), _) => return Ok(()),
+            (Some(Phase::RolledBack), _) => {
+                return refused(
+                    "the last rollout has gone back already; to undo an earlier one, apply the former files",
+                );
+            }
             (Some(Phase::Running | Phase::Paused), _) => {
                 let reason = "an operator has asked for that".to_owned();
                 self.enter(&mut turn, author, Phase::RollingBack, "rolled back", reason).await?;

@@ -6,7 +6,7 @@ use std::{
 };
 
 use fleet::{
-    Dpu, HostRecord, SiteCache, Vpc,
+    Dpu, HostRecord, PortFunction, SiteCache, Vpc,
     network::{DesiredInput, SiteNetwork, changed_ways, desired_config},
 };
 use proto::{forge, site};
@@ -132,10 +132,20 @@ pub(super) fn plan(
         }
     }
     plan.tenants = count(tenants.len());
+    let takes_agent = |record: &Arc<HostRecord>| {
+        record.observations.values().any(|seen| seen.details.software.as_deref().is_some_and(|runs| runs.takes_agent))
+    };
+    if new.agent.is_some() && new.agent != active.agent && !records.iter().any(takes_agent) {
+        plan.faults.push("no DPU takes its agent from the controller, so none could try this build".to_owned());
+    }
     if active.network != new.network {
         let vpcs: Vec<Vpc> = site.networks().vpcs().cloned().collect();
         let ways = changed_ways(&active.network, &new.network, records.iter().map(Arc::as_ref), &vpcs);
         [plan.openings, plan.gains, plan.losses] = [ways.openings, ways.gains, ways.losses].map(shortened);
+        plan.faults.extend(lost_boots(&active.network, &new.network, site));
+        if active.network.boot_server().is_some() && new.network.boot_server().is_none() {
+            plan.warnings.push("no service `boot` is left: released hosts have to reach the boot server".to_owned());
+        }
         let known = active.network.wall_warnings(&[]);
         plan.warnings.extend(new.network.wall_warnings(&[]).into_iter().filter(|warning| !known.contains(warning)));
     }
@@ -144,6 +154,20 @@ pub(super) fn plan(
         render_samples(&mut plan, comparison, inspector);
     }
     plan
+}
+
+/// The VPCs whose hosts could no longer be released.
+fn lost_boots(active: &SiteNetwork, new: &SiteNetwork, site: &SiteCache) -> Vec<String> {
+    let records = site.all();
+    let ports = records.iter().flat_map(|record| &record.instance).flat_map(|instance| &instance.interfaces);
+    let boots_by = ports.filter(|port| port.dpu_position == 0 && port.function == PortFunction::Physical);
+    let (used, networks) = (BTreeSet::from_iter(boots_by.map(|port| port.vpc)), site.networks());
+    let boots = |site: &SiteNetwork, vpc| site.boot_server().is_none_or(|server| site.may_route(vpc, server));
+    let lost = networks.vpcs().filter(|vpc| used.contains(&vpc.id) && boots(active, vpc) && !boots(new, vpc));
+    lost.map(|vpc| {
+        format!("the hosts of VPC `{}` would have no route to the boot server, and never be released", vpc.name)
+    })
+    .collect()
 }
 
 fn render_samples(plan: &mut site::RolloutPlan, comparison: Comparison<'_>, inspector: &dyn Inspector) {
@@ -187,7 +211,9 @@ pub fn plan_lines(plan: &site::RolloutPlan) -> Vec<String> {
     let of = |number: u32, what: &str| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
     let (dpus, instances, tenants) = (of(plan.dpus, "DPU"), of(plan.instances, "instance"), of(plan.tenants, "tenant"));
     let mut lines = plan.changes.clone();
-    lines.push(format!("this changes {dpus}, with {instances} of {tenants}"));
+    if plan.dpus > 0 || plan.faults.is_empty() {
+        lines.push(format!("this changes {dpus}, with {instances} of {tenants}"));
+    }
     if plan.self_managed_dpus > 0 {
         lines.push(format!("not taken from the controller by {}", of(plan.self_managed_dpus, "DPU")));
     }

@@ -52,7 +52,7 @@ pub(super) fn look(
 ) -> Seen {
     let name = &dpu.name;
     let Some(seen) = record.observations.get(&dpu.id).filter(|seen| seen.observed_at > *reached_at) else {
-        return Seen::Doubtful(format!("{name} has not reported since"));
+        return Seen::Doubtful(format!("{name} has not reported since it got the change"));
     };
     let software = seen.details.software.as_deref();
     if let Some(error) = software.map(|runs| &runs.agent_error).filter(|error| !error.is_empty()) {

@@ -15,7 +15,7 @@ use super::{
     reach::{Destination, HostPort, Layer, Verdict, reach},
     settings::SiteNetwork,
 };
-use crate::records::{HostRecord, InstanceInterface, SecurityRule, Vpc, VpcPrefix};
+use crate::records::{HostRecord, InstanceInterface, SecurityRule, TrafficAction, Vpc, VpcPrefix};
 
 /// Limits for the kinds of ports, of other destinations, and of port numbers that are compared.
 const MAX_KINDS: usize = 48;
@@ -76,7 +76,11 @@ pub fn changed_ways<'a>(
     records: impl Iterator<Item = &'a HostRecord>,
     vpcs: &'a [Vpc],
 ) -> ChangedWays {
-    let mut ways = ChangedWays { openings: exposed_vpcs(old, new, vpcs), ..ChangedWays::default() };
+    let openings = [exposed_vpcs(old, new, vpcs), unblocked(old, new), foreign_sources(old, new, vpcs)].concat();
+    let is_new = |rule: &&SecurityRule| !rules(old).any(|known| is_alike(known, rule));
+    let permits = new.policy_overrides.iter().filter(is_new).filter(|rule| rule.action == TrafficAction::Permit);
+    let gains = permits.map(|rule| format!("what the override `{}` permits, whatever tenants' groups say", rule.id));
+    let mut ways = ChangedWays { openings, gains: gains.collect(), ..ChangedWays::default() };
     let areas: Vec<Addresses> = areas(old).chain(areas(new)).collect();
     let signature = |address: IpAddr| -> Vec<bool> {
         areas.iter().map(|area| area.overlaps(address.into())).chain([address.is_ipv6()]).collect()
@@ -85,6 +89,11 @@ pub fn changed_ways<'a>(
     let (ports, are_all_ports) = ports(old, new);
     if !kinds.is_empty() && (kinds.len() > MAX_KINDS || places.len() > MAX_PLACES || !are_all_ports) {
         ways.openings.push("the settings have too many rules and prefixes to compare all ways".to_owned());
+    }
+    if kinds.is_empty() {
+        let services = new.open_services().filter(is_new);
+        ways.openings.extend(services.map(|service| format!("tenants reach the service `{}`", service.id)));
+        ways.openings.dedup();
     }
     let compare = Comparison { settings: [old, new], ports };
     for from in kinds.iter().take(MAX_KINDS) {
@@ -114,6 +123,33 @@ fn exposed_vpcs(old: &SiteNetwork, new: &SiteNetwork, vpcs: &[Vpc]) -> Vec<Strin
         more => format!("VPC `{}` and {more} more are no longer isolated from other VPCs", first.name),
     });
     line.into_iter().collect()
+}
+
+/// Also without instances, as the site's next tenant would reach these addresses.
+fn unblocked(old: &SiteNetwork, new: &SiteNetwork) -> Vec<String> {
+    let blocked = |site: &SiteNetwork| [site.closed_fabric(), &site.deny_prefixes].concat();
+    let opened = Addresses::from_iter(blocked(old)).without(blocked(new));
+    let opened = opened.without(new.infrastructure().map(|(prefix, _)| prefix)).prefixes();
+    let named = Vec::from_iter(opened.iter().take(MAX_EXAMPLES).map(ToString::to_string)).join(", ");
+    let more = if opened.len() > MAX_EXAMPLES { " and more" } else { "" };
+    Vec::from_iter((!opened.is_empty()).then(|| format!("the isolation policy no longer blocks {named}{more}")))
+}
+
+/// Hosts may announce anycast addresses, and send from them.
+fn foreign_sources(old: &SiteNetwork, new: &SiteNetwork, vpcs: &[Vpc]) -> Vec<String> {
+    let anycast = |site: &SiteNetwork| -> Vec<IpNet> {
+        let profiles = site.routed.iter().flat_map(|routed| routed.profiles.values().chain([&routed.profile]));
+        profiles.flat_map(|profile| &profile.anycast_prefixes).chain(&site.anycast_site_prefixes).copied().collect()
+    };
+    let added = Addresses::from_iter(anycast(new)).without(anycast(old));
+    let is_hit = |vpc: &&Vpc| vpc.live_prefixes().flat_map(VpcPrefix::nets).any(|prefix| added.overlaps(prefix));
+    let line = |vpc: &Vpc| format!("other hosts can announce, and send from, the addresses of VPC `{}`", vpc.name);
+    vpcs.iter().filter(is_hit).map(line).collect()
+}
+
+/// Whether two rules decide the same packets in the same way.
+fn is_alike(one: &SecurityRule, other: &SecurityRule) -> bool {
+    *one == SecurityRule { id: one.id.clone(), priority: one.priority, ..other.clone() }
 }
 
 impl SiteNetwork {
@@ -249,9 +285,9 @@ impl Comparison<'_> {
                 None => is_of_site || changed.iter().any(|(_, (denied, _))| denied.layer == Layer::Walls),
             };
             let (lines, when) = match (is_gain, opens) {
-                (true, true) => (&mut ways.openings, "now"),
-                (true, false) => (&mut ways.gains, "now"),
-                (false, _) => (&mut ways.losses, "then"),
+                (true, true) => (&mut ways.openings, "today"),
+                (true, false) => (&mut ways.gains, "today"),
+                (false, _) => (&mut ways.losses, "afterwards"),
             };
             lines.push(format!("{way}: {traffic} ({when}, {})", denied.reason));
         }

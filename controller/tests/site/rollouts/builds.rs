@@ -27,6 +27,8 @@ async fn only_a_whole_build_is_rolled_out_and_only_to_dpus_that_take_it(database
     upload(1, b"\0\xff").await.unwrap();
     upload(1, b"later").await.unwrap();
 
+    assert!(site.apply(request.clone()).await.unwrap_err().message().contains("none could try this build"));
+
     // The agents of the other hosts are older.
     let report = async |software: forge::RunningSoftware| {
         for place in 0..2 {

@@ -32,6 +32,12 @@ async fn a_plan_says_what_changes_and_who_gains_or_loses_a_way() {
             "loses: VPC `blue`",
         ),
         ((SERVERS, &more("deny_prefixes: [8.0.0.0/8]")), false, "addresses such as 8.0.0.0: all traffic"),
+        ((SERVERS, &more("anycast_site_prefixes: [192.0.2.0/25]")), true, "send from, the addresses of VPC `blue`"),
+        (
+            (SERVERS, &more("policy_overrides: [{direction: ingress, action: permit, protocol: any}]")),
+            false,
+            "whatever tenants' groups say",
+        ),
         (("canary-Zq7-leaf", "canary-Zq7-other"), false, "leaf_session_password"),
         (("10.180.62.0/24", "10.180.72.0/24"), false, "fault: "),
         ((SERVERS, "route_servers: [192.0.2.5]"), false, "fault: network.route_servers: 192.0.2.5 is in"),
@@ -63,13 +69,19 @@ async fn an_opening_needs_consent_which_is_audited() {
 }
 
 #[tokio::test]
-async fn a_vpc_that_a_running_rollout_would_leave_open_is_refused() {
+async fn a_site_without_tenants_is_not_opened_to_the_next_one() {
     let (site, _) = Rolling::open(Database::sqlite(), 3, &site_text(0), 240.0).await;
     site.add(&new_hosts(3)).await;
     site.acknowledge_fleet().await;
-    site.apply(request(("[10.0.0.0/8, ", "[10.0.0.0/8, 100.64.0.0/24, "))).await.unwrap();
-    site.finish().await;
-    site.apply(request(LINKS)).await.unwrap();
-    let refusal = site.operators.create_vpc(Request::new(vpc("late", "100.64.0.0/24"))).await.unwrap_err();
-    assert!(refusal.message().contains("does not fit rollout 3"), "{refusal}");
+    for (edit, opening) in [
+        (TYPO, "the isolation policy no longer blocks 192.0.2.0/24, 198.51.100.0/24"),
+        (("domain:", "vpc_isolation: open\n  domain:"), "the isolation policy no longer blocks 10."),
+        (("domain:", "services: [{name: bmcs, address: 10.9.0.0/16}]\n  domain:"), "tenants reach the service `bmcs`"),
+    ] {
+        let openings = plan(&site, edit).await.openings;
+        assert!(openings.first().is_some_and(|first| first.starts_with(opening)), "{openings:?}");
+    }
+    site.apply(site::RolloutRequest { allow_openings: true, ..request(TYPO) }).await.unwrap();
+    let refusal = site.operators.create_vpc(Request::new(vpc("late", "192.0.2.0/24"))).await.unwrap_err();
+    assert!(refusal.message().contains("does not fit rollout 2"), "{refusal}");
 }

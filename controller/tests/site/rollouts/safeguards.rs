@@ -73,7 +73,8 @@ async fn the_rules_of_a_group_count_for_each_port() {
 async fn an_instance_that_could_never_be_released_is_refused() {
     let site = Rolling::start(3).await;
     let file = edited(("domain:", "boot_url: http://10.180.61.80:8080/ipxe.efi\n  domain:"));
-    let site_file = Some(file.replace("routing_profiles: {", "routing_profiles: {sealed: {}, "));
+    let with_profile = file.replace("routing_profiles: {", "routing_profiles: {sealed: {}, ");
+    let site_file = Some(with_profile.clone());
     site.apply(site::RolloutRequest { site_file, ..Default::default() }).await.unwrap();
     site.finish().await;
     let (virtualization, routing_profile) = ("fnn".into(), "sealed".into());
@@ -83,4 +84,10 @@ async fn an_instance_that_could_never_be_released_is_refused() {
     let prefix = &vpcs.iter().find(|vpc| vpc.name == "vault").unwrap().prefixes[0];
     let refusal = site.allocate(allocation(3, vec![interface(prefix)])).await.unwrap_err();
     assert!(refusal.message().contains("no route to the boot server 10.180.61.80"), "{refusal}");
+
+    // Nor does a rollout take the route from a running one.
+    site.rent(3, &site.vpc_of(controller::store::Virtualization::Fnn, "green", &["10.21.0.0/24"]).await).await;
+    let site_file = Some(with_profile.replace("leak_default_route_from_underlay: true, ", ""));
+    let refusal = site.apply(site::RolloutRequest { site_file, ..Default::default() }).await.unwrap_err();
+    assert!(refusal.message().contains("VPC `green` would have no route to the boot server"), "{refusal}");
 }

@@ -103,6 +103,8 @@ async fn operators_pause_resume_and_roll_back_and_a_quarantine_waits_for_none_of
     assert_eq!(revert().await.unwrap().into_inner().state, "rolled_back");
     assert!(site.reached().await.is_empty());
 
+    assert!(revert().await.unwrap_err().message().contains("has gone back already"));
+
     // After one that is done, the way back has stages, too.
     site.acknowledge_fleet().await;
     site.apply(request(LINKS)).await.unwrap();
