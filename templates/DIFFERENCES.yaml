@@ -37,6 +37,9 @@
     In NICo a group or override that permits a packet ends the evaluation before the isolation list, so it opens other
     tenants. On ETV its list of denied prefixes permits the VPC before the overrides are evaluated.
 
+- what: Of the metadata address, a host reaches only TCP port 80.
+  why: The address is the DPU's own system, whose other listeners nothing else protects.
+
 - what: Each port of ETV has its own security group, or none.
   why: NICo merges the groups of all ports and attaches them to every port.
 

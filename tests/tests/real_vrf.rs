@@ -101,6 +101,8 @@ impl BlueField {
         symlink(format!("{HBN}/var/support"), "/var/support").unwrap();
         let stand_ins = programs.path("").display().to_string();
         let dhcpd = DHCPD_PROGRAM.lines().find_map(|line| line.strip_prefix("command = ")).unwrap();
+        // supervisord expands nothing.
+        let dhcpd = dhcpd.replace('$', r"\$");
         for (name, script) in [
             (
                 "crictl",

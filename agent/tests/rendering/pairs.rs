@@ -141,6 +141,7 @@ fn list_differences(response: &ManagedHostNetworkConfigResponse, ours: &str, the
         {
             let is_walled =
                 has(&response.deny_prefixes, destination) || has(&response.site_fabric_prefixes, destination);
+            let is_metadata = destination.to_string() == "169.254.169.254";
             let ports = ports.iter().copied().chain([9]).filter(|_| source.is_ipv4() == destination.is_ipv4());
             for (protocol, number) in ports.flat_map(|number| [("tcp", number), ("udp", number)]) {
                 let probe = Probe {
@@ -153,7 +154,8 @@ fn list_differences(response: &ManagedHostNetworkConfigResponse, ours: &str, the
                 };
                 let sent = (ours.sends(&name, probe), theirs.sends(&name, probe));
                 let is_own = has(&port.vpc_prefixes, destination) || has(&port.vpc_peer_prefixes, destination);
-                let is_closed_hole = sent == (false, true) && is_walled && (!is_own || is_bridged);
+                let is_closed = is_walled && (!is_own || is_bridged) || is_metadata && (protocol, number) != ("tcp", 80);
+                let is_closed_hole = sent == (false, true) && is_closed;
                 if (sent.0 != sent.1 && !is_closed_hole) || ours.receives(&name, probe) != theirs.receives(&name, probe)
                 {
                     faults.push(format!("{name}: {probe:?}: {sent:?}"));
