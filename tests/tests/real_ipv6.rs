@@ -1,7 +1,7 @@
 //! How a host learns its IPv6 address: FRR advertises, Kea or dhcpd serves what the agent renders, and dhcpcd is the host.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of tests, which end by panicking")]
 
-use std::{fs, os::unix::process::CommandExt as _, time::Duration};
+use std::{fs, time::Duration};
 
 use agent::render::{self, DhcpServer, DhcpSettings, Environment, NetworkConfig, RenderedFiles, Templates};
 use proto::forge::ManagedHostNetworkConfigResponse;
@@ -70,8 +70,9 @@ fn serve(lab: &Lab, server: DhcpServer, files: &RenderedFiles) -> Process {
         let line = program.lines().find_map(|line| line.strip_prefix("command = sh -c \"")?.strip_suffix('"')).unwrap();
         fs::write(lab.path().join("dhcpd.conf"), &files.dhcp.files().unwrap().config).unwrap();
         let line = line.replace("/var/support/dpu-agent", lab.path().to_str().unwrap());
-        let mut command = lab.command("dpu", "sh");
-        command.args(["-c", &format!("trap 'trap - TERM; kill 0' TERM; ({line}) & wait")]).process_group(0);
+        // It passes a signal on to its whole group, as `stopasgroup` does.
+        let mut command = lab.command("dpu", "timeout");
+        command.args(["300", "sh", "-c", &line]);
         return lab.start("dpu", "dhcpd", command);
     }
     let mut command = lab.command("dpu", "kea-dhcp6");

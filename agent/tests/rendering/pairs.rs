@@ -154,7 +154,8 @@ fn list_differences(response: &ManagedHostNetworkConfigResponse, ours: &str, the
                 };
                 let sent = (ours.sends(&name, probe), theirs.sends(&name, probe));
                 let is_own = has(&port.vpc_prefixes, destination) || has(&port.vpc_peer_prefixes, destination);
-                let is_closed = is_walled && (!is_own || is_bridged) || is_metadata && (protocol, number) != ("tcp", 80);
+                let is_closed =
+                    is_walled && (!is_own || is_bridged) || is_metadata && (protocol, number) != ("tcp", 80);
                 let is_closed_hole = sent == (false, true) && is_closed;
                 if (sent.0 != sent.1 && !is_closed_hole) || ours.receives(&name, probe) != theirs.receives(&name, probe)
                 {
