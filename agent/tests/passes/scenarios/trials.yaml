@@ -73,3 +73,13 @@
     - controller: V2
       faults: [{ on: apply, does: on_trial, exit: 0 }]
       then: { reported: V2, runs: V2, trial: false }
+
+- scenario: the wait after a change runs during its trial, and is not shortened
+  start: nothing
+  cases:
+    - the trial is as long: { wait: 1, alerts: [] }
+      the trial is shorter: { wait: 600, alerts: [PostConfigCheckWait] }
+  settings: { hbn: { confirm_secs: 600, steady_secs: 1 }, period: { post_config_check_secs: $wait } }
+  steps:
+    - controller: V1
+      then: { reported: V1, alerts: $alerts }

@@ -14,8 +14,8 @@ use proto::{
 use tonic::{Code, Request};
 
 use crate::support::{
-    Database, TENANT, TestSite, allocation, bare_site, dpu, instance_config, interface, ready_site, shipped_pack,
-    site_text,
+    Database, TENANT, TestSite, acknowledgement, alert, allocation, bare_site, dpu, host, instance_config, interface,
+    ready_site, shipped_pack, site_text,
 };
 
 on_each_database!(
@@ -217,4 +217,28 @@ async fn the_sites_own_rules_reach_every_dpu() {
         (&told.src_prefixes, &told.dst_prefixes),
         (&vec!["0.0.0.0/0".to_owned()], &vec!["0.0.0.0/0".to_owned()])
     );
+}
+
+#[tokio::test]
+async fn an_edit_does_not_put_off_the_first_restart_of_a_host() {
+    let database = Database::sqlite();
+    let (site, vpc) = ready_site(&database).await;
+    put(&site, group("web", 443)).await;
+    attach(&site, &vpc, Some("web")).await;
+    site.rent(1, &vpc).await;
+    site.use_admin_network(&host(1), false).await;
+    let told = async || site.config(&dpu(1, 0)).await.unwrap();
+    let first = told().await;
+    let mut settling = acknowledgement(&dpu(1, 0), &first);
+    settling.dpu_health.as_mut().unwrap().alerts = vec![alert("PostConfigCheckWait", "", &["PreventHostStateChanges"])];
+    site.report(settling).await.unwrap();
+
+    put(&site, group("web", 8443)).await;
+    site.store.renew_next_slice(&site.dirty).await.unwrap();
+    assert_eq!(told().await.instance_network_config_version, first.instance_network_config_version);
+
+    let later = Timestamp::now().after(std::time::Duration::from_secs(31));
+    site.put_in_state_at(&host(1), "Assigned/WaitingForRebootToReady", later).await;
+    site.store.renew_next_slice(&site.dirty).await.unwrap();
+    assert_ne!(told().await.instance_network_config_version, first.instance_network_config_version);
 }
