@@ -217,7 +217,7 @@ mod tests {
     fn the_result_of_a_wipe_outlasts_a_controller_that_is_down() {
         let host = host();
         let refusals = vec![Status::unavailable("down"), Status::unknown("connection reset"), Status::internal("disk")];
-        let (kinds, reports) = served(&host, vec![Ok(Action::Reset(task::Reset {}))], refusals);
+        let (kinds, reports) = served(&host, vec![Ok(Action::Reset(task::Reset::default()))], refusals);
         assert_eq!(kinds, "Inventory Booted Inventory Cleaned");
         let Some(Call::Cleaned(cleaned)) = reports.last() else { panic!() };
         assert_eq!(cleaned.result(), CleanupResult::Ok);
@@ -238,14 +238,17 @@ mod tests {
     #[test]
     fn a_result_that_nobody_waits_for_is_dropped() {
         let refusals = vec![Status::failed_precondition("that order has ended")];
-        assert_eq!(served(&host(), vec![Ok(Action::Reset(task::Reset {}))], refusals).0, "Inventory Booted Inventory");
+        assert_eq!(
+            served(&host(), vec![Ok(Action::Reset(task::Reset::default()))], refusals).0,
+            "Inventory Booted Inventory"
+        );
     }
 
     #[test]
     fn a_storage_controller_without_a_driver_fails_the_cleaning() {
         let host = host();
         host.pci("0000:18:00.0", "0x010400", "0x1000", "0x10e2");
-        let (_, reports) = served(&host, vec![Ok(Action::Reset(task::Reset {}))], vec![]);
+        let (_, reports) = served(&host, vec![Ok(Action::Reset(task::Reset::default()))], vec![]);
         let Some(Call::Cleaned(cleaned)) = reports.last() else { panic!() };
         assert_eq!(cleaned.result(), CleanupResult::Error);
         assert!(cleaned.hdd.as_ref().unwrap().message.contains("0000:18:00.0"));

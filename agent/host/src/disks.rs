@@ -146,6 +146,11 @@ impl Disk {
             interface: format!("{:?}", self.interface).to_lowercase(),
             device: self.name.clone(),
             firmware: first_of(["firmware_rev", "rev"]),
+            sector_bytes: self
+                .volumes(machine)
+                .first()
+                .and_then(|first| first.sector_bytes.try_into().ok())
+                .unwrap_or(0),
         }
     }
 }

@@ -21,6 +21,7 @@ mod nvme;
 mod pci;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+mod unsent_log;
 mod validation;
 mod wipe;
 

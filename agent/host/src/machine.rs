@@ -13,6 +13,8 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 
+use crate::unsent_log::UnsentLog;
+
 /// Where the agent keeps what has to outlive its process but not the boot. It is in memory.
 pub(crate) const RUN: &str = "run";
 
@@ -70,11 +72,13 @@ impl System for Linux {
 pub(crate) struct Machine {
     root: PathBuf,
     system: Box<dyn System>,
+    /// The console's lines, for the controller.
+    pub(crate) unsent_log: UnsentLog,
 }
 
 impl Machine {
     pub(crate) fn new(root: PathBuf, system: Box<dyn System>) -> Self {
-        Self { root, system }
+        Self { root, system, unsent_log: UnsentLog::default() }
     }
 
     pub(crate) fn real() -> Self {
@@ -135,9 +139,11 @@ impl Machine {
         self.system.pause(Duration::from_secs(seconds));
     }
 
-    /// Writes a line to the console.
+    /// Writes a line to the console, and keeps it for the controller.
     pub(crate) fn log(&self, message: impl Display) {
-        self.system.log(&message.to_string());
+        let message = message.to_string();
+        self.unsent_log.push(shortened(&message, UnsentLog::LINE_BYTES));
+        self.system.log(&message);
     }
 }
 

@@ -108,7 +108,11 @@ impl Site {
             40
         };
         if self.has_boot_service && self.chance(images) {
-            let image = DiskImage { url: format!("http://user:{SECRET}@192.0.2.1/disk.qcow2"), sha256: "a".repeat(64) };
+            let image = DiskImage {
+                url: format!("http://user:{SECRET}@192.0.2.1/disk.qcow2"),
+                sha256: "a".repeat(64),
+                ..DiskImage::default()
+            };
             config.os.get_or_insert_default().variant = Some(Variant::Image(image));
         }
         self.instances += 1;

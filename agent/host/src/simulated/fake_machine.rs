@@ -10,19 +10,14 @@ use std::{
 
 use proto::machine_discovery::DiscoveryInfo;
 
-use super::hardware::{self, DRIVE_BYTES, DRIVES, VOLUME_BYTES};
+use super::{
+    fake_installation,
+    hardware::{self, DRIVE_BYTES, DRIVES, VOLUME_BYTES},
+};
 use crate::{
     inventory,
     machine::{Machine, Output, RUN, System, fails, names_in, prints},
 };
-
-/// An image whose URL has this in it is not found.
-const MISSING_IMAGE: &str = "missing";
-const PARTITIONS: &str = r#"{"partitiontable": {"partitions": [
-    {"node": "p1", "type": "C12A7328-F81F-11D2-BA4B-00A0C93EC93B"},
-    {"node": "p2", "type": "0FC63DAF-8483-4772-8E79-3D69D8477DE4"}]}}"#;
-/// The files in those partitions.
-const SYSTEM: [&str; 3] = ["EFI/BOOT/BOOTX64.EFI", "EFI/BOOT/BOOTAA64.EFI", "etc/cloud/cloud.cfg"];
 
 /// What can be wrong with a [`FakeMachine`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,11 +40,6 @@ pub struct FakeMachine {
     serial: String,
     files: Arc<BTreeMap<String, String>>,
     fault: Arc<Mutex<Option<Fault>>>,
-}
-
-/// The file that every URL gives.
-pub(super) fn disk_image() -> Vec<u8> {
-    [&[0; 512][..], b"EFI PART", &[1; VOLUME_BYTES - 520]].concat()
 }
 
 impl FakeMachine {
@@ -92,7 +82,7 @@ impl FakeMachine {
     /// Whether a drive has a downloaded image.
     #[must_use]
     pub fn has_image(&self) -> bool {
-        self.volumes().any(|volume| fs::read(volume).is_ok_and(|bytes| bytes == disk_image()))
+        self.volumes().any(|volume| fs::read(volume).is_ok_and(|bytes| fake_installation::is_installed(&bytes)))
     }
 
     /// Empties its memory. At the first boot, its drives have a previous owner's data.
@@ -135,23 +125,9 @@ impl System for FakeMachine {
             ("nvme", ["sanitize-log", ..]) => return Ok(prints([0xff, 0xff, 1, 0])),
             ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::LyingDrive) => {}
             ("nvme", ["sanitize", drive, ..]) => fs::write(format!("{drive}n1"), [0; VOLUME_BYTES])?,
-            ("curl", ["--config", config, ..]) if fs::read_to_string(config)?.contains(MISSING_IMAGE) => {
-                return Ok(Output { stdout: b"404".to_vec(), ..fails(22, "") });
-            }
-            ("curl", [_, _, "--output", file, ..]) => {
-                fs::write(file, &disk_image()[usize::from(self.has(Fault::CorruptDownload))..])?;
-            }
-            ("qemu-img", ["convert", .., file, volume]) => drop(fs::copy(file, volume)?),
-            ("sfdisk", ["--json", ..]) => return Ok(prints(PARTITIONS)),
-            ("mount", [.., target]) => {
-                for file in SYSTEM.map(|file| Path::new(target).join(file)) {
-                    file.parent().map_or(Ok(()), fs::create_dir_all)?;
-                    fs::write(file, "")?;
-                }
-            }
             ("efibootmgr", _) => return Ok(prints("BootOrder: 0000\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
-            ("blockdev" | "dmidecode" | "sfdisk" | "smartctl" | "sync" | "umount", _) => {}
-            _ => return Err(io::ErrorKind::NotFound.into()),
+            ("blockdev" | "dmidecode" | "smartctl", _) => {}
+            _ => return fake_installation::run(program, arguments, self.has(Fault::CorruptDownload)),
         }
         Ok(prints(""))
     }

@@ -17,7 +17,7 @@ use types::{
     installer::{Install, Report, Step, Task},
 };
 
-use super::fake_machine::{FakeMachine, disk_image};
+use super::{fake_installation::disk_image, fake_machine::FakeMachine};
 use crate::{
     controller::{Answer, Call, Controller, is_final},
     discovery,

@@ -30,7 +30,7 @@ fn a_cleaning_tells_what_has_happened_to_the_drives() {
         let mut image = Image::discovery(&machine, ID.parse().unwrap(), true).unwrap();
         let cleaned = (0..10).find_map(|_| match image.go_on() {
             Request::Controller(Call::Cleaned(cleaned), _) => Some(cleaned),
-            Request::Controller(_, answer) => answer.send(Ok(Some(Action::Reset(Reset {})))).ok().and(None),
+            Request::Controller(_, answer) => answer.send(Ok(Some(Action::Reset(Reset::default())))).ok().and(None),
             _ => None,
         });
         let cleaned = cleaned.unwrap();

@@ -35,6 +35,7 @@ pub(super) fn tenant_view(
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
             configs_synced: sync(pending.is_none()),
             pending_updates: unapproved_updates(record).map(|(_, what)| what.to_owned()).collect(),
+            system_disk: None,
         }),
         network_config_version: instance.desired_instance_version.to_string(),
         config_version: instance.config_version.to_string(),

@@ -114,8 +114,12 @@ mod tests {
     }
 
     fn wiped(known: &mut KnownDisks, serials: &[&str]) -> Vec<WipeResult> {
-        let wipe =
-            |disk| DiskWipe { disk: Some(disk), method: "overwrite".into(), verified_samples: 1, error: String::new() };
+        let wipe = |disk| DiskWipe {
+            disk: Some(disk),
+            method: "overwrite".into(),
+            verified_samples: 1,
+            ..DiskWipe::default()
+        };
         let report: Vec<_> = disks(serials).into_iter().map(wipe).collect();
         known.judge(&report, |_| true).iter().map(|outcome| outcome.result).collect()
     }

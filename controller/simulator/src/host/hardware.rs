@@ -30,7 +30,7 @@ pub fn wipe_report(machine: &MachineId) -> WipeReport {
         disk: Some(disk),
         method: "simulated".to_owned(),
         verified_samples: 16,
-        error: String::new(),
+        ..DiskWipe::default()
     };
     WipeReport {
         disks: inventory(machine, "", "").inventory.unwrap_or_default().disks.into_iter().map(wiped).collect(),

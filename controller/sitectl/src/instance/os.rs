@@ -123,7 +123,7 @@ impl OsArgs {
             (None, Some(former)) => former.sha256.clone(),
             (None, None) => return Err("--image needs --sha256: `sha256sum IMAGE` prints it".to_owned()),
         };
-        Ok(forge::DiskImage { url, sha256 })
+        Ok(forge::DiskImage { url, sha256, ..Default::default() })
     }
 }
 
@@ -184,7 +184,11 @@ mod tests {
 
     #[test]
     fn an_image_keeps_what_the_options_do_not_correct() {
-        let image = |url: &str, digit: &str| forge::DiskImage { url: url.into(), sha256: digit.repeat(64) };
+        let image = |url: &str, digit: &str| forge::DiskImage {
+            url: url.into(),
+            sha256: digit.repeat(64),
+            ..Default::default()
+        };
         let former = Variant::Image(image("http://***@a.example/os", "1"));
         let checksum = OsArgs { sha256: Some("2".repeat(64)), ..OsArgs::default() };
         let url = OsArgs { image: Some(" http://b.example/os ".into()), ..OsArgs::default() };

@@ -37,6 +37,7 @@ impl Forge for ForgeService {
             rust_version: env!("CARGO_PKG_RUST_VERSION").to_owned(),
             runtime_config: request.get_ref().display_config.then(|| self.runtime_config()),
             reads_os_images: true,
+            reads_image_options: true,
             ..Default::default()
         }))
     }

@@ -10,7 +10,7 @@ pub(super) fn task_to_proto(work: Option<(WorkOrder, ScoutTask)>) -> forge::Forg
     let (legacy, action) = match work {
         None => (LegacyAction::Noop, Action::Noop(control::Noop {})),
         Some((_, ScoutTask::Discover)) => (LegacyAction::Discovery, Action::Discovery(control::Discovery {})),
-        Some((_, ScoutTask::Clean)) => (LegacyAction::Reset, Action::Reset(control::Reset {})),
+        Some((_, ScoutTask::Clean)) => (LegacyAction::Reset, Action::Reset(control::Reset::default())),
         Some((_, ScoutTask::Measure)) => (LegacyAction::Measure, Action::Measure(control::Measure {})),
         Some((_, ScoutTask::Retry)) => (LegacyAction::Retry, Action::Retry(control::Retry {})),
         Some((order, ScoutTask::Validate)) => {

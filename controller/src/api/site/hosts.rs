@@ -84,7 +84,7 @@ pub(super) fn history_to_proto(
         reason: line.reason,
         snapshot: line.snapshot.filter(|_| with_snapshots).unwrap_or_default(),
     });
-    site::HostHistory { transitions: transitions.collect(), acts: audit_events_to_proto(events) }
+    site::HostHistory { transitions: transitions.collect(), acts: audit_events_to_proto(events), cycles: Vec::new() }
 }
 
 pub(super) fn deleted_hosts_to_proto(hosts: Vec<(DeletedHost, Option<AuditEvent>)>) -> site::DeletedHosts {

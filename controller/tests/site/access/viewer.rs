@@ -111,6 +111,7 @@ async fn rent_hosts(operator: &Channel) -> Vec<String> {
     let image = forge::DiskImage {
         url: format!("https://user:{SECRET}@images.example/{SECRET}/os.raw?signature={SECRET}"),
         sha256: "ab".repeat(32),
+        ..forge::DiskImage::default()
     };
     let script = forge::InlineIpxe { ipxe_script: format!("#!ipxe\necho {SECRET}") };
     let mut ids = Vec::new();

@@ -38,7 +38,7 @@ fn inventory(n: usize, disks: &[&str], gpus: usize) -> forge::MachineDiscoveryIn
 
 fn wiped(serial: &str) -> DiskWipe {
     let method = "nvme-sanitize-crypto".into();
-    DiskWipe { disk: Some(disk(serial)), method, verified_samples: 64, error: String::new() }
+    DiskWipe { disk: Some(disk(serial)), method, verified_samples: 64, ..DiskWipe::default() }
 }
 
 /// The first host's report of a cleaning that its image takes for a success.

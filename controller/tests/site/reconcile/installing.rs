@@ -25,7 +25,14 @@ const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBA
 type Os = forge::InstanceOperatingSystemConfig;
 
 fn image(url: &str, sha256: &str) -> Os {
-    Os { variant: Some(Variant::Image(forge::DiskImage { url: url.into(), sha256: sha256.into() })), ..Os::default() }
+    Os {
+        variant: Some(Variant::Image(forge::DiskImage {
+            url: url.into(),
+            sha256: sha256.into(),
+            ..Default::default()
+        })),
+        ..Os::default()
+    }
 }
 
 fn good_image() -> Os {

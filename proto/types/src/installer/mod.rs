@@ -4,15 +4,23 @@
 //! A request that gets no response, 429 or a status from 500 on is repeated; every report may be sent twice. 409 means
 //! that the report does not belong to the current task, so the image asks for its task again.
 
+mod disk_choice;
+mod setup;
+
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::{
+    disk_choice::{DiskChoice, DiskChoiceError},
+    setup::{Checksum, Order, Port, Reported, Seed, Setup, SystemDisk},
+};
+
 /// `GET` returns the host's iPXE script.
 pub const SCRIPT_PATH: &str = "/latest/ipxe";
-/// `GET` returns a [`Task`].
+/// `GET` returns a [`Task`], in an [`Order`].
 pub const TASK_PATH: &str = "/latest/boot/task";
-/// `POST` takes a [`Report`].
+/// `POST` takes a [`Report`], in a [`Reported`].
 pub const REPORT_PATH: &str = "/latest/boot/report";
 /// `POST` says that the installed system is up.
 pub const PHONE_HOME_PATH: &str = "/latest/meta-data/phone_home";
@@ -42,7 +50,8 @@ pub struct Install {
     pub attempt: u64,
     /// `http` or `https`. It can hold credentials, so it must not be logged.
     pub url: String,
-    /// SHA-256 of the file as it is downloaded: 64 lowercase hex digits.
+    /// SHA-256 of the file as it is downloaded: 64 lowercase hex digits. Empty if the installation needs an image that
+    /// reads [`Setup`]: any other then fails before it writes.
     pub sha256: String,
 }
 
@@ -110,7 +119,7 @@ pub enum Step {
 pub enum FailureCause {
     /// The URL gives no file, or not all of it.
     Download,
-    /// The file has another SHA-256.
+    /// The file has another checksum.
     Checksum,
     /// The file is no disk image that can be installed.
     InvalidImage,
