@@ -19,11 +19,15 @@ const BLOCK_BYTES: u64 = BLOCK as u64;
 /// The first block, the last one, and one in each of so many equal parts are sampled.
 const PARTS: u64 = 126;
 const OVERWRITE_CHUNK: usize = 4 << 20;
+/// So much of each end of a blank volume is zeros. Partition tables and the signatures of file systems lie there.
+const END_BYTES: u64 = 1 << 20;
 
 /// An open volume.
 pub(crate) struct Blocks {
     file: File,
     volume: Volume,
+    /// Otherwise it is a plain file, of a fake machine.
+    is_device: bool,
 }
 
 /// Markers that were written to a volume and read back.
@@ -39,7 +43,7 @@ impl Blocks {
         let is_device = fs::metadata(&path).is_ok_and(|file| file.file_type().is_block_device());
         let flags = if is_device { OFlags::DIRECT.bits().cast_signed() } else { 0 };
         let file = OpenOptions::new().read(true).write(write).custom_flags(flags).open(&path);
-        Ok(Self { file: file.with_context(|| format!("cannot open {name}"))?, volume: volume.clone() })
+        Ok(Self { file: file.with_context(|| format!("cannot open {name}"))?, volume: volume.clone(), is_device })
     }
 
     pub(crate) fn read_samples(&self) -> Result<()> {
@@ -64,6 +68,11 @@ impl Blocks {
         Ok(markers)
     }
 
+    /// Whether the first of the markers is here.
+    pub(crate) fn has(&self, markers: &Markers) -> Result<bool> {
+        Ok(self.read(0)?.starts_with(&markers.pattern))
+    }
+
     /// Checks that no part of a marker is left; returns the number of samples.
     pub(crate) fn verify_erased(&self, markers: &Markers) -> Result<u32> {
         for offset in &markers.offsets {
@@ -73,15 +82,32 @@ impl Blocks {
         Ok(u32::try_from(markers.offsets.len())?)
     }
 
-    /// Writes zeros over the whole volume.
-    pub(crate) fn overwrite(&self) -> Result<()> {
+    /// Writes zeros over the whole volume, and tells the size of each part that is `written`.
+    pub(crate) fn overwrite(&self, mut written: impl FnMut(u64) -> Result<()>) -> Result<()> {
         let mut storage = Vec::new();
         let zeros = aligned(&mut storage, OVERWRITE_CHUNK);
         for offset in (0..self.volume.bytes).step_by(OVERWRITE_CHUNK) {
             let left = usize::try_from(self.volume.bytes - offset).unwrap_or(usize::MAX);
-            self.write(&zeros[..left.min(OVERWRITE_CHUNK)], offset)?;
+            let part = &zeros[..left.min(OVERWRITE_CHUNK)];
+            self.write(part, offset)?;
+            written(part.len() as u64)?;
         }
         self.flush()
+    }
+
+    /// Writes zeros over the first and the last MiB, and reads them back.
+    pub(crate) fn blank_ends(&self) -> Result<()> {
+        let (name, length) = (&self.volume.name, self.volume.bytes.min(END_BYTES));
+        let mut storage = Vec::new();
+        let end = aligned(&mut storage, usize::try_from(length)?);
+        for offset in [0, self.volume.bytes - length] {
+            self.write(end, offset)?;
+            self.flush()?;
+            self.file.read_exact_at(end, offset).with_context(|| format!("cannot read {name} at byte {offset}"))?;
+            let is_zero = end.chunks(BLOCK).all(|block| *block == [0; BLOCK][..block.len()]);
+            ensure!(is_zero, "{name} does not keep what is written at byte {offset}");
+        }
+        Ok(())
     }
 
     fn read(&self, offset: u64) -> Result<Vec<u8>> {
@@ -99,6 +125,9 @@ impl Blocks {
     }
 
     fn flush(&self) -> Result<()> {
+        if !self.is_device {
+            return Ok(());
+        }
         self.file.sync_all().with_context(|| format!("cannot flush {}", self.volume.name))
     }
 }

@@ -2,14 +2,17 @@
 
 use std::{
     fs,
-    sync::mpsc::{self, RecvTimeoutError},
+    panic::{AssertUnwindSafe, catch_unwind},
     thread,
     time::Duration,
 };
 
 use anyhow::{Context, Result};
 use data_encoding::HEXLOWER;
-use proto::forge::{self, forge_agent_control_response::Action, forge_client::ForgeClient};
+use proto::{
+    forge::{self, forge_agent_control_response::Action, forge_client::ForgeClient},
+    hardware,
+};
 use sha2::{Digest, Sha256};
 use tokio::runtime::Runtime;
 use tonic::{
@@ -22,12 +25,13 @@ use types::MachineId;
 
 use crate::{
     arguments::Admin,
-    blocking::finish,
     http,
     machine::{Machine, RUN},
 };
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
+/// Nothing depends on a status, so it must not hold up the next call.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before a failed call is repeated.
 pub(crate) const RETRY_SECS: u64 = 5;
 /// The longest pause between polls. After a task it is shorter, as the next one tends to follow soon.
@@ -51,6 +55,8 @@ pub enum Call {
     Validated(forge::MachineValidationCompletedRequest),
     /// A fault, for people.
     Error(String),
+    /// The progress of its wipes, and the new lines of its console.
+    Status(Box<hardware::ImageStatus>),
 }
 
 /// The response to a [`Call`]. Only that to [`Call::Task`] has an action.
@@ -84,6 +90,10 @@ impl Call {
                 let request = forge::ForgeScoutErrorReport { machine_id, machine_interface_id: None, error };
                 client.report_forge_scout_error(request).await.map(drop)
             }
+            Self::Status(status) => client
+                .report_image_status(forge::ImageStatusRequest { machine_id, status: Some(*status) })
+                .await
+                .map(drop),
         }
         .map(|()| None)
     }
@@ -96,18 +106,9 @@ pub(crate) trait Controller {
     /// Waits before the next call.
     async fn pause(&mut self, seconds: u64);
 
-    /// Runs a wipe; `None` if it crashes. It can take hours, so the polls go on as a sign of life.
+    /// Runs the part of a wipe between two polls; `None` if it crashes.
     async fn await_wipe<T: Send>(&mut self, wipe: impl FnOnce() -> T + Send) -> Option<T> {
-        let (sender, receiver) = mpsc::channel();
-        thread::scope(|scope| {
-            scope.spawn(move || sender.send(wipe()));
-            loop {
-                match receiver.recv_timeout(Duration::from_secs(POLL_SECS)) {
-                    Err(RecvTimeoutError::Timeout) => drop(finish(self.call(Call::Task))),
-                    result => break result.ok(),
-                }
-            }
-        })
+        catch_unwind(AssertUnwindSafe(wipe)).ok()
     }
 }
 
@@ -149,7 +150,14 @@ pub(crate) struct Connection {
 impl Connection {
     /// Waits for the site as long as it takes. `None` if only a new boot helps: the CA or the token is out of date.
     pub(crate) fn enrol(machine: &Machine, admin: &Admin) -> Result<Option<Self>> {
-        let Some(sha256) = &admin.ca_sha256 else { return Self::new(admin, None).map(Some) };
+        let Some(sha256) = &admin.ca_sha256 else {
+            // Whatever the response is, it has the time.
+            let response = http::request(machine, &format!("{}/ca.pem", admin.boot), None);
+            if let Some(response) = machine.logged("get the time", response) {
+                response.set_clock(machine);
+            }
+            return Self::new(admin, None).map(Some);
+        };
         let Some(ca) = fetch_ca(machine, &admin.boot, sha256) else { return Ok(None) };
         let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(ca));
         let mut anonymous = Self::new(admin, Some(tls.clone()))?;
@@ -184,7 +192,7 @@ impl Connection {
                 value.set_sensitive(true);
                 request.metadata_mut().insert_bin(key, value);
             }
-            match self.with_client(async |mut client| client.renew_machine_certificate(request).await) {
+            match self.with_client(CALL_TIMEOUT, async |mut client| client.renew_machine_certificate(request).await) {
                 Ok(response) => return response.into_inner().machine_certificate,
                 Err(status) => {
                     machine.log(format_args!("cannot enrol: {}", describe(&status)));
@@ -199,12 +207,13 @@ impl Connection {
 
     fn with_client<T>(
         &mut self,
+        limit: Duration,
         call: impl AsyncFnOnce(ForgeClient<Channel>) -> Result<T, Status>,
     ) -> Result<T, Status> {
         let (endpoint, channel) = (&self.endpoint, &mut self.channel);
         let result = self.runtime.block_on(async {
             let client = ForgeClient::new(channel.get_or_insert_with(|| endpoint.connect_lazy()).clone());
-            let response = tokio::time::timeout(CALL_TIMEOUT, call(client)).await;
+            let response = tokio::time::timeout(limit, call(client)).await;
             response.unwrap_or_else(|_| Err(Status::deadline_exceeded("no response")))
         });
         if result.is_err() {
@@ -217,7 +226,8 @@ impl Connection {
 impl Controller for Connection {
     async fn call(&mut self, call: Call) -> Answer {
         let id = self.id.clone();
-        self.with_client(async |client| call.send(client, &id).await)
+        let limit = if matches!(call, Call::Status(_)) { STATUS_TIMEOUT } else { CALL_TIMEOUT };
+        self.with_client(limit, async |client| call.send(client, &id).await)
     }
 
     async fn pause(&mut self, seconds: u64) {

@@ -1,6 +1,6 @@
 //! The image on the admin network: reports the boot, and carries out the controller's tasks.
 
-use std::fs;
+use std::{fs, time::Duration};
 
 use proto::{
     forge::{
@@ -8,15 +8,18 @@ use proto::{
         forge_agent_control_response::Action,
         machine_cleanup_info::{CleanupResult, CleanupStepResult},
     },
-    hardware::WipeReport,
+    hardware::{DiskWipe, ImageStatus, WipeOrder, WipeProgress, WipeReport},
+    machine_discovery::DiscoveryInfo,
 };
+use tonic::Code;
 use types::MachineId;
 
 use crate::{
     controller::{Call, Controller, POLL_SECS, RETRY_SECS, describe, is_denied, is_distrusted, is_final},
-    disks, inventory,
+    disks, firmware, inventory,
     machine::{Machine, RUN, shortened},
-    pci, validation, wipe,
+    pci, validation,
+    wipe::Wipes,
 };
 
 /// After so many denied polls since the last answer, the host restarts to get a new token.
@@ -25,7 +28,8 @@ const MAX_ERROR_BYTES: usize = 1000;
 
 /// Works until the controller no longer accepts this image's certificate.
 pub(crate) async fn serve(machine: &Machine, controller: &mut impl Controller, id: &MachineId) {
-    let mut session = Session { machine, controller, id, reported_disks: Vec::new() };
+    let mut session =
+        Session { machine, controller, id, reported_disks: Vec::new(), reported: None, status_failure: None };
     session.announce().await;
     let (mut idle_polls, mut denied_polls) = (0, 0);
     while denied_polls < MAX_DENIED_POLLS {
@@ -33,6 +37,7 @@ pub(crate) async fn serve(machine: &Machine, controller: &mut impl Controller, i
             Ok(task) => {
                 denied_polls = 0;
                 idle_polls = if session.carry_out(task).await { 0 } else { idle_polls + 1 };
+                session.send_status(Vec::new()).await;
                 session.controller.pause((1 + idle_polls / 4).min(POLL_SECS)).await;
             }
             Err(status) => {
@@ -52,6 +57,10 @@ struct Session<'a, C> {
     id: &'a MachineId,
     /// The fingerprint of the disks in the last inventory.
     reported_disks: Vec<String>,
+    /// The last inventory, if the controller has accepted it.
+    reported: Option<DiscoveryInfo>,
+    /// Why the last status has failed.
+    status_failure: Option<Code>,
 }
 
 impl<C: Controller> Session<'_, C> {
@@ -71,9 +80,15 @@ impl<C: Controller> Session<'_, C> {
     async fn carry_out(&mut self, task: Option<Action>) -> bool {
         match task {
             Some(Action::Discovery(_)) => self.send_inventory().await && self.deliver(&Call::Discovered).await,
-            Some(Action::Reset(_)) => {
+            Some(Action::Reset(reset)) => {
                 self.send_inventory().await;
-                let report = Call::Cleaned(Box::new(self.clean().await));
+                let report = Call::Cleaned(Box::new(self.clean(reset.order.unwrap_or_default()).await));
+                // A wipe can change sizes and sector sizes.
+                let inventory = self.take_inventory();
+                if self.reported.as_ref() != Some(&inventory) {
+                    self.report(inventory).await;
+                }
+                self.send_status(Vec::new()).await;
                 self.deliver(&report).await
             }
             Some(Action::MachineValidation(run)) => {
@@ -103,19 +118,63 @@ impl<C: Controller> Session<'_, C> {
 
     async fn send_inventory(&mut self) -> bool {
         disks::settle(self.machine);
-        self.reported_disks = disks::fingerprint(self.machine);
-        self.deliver(&Call::Inventory(Box::new(forge::MachineDiscoveryInfo {
-            machine_id: Some(self.id.into()),
-            discovery_data: Some(forge::machine_discovery_info::DiscoveryData::Info(inventory::collect(self.machine))),
-            ..Default::default()
-        })))
-        .await
+        let inventory = self.take_inventory();
+        self.report(inventory).await
     }
 
-    /// Wipes all disks.
-    async fn clean(&mut self) -> forge::MachineCleanupInfo {
+    fn take_inventory(&mut self) -> DiscoveryInfo {
+        self.reported_disks = disks::fingerprint(self.machine);
+        inventory::collect(self.machine)
+    }
+
+    async fn report(&mut self, inventory: DiscoveryInfo) -> bool {
+        let report = Call::Inventory(Box::new(forge::MachineDiscoveryInfo {
+            machine_id: Some(self.id.into()),
+            discovery_data: Some(forge::machine_discovery_info::DiscoveryData::Info(inventory.clone())),
+            ..Default::default()
+        }));
+        self.reported = self.deliver(&report).await.then_some(inventory);
+        self.reported.is_some()
+    }
+
+    /// Tries once to send the progress and the new lines of the log, if there are any.
+    async fn send_status(&mut self, wiping: Vec<WipeProgress>) {
+        let (log, receipt) = self.machine.unsent_log.oldest(usize::MAX);
+        if log.is_empty() && wiping.is_empty() {
+            return;
+        }
+        let failure = self.controller.call(Call::Status(Box::new(ImageStatus { wiping, log }))).await.err();
+        let code = failure.as_ref().map(tonic::Status::code);
+        // Lines that the controller will never take must not keep later ones from it.
+        if matches!(code, None | Some(Code::InvalidArgument | Code::Unimplemented)) {
+            self.machine.unsent_log.confirm(receipt);
+        }
+        if let Some(status) = failure.filter(|_| code != self.status_failure) {
+            self.machine.log(format_args!("cannot send the status: {}", describe(&status)));
+        }
+        self.status_failure = code;
+    }
+
+    /// Wipes all disks; `None` if that crashes. It can take hours, so the polls go on as a sign of life.
+    async fn wipe(&mut self, order: WipeOrder) -> Option<Vec<DiskWipe>> {
+        let (mut wipes, mut secs) = (Wipes::new(self.machine, order), 1);
+        loop {
+            if let Some(results) = self.controller.await_wipe(|| wipes.go_on(Duration::from_secs(secs))).await? {
+                return Some(results);
+            }
+            if let Err(status) = self.controller.call(Call::Task).await {
+                self.machine.log(format_args!("a poll has failed: {}", describe(&status)));
+            }
+            self.send_status(wipes.progress()).await;
+            secs = (secs * 2).min(POLL_SECS);
+        }
+    }
+
+    /// Removes what a tenant has left on the disks and in the firmware.
+    async fn clean(&mut self, order: WipeOrder) -> forge::MachineCleanupInfo {
         let machine = self.machine;
-        let wiped = self.controller.await_wipe(|| wipe::all(machine)).await;
+        let wiped = self.wipe(order).await;
+        firmware::clean(machine);
         let hidden = pci::storage_without_driver(machine);
         let failed =
             !hidden.is_empty() || wiped.as_ref().is_none_or(|disks| disks.iter().any(|disk| !disk.error.is_empty()));
@@ -155,7 +214,7 @@ mod tests {
     use crate::{
         blocking::finish,
         controller::Answer,
-        fake::{Host, ID, fails},
+        fake::{Host, ID, fails, prints},
     };
 
     /// Gives out its tasks, and then denies all polls.
@@ -164,6 +223,8 @@ mod tests {
         tasks: VecDeque<Result<Action, Status>>,
         /// The responses to the first results of a cleaning.
         refusals: Vec<Status>,
+        /// The response to each status.
+        status_refusal: Option<Status>,
         accepted: Vec<Call>,
     }
 
@@ -177,6 +238,9 @@ mod tests {
             {
                 return Err(status);
             }
+            if let (Call::Status(_), Some(status)) = (&call, &self.status_refusal) {
+                return Err(status.clone());
+            }
             self.accepted.push(call);
             Ok(None)
         }
@@ -184,12 +248,34 @@ mod tests {
         async fn pause(&mut self, _: u64) {}
     }
 
-    /// The kinds of the accepted reports, and the reports.
-    fn served(host: &Host, tasks: Vec<Result<Action, Status>>, refusals: Vec<Status>) -> (String, Vec<Call>) {
-        let mut controller = Scripted { tasks: tasks.into(), refusals, ..Default::default() };
-        finish(serve(&host.machine(|_| fails(1, "unsupported")), &mut controller, &ID.parse().unwrap()));
+    fn kinds(reports: &[Call]) -> String {
         let kind = |report: &Call| format!("{report:?}").split('(').next().unwrap().to_owned();
-        (controller.accepted.iter().map(kind).collect::<Vec<_>>().join(" "), controller.accepted)
+        reports.iter().map(kind).collect::<Vec<_>>().join(" ")
+    }
+
+    fn accepted(machine: &Machine, mut controller: Scripted) -> Vec<Call> {
+        finish(serve(machine, &mut controller, &ID.parse().unwrap()));
+        controller.accepted
+    }
+
+    /// The kinds of the accepted reports, and the reports, without statuses.
+    fn served(host: &Host, tasks: Vec<Result<Action, Status>>, refusals: Vec<Status>) -> (String, Vec<Call>) {
+        let controller = Scripted { tasks: tasks.into(), refusals, ..Default::default() };
+        let mut reports = accepted(&host.machine(|_| fails(1, "unsupported")), controller);
+        reports.retain(|report| !matches!(report, Call::Status(_)));
+        (kinds(&reports), reports)
+    }
+
+    fn ordering(tasks: impl IntoIterator<Item = Action>) -> Scripted {
+        Scripted { tasks: tasks.into_iter().map(Ok).collect(), ..Default::default() }
+    }
+
+    fn reset(stall_secs: u32) -> Action {
+        Action::Reset(task::Reset { order: Some(WipeOrder { stall_secs, ..Default::default() }) })
+    }
+
+    fn statuses(reports: &[Call]) -> impl Iterator<Item = &ImageStatus> {
+        reports.iter().filter_map(|report| if let Call::Status(status) = report { Some(&**status) } else { None })
     }
 
     fn host() -> Host {
@@ -252,5 +338,69 @@ mod tests {
         let Some(Call::Cleaned(cleaned)) = reports.last() else { panic!() };
         assert_eq!(cleaned.result(), CleanupResult::Error);
         assert!(cleaned.hdd.as_ref().unwrap().message.contains("0000:18:00.0"));
+    }
+
+    #[test]
+    fn the_log_is_sent_once_and_before_the_result_and_has_the_errors_of_programs() {
+        let tasks = [reset(0), Action::Noop(task::Noop {})];
+        let reports = accepted(&host().machine(|_| fails(1, "unsupported")), ordering(tasks));
+        assert_eq!(kinds(&reports), "Inventory Booted Inventory Status Cleaned");
+        let log = statuses(&reports).next().unwrap().log.join("\n");
+        for program in ["dmidecode", "sg_turs", "sg_sanitize", "efibootmgr", "hwclock"] {
+            assert!(log.contains(&format!("{program} ended with status 1: unsupported")), "{program}: {log}");
+        }
+    }
+
+    #[test]
+    fn a_controller_that_takes_no_status_changes_nothing() {
+        for refusal in [Status::unimplemented(""), Status::unavailable(""), Status::permission_denied("")] {
+            let controller = Scripted { status_refusal: Some(refusal), ..ordering([reset(0), reset(0)]) };
+            let reports = accepted(&host().machine(|_| fails(1, "")), controller);
+            assert_eq!(kinds(&reports), "Inventory Booted Inventory Cleaned Inventory Cleaned");
+        }
+    }
+
+    #[test]
+    fn a_disk_that_hangs_shows_in_the_status_and_fails_alone() {
+        let host = host();
+        host.scsi("sdb", "HANGS");
+        host.hang_at("--crypto --early /dev/sdb");
+        let reports = accepted(&host.machine(|_| fails(1, "")), ordering([reset(3)]));
+        let mut wiping = statuses(&reports).flat_map(|status| &status.wiping);
+        assert!(
+            wiping.any(|disk| disk.disk.as_ref().unwrap().serial == "HANGS" && disk.method == "scsi-sanitize-crypto")
+        );
+        assert!(statuses(&reports).last().unwrap().wiping.is_empty());
+        let Some(Call::Cleaned(cleaned)) = reports.last() else { panic!() };
+        let errors: Vec<_> = cleaned.wipe.as_ref().unwrap().disks.iter().map(|disk| disk.error.as_str()).collect();
+        assert_eq!(errors, ["", "has made no progress for 3 s: the drive does not respond"]);
+    }
+
+    #[test]
+    fn tasks_follow_each_other_in_one_boot_and_a_changed_inventory_precedes_the_result() {
+        let host = host();
+        host.write("sys/block/sda/device/sas_address", "0x5000c500");
+        host.write("sys/block/sda/queue/logical_block_size", "4096");
+        let drive = host.clone();
+        let machine = host.machine(move |line| match line.split(' ').take(2).collect::<Vec<_>>()[..] {
+            ["sg_readcap", _] => prints("   Logical block length=4096 bytes"),
+            ["sg_format", "--format"] => {
+                drive.write("sys/block/sda/queue/logical_block_size", "512");
+                prints("")
+            }
+            _ => prints(""),
+        });
+        let validate = Action::MachineValidation(task::MachineValidation::default());
+        let tasks = [validate.clone(), reset(0), validate, Action::Discovery(task::Discovery {}), reset(0)];
+        let mut reports = accepted(&machine, ordering(tasks));
+        reports.retain(|report| !matches!(report, Call::Status(_)));
+        let expected = "Validated Inventory Inventory Cleaned Validated Inventory Discovered Inventory Cleaned";
+        assert_eq!(kinds(&reports[2..]), expected);
+        assert!(format!("{:?}", reports[4]).contains("sector_bytes: 512"));
+        assert!(reports.iter().all(|report| match report {
+            Call::Validated(result) => result.machine_validation_error.is_none(),
+            Call::Cleaned(result) => result.result() == CleanupResult::Ok,
+            _ => true,
+        }));
     }
 }

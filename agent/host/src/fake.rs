@@ -5,6 +5,7 @@ use std::{
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     sync::{Arc, Mutex},
+    thread,
     time::Duration,
 };
 
@@ -23,6 +24,7 @@ const OLD_DATA: &[u8; 8] = b"TENANT!!";
 pub(crate) struct Host {
     root: Arc<TempDir>,
     commands: Arc<Mutex<Vec<String>>>,
+    hanging: Arc<Mutex<Option<String>>>,
 }
 
 struct Programs<F> {
@@ -34,16 +36,24 @@ impl<F: FnMut(&str) -> Output + Send> System for Programs<F> {
     fn run(&self, program: &str, arguments: &[&str]) -> io::Result<Output> {
         let line = format!("{program} {}", arguments.join(" ")).replace(self.host.root.path().to_str().unwrap(), "");
         self.host.commands.lock().unwrap().push(line.clone());
+        while self.host.hanging.lock().unwrap().as_ref().is_some_and(|part| line.contains(part)) {
+            thread::park();
+        }
         let mut respond = self.respond.lock().unwrap();
         Ok((*respond)(&line))
     }
 
     fn pause(&self, _: Duration) {}
+
+    /// So that only a test that fails shows it.
+    fn log(&self, message: &str) {
+        println!("{message}");
+    }
 }
 
 impl Host {
     pub(crate) fn new() -> Self {
-        let host = Self { root: Arc::new(TempDir::new().unwrap()), commands: Arc::default() };
+        let host = Self { root: Arc::new(TempDir::new().unwrap()), commands: Arc::default(), hanging: Arc::default() };
         fs::create_dir(host.path("run")).unwrap();
         host
     }
@@ -51,6 +61,11 @@ impl Host {
     /// `respond` gets each command line, with paths as on a real host.
     pub(crate) fn machine(&self, respond: impl FnMut(&str) -> Output + Send + 'static) -> Machine {
         Machine::new(self.path(""), Box::new(Programs { host: self.clone(), respond: Mutex::new(respond) }))
+    }
+
+    /// A command line that contains `part` never ends, as with a process that cannot be killed.
+    pub(crate) fn hang_at(&self, part: &str) {
+        *self.hanging.lock().unwrap() = Some(part.to_owned());
     }
 
     /// The command lines so far that contain `part`.

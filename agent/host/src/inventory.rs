@@ -9,7 +9,7 @@ use proto::{
 
 use crate::{
     disks::{self, MAX_TEXT_BYTES},
-    machine::{Machine, shortened},
+    machine::{Machine, QUERY_SECS, shortened},
     pci,
 };
 
@@ -19,7 +19,7 @@ const GPU_VENDORS: [&str; 3] = ["10de", "1002", "8086"];
 pub(crate) fn collect(machine: &Machine) -> DiscoveryInfo {
     let dmi = |name: &str| shortened(&machine.text(format!("sys/class/dmi/id/{name}")), MAX_TEXT_BYTES);
     let (devices, names) = (pci::devices(machine), machine.text("usr/share/misc/pci.ids"));
-    let modules = machine.run("dmidecode", &["--type", "17"]).ok().and_then(|text| installed_memory(&text));
+    let modules = dmidecode(machine, &["--type", "17"]).and_then(|text| installed_memory(&text));
     let inventory = Inventory {
         processors: processors(machine),
         memory_bytes: modules.or_else(|| machine.memory("MemTotal")).unwrap_or(0),
@@ -57,6 +57,10 @@ pub(crate) fn collect(machine: &Machine) -> DiscoveryInfo {
     }
 }
 
+fn dmidecode(machine: &Machine, arguments: &[&str]) -> Option<String> {
+    machine.logged("read the DMI tables", machine.run_within(QUERY_SECS, "dmidecode", arguments))
+}
+
 /// Display controllers, and processing accelerators such as AMD's Instinct.
 fn is_gpu(device: &pci::Device) -> bool {
     (device.class.starts_with("03") || device.class == "1200") && GPU_VENDORS.contains(&device.vendor.as_str())
@@ -90,7 +94,7 @@ fn processors(machine: &Machine) -> Vec<Processor> {
     let info = machine.text("proc/cpuinfo");
     let named = info.lines().find_map(|line| Some(line.strip_prefix("model name")?.split_once(':')?.1.to_owned()));
     // On ARM only the firmware knows the name.
-    let model = named.or_else(|| machine.run("dmidecode", &["--string", "processor-version"]).ok()).unwrap_or_default();
+    let model = named.or_else(|| dmidecode(machine, &["--string", "processor-version"])).unwrap_or_default();
     let model = shortened(model.lines().next().unwrap_or_default(), MAX_TEXT_BYTES);
     let processor = |(cores, threads): (BTreeSet<String>, u32)| Processor {
         model: model.clone(),

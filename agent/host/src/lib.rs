@@ -1,4 +1,4 @@
-//! The work of `host-agent`, the program of the discovery image. See `docs/discovery-image.md`.
+//! The work of `host-agent`, the program of the discovery image. See `docs/discovery-image.md` and `docs/wipes.md`.
 //!
 //! On the admin network it works for the controller (`discovery`): inventory, wipe and validation. On a tenant's network
 //! it works through the DPU's metadata service (`installer`). It does nothing without the kernel arguments of the boot
@@ -12,6 +12,7 @@ mod discovery;
 mod disks;
 #[cfg(test)]
 mod fake;
+mod firmware;
 mod http;
 mod install;
 mod installer;
@@ -19,6 +20,7 @@ mod inventory;
 mod machine;
 mod nvme;
 mod pci;
+mod program;
 #[cfg(feature = "simulated")]
 pub mod simulated;
 mod unsent_log;

@@ -7,16 +7,19 @@ use std::{
     io::{self, Write},
     path::{Path, PathBuf},
     process::{Command, Stdio},
+    sync::Arc,
     thread,
     time::Duration,
 };
 
 use anyhow::{Context, Result, ensure};
 
-use crate::unsent_log::UnsentLog;
+use crate::{program, unsent_log::UnsentLog};
 
 /// Where the agent keeps what has to outlive its process but not the boot. It is in memory.
 pub(crate) const RUN: &str = "run";
+/// The time limit of a program that only asks a device or the firmware.
+pub(crate) const QUERY_SECS: u64 = 120;
 
 /// The result of a program.
 pub(crate) struct Output {
@@ -24,6 +27,16 @@ pub(crate) struct Output {
     pub(crate) status: Option<i32>,
     pub(crate) stdout: Vec<u8>,
     pub(crate) stderr: String,
+}
+
+impl Output {
+    /// What `program` has printed, if it has succeeded. The error has neither arguments nor standard output, as those
+    /// can hold a password.
+    pub(crate) fn success(self, program: &str) -> Result<Vec<u8>> {
+        let ending = self.status.map_or("a signal".to_owned(), |status| format!("status {status}"));
+        ensure!(self.status == Some(0), "{program} ended with {ending}: {}", shortened(&self.stderr, 200));
+        Ok(self.stdout)
+    }
 }
 
 #[cfg(any(test, feature = "simulated"))]
@@ -40,6 +53,16 @@ pub(crate) fn fails(status: i32, stderr: &str) -> Output {
 pub(crate) trait System: Send + Sync {
     fn run(&self, program: &str, arguments: &[&str]) -> io::Result<Output>;
     fn pause(&self, time: Duration);
+
+    /// An error of the kind `TimedOut` if the program does not end in time.
+    fn run_within(&self, _limit: Duration, program: &str, arguments: &[&str]) -> io::Result<Output> {
+        self.run(program, arguments)
+    }
+
+    /// Whether nothing takes time, and each run has to be the same. Such a machine needs no threads.
+    fn is_simulated(&self) -> bool {
+        false
+    }
 
     fn read(&self, file: &Path) -> Option<Vec<u8>> {
         fs::read(file).ok()
@@ -63,22 +86,27 @@ impl System for Linux {
         Ok(Output { status: output.status.code(), stdout: output.stdout, stderr })
     }
 
+    fn run_within(&self, limit: Duration, program: &str, arguments: &[&str]) -> io::Result<Output> {
+        program::run_within(limit, program, arguments)
+    }
+
     fn pause(&self, time: Duration) {
         thread::sleep(time);
     }
 }
 
-/// A root directory and a [`System`].
+/// A root directory and a [`System`]. Its clones are the same machine.
+#[derive(Clone)]
 pub(crate) struct Machine {
     root: PathBuf,
-    system: Box<dyn System>,
+    system: Arc<dyn System>,
     /// The console's lines, for the controller.
-    pub(crate) unsent_log: UnsentLog,
+    pub(crate) unsent_log: Arc<UnsentLog>,
 }
 
 impl Machine {
     pub(crate) fn new(root: PathBuf, system: Box<dyn System>) -> Self {
-        Self { root, system, unsent_log: UnsentLog::default() }
+        Self { root, system: system.into(), unsent_log: Arc::default() }
     }
 
     pub(crate) fn real() -> Self {
@@ -124,15 +152,33 @@ impl Machine {
 
     /// Runs a program that has to succeed, and returns what it prints.
     pub(crate) fn bytes(&self, program: &str, arguments: &[&str]) -> Result<Vec<u8>> {
-        let Output { status, stdout, stderr } = self.output(program, arguments)?;
-        let ending = status.map_or("a signal".to_owned(), |status| format!("status {status}"));
-        ensure!(status == Some(0), "{program} ended with {ending}: {}", shortened(&stderr, 200));
-        Ok(stdout)
+        self.output(program, arguments)?.success(program)
     }
 
     /// [`Self::bytes`] as text.
     pub(crate) fn run(&self, program: &str, arguments: &[&str]) -> Result<String> {
         Ok(String::from_utf8_lossy(&self.bytes(program, arguments)?).into_owned())
+    }
+
+    /// [`Self::output`] with a time limit.
+    pub(crate) fn output_within(&self, seconds: u64, program: &str, arguments: &[&str]) -> Result<Output> {
+        let output = self.system.run_within(Duration::from_secs(seconds), program, arguments);
+        output.with_context(|| format!("cannot run {program}"))
+    }
+
+    /// [`Self::run`] with a time limit.
+    pub(crate) fn run_within(&self, seconds: u64, program: &str, arguments: &[&str]) -> Result<String> {
+        let bytes = self.output_within(seconds, program, arguments)?.success(program)?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Logs the failure of an `action` that the caller can do without.
+    pub(crate) fn logged<T>(&self, action: impl Display, result: Result<T>) -> Option<T> {
+        result.inspect_err(|error| self.log(format_args!("cannot {action}: {error:#}"))).ok()
+    }
+
+    pub(crate) fn is_simulated(&self) -> bool {
+        self.system.is_simulated()
     }
 
     pub(crate) fn pause(&self, seconds: u64) {

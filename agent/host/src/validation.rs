@@ -5,7 +5,7 @@ use anyhow::{Result, ensure};
 use crate::{
     blocks::Blocks,
     disks::{self, Disk},
-    machine::Machine,
+    machine::{Machine, QUERY_SECS, shortened},
     pci,
 };
 
@@ -14,6 +14,7 @@ const SMART_FAILING: i32 = 0b1000;
 
 /// What is wrong with the host; nothing if it passes.
 pub(crate) fn faults(machine: &Machine) -> Vec<String> {
+    disks::settle(machine);
     let mut faults = pci::storage_without_driver(machine);
     for disk in disks::list(machine) {
         if let Err(error) = check(machine, &disk) {
@@ -24,7 +25,14 @@ pub(crate) fn faults(machine: &Machine) -> Vec<String> {
 }
 
 fn check(machine: &Machine, disk: &Disk) -> Result<()> {
-    let status = machine.output("smartctl", &["--health", &machine.device(&disk.name)])?.status;
+    let output = machine.output_within(QUERY_SECS, "smartctl", &["--health", &machine.device(&disk.name)])?;
+    let status = output.status;
+    if let Some(status @ 1..) = status {
+        // It prints its errors on standard output, after three lines about itself.
+        let text = String::from_utf8_lossy(&output.stdout).lines().skip(3).collect::<Vec<_>>().join(" ");
+        let text = shortened(&format!("{} {text}", output.stderr), 300);
+        machine.log(format_args!("disk {} ({}): smartctl ended with status {status}: {text}", disk.serial, disk.name));
+    }
     ensure!(status.is_some_and(|status| status & SMART_FAILING == 0), "fails its SMART health check");
     let volumes = disk.volumes(machine);
     ensure!(!volumes.is_empty(), "has no namespace");

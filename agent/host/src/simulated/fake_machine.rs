@@ -122,17 +122,24 @@ impl System for FakeMachine {
                 // TNVMCAP, and SANICAP with cryptographic erase.
                 return Ok(prints([&[0; 280][..], &DRIVE_BYTES.to_le_bytes(), &[0; 40], &[1], &[0; 3767]].concat()));
             }
+            ("nvme", ["list-ns", ..]) => return Ok(prints(r#"{"nsid_list": [{"nsid": 1}]}"#)),
+            // One LBA format, of 2^9 bytes.
+            ("nvme", ["id-ns", ..]) => return Ok(prints([&[0; 130][..], &[9, 0]].concat())),
             ("nvme", ["sanitize-log", ..]) => return Ok(prints([0xff, 0xff, 1, 0])),
             ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::LyingDrive) => {}
             ("nvme", ["sanitize", drive, ..]) => fs::write(format!("{drive}n1"), [0; VOLUME_BYTES])?,
             ("efibootmgr", _) => return Ok(prints("BootOrder: 0000\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
-            ("blockdev" | "dmidecode" | "smartctl", _) => {}
+            ("blockdev" | "dmidecode" | "hwclock" | "smartctl", _) => {}
             _ => return fake_installation::run(program, arguments, self.has(Fault::CorruptDownload)),
         }
         Ok(prints(""))
     }
 
     fn pause(&self, _: Duration) {}
+
+    fn is_simulated(&self) -> bool {
+        true
+    }
 
     fn read(&self, file: &Path) -> Option<Vec<u8>> {
         self.key(file).map_or_else(|| fs::read(file).ok(), |key| self.files.get(key).map(|text| text.clone().into()))

@@ -52,3 +52,8 @@ impl fmt::Display for Method {
         }
     }
 }
+
+/// A list for a message.
+pub(super) fn names(methods: &[Method]) -> String {
+    methods.iter().map(Method::to_string).collect::<Vec<_>>().join(", ")
+}

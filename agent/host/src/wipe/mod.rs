@@ -1,137 +1,98 @@
-//! Wipes disks: each by the strongest method that it offers and that passes verification.
+//! Wipes disks: each by the strongest method that it offers, that the site accepts, and that passes verification.
+//!
+//! Each disk has a thread, which nobody joins: a drive can hold a thread in the kernel for ever, and the report on the
+//! other disks must not wait for that.
 
 mod ata;
+mod erase;
+mod job;
 mod method;
+mod namespaces;
 mod nvme;
+mod order;
+mod record;
+mod scsi;
 #[cfg(test)]
 mod tests;
 
-use std::thread;
-
-use anyhow::{Context, Result, ensure};
-use proto::hardware::DiskWipe;
-
-use self::method::{Method, Sanitize};
-use crate::{
-    blocks::{Blocks, Markers},
-    disks::{self, Disk, Interface, Volume},
-    machine::{Machine, shortened},
+use std::{
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::mpsc::{self, Receiver, Sender},
+    thread,
+    time::{Duration, Instant},
 };
 
-/// The controller's limit for a disk's error.
-const MAX_ERROR_BYTES: usize = 1024;
+use proto::hardware::{DiskWipe, WipeOrder, WipeProgress};
 
-/// Wipes all disks at once.
-pub(crate) fn all(machine: &Machine) -> Vec<DiskWipe> {
-    let disks = disks::list(machine);
-    thread::scope(|scope| {
-        let threads: Vec<_> = disks.iter().map(|disk| scope.spawn(move || wipe(machine, disk))).collect();
-        let crashed = |disk: &Disk| DiskWipe {
-            disk: Some(disk.describe(machine)),
-            error: "the wipe has crashed".to_owned(),
-            ..Default::default()
+use self::{job::Job, order::Order};
+use crate::{
+    disks::{self, Disk},
+    machine::Machine,
+};
+
+/// How often the disks' time limits are checked.
+const WATCH_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The wipes of all disks in one cleaning.
+pub(crate) struct Wipes {
+    machine: Machine,
+    order: Order,
+    jobs: Vec<Job>,
+    /// Tells that a thread has ended.
+    endings: (Sender<()>, Receiver<()>),
+}
+
+impl Wipes {
+    /// Touches no disk yet.
+    pub(crate) fn new(machine: &Machine, order: WipeOrder) -> Self {
+        Self { machine: machine.clone(), order: order.into(), jobs: Vec::new(), endings: mpsc::channel() }
+    }
+
+    /// Wipes for about `time`. Returns the results once each disk has one, also those that have appeared meanwhile.
+    pub(crate) fn go_on(&mut self, time: Duration) -> Option<Vec<DiskWipe>> {
+        let start = Instant::now();
+        if !disks::is_one_starting(&self.machine) {
+            self.start_new_disks();
+        }
+        loop {
+            self.jobs.iter().for_each(Job::end_if_overdue);
+            if let Some(results) = self.jobs.iter().map(|job| job.record.result()).collect() {
+                disks::settle(&self.machine);
+                if !self.start_new_disks() {
+                    return Some(results);
+                }
+            } else if start.elapsed() >= time {
+                return None;
+            } else {
+                self.endings.1.recv_timeout(WATCH_INTERVAL).ok();
+            }
+        }
+    }
+
+    /// Of the disks that have no result yet.
+    pub(crate) fn progress(&self) -> Vec<WipeProgress> {
+        self.jobs.iter().filter_map(|job| job.record.progress()).collect()
+    }
+
+    /// Returns whether there was one.
+    fn start_new_disks(&mut self) -> bool {
+        let mut disks = disks::list(&self.machine);
+        disks.retain(|disk| !self.jobs.iter().any(|job| job.disk.is_same(disk)));
+        let has_found = !disks.is_empty();
+        disks.into_iter().for_each(|disk| self.start(disk));
+        has_found
+    }
+
+    fn start(&mut self, disk: Disk) {
+        let job = Job::new(&self.machine, disk, &self.order);
+        self.jobs.push(job.clone());
+        let ending = self.endings.0.clone();
+        let work = move || {
+            if catch_unwind(AssertUnwindSafe(|| erase::wipe(&job))).is_err() {
+                job.fail("the wipe has crashed");
+            }
+            ending.send(()).ok();
         };
-        threads.into_iter().zip(&disks).map(|(thread, disk)| thread.join().unwrap_or_else(|_| crashed(disk))).collect()
-    })
-}
-
-fn wipe(machine: &Machine, disk: &Disk) -> DiskWipe {
-    let mut result = DiskWipe { disk: Some(disk.describe(machine)), ..Default::default() };
-    let mut errors = Vec::new();
-    let say = |message: &str| machine.log(format_args!("disk {} ({}): {message}", disk.serial, disk.name));
-    let methods = prepare(machine, disk).unwrap_or_else(|error| {
-        errors.push(format!("{error:#}"));
-        say(&format!("{error:#}"));
-        Vec::new()
-    });
-    for method in methods {
-        result.method = method.to_string();
-        say(&format!("trying {method}"));
-        match erase_and_verify(machine, disk, method) {
-            Ok(verified_samples) => {
-                say(&format!("wiped by {method}, {verified_samples} samples verified"));
-                return DiskWipe { verified_samples, ..result };
-            }
-            Err(error) => {
-                say(&format!("{method}: {error:#}"));
-                errors.push(shortened(&format!("{method}: {error:#}"), 200));
-            }
-        }
-    }
-    DiskWipe { error: shortened(&errors.join("; "), MAX_ERROR_BYTES), ..result }
-}
-
-/// Undoes what an interrupted wipe or a tenant has left. Returns the methods to try, at least one, the strongest first.
-fn prepare(machine: &Machine, disk: &Disk) -> Result<Vec<Method>> {
-    match disk.interface {
-        Interface::Nvme => nvme::prepare(machine, disk),
-        Interface::Sata => ata::prepare(machine, &machine.device(&disk.name)),
-        // A SCSI disk refuses at once what it does not offer, while many cannot list their commands.
-        Interface::Sas | Interface::Scsi => {
-            Ok(Sanitize::offered([true; 3]).map(Method::ScsiSanitize).chain([Method::Overwrite]).collect())
-        }
-        Interface::Virtio | Interface::Other => Ok(vec![Method::Overwrite]),
-    }
-}
-
-/// Returns the number of verified samples.
-fn erase_and_verify(machine: &Machine, disk: &Disk, method: Method) -> Result<u32> {
-    let marked = match mark(machine, disk) {
-        Ok(marked) => marked,
-        // After a failed sanitize, a drive refuses I/O until one succeeds. That one cannot be verified, so another follows.
-        Err(error) => {
-            erase(machine, disk, method).with_context(|| format!("{error:#}"))?;
-            rescan(machine, disk);
-            mark(machine, disk)?
-        }
-    };
-    erase(machine, disk, method)?;
-    if disk.interface == Interface::Sata {
-        ata::check_no_password(machine, &machine.device(&disk.name))?;
-    }
-    let verify = |(volume, markers): &(Volume, Markers)| Blocks::open(machine, volume, false)?.verify_erased(markers);
-    marked.iter().map(verify).sum()
-}
-
-fn mark(machine: &Machine, disk: &Disk) -> Result<Vec<(Volume, Markers)>> {
-    let volumes = disk.volumes(machine);
-    ensure!(!volumes.is_empty(), "has no block device");
-    let mark = |volume: Volume| -> Result<(Volume, Markers)> {
-        let markers = Blocks::open(machine, &volume, true)?.mark()?;
-        Ok((volume, markers))
-    };
-    volumes.into_iter().map(mark).collect()
-}
-
-/// Has the kernel read the capacity again, which is zero for a disk that was unusable at boot.
-fn rescan(machine: &Machine, disk: &Disk) {
-    let file = match disk.interface {
-        Interface::Nvme => format!("sys/class/nvme/{}/rescan_controller", disk.name),
-        _ => format!("sys/block/{}/device/rescan", disk.name),
-    };
-    if std::fs::write(machine.path(file), "1").is_ok() {
-        machine.pause(2);
-    }
-}
-
-fn erase(machine: &Machine, disk: &Disk, method: Method) -> Result<()> {
-    let device = machine.device(&disk.name);
-    match method {
-        Method::NvmeSanitize(kind) => nvme::sanitize(machine, &device, kind),
-        Method::NvmeFormat { crypto } => nvme::format(machine, disk, crypto),
-        Method::AtaSanitize(kind) => ata::sanitize(machine, &device, kind),
-        Method::AtaSecureErase { enhanced } => ata::secure_erase(machine, &device, enhanced),
-        Method::ScsiSanitize(kind) => {
-            let action: &[&str] = match kind {
-                Sanitize::Crypto => &["--crypto"],
-                Sanitize::Block => &["--block"],
-                Sanitize::Overwrite => &["--overwrite", "--zero"],
-            };
-            // It returns when the drive has finished.
-            machine.run("sg_sanitize", &[&["--quick"][..], action, &[device.as_str()][..]].concat()).map(drop)
-        }
-        Method::Overwrite => {
-            disk.volumes(machine).iter().try_for_each(|volume| Blocks::open(machine, volume, true)?.overwrite())
-        }
+        if self.machine.is_simulated() { work() } else { drop(thread::spawn(work)) }
     }
 }

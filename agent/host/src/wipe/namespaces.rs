@@ -1,0 +1,219 @@
+//! Gives an NVMe drive the namespace that a tenant expects: one, of all capacity, writable, with plain sectors of 512 bytes.
+//!
+//! That comes before the erase, so that nothing in a detached or deleted namespace escapes erase and verification.
+
+use std::iter;
+
+use anyhow::{Context, Result, anyhow, ensure};
+use serde::Deserialize;
+
+use super::{
+    job::{Job, Stalled},
+    method::Method,
+    nvme::{self, identify},
+};
+use crate::nvme::{BINARY, Identity, Namespace};
+
+/// A drive may be unable to allocate this part of its capacity.
+const UNALLOCATABLE_PART: u64 = 10_000;
+const MIB: u64 = 1 << 20;
+
+/// Returns what stays out of the host's reach, if anything.
+pub(super) fn restore(job: &Job, identity: Identity) -> Result<Option<String>> {
+    let mut ids = Ids::read(job, identity)?;
+    if ids.attached.len() < ids.all.len() {
+        for id in ids.all.iter().filter(|id| !ids.attached.contains(id)) {
+            job.tolerate(format_args!("attach the namespace {id}"), attach(job, identity, *id))?;
+        }
+        ids = Ids::read(job, identity)?;
+        job.rescan()?;
+    }
+    if identity.can_protect_from_writes() {
+        ids.attached.iter().try_for_each(|id| unprotect(job, *id))?;
+    }
+    let is_whole = ids.all.len() == 1
+        && ids.attached == ids.all
+        && identity.unallocated_bytes <= identity.total_bytes / UNALLOCATABLE_PART;
+    // Without a capacity, no namespace could replace a deleted one.
+    let can_replace = identity.manages_namespaces() && identity.total_bytes.max(identity.unallocated_bytes) > 0;
+    // A new namespace is also the way to plain sectors on a drive that does not format.
+    let is_in_order = (is_whole || !can_replace) && make_plain(job, identity, &ids.attached)?;
+    if can_replace && !is_in_order {
+        let is_replaced = replace(job, identity, &ids)?;
+        ids = Ids::read(job, identity)?;
+        if !is_replaced {
+            make_plain(job, identity, &ids.attached)?;
+            let unallocated = identify(job)?.unallocated_bytes;
+            if unallocated > identity.total_bytes / 100 {
+                return Ok(Some(format!("has {unallocated} bytes outside its namespaces")));
+            }
+        }
+    }
+    ensure!(!ids.all.is_empty(), "has no namespace, and tells no capacity for a new one");
+    let are_shown = job.wait_until(|| Ok(job.volumes().len() >= ids.all.len()))?;
+    Ok((!are_shown).then(|| "has a namespace that cannot be attached or read".to_owned()))
+}
+
+/// The ids of a drive's namespaces.
+struct Ids {
+    all: Vec<u32>,
+    /// To the controller that gets the commands.
+    attached: Vec<u32>,
+}
+
+impl Ids {
+    fn read(job: &Job, identity: Identity) -> Result<Self> {
+        // Before NVMe 1.1 there is no list, and the namespaces are numbered from 1.
+        let attached = job.tolerate("list its attached namespaces", list(job, &[]))?;
+        let attached = attached.unwrap_or_else(|| (1..).take(job.volumes().len()).collect());
+        let all = if identity.manages_namespaces() { allocated(job)? } else { attached.clone() };
+        Ok(Self { all, attached })
+    }
+}
+
+fn allocated(job: &Job) -> Result<Vec<u32>> {
+    list(job, &["--all"]).context("cannot list its namespaces")
+}
+
+fn list(job: &Job, options: &[&str]) -> Result<Vec<u32>> {
+    #[derive(Deserialize)]
+    struct List {
+        #[serde(default)]
+        nsid_list: Vec<Entry>,
+    }
+    #[derive(Deserialize)]
+    struct Entry {
+        nsid: u32,
+    }
+    let text = job.run("nvme", &[&["list-ns", &job.device][..], options, &["--output-format=json"]].concat())?;
+    if text.trim().is_empty() {
+        return Ok(Vec::new());
+    }
+    let list: List = serde_json::from_str(&text).context("cannot parse the output of nvme list-ns")?;
+    Ok(list.nsid_list.into_iter().map(|entry| entry.nsid).collect())
+}
+
+/// Runs a command of nvme-cli on the namespace `id`.
+fn command(job: &Job, name: &str, id: u32, options: &[&str]) -> Result<Vec<u8>> {
+    job.bytes("nvme", &[&[name, &job.device, &format!("--namespace-id={id}")][..], options].concat())
+}
+
+fn read(job: &Job, id: u32) -> Result<Namespace> {
+    Namespace::parse(&command(job, "id-ns", id, &[BINARY])?)
+}
+
+fn attach(job: &Job, identity: Identity, id: u32) -> Result<()> {
+    command(job, "attach-ns", id, &[&format!("--controllers={}", identity.controller_id)]).map(drop)
+}
+
+/// One protected namespace makes the drive refuse a sanitize.
+fn unprotect(job: &Job, id: u32) -> Result<()> {
+    if !read(job, id)?.is_write_protected {
+        return Ok(());
+    }
+    job.say(format_args!("removing the write protection of the namespace {id}"));
+    command(job, "set-feature", id, &["--feature-id=0x84", "--value=0"])
+        .with_context(|| format!("the namespace {id} is write-protected until a power cycle, or for good"))?;
+    job.rescan()?;
+    job.wait_until(|| Ok(!job.is_read_only())).map(drop)
+}
+
+/// Formats each namespace that has a plainer format than its own. Returns whether none is left.
+fn make_plain(job: &Job, identity: Identity, ids: &[u32]) -> Result<bool> {
+    let (mut are_plain, mut changed_to) = (true, None);
+    for id in ids {
+        let Some(namespace) = job.tolerate(format_args!("identify the namespace {id}"), read(job, *id))? else {
+            continue;
+        };
+        let Some(format) = namespace.plainer_format() else { continue };
+        job.say(format_args!("formatting the namespace {id} to plain sectors of {} bytes", format.sector_bytes));
+        let formatted = if identity.can_format() {
+            let settings = [job.device.as_str(), &format!("--namespace-id={id}"), "--ses=0"];
+            nvme::run_format(job, &settings, format.index, namespace.bytes)
+        } else {
+            Err(anyhow!("the drive has no such command"))
+        };
+        match job.tolerate("format it", formatted)? {
+            Some(()) => changed_to = Some(format.sector_bytes),
+            None => are_plain = false,
+        }
+    }
+    if let Some(sector_bytes) = changed_to {
+        job.rescan()?;
+        let is_shown = job.wait_until(|| {
+            let volumes = job.volumes();
+            Ok(!volumes.is_empty() && volumes.iter().all(|new| new.bytes > 0 && new.sector_bytes == sector_bytes))
+        })?;
+        ensure!(is_shown || ids.len() > 1, "the kernel does not show the new sector size");
+    }
+    Ok(are_plain)
+}
+
+/// Replaces all namespaces by one. Returns `false` if the drive keeps an old one.
+fn replace(job: &Job, identity: Identity, ids: &Ids) -> Result<bool> {
+    job.say(format_args!("replacing its namespaces {:?} by one", ids.all));
+    // Namespaces can have keys of their own, which deleting them need not destroy.
+    if identity.can_format_cryptographically() && job.order.accepts(Method::NvmeFormat { crypto: true }) {
+        job.tolerate("format the old namespaces", nvme::format(job, true))?;
+    }
+    for id in &ids.all {
+        let deleted = job.tolerate(format_args!("delete the namespace {id}"), command(job, "delete-ns", *id, &[]))?;
+        if deleted.is_none() {
+            return job.rescan().map(|()| false);
+        }
+    }
+    job.rescan()?;
+    // Some drives free the capacity in the background.
+    let nearly = |bytes: u64| bytes - bytes / 100;
+    job.wait_until(
+        || Ok(identify(job)?.unallocated_bytes >= nearly(identity.total_bytes) && job.volumes().is_empty()),
+    )?;
+    let capacity = identity.total_bytes.max(identify(job)?.unallocated_bytes);
+    let earlier = identity.total_bytes.saturating_sub(identity.unallocated_bytes);
+    let bytes = create(job, capacity, earlier).context("cannot make a namespace of any size")?;
+    let id = allocated(job)?.pop().context("the new namespace is not listed")?;
+    attach(job, identity, id).context("cannot attach the new namespace")?;
+    job.rescan()?;
+    // A drive may round the size to its granularity.
+    let is_shown = job.wait_until(|| Ok(matches!(&job.volumes()[..], [volume] if volume.bytes >= nearly(bytes))))?;
+    ensure!(is_shown, "the new namespace does not appear");
+    Ok(true)
+}
+
+/// Makes the largest namespace that the drive allows, and returns its size.
+fn create(job: &Job, capacity: u64, earlier: u64) -> Result<u64> {
+    let mut refusals: Vec<String> = Vec::new();
+    for (bytes, sector) in attempts(capacity, earlier) {
+        let [size, capacity] = ["nsze", "ncap"].map(|name| format!("--{name}={}", bytes / sector));
+        match job.run("nvme", &["create-ns", &job.device, &size, &capacity, &format!("--block-size={sector}")]) {
+            Ok(_) => {
+                job.say(format_args!("made a namespace of {bytes} bytes, with sectors of {sector}"));
+                return Ok(bytes);
+            }
+            Err(error) if error.is::<Stalled>() => return Err(error),
+            // The same words for a hundred sizes would fill the log.
+            Err(error) if refusals.contains(&format!("{error:#}")) => {}
+            Err(error) => {
+                job.say(format_args!("cannot make a namespace of {bytes} bytes, with sectors of {sector}: {error:#}"));
+                refusals.push(format!("{error:#}"));
+            }
+        }
+    }
+    Err(anyhow!("{}", refusals.join("; ")))
+}
+
+/// Sizes and sector sizes to ask for, the best first: all `capacity`, what was allocated `earlier`, and ever smaller
+/// and rounder ones. Disk images are made for sectors of 512 bytes, so those are worth a hundredth of the capacity.
+fn attempts(capacity: u64, earlier: u64) -> Vec<(u64, u64)> {
+    let steps = iter::successors(Some(MIB), |step| Some(step * 2)).take_while(|step| *step <= capacity / 256);
+    let slightly_less = steps.map(|step| (capacity / step - 1) * step);
+    let step = (capacity / 128).next_power_of_two().max(8192) / 2;
+    let much_less = (1..=capacity / step).map(|steps| steps * step);
+    let mut sizes: Vec<u64> = [capacity, earlier].into_iter().chain(slightly_less).chain(much_less).collect();
+    sizes.retain(|bytes| *bytes >= 4096);
+    sizes.sort_unstable_by(|one, other| other.cmp(one));
+    sizes.dedup();
+    let (large, small) = sizes.split_at(sizes.partition_point(|bytes| *bytes >= capacity - capacity / 100));
+    let large = [512, 4096].into_iter().flat_map(|sector| large.iter().map(move |bytes| (*bytes, sector)));
+    large.chain(small.iter().flat_map(|bytes| [(*bytes, 512), (*bytes, 4096)])).collect()
+}

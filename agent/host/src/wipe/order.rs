@@ -1,0 +1,63 @@
+//! What the site asks of a wipe.
+
+use anyhow::{Result, ensure};
+use proto::hardware::WipeOrder;
+
+use super::method::{Method, names};
+
+const DEFAULT_STALL_SECS: u64 = 1800;
+
+#[derive(Debug, Clone)]
+pub(super) struct Order {
+    /// Names of methods and of their families; empty for all.
+    accepted: Vec<String>,
+    /// A disk fails after so long without progress.
+    pub(super) stall_secs: u64,
+}
+
+impl From<WipeOrder> for Order {
+    fn from(WipeOrder { accepted_methods, stall_secs }: WipeOrder) -> Self {
+        let stall_secs = if stall_secs == 0 { DEFAULT_STALL_SECS } else { stall_secs.into() };
+        Self { accepted: accepted_methods, stall_secs }
+    }
+}
+
+impl Order {
+    pub(super) fn accepts(&self, method: Method) -> bool {
+        let name = method.to_string();
+        let covers =
+            |entry: &String| name.strip_prefix(entry).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));
+        self.accepted.is_empty() || self.accepted.iter().any(covers)
+    }
+
+    /// The accepted ones of the `offered` methods, at least one.
+    pub(super) fn choose(&self, offered: &[Method]) -> Result<Vec<Method>> {
+        let chosen: Vec<Method> = offered.iter().copied().filter(|method| self.accepts(*method)).collect();
+        ensure!(!chosen.is_empty(), "offers no method that the site accepts, only {}", names(offered));
+        Ok(chosen)
+    }
+
+    /// The time limit of a command that tells no progress, on a drive that works at least so fast.
+    pub(super) fn limit_by_size(&self, bytes: u64, megabytes_per_sec: u64) -> u64 {
+        self.stall_secs + bytes / (megabytes_per_sec * 1_000_000)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{super::method::Sanitize, *};
+
+    #[test]
+    fn an_entry_names_a_method_or_its_family() {
+        let accepts = |entry: &str, method| {
+            Order::from(WipeOrder { accepted_methods: vec![entry.to_owned()], stall_secs: 0 }).accepts(method)
+        };
+        for (entry, is_accepted) in
+            [("nvme", true), ("nvme-sanitize", true), ("nvme-sanitize-overwrite", true), ("nvme-san", false)]
+        {
+            assert_eq!(accepts(entry, Method::NvmeSanitize(Sanitize::Overwrite)), is_accepted, "{entry}");
+        }
+        assert!(!accepts("overwrite", Method::NvmeSanitize(Sanitize::Overwrite)) && !accepts("", Method::Overwrite));
+        assert!(!accepts("ata-secure-erase-enhanced", Method::AtaSecureErase { enhanced: false }));
+    }
+}

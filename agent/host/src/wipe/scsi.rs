@@ -1,0 +1,115 @@
+//! Erases SAS drives and other SCSI disks with sg3_utils.
+
+use std::fmt;
+
+use anyhow::{Context, Result};
+
+use super::{
+    job::{Background, Job, WHOLE},
+    method::{Method, Sanitize},
+};
+use crate::disks::Interface;
+
+/// The exit status of sg3_utils for a command that the device does not know.
+const INVALID_OPCODE: i32 = 9;
+
+/// The disk does not know the command, so it has not refused it.
+#[derive(Debug)]
+pub(super) struct NotOffered;
+
+impl fmt::Display for NotOffered {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("not offered")
+    }
+}
+
+pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
+    // A SCSI disk refuses at once what it does not offer, while many cannot list their commands.
+    let methods: Vec<_> = Sanitize::offered([true; 3]).map(Method::ScsiSanitize).chain([Method::Overwrite]).collect();
+    job.order.choose(&methods)?;
+    job.tolerate("see it ready", await_ready(job)).context("an earlier sanitize or format")?;
+    if job.is_read_only() {
+        job.tolerate("remove its write protection", job.run("sdparm", &["--clear=SWP", "--save", &job.device]))?;
+    }
+    // The volumes of a RAID controller have the size and the sectors that the operator has chosen.
+    if job.disk.interface == Interface::Sas {
+        job.tolerate("clear its reservations", clear_reservations(job))?;
+        let resized = job.run("sg_format", &["--resize", "--count=-1", &job.device]);
+        job.tolerate("restore its whole capacity", resized)?;
+        job.tolerate("give it plain sectors", make_plain(job))?;
+    }
+    job.rescan()?;
+    Ok(methods)
+}
+
+/// A persistent reservation can outlast a power cycle. Only who has a key may clear it.
+fn clear_reservations(job: &Job) -> Result<()> {
+    if job.run("sg_persist", &["--no-inquiry", "--in", "--read-keys", &job.device])?.contains("follow") {
+        job.run("sg_persist", &["--no-inquiry", "--out", "--register-ignore", "--param-sark=1", &job.device])?;
+        job.run("sg_persist", &["--no-inquiry", "--out", "--clear", "--param-rk=1", &job.device])?;
+    }
+    Ok(())
+}
+
+/// Formats a drive that has other sectors than 512 bytes without protection information.
+fn make_plain(job: &Job) -> Result<()> {
+    let output = job.output("sg_readcap", &["--long", &job.device])?;
+    // A format that a power cut has ended leaves that.
+    let sizes = if output.stderr.contains("format corrupted") {
+        &[512, 4096]
+    } else {
+        plainer_sizes(&String::from_utf8_lossy(&output.success("sg_readcap")?))
+    };
+    for size in sizes {
+        job.say(format_args!("formatting it to plain sectors of {size} bytes"));
+        let size = format!("--size={size}");
+        let begun = job.run("sg_format", &["--format", &size, "--fmtpinfo=0", "--quick", "--early", &job.device]);
+        if job.tolerate("format it", begun)?.is_some() {
+            return await_ready(job);
+        }
+    }
+    Ok(())
+}
+
+/// The sector sizes to try, from the output of `sg_readcap --long`.
+fn plainer_sizes(capacity: &str) -> &'static [u32] {
+    let length = capacity.split_once("Logical block length=").and_then(|(_, rest)| rest.split(' ').next());
+    match (length, capacity.contains("prot_en=1")) {
+        (None, _) | (Some("512"), false) => &[],
+        (Some("4096"), false) => &[512],
+        _ => &[512, 4096],
+    }
+}
+
+pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {
+    let action: &[&str] = match kind {
+        Sanitize::Crypto => &["--crypto"],
+        Sanitize::Block => &["--block"],
+        Sanitize::Overwrite => &["--overwrite", "--zero"],
+    };
+    let output = job.output("sg_sanitize", &[&["--quick"][..], action, &["--early", &job.device]].concat())?;
+    if output.status == Some(INVALID_OPCODE) {
+        return output.success("sg_sanitize").map(drop).context(NotOffered);
+    }
+    output.success("sg_sanitize")?;
+    await_ready(job)
+}
+
+/// Waits for the end of a sanitize, a format or a spin-up.
+fn await_ready(job: &Job) -> Result<()> {
+    job.follow(|| {
+        let output = job.output("sg_turs", &["--progress", &job.device])?;
+        let done = progress(&String::from_utf8_lossy(&output.stdout));
+        if done.is_some() || ["in progress", "becoming ready"].iter().any(|words| output.stderr.contains(words)) {
+            return Ok(Background::Busy(done));
+        }
+        output.success("sg_turs").map(|_| Background::Ended(()))
+    })
+}
+
+/// From "Progress indication: 12.34% done".
+fn progress(text: &str) -> Option<u32> {
+    let percent = text.split_once("Progress indication: ")?.1.split_once('%')?.0;
+    let hundredths: u16 = percent.replace('.', "").parse().ok()?;
+    Some(u32::from(hundredths) * WHOLE / 10_000)
+}

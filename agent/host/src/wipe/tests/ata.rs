@@ -1,0 +1,111 @@
+//! SATA drives. The texts are those of hdparm 9.65's source; its error messages are guesses.
+
+use proto::hardware::WipeOrder;
+
+use super::{all, outcome, refused, wiped};
+use crate::{
+    fake::{Host, fails, prints},
+    machine::Output,
+};
+
+fn identify(commands: &str, enabled: bool, frozen: bool, enhanced: bool) -> Output {
+    let not = |is: bool| if is { "" } else { "not" };
+    prints(format!(
+        "Commands/features:\n\tEnabled\tSupported:\n\t   *\t{commands}\nSecurity: \n\tMaster password revision code = 65534\n\
+         \t\tsupported\n\t{}\tenabled\n\tnot\tlocked\n\t{}\tfrozen\n\tnot\texpired: security count\n\
+         \t{}\tsupported: enhanced erase\n\t2min for SECURITY ERASE UNIT.\nChecksum: correct\n",
+        not(enabled),
+        not(frozen),
+        not(enhanced)
+    ))
+}
+
+fn host() -> Host {
+    let host = Host::new();
+    host.sata("sda", "S1");
+    host
+}
+
+#[test]
+fn a_drive_is_erased_by_the_strongest_method_that_it_allows() {
+    for (commands, frozen, enhanced, hidden, method, error) in [
+        ("BLOCK_ERASE_EXT command\n\t   *\tCRYPTO_SCRAMBLE_EXT command", true, true, false, "ata-sanitize-crypto", ""),
+        ("BLOCK_ERASE_EXT command", false, true, true, "ata-sanitize-block", ""),
+        ("SMART feature set", false, true, true, "ata-secure-erase-enhanced", ""),
+        ("SMART feature set", false, false, false, "ata-secure-erase", ""),
+        ("SMART feature set", true, true, false, "overwrite", ""),
+        ("SMART feature set", true, true, true, "", "has a host protected area, and no method that erases it"),
+    ] {
+        let host = host();
+        let drive = host.clone();
+        let result = wiped(&host, move |line| match line.split(' ').nth(1).unwrap() {
+            "-I" => identify(commands, false, frozen, enhanced),
+            "-N" if hidden => prints(" max sectors   = 2049/4096, HPA is enabled"),
+            "-N" if frozen => prints(" max sectors   = 0/1, HPA is enabled"),
+            "-N" => prints(" max sectors   = 2049/2049, HPA is disabled"),
+            "--sanitize-status" => {
+                prints("State:    SD0 Sanitize Idle\n    Last Sanitize Operation Completed Without Error")
+            }
+            _ if line.contains("--security-set-pass") => prints(""),
+            _ => drive.scramble("sda"),
+        });
+        assert_eq!(outcome(&result), (method, error));
+        assert_eq!(host.has_old_data("sda"), !error.is_empty());
+        let frozen_out: &[&str] = &["ata-secure-erase-enhanced", "ata-secure-erase"];
+        assert_eq!(refused(&result), if method == "overwrite" { frozen_out } else { &[] });
+    }
+}
+
+#[test]
+fn hidden_sectors_are_given_back_and_overwritten() {
+    for (native, command) in [(2049, "hdparm -N p2049 /dev/sda"), (1024, "--dco-restore")] {
+        let host = host();
+        host.write("sys/block/sda/size", "1024");
+        let drive = host.clone();
+        let result = wiped(&host, move |line| match line {
+            "hdparm -I /dev/sda" => identify("Device Configuration Overlay feature set", false, true, false),
+            "hdparm -N /dev/sda" => prints(format!(" max sectors   = 1024/{native}, HPA is enabled")),
+            "hdparm --dco-identify /dev/sda" => prints("\tReal max sectors: 2049\n"),
+            _ if line.contains(command) => {
+                drive.write("sys/block/sda/size", "2049");
+                prints("")
+            }
+            _ => panic!("unexpected: {line}"),
+        });
+        assert_eq!((outcome(&result), host.has_old_data("sda")), (("overwrite", ""), false));
+    }
+}
+
+#[test]
+fn a_known_password_is_removed_and_a_tenants_fails_the_wipe_and_none_is_logged() {
+    for (opener, error) in [
+        ("u --security-disable rackgate", ""),
+        ("u --security-disable NULL", ""),
+        ("m --security-disable NULL", ""),
+        ("m --security-erase-enhanced NULL", ""),
+        ("nothing", "has an ATA password that cannot be removed"),
+    ] {
+        let host = host();
+        let (drive, mut enabled) = (host.clone(), true);
+        let machine = host.machine(move |line| {
+            enabled &= !line.contains(opener);
+            match line {
+                "hdparm -I /dev/sda" => identify("", enabled, false, true),
+                _ if enabled => Output { stdout: line.into(), ..fails(5, "SECURITY_UNLOCK: Input/output error") },
+                _ if line.contains("--security-erase") => drive.scramble("sda"),
+                _ => prints(""),
+            }
+        });
+        assert_eq!(all(&machine, WipeOrder::default())[0].error, error);
+        assert!(!machine.unsent_log.oldest(usize::MAX).0.concat().contains("rackgate"));
+    }
+}
+
+#[test]
+fn a_sanitize_without_progress_fails_its_disk() {
+    let result = wiped(&host(), |line| match line {
+        "hdparm -I /dev/sda" => identify("BLOCK_ERASE_EXT command", false, false, false),
+        _ => prints("    State:    SD2 Sanitize operation In Process\n    Progress: 0x4000 (25%)\n"),
+    });
+    assert_eq!(result.error, "an earlier sanitize: has made no progress for 1800 s: stays at 25 %");
+}

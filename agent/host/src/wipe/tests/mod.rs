@@ -1,0 +1,73 @@
+//! Wipes of fake drives.
+
+mod ata;
+mod nvme;
+mod nvme_drive;
+mod scsi;
+
+use std::{fs::File, os::unix::fs::FileExt, time::Duration};
+
+use proto::hardware::{DiskWipe, WipeOrder};
+
+use super::Wipes;
+use crate::{
+    disks,
+    fake::{Host, fails},
+    machine::{Machine, Output},
+};
+
+fn accepting(methods: &[&str]) -> WipeOrder {
+    WipeOrder { accepted_methods: methods.iter().map(|method| (*method).to_owned()).collect(), stall_secs: 0 }
+}
+
+/// Wipes all disks, and checks what holds for each result.
+fn all(machine: &Machine, order: WipeOrder) -> Vec<DiskWipe> {
+    let results = Wipes::new(machine, order).go_on(Duration::from_secs(120)).unwrap();
+    for (result, disk) in results.iter().zip(disks::list(machine)) {
+        assert_eq!(result.error.is_empty(), result.verified_samples >= 100, "{result:?}");
+        for volume in disk.volumes(machine).iter().filter(|_| result.error.is_empty()) {
+            let (file, length) = (File::open(machine.device(&volume.name)).unwrap(), volume.bytes.min(1 << 20));
+            for offset in [0, volume.bytes - length] {
+                let mut end = vec![1; length as usize];
+                file.read_exact_at(&mut end, offset).unwrap();
+                assert!(end == vec![0; end.len()], "{} is not blank at {offset}", volume.name);
+            }
+        }
+    }
+    results
+}
+
+/// The result of a host's only disk.
+fn wiped_by(host: &Host, order: WipeOrder, respond: impl FnMut(&str) -> Output + Send + 'static) -> DiskWipe {
+    let mut results = all(&host.machine(respond), order);
+    assert_eq!(results.len(), 1);
+    results.remove(0)
+}
+
+fn wiped(host: &Host, respond: impl FnMut(&str) -> Output + Send + 'static) -> DiskWipe {
+    wiped_by(host, WipeOrder::default(), respond)
+}
+
+fn outcome(result: &DiskWipe) -> (&str, &str) {
+    (&result.method, &result.error)
+}
+
+fn refused(result: &DiskWipe) -> Vec<&str> {
+    result.refused.iter().map(|refused| refused.method.as_str()).collect()
+}
+
+#[test]
+fn a_disk_that_appears_during_the_wipe_is_wiped_too() {
+    let host = Host::new();
+    host.scsi("sda", "EARLY");
+    let bay = host.clone();
+    let machine = host.machine(move |line| {
+        if line.contains("--crypto --early /dev/sda") {
+            bay.scsi("sdb", "LATE");
+        }
+        fails(9, "")
+    });
+    let results = all(&machine, WipeOrder::default());
+    assert_eq!(results.iter().map(outcome).collect::<Vec<_>>(), [("overwrite", ""); 2]);
+    assert!(!host.has_old_data("sdb"));
+}
