@@ -150,7 +150,7 @@ impl Job {
                     self.tolerate::<()>("get its progress", Err(error))?;
                 }
             }
-            if since.elapsed().as_secs().max(paused_secs) >= self.order.stall_secs {
+            if failures == 0 && since.elapsed().as_secs().max(paused_secs) >= self.order.stall_secs {
                 let place = percent.map_or("is still busy".to_owned(), |percent| format!("stays at {percent} %"));
                 return Err(anyhow::Error::msg(place).context(Stalled(self.order.stall_secs)));
             }
