@@ -2,7 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 use crate::machine::Machine;
 
@@ -22,7 +22,17 @@ pub(crate) fn request(machine: &Machine, url: &str, json: Option<&str>) -> Resul
     let mut arguments = vec!["--silent", "--show-error", "--include", "--globoff", "--max-time", "30"];
     arguments.extend(["--max-filesize", MAX_RESPONSE_BYTES, "--url", url]);
     arguments.extend(json.into_iter().flat_map(|json| ["--json", json]));
-    Response::parse(&machine.bytes("curl", &arguments)?).context("the response is not HTTP")
+    // The path can be a secret. The address helps to find a fault.
+    let path = url.splitn(4, '/').nth(3).unwrap_or_default();
+    let bytes = machine.bytes("curl", &arguments).map_err(|error| anyhow!(without(&format!("{error:#}"), path)))?;
+    Response::parse(&bytes).context("the response is not HTTP")
+}
+
+/// A message of curl without the words that quote a URL, or a part of `secret`, which is all or some of one.
+pub(crate) fn without(message: &str, secret: &str) -> String {
+    let parts: Vec<&str> = secret.split(['/', ':', '@', '?', '&', '=', '#']).filter(|part| part.len() > 3).collect();
+    let is_secret = |word: &str| word.contains("://") || parts.iter().any(|part| word.contains(part));
+    message.split_whitespace().map(|word| if is_secret(word) { "…" } else { word }).collect::<Vec<_>>().join(" ")
 }
 
 impl Response {

@@ -1,56 +1,71 @@
 //! Downloads an image into memory, so that no disk is touched before the checksum is verified.
 
-use std::{
-    fs::{self, File},
-    io::{BufRead, BufReader},
-};
+use std::fs;
 
-use data_encoding::HEXLOWER;
-use sha2::{Digest, Sha256};
 use types::installer::FailureCause;
 
-use super::failure::{Failure, mebibytes};
+use super::{
+    failure::{Failure, mebibytes},
+    workspace::{self, IMAGE},
+};
 use crate::{http, machine::Machine};
 
-/// Has the files of one attempt.
-pub(super) const DIRECTORY: &str = "run/install";
-pub(super) const FILE: &str = "run/install/image";
 const HEADERS: &str = "run/install/headers";
-/// The URL can hold credentials, so curl gets it in a file.
-const CONFIG: &str = "run/install/curl.conf";
-
-/// Memory that is left for qemu-img and the kernel.
-const RESERVED_BYTES: u64 = 96 << 20;
+const PUBLIC_CAS: &str = "etc/ssl/certs/ca-certificates.crt";
+/// Requests in a row that get no further than an earlier one.
 const TRIES: u32 = 5;
-const OPTIONS: &str = "silent\nfail\ngloboff\nlocation\nmax-redirs = 10\nproto = \"=http,https\"\nconnect-timeout = 15\n\
-                       speed-limit = 1024\nspeed-time = 60\nwrite-out = \"%{http_code}\"\n";
+/// Less than this is not further.
+const PROGRESS_BYTES: u64 = 64 << 10;
+/// curl's exit status if a server answers a request for a range with the whole file.
+const NO_RANGES: i32 = 33;
+const OPTIONS: &str = "silent\nshow-error\nfail\ngloboff\nlocation\nmax-redirs = 10\nproto = \"=http,https\"\n\
+                       connect-timeout = 15\nspeed-limit = 1024\nspeed-time = 60\nwrite-out = \"%{http_code}\"\n";
 
-pub(super) fn fetch(machine: &Machine, url: &str) -> Result<(), Failure> {
-    if url.contains(char::is_control) {
-        return Err(Failure::new(FailureCause::Download, "the URL has a control character"));
-    }
-    let quoted = url.replace('\\', "\\\\").replace('"', "\\\"");
-    fs::write(machine.path(CONFIG), format!("{OPTIONS}url = \"{quoted}\"\n")).map_err(Failure::other)?;
-    // To curl, zero means no limit.
-    let limit = machine.memory("MemAvailable").unwrap_or(0).saturating_sub(RESERVED_BYTES).max(1);
-    let [config, file, headers] = [CONFIG, FILE, HEADERS].map(|path| machine.argument(path));
-    let arguments: [&str; 8] =
-        ["--config", &config, "--output", &file, "--dump-header", &headers, "--max-filesize", &limit.to_string()];
-    let mut tries = 0;
+/// Downloads from the start, at most `limit` bytes. Tells whether the file is made of several responses.
+pub(super) fn fetch(machine: &Machine, url: &str, ca_pem: Option<&str>, limit: u64) -> Result<bool, Failure> {
+    let config = configure(machine, url, ca_pem)?;
+    let (file, headers, max) = (machine.argument(IMAGE), machine.argument(HEADERS), limit.to_string());
+    let arguments = ["--config", &config, "--output", &file, "--dump-header", &headers, "--max-filesize", &max];
+    let (mut tries, mut furthest, mut has_ranges, mut resumes) = (0, 0, true, false);
     loop {
-        let output = machine.output("curl", &arguments).map_err(Failure::other)?;
+        if !resumes {
+            fs::write(&file, "").map_err(Failure::other)?;
+        }
+        let resume: &[&str] = if resumes { &["--continue-at", "-"] } else { &[] };
+        let output = machine.output("curl", &[&arguments, resume].concat()).map_err(Failure::other)?;
         if output.status == Some(0) {
-            return Ok(());
+            return Ok(resumes);
         }
         let http_status = String::from_utf8_lossy(&output.stdout).trim().parse().unwrap_or(0);
         let (reason, may_pass) = explain(output.status, http_status, limit);
-        tries += 1;
+        let (bytes, said) = (downloaded(machine).0, http::without(&output.stderr, url));
+        machine.log(format_args!("the download has failed at byte {bytes}: {reason} ({said})"));
+        if resumes && (output.status == Some(NO_RANGES) || http_status == 416) {
+            (has_ranges, resumes) = (false, false);
+            continue;
+        }
+        let is_further = bytes >= furthest + PROGRESS_BYTES;
+        (tries, furthest) = if is_further { (0, bytes) } else { (tries + 1, furthest) };
         if !may_pass || tries == TRIES {
             return Err(Failure::new(FailureCause::Download, reason));
         }
-        machine.log(format_args!("the download has failed: {reason}"));
-        machine.pause(10);
+        resumes = has_ranges && bytes > 0;
+        machine.pause(if is_further { 1 } else { 10 });
     }
+}
+
+/// Writes curl's settings. The URL can hold credentials, so it is no argument.
+fn configure(machine: &Machine, url: &str, ca_pem: Option<&str>) -> Result<String, Failure> {
+    if url.contains(char::is_control) {
+        return Err(Failure::new(FailureCause::Download, "the URL has a control character"));
+    }
+    let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
+    let mut config = format!("{OPTIONS}url = \"{}\"\n", quoted(url));
+    if let Some(ca_pem) = ca_pem {
+        let file = workspace::write(machine, "ca.pem", &format!("{}\n{ca_pem}\n", machine.text(PUBLIC_CAS)))?;
+        config += &format!("cacert = \"{}\"\n", quoted(&file));
+    }
+    workspace::write(machine, "curl.conf", &config)
 }
 
 /// The reason for an exit status of curl, whose own message can quote the URL, and whether a retry may help.
@@ -67,9 +82,11 @@ fn explain(status: Option<i32>, http_status: u16, limit: u64) -> (String, bool) 
         Some(7) => ("the server cannot be reached, or refuses the connection", true),
         Some(18 | 52 | 55 | 56 | 92) => ("the connection was closed before the end of the file", true),
         Some(28) => ("the server does not respond in time", true),
+        Some(NO_RANGES) => ("the server cannot resume a download", true),
         Some(35) => ("the TLS handshake has failed", true),
         Some(47) => ("the server redirects too often", false),
-        Some(60) => ("the server's certificate is not valid, or not from a public CA", false),
+        Some(60) => ("the server's certificate is not valid, or not from a public CA or that of `--image-ca`", false),
+        Some(77) => ("the CA of `--image-ca` cannot be read", false),
         Some(status) => return (format!("curl ended with status {status}"), true),
         None => ("curl was ended by a signal", true),
     };
@@ -81,27 +98,9 @@ pub(crate) fn downloaded(machine: &Machine) -> (u64, Option<u64>) {
     let headers = machine.text(HEADERS);
     // Redirects come first.
     let last = headers.rsplit("\r\n\r\n").next().unwrap_or_default();
-    let total = http::header(last, "content-length").and_then(|length| length.parse().ok());
-    (fs::metadata(machine.path(FILE)).map_or(0, |file| file.len()), total)
-}
-
-pub(super) fn verify(machine: &Machine, expected: &str) -> Result<(), Failure> {
-    let mut hash = Sha256::new();
-    let file = File::open(machine.path(FILE)).map_err(Failure::other)?;
-    let mut reader = BufReader::with_capacity(1 << 20, file);
-    loop {
-        let chunk = reader.fill_buf().map_err(Failure::other)?;
-        let length = chunk.len();
-        if length == 0 {
-            break;
-        }
-        hash.update(chunk);
-        reader.consume(length);
-    }
-    let actual = HEXLOWER.encode(&hash.finalize());
-    if actual.eq_ignore_ascii_case(expected) {
-        Ok(())
-    } else {
-        Err(Failure::new(FailureCause::Checksum, format_args!("the file's SHA-256 is {actual}, not {expected}")))
-    }
+    let total = match http::header(last, "content-range") {
+        Some(range) => range.rsplit('/').next(),
+        None => http::header(last, "content-length"),
+    };
+    (fs::metadata(machine.path(IMAGE)).map_or(0, |file| file.len()), total.and_then(|total| total.parse().ok()))
 }

@@ -1,99 +1,140 @@
 //! Installs a tenant's disk image. No step depends on an earlier attempt, so after a power cut it starts afresh.
+//!
+//! The image is downloaded, unpacked and examined in memory, and the host's disks are only read. The first write follows
+//! the controller's consent to the chosen disk.
 
 mod boot_entry;
+mod checksum;
+mod choice;
+mod config_drive;
 mod download;
+mod drives;
 mod failure;
 mod image;
+mod layout;
+mod loader;
+mod lvm;
+mod medium;
+mod mounts;
+mod seed;
+mod settings;
 mod system;
+mod target;
 #[cfg(test)]
 mod tests;
-
-use std::fs;
+mod unpack;
+mod workspace;
 
 use types::{
     MacAddress,
-    installer::{FailureCause, Install, Step},
+    installer::{Checksum, Install, Setup, Step, SystemDisk},
 };
 
+use self::{choice::Needs, image::Image, seed::Start, target::Target, workspace::Memory};
 pub(crate) use self::{download::downloaded, failure::Failure};
-use self::{failure::mebibytes, image::Image};
-use crate::{
-    disks::{self, Volume},
-    machine::Machine,
-};
+use crate::machine::Machine;
 
-/// Awaits `announce` at the start of each step. `metadata` and `mac` are for the installed system's cloud-init.
-pub(crate) async fn run<F: Future<Output = ()>>(
+/// [`Job::unit_bytes`] on real disks.
+pub(crate) const MEBIBYTE: u64 = 1 << 20;
+
+/// An attempt to install.
+pub(crate) struct Job<'a> {
+    pub(crate) task: &'a Install,
+    /// Without it, the system is set up for the metadata service instead of a config drive.
+    pub(crate) setup: Option<&'a Setup>,
+    /// The URL of the metadata service. Its path can be a secret.
+    pub(crate) metadata: &'a str,
+    /// The port that the host has booted from.
+    pub(crate) mac: MacAddress,
+    /// The config drive is measured and aligned in these.
+    pub(crate) unit_bytes: u64,
+}
+
+/// How an attempt has ended, if it has not failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Installed {
+        /// Whether the system is certain not to call home.
+        is_silent: bool,
+    },
+    /// The controller has not consented, and nothing is written.
+    Withdrawn,
+}
+
+/// Awaits `announce` at the start of each step. For [`Step::Writing`] it gets the disk, and tells whether to go on.
+pub(crate) async fn run<F: Future<Output = bool>>(
     machine: &Machine,
-    task: &Install,
-    metadata: &str,
-    mac: MacAddress,
-    announce: impl Fn(Step) -> F,
-) -> Result<(), Failure> {
-    let begin = |step: Step| {
+    job: &Job<'_>,
+    announce: impl Fn(Step, Option<SystemDisk>) -> F,
+) -> Result<Outcome, Failure> {
+    let memory = workspace::create(machine)?;
+    let result = steps(machine, job, memory, announce).await;
+    workspace::remove(machine);
+    result
+}
+
+async fn steps<F: Future<Output = bool>>(
+    machine: &Machine,
+    job: &Job<'_>,
+    memory: Memory,
+    announce: impl Fn(Step, Option<SystemDisk>) -> F,
+) -> Result<Outcome, Failure> {
+    let begin = |step: Step, disk| {
         machine.log(format_args!("installation: {step:?}"));
-        announce(step)
+        announce(step, disk)
     };
-    let directory = machine.path(download::DIRECTORY);
-    if directory.exists() {
-        fs::remove_dir_all(&directory).map_err(Failure::other)?;
-    }
-    fs::create_dir(&directory).map_err(Failure::other)?;
-    begin(Step::Downloading).await;
-    download::fetch(machine, &task.url)?;
+    begin(Step::Downloading, None).await;
+    let ca_pem = job.setup.and_then(|setup| setup.ca_pem.as_deref());
+    let fetch = || download::fetch(machine, &job.task.url, ca_pem, memory.file_bytes);
+    let was_resumed = fetch()?;
 
-    begin(Step::Verifying).await;
-    download::verify(machine, &task.sha256)?;
-    let image = Image::inspect(machine)?;
-    let device = machine.device(&choose(volumes(machine), &image)?.name);
-
-    begin(Step::Writing).await;
-    let file = machine.argument(download::FILE);
-    let arguments = ["convert", "-n", "-t", "none", "-f", image.format, "-O", "raw", &file, &device];
-    machine.run("qemu-img", &arguments).map_err(|error| {
-        let is_read_error = error.to_string().contains("while reading");
-        if is_read_error { Failure::invalid(error) } else { Failure::disk(error) }
-    })?;
-    fs::remove_dir_all(&directory).map_err(Failure::other)?;
-
-    begin(Step::Configuring).await;
-    let loader = system::prepare(machine, &device, metadata, mac)?;
-    machine.run("sync", &[&device]).map_err(Failure::disk)?;
-    match boot_entry::create(machine, &device, &loader) {
-        Err(error) if loader.has_fallback => {
-            machine.log(format_args!("the disk has to boot without a boot entry: {error:#}"))
+    begin(Step::Verifying, None).await;
+    let expected = job.setup.and_then(|setup| setup.checksum.clone());
+    let expected = expected.unwrap_or_else(|| Checksum::Sha256(job.task.sha256.clone()));
+    match checksum::verify(machine, &expected) {
+        Err(_) if was_resumed => {
+            machine.log("the checksum is wrong, and the file may have changed between its parts: downloading it again");
+            fetch()?;
+            checksum::verify(machine, &expected)?;
         }
-        result => result.map_err(|error| Failure::other(format_args!("cannot create a UEFI boot entry: {error:#}")))?,
+        result => result?,
     }
-    Ok(())
-}
-
-/// All volumes, by the serials of their disks: the kernel's names can change between boots.
-fn volumes(machine: &Machine) -> Vec<Volume> {
-    let mut disks = disks::list(machine);
-    disks.sort_by(|a, b| a.serial.cmp(&b.serial));
-    disks.iter().flat_map(|disk| disk.volumes(machine)).filter(|volume| volume.bytes > 0).collect()
-}
-
-/// The first of the smallest volumes that can hold the image, which leaves the large ones for data.
-fn choose(mut volumes: Vec<Volume>, image: &Image) -> Result<Volume, Failure> {
-    if volumes.is_empty() {
-        return Err(Failure::disk("the host has no disk"));
+    let drives = drives::list(machine, job.setup);
+    let largest = drives.iter().map(|drive| drive.volume.bytes).max();
+    unpack::unpack(machine, memory, largest.ok_or_else(|| Failure::disk("the host has no disk"))?)?;
+    let image = Image::inspect(machine)?;
+    let bytes = if job.setup.is_some() { config_drive::disk_bytes(&image, job.unit_bytes)? } else { image.bytes };
+    let drive = choice::choose(&drives, job.setup, Needs { bytes, sector_bytes: image.sector_bytes })?;
+    for other in drives.iter().filter(|other| other.volume.sector_bytes != image.sector_bytes) {
+        machine.log(format_args!("{other} is left out: it has sectors of {} bytes", other.volume.sector_bytes));
     }
-    volumes.retain(|volume| volume.sector_bytes == image.sector_bytes);
-    let Some(largest) = volumes.iter().map(|volume| volume.bytes).max() else {
-        let sector = image.sector_bytes;
-        return Err(Failure::invalid(format_args!(
-            "it is made for sectors of {sector} bytes, which no disk of the host has"
-        )));
-    };
-    volumes.into_iter().filter(|volume| volume.bytes >= image.bytes).min_by_key(|volume| volume.bytes).ok_or_else(
-        || {
-            let (needed, largest) = (mebibytes(image.bytes), largest >> 20);
-            Failure::new(
-                FailureCause::DiskTooSmall,
-                format_args!("the image needs {needed}, and the largest disk has {largest} MiB"),
-            )
-        },
-    )
+    if let Some(setup) = job.setup {
+        choice::refuse_twins(&drives, drive, &image.layout)?;
+        // A trial with its largest content. What it needs is known once the system is on the disk.
+        config_drive::build(machine, job, &seed::files(job, &setup.seed, Start::Hook), image.sector_bytes)?;
+    }
+    image.read_all(machine)?;
+
+    machine.log(format_args!("the system goes to {drive}"));
+    if !begin(Step::Writing, Some(drive.disk.clone())).await {
+        return Ok(Outcome::Withdrawn);
+    }
+    let target = Target::new(machine, drive);
+    target.erase_signatures()?;
+    target.write(&image)?;
+
+    begin(Step::Configuring, None).await;
+    target.fit_table(&image)?;
+    let mut is_silent = false;
+    if let Some(setup) = job.setup {
+        let found = system::prepare(machine, &target.device, &image.layout, job, &setup.seed)?;
+        let file = config_drive::build(machine, job, &seed::files(job, &setup.seed, found.start), image.sector_bytes)?;
+        target.add_config_drive(&image, config_drive::place(drive.volume.bytes, job.unit_bytes), &file)?;
+        is_silent = found.is_silent;
+    } else {
+        system::prepare_for_metadata_service(machine, &target.device, &image.layout, job)?;
+    }
+    target.finish()?;
+    boot_entry::ensure(machine, &target.device, &image.loader)?;
+    Ok(Outcome::Installed { is_silent })
 }

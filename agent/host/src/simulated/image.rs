@@ -4,7 +4,10 @@ use std::{
     future::poll_fn,
     io, mem,
     pin::Pin,
-    sync::mpsc::{self, Receiver, Sender},
+    sync::{
+        Arc, Mutex, PoisonError,
+        mpsc::{self, Receiver, Sender},
+    },
     task::{Context, Poll, Waker},
 };
 
@@ -14,14 +17,17 @@ use sha2::{Digest, Sha256};
 use tonic::Status;
 use types::{
     MachineId,
-    installer::{Install, Report, Step, Task},
+    installer::{Install, Order, Report, Reported, Setup, Step, Task},
 };
 
-use super::{fake_installation::disk_image, fake_machine::FakeMachine};
+use super::{
+    fake_installation::{UNIT_BYTES, disk_image},
+    fake_machine::FakeMachine,
+};
 use crate::{
     controller::{Answer, Call, Controller, is_final},
     discovery,
-    install::{self, Failure},
+    install::{self, Failure, Job, Outcome},
     installer::{self, Service},
     machine::Machine,
 };
@@ -36,7 +42,7 @@ const BOOT_MAC: &str = "02:00:00:00:00:01";
 pub enum Request {
     /// A call to the controller.
     Controller(Call, Sender<Answer>),
-    /// A request that its DPU relays: a report, or without one the question for its task.
+    /// A request that its DPU relays: a report, or without one the question for its task. See [`Image::last_reported`].
     Relayed(Option<Report>, Sender<Result<String, Status>>),
     /// It has nothing to do for a while.
     Pause,
@@ -52,6 +58,7 @@ pub enum Request {
 pub struct Image {
     program: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     requests: Receiver<Request>,
+    last_reported: Arc<Mutex<Vec<u8>>>,
 }
 
 impl Image {
@@ -64,7 +71,7 @@ impl Image {
         let (machine, (sender, requests)) = (machine.boot()?, mpsc::channel());
         let mut admin = Admin { owner: Owner(sender), reports_hardware };
         let program = async move { discovery::serve(&machine, &mut admin, &id).await };
-        Ok(Self { program: Some(Box::pin(program)), requests })
+        Ok(Self { program: Some(Box::pin(program)), requests, last_reported: Arc::default() })
     }
 
     /// Boots on a tenant's network. Nothing is downloaded: every URL gives the same small disk image, whose checksum
@@ -74,9 +81,17 @@ impl Image {
     /// If the machine's files cannot be written.
     pub fn installer(machine: &FakeMachine) -> io::Result<Self> {
         let (machine, (sender, requests)) = (machine.boot()?, mpsc::channel());
-        let relay = Relay { owner: Owner(sender), machine };
+        let last_reported = Arc::default();
+        let relay = Relay { owner: Owner(sender), machine, last_reported: Arc::clone(&last_reported) };
         let program = async move { installer::serve(&relay.machine, &relay).await };
-        Ok(Self { program: Some(Box::pin(program)), requests })
+        Ok(Self { program: Some(Box::pin(program)), requests, last_reported })
+    }
+
+    /// The body that a real image posts for the last [`Request::Relayed`] with a report: the JSON of a [`Reported`], with
+    /// the chosen disk and the log. Empty before the first.
+    #[must_use]
+    pub fn last_reported(&self) -> Vec<u8> {
+        self.last_reported.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Runs until the next request.
@@ -132,16 +147,18 @@ impl Controller for Admin {
 struct Relay {
     owner: Owner,
     machine: Machine,
+    last_reported: Arc<Mutex<Vec<u8>>>,
 }
 
 impl Service for Relay {
-    async fn task(&self) -> Result<Task> {
+    async fn task(&self) -> Result<Order<Task>> {
         let text = self.owner.ask(|sender| Request::Relayed(None, sender)).await?;
         serde_json::from_str(&text).ok().context("the response is not a task")
     }
 
-    async fn send(&self, report: &Report) -> Result<u16> {
-        let answer = self.owner.ask(|sender| Request::Relayed(Some(report.clone()), sender)).await;
+    async fn send(&self, reported: &Reported<Report>) -> Result<u16> {
+        *self.last_reported.lock().unwrap_or_else(PoisonError::into_inner) = serde_json::to_vec(reported)?;
+        let answer = self.owner.ask(|sender| Request::Relayed(Some(reported.report.clone()), sender)).await;
         Ok(answer.map_or_else(|status| if is_final(&status) { 409 } else { 503 }, |_| 200))
     }
 
@@ -149,13 +166,74 @@ impl Service for Relay {
         self.owner.tell(Request::Pause).await;
     }
 
-    async fn install(&self, task: &Install) -> Result<(), Failure> {
+    async fn install(&self, task: &Install, setup: Option<&Setup>) -> Result<Outcome, Failure> {
         let (machine, attempt) = (&self.machine, task.attempt);
         let task = Install { sha256: HEXLOWER.encode(&Sha256::digest(disk_image())), ..task.clone() };
-        let announce = |step| async move {
-            self.send(&installer::progress(machine, attempt, step)).await.ok();
+        let mut setup = setup.cloned();
+        setup.iter_mut().for_each(|setup| setup.checksum = None);
+        let announce = |step, disk| async move {
+            if let Some(disk) = disk {
+                if !installer::consent(machine, self, attempt, disk).await {
+                    return false;
+                }
+            } else {
+                installer::send(machine, self, installer::progress(machine, attempt, step)).await;
+            }
             self.owner.tell(Request::Install(step)).await;
+            true
         };
-        install::run(machine, &task, METADATA, BOOT_MAC.parse().map_err(Failure::other)?, announce).await
+        let mac = BOOT_MAC.parse().map_err(Failure::other)?;
+        let job = Job { task: &task, setup: setup.as_ref(), metadata: METADATA, mac, unit_bytes: UNIT_BYTES };
+        install::run(machine, &job, announce).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tempfile::TempDir;
+    use types::installer::SystemDisk;
+
+    use super::*;
+    use crate::fake::ID;
+
+    /// Answers the reports with a disk by `verdicts`. Returns the reports up to the next question for the task.
+    fn attempt(machine: &FakeMachine, setup: &Setup, mut verdicts: &[Status]) -> Vec<Reported<Report>> {
+        let task = Task::Install(Install { attempt: 1, url: "http://images/disk".into(), sha256: String::new() });
+        let order = serde_json::to_string(&Order::new(task, Some(setup.clone()))).unwrap();
+        let (mut image, mut reports) = (Image::installer(machine).unwrap(), Vec::new());
+        machine.fill().unwrap();
+        loop {
+            match image.go_on() {
+                Request::Relayed(None, _) if !reports.is_empty() => return reports,
+                Request::Relayed(None, answer) => answer.send(Ok(order.clone())).unwrap(),
+                Request::Relayed(_, answer) => {
+                    let reported: Reported<Report> = serde_json::from_slice(&image.last_reported()).unwrap();
+                    assert!(reported.disk.is_none() || !machine.has_image());
+                    let verdict = reported.disk.as_ref().and_then(|_| verdicts.split_off_first());
+                    answer.send(verdict.cloned().map_or(Ok(String::new()), Err)).unwrap();
+                    reports.push(reported);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    #[test]
+    fn a_disk_is_written_only_once_the_controller_has_accepted_it() {
+        let directory = TempDir::new().unwrap();
+        let machine = FakeMachine::new(directory.path().join("host"), ID, "", BOOT_MAC);
+        let mut setup = Setup::default();
+        setup.is_first = true;
+        let reports = attempt(&machine, &setup, &[Status::unavailable(""), Status::failed_precondition("")]);
+        let disks: Vec<&SystemDisk> = reports.iter().filter_map(|reported| reported.disk.as_ref()).collect();
+        assert!(disks.len() == 2 && reports.last().unwrap().disk.is_some() && !machine.has_image(), "{reports:?}");
+
+        setup.is_first = false;
+        let reports_without_disk = attempt(&machine, &setup, &[]);
+        assert!(matches!(reports_without_disk.last().unwrap().report, Report::Failed { .. }) && !machine.has_image());
+
+        setup.system_disk = Some(disks[0].clone());
+        let last = attempt(&machine, &setup, &[Status::unavailable("")]).pop().unwrap();
+        assert!(last.report == Report::Installed { attempt: 1 } && !last.is_silent && machine.has_image(), "{last:?}");
     }
 }

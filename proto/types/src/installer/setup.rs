@@ -139,11 +139,14 @@ pub struct Reported<R> {
     /// The console's lines since the last accepted report. They never have the image's URL.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub log: Vec<String>,
+    /// With the report `installed`: the system has no cloud-init and will not call home, so nothing may wait for that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_silent: bool,
 }
 
 impl<R> Reported<R> {
     /// A report alone.
     pub fn new(report: R) -> Self {
-        Self { report, disk: None, log: Vec::new() }
+        Self { report, disk: None, log: Vec::new(), is_silent: false }
     }
 }
