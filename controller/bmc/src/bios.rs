@@ -1,13 +1,12 @@
-//! BIOS settings: written in one request, and compared with the active ones. For [`crate::service`].
+//! BIOS settings: set up, reset, and compared with the active ones. For [`crate::service`].
 
 use serde_json::{Map, Value, json};
 
 use crate::{
     BmcError, Class, bios_registry,
     bios_resource::{attributes, filled},
-    bluefield,
-    boot::{self, job_id},
-    firmware, idrac, lockdown,
+    bios_write::{self, BiosSetup},
+    bluefield, boot, firmware, idrac, lockdown,
     machine::Machine,
     setup::{self, Bios, Difference},
     tables,
@@ -22,13 +21,12 @@ async fn boot_nic(machine: &Machine<'_>, bios: &Resource, mac: Option<&str>) -> 
     idrac::nic(machine, mac, present).await.map(Some)
 }
 
-/// Writes the settings that the machine needs and lacks, for the next boot. Returns the job that applies them, if there
-/// is one.
-pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<Option<String>, BmcError> {
+/// Writes the settings that the machine needs and lacks, for the next boot.
+pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<BiosSetup, BmcError> {
     machine.known_class("what its BIOS needs")?;
     let table = tables::of(machine).await?.bios;
     if table.is_empty() {
-        return Ok(None);
+        return Ok(BiosSetup::default());
     }
     if lockdown::blocks_changes(machine).await? {
         return Err(machine.call.unexpected("it is locked, and accepts no settings until it is unlocked".into()));
@@ -39,14 +37,14 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     let pending = pending(machine, &bios).await;
     let state =
         Bios { class: machine.class, active: attributes(machine, &bios)?, pending: &pending, registry: &registry };
-    let desired = setup::desired(&state, &table, nic.as_deref());
+    let changes = setup::changes(&state, &table, nic.as_deref());
     if machine.class == Class::Dell {
         // A pending job blocks all further ones.
         idrac::clear_jobs(machine).await?;
     } else if machine.class != Class::BlueField {
         boot::end_override(machine).await?;
     }
-    let job = write(machine, &bios, desired).await?;
+    let written = bios_write::write(machine, &bios, &registry, changes).await?;
     if machine.class == Class::Dell {
         set_up_idrac(machine).await?;
     }
@@ -62,44 +60,13 @@ pub(crate) async fn set_up(machine: &Machine<'_>, mac: Option<&str>) -> Result<O
     if machine.class == Class::BlueField {
         bluefield::close(machine).await?;
     }
-    Ok(job)
+    Ok(written)
 }
 
 /// The attributes of a BIOS's settings object. Not every BMC lets that be read.
 async fn pending(machine: &Machine<'_>, bios: &Resource) -> Map<String, Value> {
     let settings = machine.call.get(&Machine::settings_path(bios)).await;
     settings.ok().and_then(|settings| settings.body["Attributes"].as_object().cloned()).unwrap_or_default()
-}
-
-/// Writes attributes, without those that the BMC calls read-only, for which it would refuse all. Returns the job, if
-/// there is one.
-async fn write(
-    machine: &Machine<'_>,
-    bios: &Resource,
-    mut desired: Map<String, Value>,
-) -> Result<Option<String>, BmcError> {
-    let path = match machine.class {
-        Class::Supermicro => bios.path.clone(),
-        _ => Machine::settings_path(bios),
-    };
-    while !desired.is_empty() {
-        let mut body = json!({ "Attributes": desired });
-        if machine.class == Class::Dell {
-            body["@Redfish.SettingsApplyTime"] = json!({ "ApplyTime": "OnReset" });
-        }
-        let answer = machine.patch(&path, &body).await;
-        if let Err(BmcError::Refused { status: 400, message, .. }) = &answer
-            && setup::drop_read_only(&mut desired, message)
-        {
-            continue;
-        }
-        let job = answer?.task(&machine.call).map(|path| job_id(&path));
-        if job.is_none() && machine.class == Class::Dell {
-            return Err(machine.call.unexpected("the iDRAC accepted the BIOS settings but returned no job".into()));
-        }
-        return Ok(job);
-    }
-    Ok(None)
 }
 
 /// Writes the attributes that an iDRAC has and that are wrong: one that it lacks would have all of them refused.

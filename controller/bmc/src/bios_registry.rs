@@ -17,6 +17,8 @@ pub(crate) struct Registry(HashMap<String, Declaration>);
 #[derive(Debug, Default)]
 struct Declaration {
     read_only: bool,
+    /// A registry lists it, with no rule by which other attributes make it read-only or writable.
+    independent: bool,
     values: Vec<String>,
 }
 
@@ -31,13 +33,13 @@ impl Registry {
             let values = items(&entry["Value"]).flat_map(|value| [&value["ValueName"], &value["ValueDisplayName"]]);
             // A BlueField calls `HostPrivilegeLevel` immutable but not read-only, and lets it be changed.
             let read_only = entry["ReadOnly"].as_bool().unwrap_or(entry["Immutable"] == true);
-            declared.insert(name.to_owned(), Declaration { read_only, values: texts(values) });
+            declared.insert(name.to_owned(), Declaration { read_only, independent: true, values: texts(values) });
         }
         // Whether these are read-only depends on other attributes, which the same request may change.
         for rule in items(&entries["Dependencies"]).map(|entry| &entry["Dependency"]) {
             let dependent = rule["MapToAttribute"].as_str().and_then(|name| declared.get_mut(name));
             if let Some(dependent) = dependent.filter(|_| rule["MapToProperty"] == "ReadOnly") {
-                dependent.read_only = false;
+                (dependent.read_only, dependent.independent) = (false, false);
             }
         }
         for (key, values) in attributes.as_object().into_iter().flatten() {
@@ -51,9 +53,14 @@ impl Registry {
     /// Whether an attribute may be changed from `present` to `value`. A list that lacks the present value is in another
     /// spelling, and says nothing.
     pub(crate) fn allows(&self, name: &str, present: &Value, value: &Value) -> bool {
-        let Some(Declaration { read_only, values }) = self.0.get(name) else { return true };
+        let Some(Declaration { read_only, values, .. }) = self.0.get(name) else { return true };
         let is_listed = |value: &Value| value.as_str().is_some_and(|text| values.iter().any(|known| known == text));
         !read_only && (is_listed(value) || !is_listed(present))
+    }
+
+    /// Whether an attribute can become writable once others have changed.
+    pub(crate) fn may_depend_on_others(&self, name: &str) -> bool {
+        !self.0.get(name).is_some_and(|declared| declared.independent)
     }
 }
 

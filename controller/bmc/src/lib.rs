@@ -11,6 +11,7 @@ mod account;
 mod bios;
 mod bios_registry;
 mod bios_resource;
+mod bios_write;
 mod bluefield;
 mod boot;
 mod class;
@@ -49,6 +50,7 @@ use async_trait::async_trait;
 use types::Timestamp;
 
 pub use access::{Access, UefiPasswords};
+pub use bios_write::BiosSetup;
 pub use class::{Class, UnknownClass};
 pub use error::BmcError;
 pub use firmware::{InstalledFirmware, Model, inventory_of, plain_version};
@@ -168,6 +170,11 @@ pub trait BmcClient: Send + Sync {
     /// Writes the BIOS settings that the class needs, for the next boot. Returns the job that applies them, if there is
     /// one.
     async fn set_up(&self, access: &Access, boot_mac: Option<&str>) -> Result<Option<String>, BmcError>;
+
+    /// The same, and also tells which needed settings the BMC refuses.
+    async fn set_up_bios(&self, access: &Access, boot_mac: Option<&str>) -> Result<BiosSetup, BmcError> {
+        Ok(BiosSetup { job: self.set_up(access, boot_mac).await?, refused: Vec::new() })
+    }
 
     /// Makes the machine boot from this NIC first. Returns the job, if there is one.
     async fn boot_first(&self, access: &Access, boot_mac: Option<&str>) -> Result<Option<String>, BmcError>;

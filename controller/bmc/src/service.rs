@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use types::Timestamp;
 
 use crate::{
-    Access, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model, Nameplate,
-    Redfish, ResetType, SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log, factory_reset,
-    firmware, firmware_update, idrac, lockdown, machine::Machine, manager, password, storage, task,
+    Access, BiosSetup, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model,
+    Nameplate, Redfish, ResetType, SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log,
+    factory_reset, firmware, firmware_update, idrac, lockdown, machine::Machine, manager, password, storage, task,
 };
 
 impl Redfish {
@@ -223,8 +223,12 @@ impl BmcClient for Redfish {
     }
 
     async fn set_up(&self, access: &Access, boot_mac: Option<&str>) -> Result<Option<String>, BmcError> {
+        Ok(self.set_up_bios(access, boot_mac).await?.job)
+    }
+
+    async fn set_up_bios(&self, access: &Access, boot_mac: Option<&str>) -> Result<BiosSetup, BmcError> {
         let machine = self.open(access, "setting up the BIOS").await?;
-        let job = bios::set_up(&machine, boot_mac).await?;
+        let setup = bios::set_up(&machine, boot_mac).await?;
         // Everybody knows a DPU's default password.
         if machine.class == Class::BlueField {
             match self.give_uefi_password(&machine, access).await {
@@ -232,7 +236,7 @@ impl BmcClient for Redfish {
                 given => drop(given?),
             }
         }
-        Ok(job)
+        Ok(setup)
     }
 
     async fn boot_first(&self, access: &Access, boot_mac: Option<&str>) -> Result<Option<String>, BmcError> {

@@ -51,11 +51,23 @@ pub(crate) struct Bios<'a> {
     pub(crate) registry: &'a Registry,
 }
 
-/// What to write to a BIOS: the attributes of the table that it has, that are not right yet and that it allows to be
-/// changed, in its own types. `boot_nic` is the id of the network function with the boot MAC, for BIOSes that need it.
-pub(crate) fn desired(bios: &Bios<'_>, table: &[Attribute<'_>], boot_nic: Option<&str>) -> Map<String, Value> {
+/// What to write to a BIOS, in its own types.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    /// Those that its registry allows.
+    pub(crate) allowed: Map<String, Value>,
+    /// Needed ones that it does not allow. A registry can be out of date, as that of an iDRAC after a lockdown.
+    pub(crate) doubtful: Map<String, Value>,
+    /// The attributes that keep it from counting as set up.
+    pub(crate) needed: Vec<String>,
+}
+
+/// The attributes of the table that a BIOS has and that are not right yet. `boot_nic` is the id of the network function
+/// with the boot MAC, for BIOSes that need it.
+pub(crate) fn changes(bios: &Bios<'_>, table: &[Attribute<'_>], boot_nic: Option<&str>) -> Changes {
     let of_nic = boot_nic.map(|nic| of_dell_nic(bios.active, nic)).unwrap_or_default();
-    let mut desired = Map::new();
+    let needed = differences(bios.class, table, bios.active, boot_nic).into_iter().map(|wrong| wrong.attribute);
+    let mut changes = Changes { needed: needed.collect(), ..Changes::default() };
     for (name, present) in bios.active {
         let choices = match entry(table, name) {
             Some(attribute) => choices(bios, &attribute, name, present),
@@ -65,10 +77,13 @@ pub(crate) fn desired(bios: &Bios<'_>, table: &[Attribute<'_>], boot_nic: Option
         if choices.contains(present) && pending.is_none_or(|pending| choices.contains(pending)) {
             continue;
         }
-        let allowed = choices.into_iter().find(|value| bios.registry.allows(name, present, value));
-        desired.extend(allowed.map(|value| (name.clone(), value)));
+        if let Some(value) = choices.iter().find(|value| bios.registry.allows(name, present, value)) {
+            changes.allowed.insert(name.clone(), value.clone());
+        } else if changes.needed.contains(name) {
+            changes.doubtful.extend(choices.into_iter().next().map(|value| (name.clone(), value)));
+        }
     }
-    desired
+    changes
 }
 
 /// The values of which one is to be written, the best one first, in the BIOS's spelling.
@@ -108,17 +123,17 @@ fn of_dell_nic(attributes: &Map<String, Value>, nic: &str) -> Vec<(&'static str,
     own
 }
 
-/// Removes the attributes that a refusal names as read-only; false if there are none.
-pub(crate) fn drop_read_only(attributes: &mut Map<String, Value>, refusal: &str) -> bool {
-    let says_so = |message: &&str| {
-        let message = message.to_lowercase().replace(['-', ' '], "");
-        message.contains("readonly") || message.contains("notwritable")
-    };
+/// Whether a BMC's message calls something read-only.
+pub(crate) fn says_read_only(message: &str) -> bool {
+    let message = message.to_lowercase().replace(['-', ' '], "");
+    message.contains("readonly") || message.contains("notwritable")
+}
+
+/// Removes the attributes that a refusal names as read-only, and returns their names.
+pub(crate) fn drop_read_only(attributes: &mut Map<String, Value>, refusal: &str) -> Vec<String> {
     let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
-    let words: Vec<&str> = refusal.split("; ").filter(says_so).flat_map(|it| it.split(is_separator)).collect();
-    let before = attributes.len();
-    attributes.retain(|name, _| !words.contains(&name.as_str()));
-    attributes.len() < before
+    let words = refusal.split("; ").filter(|it| says_read_only(it)).flat_map(|it| it.split(is_separator));
+    words.filter(|word| attributes.remove(*word).is_some()).map(str::to_owned).collect()
 }
 
 /// A table's value in the attribute's current type and spelling: some BIOSes write `Enable`, some `Enabled`.
@@ -209,7 +224,7 @@ mod tests {
 
     fn desired(class: Class, active: &Map<String, Value>, boot_nic: Option<&str>) -> Map<String, Value> {
         let bios = Bios { class, active, pending: &Map::new(), registry: &Registry::default() };
-        super::desired(&bios, vendors::bios(class), boot_nic.filter(|_| class == Class::Dell))
+        changes(&bios, vendors::bios(class), boot_nic.filter(|_| class == Class::Dell)).allowed
     }
 
     fn differences(class: Class, attributes: &Map<String, Value>, boot_nic: Option<&str>) -> Vec<Difference> {

@@ -54,13 +54,18 @@ async fn an_attribute_that_is_refused_as_read_only_does_not_block_the_others() {
     assert_eq!(differences(&client(), &access).await, ["ConTermType is Ansi, not Vt100Vt220"]);
 }
 
-#[tokio::test]
-async fn the_attribute_registry_decides_what_is_sent() {
+async fn dell_with_registry(entries: &Value) -> (VendorBmc, Access) {
     let (bmc, access) = vendor("dell").await;
     let (file, registry) = ("/redfish/v1/Registries/BiosAttributeRegistry.v1_0_0", format!("{DELL}/Bios/BiosRegistry"));
     bmc.add(&format!("{DELL}/Bios"), &json!({ "AttributeRegistry": "BiosAttributeRegistry.v1_0_3" }));
     bmc.add("/redfish/v1/Registries", &json!({ "Members": [{ "@odata.id": file }] }));
     bmc.add(file, &json!({ "Location": [{ "Uri": registry }] }));
+    bmc.add(&registry, &json!({ "RegistryEntries": entries }));
+    (bmc, access)
+}
+
+#[tokio::test]
+async fn the_attribute_registry_chooses_values_but_withholds_no_needed_one() {
     let entries = json!({
         "Attributes": [
             { "AttributeName": "HttpDev1TlsMode", "ReadOnly": true },
@@ -70,11 +75,46 @@ async fn the_attribute_registry_decides_what_is_sent() {
         ],
         "Dependencies": [{ "Dependency": { "MapToAttribute": "HttpDev1Interface", "MapToProperty": "ReadOnly" } }],
     });
-    bmc.add(&registry, &json!({ "RegistryEntries": entries }));
+    let (bmc, access) = dell_with_registry(&entries).await;
     let sent = sent_to_dell(&bmc, &access).await;
     let values =
         ["HttpDev1TlsMode", "HttpDev1Interface", "SerialComm", "Tpm2Algorithm"].map(|name| sent[name].as_str());
-    assert_eq!(values, [None, Some("NIC.Slot.5-1"), Some("OnConRedirAuto"), None]);
+    assert_eq!(values, [None, Some("NIC.Slot.5-1"), Some("OnConRedirAuto"), Some("SHA256")]);
+}
+
+/// A recorded iDRAC in lockdown has this flag.
+#[tokio::test]
+async fn the_bmcs_answer_decides_about_a_needed_attribute_that_its_registry_calls_read_only() {
+    let (name, wrong) = ("UefiVariableAccess", "UefiVariableAccess is Controlled, not Standard");
+    for is_refused in [false, true] {
+        let entries = json!({ "Attributes": [{ "AttributeName": name, "ReadOnly": true }] });
+        let (bmc, access) = dell_with_registry(&entries).await;
+        bmc.set_property(&format!("{DELL}/Bios"), "/Attributes/UefiVariableAccess", "Controlled");
+        bmc.set_faults(|faults| faults.read_only = Vec::from_iter(is_refused.then(|| name.to_owned())));
+        let setup = client().set_up_bios(&access, MAC).await.unwrap();
+        assert_eq!(setup.refused.len(), usize::from(is_refused));
+        assert!(setup.refused.iter().all(|(attribute, why)| attribute == name && why.contains("read only")));
+        assert!(setup.job.is_some());
+        restart(&client(), &access).await;
+        assert_eq!(differences(&client(), &access).await, Vec::from_iter(is_refused.then_some(wrong)));
+    }
+}
+
+#[tokio::test]
+async fn a_refusal_is_not_final_while_other_changes_may_end_it() {
+    let name = "HttpDev1Interface";
+    let dependent = json!({
+        "Attributes": [{ "AttributeName": name, "ReadOnly": true }],
+        "Dependencies": [{ "Dependency": { "MapToAttribute": name, "MapToProperty": "ReadOnly" } }],
+    });
+    for entries in [dependent, json!({})] {
+        let (bmc, access) = dell_with_registry(&entries).await;
+        bmc.set_faults(|faults| faults.read_only = vec![name.into(), "HttpDev1TlsMode".into()]);
+        assert_eq!(client().set_up_bios(&access, MAC).await.unwrap().refused, []);
+        restart(&client(), &access).await;
+        let refused = client().set_up_bios(&access, MAC).await.unwrap().refused;
+        assert_eq!(Vec::from_iter(refused.iter().map(|(attribute, _)| attribute)), [name]);
+    }
 }
 
 /// The flags are those of a recorded BlueField-3 with BMC 24.10.

@@ -1,9 +1,10 @@
 //! What BMCs have told can be read, and asked again.
 
 use proto::site::{BiosDifference, BmcAnswers, HostBmcsRequest, site_server::Site as _};
+use serde_json::json;
 use tonic::Request;
 
-use crate::support::{ManagedSite, Running, eventually, settings};
+use crate::support::{ManagedSite, Running, eventually, host, settings};
 
 async fn answers(site: &ManagedSite, running: &Running, ask: bool) -> BmcAnswers {
     let operators = site.operators.clone().asking(running.bmc_query.clone());
@@ -81,7 +82,7 @@ async fn what_rules_asked_for_stays_to_be_read() {
 #[tokio::test]
 async fn a_platform_key_is_ordered_only_for_a_dpu_without_one() {
     const KEYS: &str = "/redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK/Certificates";
-    let key = serde_json::json!({ "@odata.id": format!("{KEYS}/1") });
+    let key = json!({ "@odata.id": format!("{KEYS}/1") });
     for (keys, action) in [(vec![], "redfish.upload_platform_certificate"), (vec![key], "redfish.enable_secure_boot")] {
         let site = ManagedSite::with_bluefield("DpuDiscoveringState/EnableSecureBoot/SetSecureBoot").await;
         site.vendor().set_property(KEYS, "/Members", keys);
@@ -89,4 +90,45 @@ async fn a_platform_key_is_ordered_only_for_a_dpu_without_one() {
         site.until_intended(1, action).await;
         running.stop().await;
     }
+}
+
+#[tokio::test]
+async fn a_setup_that_is_refused_or_changes_nothing_is_known_as_such() {
+    const REFUSAL: &str = "the BMC refuses to change UefiVariableAccess: ";
+    let site = ManagedSite::of_vendor("dell", false, "HostInit/WaitingForPlatformConfiguration").await;
+    let bios = "/redfish/v1/Systems/System.Embedded.1/Bios";
+    site.vendor().set_property(bios, "/Attributes/UefiVariableAccess", "Controlled");
+    // These would take effect at once.
+    let own = json!({
+        "WebServer.1.HostHeaderCheck": "Disabled", "IPMILan.1.Enable": "Enabled", "OS-BMC.1.AdminState": "Disabled",
+    });
+    let idrac = "/redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1";
+    site.vendor().add(idrac, &json!({ "Attributes": own }));
+    let (file, registry) = ("/redfish/v1/Registries/Bios", format!("{bios}/BiosRegistry"));
+    let entries = json!({ "Attributes": [{ "AttributeName": "UefiVariableAccess", "ReadOnly": true }] });
+    site.vendor().add(bios, &json!({ "AttributeRegistry": "Bios" }));
+    site.vendor().add("/redfish/v1/Registries", &json!({ "Members": [{ "@odata.id": file }] }));
+    site.vendor().add(file, &json!({ "Location": [{ "Uri": registry }] }));
+    site.vendor().add(&registry, &json!({ "RegistryEntries": entries }));
+    site.vendor().set_faults(|faults| {
+        faults.read_only = vec!["UefiVariableAccess".into()];
+        faults.failing_jobs = 100;
+    });
+    let running = site.reconcile(settings());
+    eventually("the refusal", async || {
+        value(&answers(&site, &running, false).await, "bmc.bios_refusal").is_some_and(|why| why.starts_with(REFUSAL))
+    })
+    .await;
+    running.stop().await;
+
+    site.put_in_state(&host(1), "Ready").await;
+    let running = site.reconcile(settings());
+    let told = answers(&site, &running, true).await;
+    assert_eq!(value(&told, "bmc.bios_unchanged"), Some("true"));
+    assert!(told.fault.contains(REFUSAL), "{}", told.fault);
+    site.vendor().set_property(bios, "/Attributes/UefiVariableAccess", "Standard");
+    let told = answers(&site, &running, true).await;
+    assert_eq!(value(&told, "bmc.bios_unchanged"), Some("false"));
+    assert!(!told.fault.contains(REFUSAL), "{}", told.fault);
+    running.stop().await;
 }

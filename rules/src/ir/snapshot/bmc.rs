@@ -24,6 +24,10 @@ area! {
             lockdown: Reported<Lockdown>,
             /// The desired BIOS settings are applied.
             bios_setup: Reported<Answer>,
+            /// The needed BIOS settings that the BMC has refused at the last setup, and why; empty if there are none.
+            bios_refusal: Reported<String>,
+            /// The same BIOS settings are wrong as before the last setup.
+            bios_unchanged: Reported<bool>,
             /// The boot order is the desired one.
             boot_order_set: Reported<Answer>,
             /// Id of the running BIOS job, empty if the setup made none.

@@ -1,8 +1,9 @@
 //! Settings of BMC and BIOS. Whether they took effect is read from the BMC afterwards, never assumed.
 
-use bmc::{BmcClient, BmcError, ResetType};
-use fleet::{ActionStatus, HostRecord};
+use bmc::{BiosSetup, BmcClient, BmcError, ResetType};
+use fleet::{ActionStatus, FindingId, HostRecord};
 use rules::Action;
+use serde_json::json;
 
 use super::power;
 use crate::act::{
@@ -77,8 +78,8 @@ impl SettingsWork {
                 return Ok(job(rules::Bmc::boot_order_job, None));
             }
             Self::MachineSetup | Self::MachineSetupAndRestart => {
-                let id = bmc.set_up(target.bmc, boot_mac).await?;
-                let mut findings = if target.of_host { job(rules::Bmc::bios_job, id) } else { Vec::new() };
+                let setup = bmc.set_up_bios(target.bmc, boot_mac).await?;
+                let mut findings = if target.of_host { setup_findings(record, target, setup) } else { Vec::new() };
                 if self == Self::MachineSetupAndRestart {
                     findings.extend(power::reset(bmc, record, target, ResetType::ForceRestart).await?);
                 }
@@ -110,6 +111,18 @@ impl SettingsWork {
         }
         Ok(Vec::new())
     }
+}
+
+/// The job of a host's setup, what its BMC has refused, and what was wrong before.
+fn setup_findings(record: &HostRecord, target: &Target<'_>, setup: BiosSetup) -> Vec<NewFinding> {
+    let refusals = setup.refused.iter().map(|(name, why)| format!("the BMC refuses to change {name}: {why}"));
+    let before = record.finding(target.id, FindingId::BIOS_DIFFERENCES).map(|read| read.value.clone());
+    let before = before.filter(|before| !before.is_null()).unwrap_or_else(|| json!([]));
+    vec![
+        NewFinding::new(target.id, rules::Bmc::bios_refusal, Vec::from_iter(refusals).join("; ")),
+        NewFinding::new(target.id, FindingId::BIOS_DIFFERENCES_BEFORE, before),
+        NewFinding::new(target.id, rules::Bmc::bios_job, setup.job.unwrap_or_default()),
+    ]
 }
 
 /// Whether the machine takes no UEFI password, or the site has none to give. No other failure says that it has none.

@@ -148,12 +148,19 @@ impl BmcReader<'_> {
             let open = self.within(SETTINGS_LIMIT, self.bmc.open_lockdown_parts(self.access)).await.unwrap_or_default();
             self.add(open.iter().map(|part| format!("the lockdown is partly open: {part}")));
         }
-        vec![
+        let still_holds =
+            |refusal: &&str| settings.differences.iter().flatten().any(|it| refusal.contains(&it.attribute));
+        self.add(self.machine.text(rules::Bmc::bios_refusal).filter(still_holds).map(str::to_owned));
+        let wrong = differences(&settings);
+        let unchanged = self.machine.value(FindingId::BIOS_DIFFERENCES_BEFORE).map(|before| *before == wrong.1);
+        let mut answers = vec![
             (rules::Bmc::lockdown.into(), settings.lockdown.map(words::lockdown).into()),
             (rules::Bmc::bios_setup.into(), is_set_up(&settings).into()),
             (rules::Bmc::boot_order_set.into(), settings.boot_order_set.map(words::answer).into()),
-            differences(&settings),
-        ]
+            wrong,
+        ];
+        answers.extend(unchanged.map(|unchanged| (rules::Bmc::bios_unchanged.into(), unchanged.into())));
+        answers
     }
 
     async fn dpu_settings(&mut self) -> Answers {

@@ -79,6 +79,7 @@ const SUPPLIED: &[(FactId, Question)] = &[
     (rules::Bmc::restart_verification_attempts, Question::HostRestart),
     (rules::Bmc::lockdown, Question::HostSettings),
     (rules::Bmc::bios_setup, Question::HostSettings),
+    (rules::Bmc::bios_unchanged, Question::HostSettings),
     (rules::Bmc::boot_order_set, Question::HostSettings),
     (rules::Bmc::bios_job_state, Question::HostJobs),
     (rules::Bmc::boot_order_job_state, Question::HostJobs),
@@ -120,7 +121,8 @@ mod tests {
         let of_bmcs = rules::fact_dictionary().into_iter().filter(|fact| fact.supplier == rules::Supplier::Bmc);
         let names = of_bmcs.map(|fact| format!("{}.{}", fact.area, fact.name));
         let unasked: Vec<_> = names.filter(|name| Question::for_fact(name).is_none()).collect();
-        let with_actions = ["bmc.bios_job", "bmc.boot_order_job", "bmc.uefi_password_job", "bmc.boss_job"];
+        let with_actions =
+            ["bmc.bios_refusal", "bmc.bios_job", "bmc.boot_order_job", "bmc.uefi_password_job", "bmc.boss_job"];
         let with_the_component = ["firmware.component_type", "firmware.more_files", "firmware.power_drains_left"];
         assert_eq!(unasked, [with_actions.as_slice(), &with_the_component].concat());
     }
