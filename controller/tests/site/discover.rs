@@ -343,3 +343,43 @@ async fn the_bmc_of_a_known_host_at_a_listed_address_keeps_its_password() {
     assert_expected(&site.discover(&[&bmc]).await, "sn2", "shows the serial or MAC address of host known");
     assert_eq!(bmc.password(), "calvin");
 }
+
+#[tokio::test]
+async fn supernics_are_left_out_of_a_host_only_where_that_is_declared() {
+    let database = Database::sqlite();
+    let mut site = Delivery::open(&database).await;
+    let (mut bmcs, mut rows) = (Vec::new(), Vec::new());
+    for (number, instance_type) in [(1, "hgx"), (2, ""), (3, "strict"), (4, "")] {
+        let host = host_bmc("supermicro", number, &[number, 10 + number, 20 + number]).await;
+        for slot in (if number == 4 { 1 } else { 2 })..=3 {
+            let path = format!("/redfish/v1/Chassis/Riser/PCIeDevices/Slot{slot}");
+            host.set_property(&path, "/PartNumber", "900-9D3D4-00EN-HA0   ");
+        }
+        rows.push(HostSpec { instance_type: instance_type.into(), ..row(number, host.url(), BMC_PASSWORD) });
+        bmcs.extend([host, dpu_bmc(number).await]);
+    }
+    bmcs.push(dpu_bmc(12).await);
+    site.list(&rows).await;
+    let mut discover = async |settings: &str| {
+        let config = fleet::Config::parse("c", &format!("[discovery]\n{settings}")).unwrap();
+        site.explorer = site.explorer.clone().with_settings(config.discovery);
+        site.discover(&Vec::from_iter(&bmcs)).await
+    };
+    let added = |report: &DiscoveryReport| -> Vec<String> {
+        report.added.iter().flat_map(|host| &host.dpus).map(|dpu| dpu.serial.clone()).collect()
+    };
+
+    let report = discover("").await;
+    assert_expected(&report, "sn1", "the BMC of its SuperNIC MT2400X00011, MT2400X00021 is not found");
+    assert_expected(&report, "sn1", "`discovery.unmanaged_cards = [\"900-9D3D4-00EN-HA0\"]`");
+    assert_eq!(added(&discover("unmanaged_cards_by_type.hgx = ['900-9d3d4']").await), ["MT2400X00001"]);
+    let report = discover("unmanaged_cards = ['900-9D3D4']\nunmanaged_cards_by_type.strict = []").await;
+    assert_eq!(added(&report), ["MT2400X00002"]);
+    assert_left_over(&report, &bmcs[8], "it is declared as not managed, in host sn2");
+    assert_expected(&report, "sn3", "the BMC of its SuperNIC");
+    assert_expected(&report, "sn4", "all its BlueFields are declared as not managed");
+
+    rows[3].dpus = vec![DpuSpec { serial: DpuCard::numbered(4).serial, ..DpuSpec::default() }];
+    site.list(&rows[3..]).await;
+    assert_eq!(added(&site.discover(&Vec::from_iter(&bmcs)).await), ["MT2400X00004"], "a listed card is managed");
+}

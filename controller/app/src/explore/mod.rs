@@ -25,6 +25,7 @@ use std::{
 };
 
 use bmc::Redfish;
+use fleet::config::Discovery;
 use proto::site::{DiscoverHostsRequest, DiscoveryReport};
 use store::{Author, Store};
 use tokio::sync::Notify;
@@ -45,6 +46,7 @@ pub struct Explorer {
     ops: Operations,
     store: Store,
     redfish: Redfish,
+    settings: Arc<Discovery>,
     leases: Arc<Mutex<Vec<Lease>>>,
     turn: Arc<tokio::sync::Mutex<()>>,
     news: Arc<Notify>,
@@ -55,7 +57,21 @@ impl Explorer {
     #[must_use]
     pub fn new(site: &Site, redfish: Redfish) -> Self {
         let (ops, store) = (site.operations(), site.store().clone());
-        Self { ops, store, redfish, leases: Arc::default(), turn: Arc::default(), news: Arc::default() }
+        Self {
+            ops,
+            store,
+            redfish,
+            settings: Arc::default(),
+            leases: Arc::default(),
+            turn: Arc::default(),
+            news: Arc::default(),
+        }
+    }
+
+    /// With the table `[discovery]` of the configuration.
+    #[must_use]
+    pub fn with_settings(self, settings: Discovery) -> Self {
+        Self { settings: Arc::new(settings), ..self }
     }
 
     /// Replaces the leases of the management DHCP.
@@ -113,7 +129,8 @@ impl Explorer {
 
     fn round<'a>(&'a self, caller: &'a Caller, progress: &'a Progress, is_requested: bool) -> Round<'a> {
         let leases = self.leases.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        Round { ops: &self.ops, store: &self.store, redfish: &self.redfish, caller, progress, leases, is_requested }
+        let Self { ops, store, redfish, settings, .. } = self;
+        Round { ops, store, redfish, settings, caller, progress, leases, is_requested }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use bmc::{Class, DpuIdentity, DpuMode, HostIdentity, Identity, RootInfo};
+use fleet::config::Discovery;
 use proto::site::{BmcSpec, DpuSpec, HostSpec};
 use types::MacAddress;
 
@@ -115,10 +116,10 @@ impl<'a> Findings<'a> {
         self.hosts.find(Key::of_listed(&spec.serial, spec.bmc.as_ref()).get(..1)?)
     }
 
-    pub(super) fn pair(&self, spec: &HostSpec) -> Pairing {
+    pub(super) fn pair(&self, spec: &HostSpec, settings: &Discovery) -> Pairing {
         if let Some((place, bmc, host)) = self.host_of(spec) {
             let mut bmcs = vec![place];
-            let result = Some(self.describe(spec, bmc, host, &mut bmcs));
+            let result = Some(self.describe(spec, bmc, host, settings, &mut bmcs));
             return Pairing { bmcs, result };
         }
         let named = self.any.find(&Key::of_listed(&spec.serial, spec.bmc.as_ref()));
@@ -138,9 +139,10 @@ impl<'a> Findings<'a> {
         spec: &HostSpec,
         bmc: &Explored,
         host: &HostIdentity,
+        settings: &Discovery,
         bmcs: &mut Vec<usize>,
     ) -> Result<HostSpec, String> {
-        let cards = if spec.without_dpus { Ok(Vec::new()) } else { self.cards(spec, host, bmcs) };
+        let cards = if spec.without_dpus { Ok(Vec::new()) } else { self.cards(spec, host, settings, bmcs) };
         check_addresses(spec.bmc.as_ref(), bmc)?;
         let serial = Some(spec.serial.clone()).filter(|serial| !serial.is_empty());
         let serial = serial.or_else(|| bmc.serials().into_iter().next());
@@ -170,9 +172,20 @@ impl<'a> Findings<'a> {
     }
 
     /// The host's BlueFields that are in DPU mode, by serial number. All of its BlueFields have to be found, because a
-    /// tenant could bypass the network through one that the site does not know.
-    fn cards(&self, spec: &HostSpec, host: &HostIdentity, bmcs: &mut Vec<usize>) -> Result<Vec<Card<'a>>, String> {
-        let (mut serials, mut missing) = (host.dpus.clone(), BTreeSet::new());
+    /// tenant could bypass the network through one that the site does not know. Exempt are those that are declared as
+    /// not managed, unless the host's description lists them.
+    fn cards(
+        &self,
+        spec: &HostSpec,
+        host: &HostIdentity,
+        settings: &Discovery,
+        bmcs: &mut Vec<usize>,
+    ) -> Result<Vec<Card<'a>>, String> {
+        let is_unmanaged = |serial: &String| {
+            host.part_numbers.get(serial).is_some_and(|part| settings.is_unmanaged(&spec.instance_type, part))
+        };
+        let (unmanaged, mut serials): (BTreeSet<_>, BTreeSet<_>) = host.dpus.iter().cloned().partition(is_unmanaged);
+        let mut missing = BTreeSet::new();
         for (number, dpu) in (1..).zip(&spec.dpus) {
             match (self.listed_card(dpu), dpu.bmc.as_ref().filter(|bmc| !bmc.url.is_empty())) {
                 (Some((_, _, card)), _)
@@ -189,6 +202,9 @@ impl<'a> Findings<'a> {
                 (None, None) => missing.insert(format!("number {number} of its list")),
             };
         }
+        let left_out =
+            unmanaged.difference(&serials).filter_map(|serial| self.dpus.find(&[Key::Serial(serial.clone())]));
+        bmcs.extend(left_out.map(|(place, ..)| place));
         let mut cards = Vec::new();
         for serial in serials {
             match self.dpus.find(&[Key::Serial(serial.clone())]) {
@@ -197,12 +213,22 @@ impl<'a> Findings<'a> {
             }
         }
         bmcs.extend(cards.iter().map(|(place, ..)| *place));
-        if !missing.is_empty() {
+        let (supernics, dpus): (Vec<_>, Vec<_>) = missing.into_iter().partition(|serial| host.has_supernic(serial));
+        if !dpus.is_empty() {
+            return Err(format!("the BMC of its DPU {} is not found: {}", dpus.join(", "), self.dpu_hint()));
+        }
+        if !supernics.is_empty() {
+            let parts: BTreeSet<_> = supernics.iter().filter_map(|serial| host.part_numbers.get(serial)).collect();
             return Err(format!(
-                "the BMC of its DPU {} is not found: {}",
-                Vec::from_iter(missing).join(", "),
+                "the BMC of its SuperNIC {} is not found: if the site is not to manage such cards, set \
+                 `discovery.unmanaged_cards = {:?}` in the controller's configuration; otherwise {}",
+                supernics.join(", "),
+                Vec::from_iter(parts),
                 self.dpu_hint()
             ));
+        }
+        if cards.is_empty() && !unmanaged.is_empty() {
+            return Err("all its BlueFields are declared as not managed: list its DPUs' serials, or `none`".to_owned());
         }
         if cards.is_empty() {
             let cause = if host.hides_dpu_serials { "no serial numbers of its DPUs" } else { "no DPU" };

@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
-use bmc::{BmcError, Class, Identity, Redfish, RootInfo};
-use fleet::MachineAddress;
+use bmc::{BmcError, Class, DpuMode, Identity, Redfish, RootInfo};
+use fleet::{MachineAddress, config::Discovery};
 use proto::{
     MachineId,
     site::{BmcSpec, DiscoveredDpu, DiscoveredHost, DiscoveryReport, HostSpec, LeftOverBmc},
@@ -48,6 +48,7 @@ pub(super) struct Round<'a> {
     pub(super) ops: &'a Operations,
     pub(super) store: &'a Store,
     pub(super) redfish: &'a Redfish,
+    pub(super) settings: &'a Discovery,
     pub(super) caller: &'a Caller,
     pub(super) progress: &'a Progress,
     pub(super) leases: Vec<Lease>,
@@ -71,7 +72,7 @@ impl Round<'_> {
 
         let pairings: Vec<Pairing> = {
             let findings = Findings::of(&all);
-            hosts.iter().map(|host| findings.pair(&host.spec)).collect()
+            hosts.iter().map(|host| findings.pair(&host.spec, self.settings)).collect()
         };
         let still_listed = self.store.read().await?.expected_hosts().await?;
         let still_listed: HashSet<(String, u64)> = still_listed.iter().map(version_of).collect();
@@ -87,9 +88,8 @@ impl Round<'_> {
             match result {
                 Ok(added) => {
                     taken.extend(added.dpus.iter().map(|dpu| dpu.bmc_url.clone()).chain([added.bmc_url.clone()]));
-                    claimed.extend(
-                        bmcs.into_iter().map(|bmc| (bmc, format!("it is in NIC mode, in host {}", added.name))),
-                    );
+                    let reason = |place| Some((place, left_out(all.get(place)?, &added.name)));
+                    claimed.extend(bmcs.into_iter().filter_map(reason));
                     report.added.push(added);
                 }
                 Err(reason) => {
@@ -277,6 +277,16 @@ where
         results.push(ended.map_err(|error| OpError::Internal(format!("{step}: {error}")))?);
     }
     Ok(results)
+}
+
+/// Why a card is no DPU of the host that it is in.
+fn left_out(card: &Explored, host: &str) -> String {
+    match &card.found {
+        Ok(Found { identity: Identity::Dpu(dpu), .. }) if dpu.mode != Some(DpuMode::Nic) => {
+            format!("it is declared as not managed, in host {host}")
+        }
+        _ => format!("it is in NIC mode, in host {host}"),
+    }
 }
 
 fn left_over(bmc: &Explored, claimed: Option<String>, added: &[DiscoveredHost]) -> Option<LeftOverBmc> {

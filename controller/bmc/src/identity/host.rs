@@ -1,6 +1,6 @@
 //! Identifies a host, and the BlueFields in it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use types::MacAddress;
@@ -10,6 +10,7 @@ use crate::{BmcError, Class, machine::Machine, transport::Resource};
 
 /// Beginnings of the part numbers of BlueField-3 DPUs, Lenovo's, SuperNICs and BlueField-2.
 const BLUEFIELDS: [&str; 5] = ["900-9D3B6", "SN37B36732", "900-9D3B4", "900-9D3D4", "MBF2"];
+const SUPERNICS: [&str; 2] = ["900-9D3B4", "900-9D3D4"];
 
 /// A host as its BMC reports it. Serial numbers are in upper case.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -20,23 +21,39 @@ pub struct HostIdentity {
     pub bmc_macs: Vec<MacAddress>,
     /// Serial numbers of its BlueFields.
     pub dpus: BTreeSet<String>,
+    /// Their part numbers, in upper case, by serial number; the model where the BMC reports none.
+    pub part_numbers: BTreeMap<String, String>,
     /// It lists a BlueField, but no serial number of any.
     pub hides_dpu_serials: bool,
     /// Its network ports that have a UEFI device path.
     pub ports: Vec<(MacAddress, String)>,
 }
 
-fn is_bluefield(device: &Value) -> bool {
-    let text = |name: &str| device[name].as_str().unwrap_or_default().trim().to_ascii_uppercase();
-    let part = text("PartNumber");
-    BLUEFIELDS.iter().any(|start| part.starts_with(start))
-        || part.contains("BLUEFIELD")
-        || text("Model").contains("BLUEFIELD")
+impl HostIdentity {
+    /// Whether the BlueField with this serial number is a SuperNIC.
+    #[must_use]
+    pub fn has_supernic(&self, serial: &str) -> bool {
+        let is_one = |part: &String| SUPERNICS.iter().any(|start| part.starts_with(start)) || part.contains("SUPERNIC");
+        self.part_numbers.get(serial).is_some_and(is_one)
+    }
 }
 
-fn bluefield_serials(devices: &[Resource]) -> BTreeSet<String> {
-    let bluefields = devices.iter().filter(|device| is_bluefield(&device.body));
-    bluefields.filter_map(|device| serial(&device.body["SerialNumber"])).collect()
+fn text(device: &Value, name: &str) -> String {
+    device[name].as_str().unwrap_or_default().trim().to_ascii_uppercase()
+}
+
+fn is_bluefield(device: &Value) -> bool {
+    let part = text(device, "PartNumber");
+    BLUEFIELDS.iter().any(|start| part.starts_with(start))
+        || part.contains("BLUEFIELD")
+        || text(device, "Model").contains("BLUEFIELD")
+}
+
+/// Part numbers by serial number. A card can be listed several times, and not always with its part number.
+fn bluefields(devices: &[Resource]) -> BTreeMap<String, String> {
+    let cards = devices.iter().map(|device| &device.body).filter(|device| is_bluefield(device));
+    let named = |name| cards.clone().filter_map(move |card| Some((serial(&card["SerialNumber"])?, text(card, name))));
+    named("Model").chain(named("PartNumber").filter(|(_, part)| !part.is_empty())).collect()
 }
 
 pub(super) async fn read(machine: &Machine<'_>) -> Result<HostIdentity, BmcError> {
@@ -55,19 +72,20 @@ pub(super) async fn read(machine: &Machine<'_>) -> Result<HostIdentity, BmcError
     for one in &chassis {
         devices.extend(linked(call, one, "PCIeDevices").await?);
     }
-    if bluefield_serials(&devices).is_empty() {
+    if bluefields(&devices).is_empty() {
         for one in &chassis {
             devices.extend(linked(call, one, "NetworkAdapters").await?);
         }
         // On a GB200, each card is a chassis.
         devices.extend(chassis);
     }
-    let dpus = bluefield_serials(&devices);
+    let part_numbers = bluefields(&devices);
+    let dpus: BTreeSet<String> = part_numbers.keys().cloned().collect();
     let hides_dpu_serials = dpus.is_empty() && devices.iter().any(|device| is_bluefield(&device.body));
 
     let mut ports = Vec::new();
     for port in linked(call, &system, "EthernetInterfaces").await? {
         ports.extend(mac_of_port(&port).zip(port.body["UefiDevicePath"].as_str().map(str::to_owned)));
     }
-    Ok(HostIdentity { serials, bmc_macs: bmc_macs(machine).await?, dpus, hides_dpu_serials, ports })
+    Ok(HostIdentity { serials, bmc_macs: bmc_macs(machine).await?, dpus, part_numbers, hides_dpu_serials, ports })
 }
