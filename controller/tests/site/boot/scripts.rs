@@ -113,7 +113,8 @@ boot || goto retry
 imgfree
 echo Asking {URL} again in 10 seconds
 sleep 10 ||
-ifconf --configurator dhcp ||
+isset ${{boot_port}} || set boot_port ${{netX/ifname}} ||
+ifconf --configurator dhcp ${{boot_port}} ||
 chain --replace --autofree --timeout 30000 {URL}/boot || goto retry
 ",
         host(1)
