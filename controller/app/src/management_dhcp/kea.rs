@@ -20,6 +20,9 @@ const LEASES_PER_PAGE: usize = 1_000;
 /// Limit for an answer. A page of leases has less than a MiB.
 const MAX_ANSWER_BYTES: u64 = 16 << 20;
 
+const SOCKET_ACCESS: &str = "the controller has to be in Kea's group, and that group has to be able to write to the \
+    socket: see docs/management-dhcp.md";
+
 /// Result codes of commands.
 const SUCCESS: u8 = 0;
 const UNSUPPORTED: u8 = 2;
@@ -148,7 +151,10 @@ impl Kea {
             tokio::time::timeout(limit, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         let answer = answer.map_err(|error| KeaError::Unreachable {
             socket: self.0.display().to_string(),
-            cause: error.to_string(),
+            cause: match error.kind() {
+                io::ErrorKind::PermissionDenied => format!("{error}; {SOCKET_ACCESS}"),
+                _ => error.to_string(),
+            },
         })?;
         let answer: Answer = serde_json::from_slice(&answer).map_err(|cause| KeaError::Invalid { command, cause })?;
         match answer.result {

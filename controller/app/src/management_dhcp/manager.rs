@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    path::PathBuf,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -63,6 +64,7 @@ pub struct DhcpManager {
 struct Loaded {
     tag: String,
     config: String,
+    socket_name: PathBuf,
     plan: Arc<Plan>,
 }
 
@@ -245,9 +247,14 @@ impl DhcpManager {
         let now = Timestamp::now();
         let tag = format!("site-controller-{}", now.micros());
         let (template, of_plan, with_tag) = (Arc::clone(&self.template), Arc::clone(&plan), tag.clone());
-        let config = offload(move || template.render(&of_plan, &with_tag)).await??;
-        self.kea.test_config(&config).await.map_err(text)?;
         let foreign = if self.loaded.is_none() { self.kea.config().await.map_err(text)? } else { String::new() };
+        let known_name = self.loaded.as_ref().map(|loaded| loaded.socket_name.clone());
+        let rendered = offload(move || {
+            let socket_name = known_name.unwrap_or_else(|| template.socket_name(&foreign));
+            template.render(&of_plan, &with_tag, &socket_name).map(|config| (config, socket_name, foreign))
+        });
+        let (config, socket_name, foreign) = rendered.await??;
+        self.kea.test_config(&config).await.map_err(text)?;
         if !self.store.lead().is_held() {
             return Err("this controller has lost its lock on the database".to_owned());
         }
@@ -263,7 +270,7 @@ impl DhcpManager {
             "Kea has a new configuration"
         );
         self.network.update_status(|status| (status.loads, status.loaded_at) = (status.loads + 1, Some(now)));
-        self.loaded = Some(Loaded { tag, config, plan });
+        self.loaded = Some(Loaded { tag, config, socket_name, plan });
         Ok(())
     }
 
@@ -317,7 +324,8 @@ impl DhcpManager {
 pub async fn check_with_kea(template: &KeaTemplate) -> Result<Option<String>, String> {
     let settings = &template.settings;
     let plan = Plan::new(settings, &local_addresses(), &[], &Leases::default(), Timestamp::now());
-    let (kea, config) = (Kea(settings.control_socket.clone()), template.render(&plan, "check")?);
+    let (kea, config) =
+        (Kea(settings.control_socket.clone()), template.render(&plan, "check", &settings.control_socket)?);
     // First a command with a short time limit.
     if let Err(error) = kea.server_tag().await {
         return Ok(Some(error.to_string()));

@@ -1,6 +1,10 @@
 //! Renders a plan as Kea's configuration.
 
-use std::{collections::BTreeMap, net::Ipv4Addr, path::Path};
+use std::{
+    collections::BTreeMap,
+    net::Ipv4Addr,
+    path::{Path, PathBuf},
+};
 
 use fleet::{ClientKind, ManagementDhcp, ManagementSubnet};
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, Output, State, Value, value::Serde};
@@ -84,19 +88,30 @@ impl KeaTemplate {
         };
         let templates = Templates::parse(&DIALECT, [(NAME, text)]).map_err(|error| fault(settings, error.cause))?;
         let template = Self { templates, settings: settings.clone() };
-        template.render(&Plan::default(), "check")?;
+        template.render(&Plan::default(), "check", &settings.control_socket)?;
         Ok(template)
     }
 
+    /// The name of the control socket in a configuration that is to replace `running`. Debian 13's has it without the
+    /// directory. For any other spelling Kea makes a new socket, which its group may not write to.
+    pub(super) fn socket_name(&self, running: &str) -> PathBuf {
+        let running: serde_json::Value = serde_json::from_str(running).unwrap_or_default();
+        let name = running["Dhcp4"]["control-socket"]["socket-name"].as_str().map(Path::new);
+        let path = self.settings.control_socket.as_path();
+        name.filter(|name| Some(name.as_os_str()) == path.file_name()).unwrap_or(path).to_owned()
+    }
+
     /// The configuration, as JSON.
-    pub(super) fn render(&self, plan: &Plan, server_tag: &str) -> Result<String, String> {
+    pub(super) fn render(&self, plan: &Plan, server_tag: &str, socket_name: &Path) -> Result<String, String> {
         let settings = &self.settings;
-        let values = Value::from(Serde(values(settings, plan, server_tag)));
+        let values = Value::from(Serde(values(settings, plan, server_tag, socket_name)));
         let text = self.templates.render(NAME, values).map_err(|error| fault(settings, error.cause))?;
         let Rendered { server } =
             serde_json::from_str(&text).map_err(|error| fault(settings, format!("in the rendered JSON: {error}")))?;
         let socket = server.control_socket["socket-name"].as_str().map(Path::new);
-        if server.server_tag != server_tag || socket != Some(settings.control_socket.as_path()) {
+        if server.server_tag != server_tag
+            || !socket.is_some_and(|it| it == socket_name || it == settings.control_socket)
+        {
             return Err(fault(settings, "`server-tag` and `socket-name` have to be `server_tag` and `control_socket`"));
         }
         Ok(text)
@@ -107,11 +122,11 @@ fn fault(settings: &ManagementDhcp, cause: impl std::fmt::Display) -> String {
     format!("management_dhcp.template: {}: {cause}", settings.template.as_deref().unwrap_or(Path::new(NAME)).display())
 }
 
-fn values<'a>(settings: &'a ManagementDhcp, plan: &Plan, server_tag: &'a str) -> Values<'a> {
+fn values<'a>(settings: &'a ManagementDhcp, plan: &Plan, server_tag: &'a str, control_socket: &'a Path) -> Values<'a> {
     let debian = || format!("/usr/lib/{}-linux-gnu/kea/hooks", std::env::consts::ARCH);
     Values {
         server_tag,
-        control_socket: &settings.control_socket,
+        control_socket,
         lease_file: &settings.lease_file,
         log_file: &settings.log_file,
         hooks_directory: settings.hooks_directory.as_ref().map_or_else(debian, |path| path.display().to_string()),
@@ -164,4 +179,24 @@ fn write_json(out: &mut Output<'_>, _: &mut State<'_, '_>, value: &Value) -> Res
     let text =
         serde_json::to_string(value).map_err(|error| Error::new(ErrorKind::BadSerialization, error.to_string()))?;
     Ok(out.write_str(&text)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The names are those of Debian 13's Kea 2.6.3 and Debian 12's Kea 2.2.
+    #[test]
+    fn the_control_socket_keeps_the_spelling_that_kea_has() {
+        let template = KeaTemplate::open(&ManagementDhcp::default()).unwrap();
+        let (bare, full) = ("kea4-ctrl-socket", "/run/kea/kea4-ctrl-socket");
+        for (has, gets) in [(Some(bare), bare), (Some(full), full), (Some("other"), full), (None, full)] {
+            let running = json!({ "Dhcp4": { "control-socket": { "socket-name": has } } }).to_string();
+            let config = template.render(&Plan::default(), "tag", &template.socket_name(&running)).unwrap();
+            let config: serde_json::Value = serde_json::from_str(&config).unwrap();
+            assert_eq!(config["Dhcp4"]["control-socket"], json!({ "socket-type": "unix", "socket-name": gets }));
+        }
+    }
 }
