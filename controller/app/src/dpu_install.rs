@@ -112,6 +112,7 @@ impl DpuInstaller {
     /// # Errors
     /// If the template fails, or the text is too long.
     pub fn bf_cfg(&self, installation: &Installation<'_>, now: Timestamp) -> Result<String, String> {
+        let nvconfig: Vec<_> = self.files.nvconfig.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let values = context! {
             name => installation.name,
             machine_id => installation.machine_id,
@@ -125,6 +126,7 @@ impl DpuInstaller {
             files_url => self.files_url.as_str(),
             hbn_version => self.files.hbn_version.as_deref().unwrap_or_default(),
             virtual_functions => self.virtual_functions,
+            nvconfig => nvconfig.join(" "),
             now => now.since_epoch().as_secs(),
         };
         let text = self.templates.render(BF_CFG.0, values).map_err(|error| error.cause)? + "\n";

@@ -97,3 +97,59 @@ cases:
     facts: { state.path: DPUReprovision/WaitingForNetworkInstall, state.elapsed: 600, site.dpu_install: false }
     dpu0: { discovered_since_state_change: true, installation_pending: true }
     expect: { go: DPUReprovision/PoweringOffHost }
+
+  - name: "DPUInit: a BMC that is too old for the installation is updated first"
+    facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: BF-23.10-5, firmware_update: due }
+    expect: { wait: Updating, dpus: { dpu0: { does: [redfish.update_dpu_firmware] } } }
+  - name: "DPUInit: without a file for it, the wait says what to do"
+    facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: BF-24.07-14 }
+    expect: { wait: needs firmware 24.10, dpus: { dpu0: { does: [] } } }
+  - name: "DPUInit: the BMC restarts with its new firmware"
+    facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: null, actions: { redfish.update_dpu_firmware: { status: done, tries: 1 } } }
+    expect: { wait: to report its new firmware, dpus: { dpu0: { does: [] } } }
+  - name: "DPUInit: then it gets rshim again, and the bundle"
+    facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }
+    dpu0: { actions: { redfish.update_dpu_firmware: { status: done, tries: 1 } } }
+    expect:
+      go: DPUInit/InstallDpuOs/WaitForInstallComplete
+      dpus: { dpu0: { does: [redfish.enable_rshim, redfish.install_dpu_bundle] } }
+  - name: "DPUInit: a BMC that does not tell its version is tried"
+    facts: { state.path: DPUInit/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: null }
+    expect: { go: DPUInit/InstallDpuOs/WaitForInstallComplete }
+  - name: "DPUInit: a healthy DPU whose NIC has other settings after the power cycle does not go on"
+    facts: { state.path: DPUInit/WaitingForNetworkConfig }
+    health: { dpu0_agent: {} }
+    dpu0: { installation_pending: true, seen_since_state_change: true }
+    expect: { wait: NIC are not in effect, dpus: { dpu0: { does: [] } } }
+
+  - name: "DPUReprovision: a BMC that is too old for the installation is updated first"
+    facts: { state.path: DPUReprovision/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: BF-23.10-5, firmware_update: due }
+    expect: { wait: Updating, dpus: { dpu0: { does: [redfish.update_dpu_firmware] } } }
+  - name: "DPUReprovision: without a file for it, the wait says what to do"
+    facts: { state.path: DPUReprovision/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: BF-24.07-14 }
+    expect: { wait: needs firmware 24.10, dpus: { dpu0: { does: [] } } }
+  - name: "DPUReprovision: the BMC restarts with its new firmware"
+    facts: { state.path: DPUReprovision/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: null, actions: { redfish.update_dpu_firmware: { status: done, tries: 1 } } }
+    expect: { wait: to report its new firmware, dpus: { dpu0: { does: [] } } }
+  - name: "DPUReprovision: then it gets rshim again, and the bundle"
+    facts: { state.path: DPUReprovision/InstallDpuOs/InstallingBFB }
+    dpu0: { actions: { redfish.update_dpu_firmware: { status: done, tries: 1 } } }
+    expect:
+      go: DPUReprovision/InstallDpuOs/WaitForInstallComplete
+      dpus: { dpu0: { does: [redfish.enable_rshim, redfish.install_dpu_bundle] } }
+  - name: "DPUReprovision: a BMC that does not tell its version is tried"
+    facts: { state.path: DPUReprovision/InstallDpuOs/InstallingBFB }
+    dpu0: { bmc_firmware: null }
+    expect: { go: DPUReprovision/InstallDpuOs/WaitForInstallComplete }
+  - name: "DPUReprovision: a healthy DPU whose NIC has other settings after the power cycle does not go on"
+    facts: { state.path: DPUReprovision/WaitingForNetworkConfig }
+    health: { dpu0_agent: {} }
+    dpu0: { installation_pending: true, seen_since_state_change: true }
+    expect: { wait: NIC are not in effect, dpus: { dpu0: { does: [] } } }

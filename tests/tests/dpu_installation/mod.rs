@@ -46,7 +46,8 @@ fn operators_files(site: &Site, address: &str) -> Result<String> {
     Ok(format!(
         "[boot]\nlisten = '{address}'\nurl = 'http://{address}'\ndirectory = 'images'\n\
          [dpu_install]\nbundle = 'bundle.bfb'\nhbn_image = 'hbn.tar'\nhbn_configs = 'hbn.zip'\nhbn_version = '3.2.2'\n\
-         agent_package = 'agent.deb'\nagent_config = 'agent.toml'\nauthorized_keys = 'keys.pub'\n"
+         agent_package = 'agent.deb'\nagent_config = 'agent.toml'\nauthorized_keys = 'keys.pub'\n\
+         nvconfig.PF_TOTAL_SF = 64\n"
     ))
 }
 
@@ -129,6 +130,10 @@ async fn needs_root_a_dpu_is_installed_only_when_its_new_agent_says_so() -> Resu
         let read = |path: &str| fs::read_to_string(dpu.join(path)).with_context(|| path.to_owned());
         assert_eq!(read("root/root/.ssh/authorized_keys")?, "ssh-ed25519 AAAA $(not a command)\n");
 
+        for file in ["root/nvconfig", "root/nvconfig.next"] {
+            fs::write(dpu.join(file), "NUM_OF_VFS=3\nNVME_EMULATION_ENABLE=1\n")?;
+        }
+
         // A DPU that is open to its host is not installed.
         fs::write(dpu.join("root/fail"), "mlxprivhost\n")?;
         let (done, said) = in_root(&dpu, "boot")?;
@@ -151,6 +156,16 @@ async fn needs_root_a_dpu_is_installed_only_when_its_new_agent_says_so() -> Resu
         let settings = agent::Settings::parse(&read("etc/dpu-agent/config.toml")?).map_err(anyhow::Error::msg)?;
         assert_eq!(settings.machine_id, host.primary()?.id);
         ensure!(read("root/var/lib/hbn/etc/supervisor/conf.d/dpu-agent-dhcpd.conf").is_ok());
+
+        // The id stands only if the settings are in effect after the next boot.
+        let (id_file, next) = ("root/var/lib/dpu-agent/installation-id", read("root/nvconfig.next")?);
+        ensure!(!next.contains("NVME_EMULATION") && next.ends_with("PF_TOTAL_SF=64\n"), "{next}");
+        let id = read(id_file)?;
+        let (done, said) = in_root(&dpu, "check")?;
+        ensure!(!done && said.contains("NUM_OF_VFS is 3, not 14") && read(id_file)? != id, "{said}");
+        fs::write(dpu.join("root/nvconfig"), next)?;
+        let (done, said) = in_root(&dpu, "check")?;
+        ensure!(done && read(id_file)? == id && read("root/var/lib/dpu-agent/nvconfig").is_err(), "{said}");
 
         // The former agent has been reporting all the time.
         waits_for_agent(site).await?;

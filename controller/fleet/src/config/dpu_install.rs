@@ -1,6 +1,9 @@
 //! The section `[dpu_install]`: what the controller installs on DPUs.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use serde::Deserialize;
 use types::read_document;
@@ -32,6 +35,9 @@ pub struct DpuInstall {
     pub authorized_keys: Option<PathBuf>,
     /// Directory with files that replace the built-in templates of the same name.
     pub templates: Option<PathBuf>,
+    /// Values of the NIC's firmware, as numbers by `mlxconfig`'s names, that are set after its reset and the built-in ones.
+    #[serde(default)]
+    pub nvconfig: BTreeMap<String, u64>,
 }
 
 /// Settings of the agent that name files which the installation writes: their path, and whether they have a default.
@@ -72,6 +78,11 @@ impl DpuInstall {
 
 /// Whether the controller installs DPUs. A site with the boot service has to say who does.
 pub(super) fn is_on(site: &rules::Site, boot: Option<&Boot>, install: Option<&DpuInstall>) -> Result<bool, String> {
+    let is_name =
+        |name: &str| !name.is_empty() && name.chars().all(|it| matches!(it, 'A'..='Z' | 'a'..='z' | '0'..='9' | '_'));
+    if let Some(name) = install.iter().flat_map(|install| install.nvconfig.keys()).find(|name| !is_name(name)) {
+        return Err(format!("dpu_install.nvconfig: `{}` is not a name like PF_TOTAL_SF", name.escape_default()));
+    }
     let fault = match (install, boot.map(|boot| boot.external_dpu_install)) {
         (Some(_), None) => "[dpu_install] needs [boot], from which DPUs download",
         (Some(_), Some(true)) => "boot.external_dpu_install: contradicts [dpu_install]",
@@ -134,6 +145,7 @@ mod tests {
             (String::new(), Ok(false)),
             (external.clone(), Ok(false)),
             (format!("{boot}{install}"), Ok(true)),
+            (format!("{boot}{install}nvconfig.'A; B' = 1"), Err("`A; B` is not a name")),
             (boot.to_owned(), Err("[boot] needs [dpu_install]")),
             (install.to_owned(), Err("[dpu_install] needs [boot]")),
             (format!("{external}{install}"), Err("contradicts")),

@@ -68,3 +68,25 @@ async fn a_dpu_without_a_target_version_waits_with_the_name_of_the_setting() {
     until_reason(&site, "set `firmware.dpu_bmc`").await;
     running.stop().await;
 }
+
+#[tokio::test]
+async fn a_bmc_that_cannot_install_the_bundle_is_updated_first() {
+    const INSTALL: &str = "redfish.install_dpu_bundle";
+    let installing = |settings: ReconcileSettings| ReconcileSettings {
+        site: rules::Site { dpu_install: true, ..settings.site.clone() },
+        ..settings
+    };
+    let (site, shelf) = (ManagedSite::with_bluefield("DPUInit/InstallDpuOs/InstallingBFB").await, Shelf::new());
+    let bmc = site.vendor();
+    bmc.set_property("/redfish/v1/Managers/Bluefield_BMC", "/FirmwareVersion", "BF-23.10-5");
+    bmc.set_property("/redfish/v1/UpdateService/FirmwareInventory/BMC_Firmware", "/Version", "BF-23.10-5");
+    let running = site.reconcile(installing(crate::support::settings()));
+    until_reason(&site, "needs firmware 24.10 or later: give its file").await;
+    running.stop().await;
+    assert!(site.record(1).await.actions.is_empty());
+
+    let running = site.reconcile(installing(newer(&shelf)));
+    site.until_intended(1, INSTALL).await;
+    assert_eq!(version(&bmc, "BMC_Firmware"), "BF-25.04-1");
+    running.stop().await;
+}

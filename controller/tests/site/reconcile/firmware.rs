@@ -381,7 +381,7 @@ async fn a_dpu_is_held_against_the_catalogue_by_component() {
             "models: [BlueField-3 DPU], versions: {bmc: BF-24.10-17, nic: 32.44.1000}",
             "nic is 32.43.1014, to be 32.44.1000",
         ),
-        ("versions: {bmc: BF-25.04-1}", "bmc is BF-24.10-17, to be BF-25.04-1"),
+        ("versions: {bmc: BF-25.04-1}", "bmc is BF-24.10-17, to be BF-25.04-1: give its file under `dpus`"),
         (
             "models: [BlueField-4], versions: {bmc: BF-24.10-17}",
             "the catalogue of firmware has no entry for DPUs `BlueField-3 DPU`",

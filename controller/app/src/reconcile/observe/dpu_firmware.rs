@@ -11,6 +11,7 @@ use crate::firmware::{DpuUpdate, Upload};
 
 const NO_TARGET: &str =
     "the configuration names no firmware for DPUs: set `firmware.dpu_bmc`, or `dpus` in `firmware.catalogue`";
+const NO_FILE: &str = ": give its file under `dpus` in `firmware.catalogue`, or update it by hand";
 
 /// A DPU's firmware compared with the catalogue.
 struct Comparison {
@@ -103,7 +104,8 @@ impl BmcReader<'_> {
         for (name, wanted) in &entry.versions {
             let has = if name == "bmc" { version_of_bmc.to_owned() } else { self.version_of(name).await? };
             if has != *wanted {
-                self.add([format!("{name} is {has}, to be {wanted}")]);
+                let lacks_file = matches!(name.as_str(), "bmc" | "cec") && entry.file(name).is_none();
+                self.add([format!("{name} is {has}, to be {wanted}{}", if lacks_file { NO_FILE } else { "" })]);
                 compared.matches = false;
                 if compared.update.is_none() && entry.file(name).is_some() {
                     let (model, component, version) = (model.clone(), name.clone(), wanted.clone());
