@@ -39,9 +39,14 @@ steps("boot_waits")
     .wait("The host has asked the boot server, and its image has not reported yet")
         .when(|h| uses_boot_service(h) && boot_is_unfinished(h));
 
-// The boot service knows a host only by the addresses that its DPU gives it.
+// The boot service knows a host by the addresses that its DPU gives it, or by its lease if the site accepts that.
 fn uses_boot_service(h) {
-    h.site.boot_service && !h.dpus.is_empty()
+    h.site.boot_service && (!h.dpus.is_empty() || h.site.boot_without_dpus)
+}
+
+// The image of the last boot still asks for tasks. It takes one after the other, so none of them needs a restart.
+fn image_runs(h) {
+    uses_boot_service(h) && !image_is_missing(h) && !scout_is_silent(h)
 }
 
 fn image_is_missing(h) {

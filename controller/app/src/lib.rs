@@ -30,7 +30,9 @@ pub mod act;
 mod bmc_identity;
 mod bmc_keys;
 pub mod boot;
+pub mod ca_certificates;
 mod change;
+mod cycles;
 pub mod dpu_health;
 pub mod dpu_install;
 pub mod drivers;
@@ -65,7 +67,8 @@ pub use interlocks::{Held, Interlock};
 pub use inventory::{AddedHosts, add_hosts};
 pub use leaf_certificate::{leaf_certificate, set_validity};
 pub use reconcile::{
-    BmcQuery, Evaluated, Job, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler, Scheduler,
+    BmcQuery, CycleFigures, Evaluated, Job, ReconcileCounters, ReconcileFigures, ReconcileSettings, Reconciler,
+    Scheduler,
 };
 pub use rule_packs::{
     ActiveRules, Changed, DecisionLog, Judge, Offers, PackReadError, Proposal, Reworded, RulePackError, RulePacks,

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, sync::Arc};
 
 use bmc::BmcClient;
-use fleet::{InterlockSettings, RolloutSettings, network::SiteNetwork};
+use fleet::{InterlockSettings, RolloutSettings, WipeSettings, network::SiteNetwork};
 use rules::RuleSet;
 use store::{DirtyHosts, Store};
 
@@ -29,6 +29,7 @@ pub struct Site {
     management: ManagementNetwork,
     interlocks: InterlockSettings,
     rollouts: Rollouts,
+    wipe: Arc<WipeSettings>,
 }
 
 impl Site {
@@ -60,10 +61,10 @@ impl Site {
     }
 
     fn of(store: Store, network: Option<Arc<SiteNetwork>>, packs: Arc<RulePacks>, dirty: DirtyHosts) -> Self {
-        let (management, interlocks) = Default::default();
+        let (management, interlocks, wipe) = Default::default();
         let queries = RuleQueries::new(Arc::clone(packs.rules()), packs.switches().clone());
         let rollouts = Rollouts::new(store.clone(), dirty.clone(), queries, network.clone());
-        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks, rollouts }
+        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks, rollouts, wipe }
     }
 
     /// Gives the operations and drivers that are made from now on these stages, and an inspector for plans.
@@ -82,6 +83,12 @@ impl Site {
     #[must_use]
     pub fn with_interlocks(self, interlocks: InterlockSettings) -> Self {
         Self { interlocks, ..self }
+    }
+
+    /// Has the operations that are made from now on ask this of wipes.
+    #[must_use]
+    pub fn with_wipe(self, wipe: WipeSettings) -> Self {
+        Self { wipe: Arc::new(wipe), ..self }
     }
 
     /// Gives the operations that are made from now on a boot service, or none.
@@ -147,6 +154,7 @@ impl Site {
             .with_site_file(self.file.clone())
             .with_management(self.management.clone())
             .with_interlocks(self.interlocks.clone())
+            .with_wipe(Arc::clone(&self.wipe))
     }
 
     /// The default settings of a reconciler, with this site's switches and interlocks.

@@ -31,7 +31,7 @@ pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
     NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, Timing, Tls, VirtualFunctions, has_password,
 };
-pub use config::{InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings};
+pub use config::{InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings, WipeSettings};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use natural_order::natural_key;
 pub use records::{
@@ -46,5 +46,5 @@ pub use records::{
 };
 pub use records::{ApiToken, TokenRole};
 pub use records::{ClientKind, Lease};
-pub use records::{ImageUrl, InstallSource, InstallStage, Installation};
+pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};

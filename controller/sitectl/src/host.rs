@@ -10,6 +10,7 @@ mod expected;
 mod groups;
 mod hardware;
 mod harm;
+mod history;
 mod list;
 mod power;
 mod request;
@@ -19,9 +20,7 @@ mod wipes;
 
 use std::time::SystemTime;
 
-use proto::site::{
-    Act, HostBmcsRequest, HostDetail, HostEvent, HostHistory, HostHistoryRequest, HostRef, LabelHostRequest,
-};
+use proto::site::{Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, LabelHostRequest};
 
 use self::columns::labels;
 use crate::{
@@ -30,7 +29,7 @@ use crate::{
     connect::Controller,
     dpu, explain,
     failure::Failure,
-    output::{Format, clock, fields, instant, table},
+    output::{Format, clock, fields, table},
     terminal, work,
 };
 
@@ -76,7 +75,7 @@ pub(crate) enum HostCommand {
         /// Machine id or name
         host: String,
     },
-    /// Lists a host's state transitions, newest first
+    /// Lists a host's state transitions, newest first, and the restarts and times of its ways to a tenant
     History {
         /// Machine id or name
         host: String,
@@ -86,6 +85,11 @@ pub(crate) enum HostCommand {
         /// Includes the rules' input, for `sitectl rules replay`; with --output json
         #[arg(long)]
         snapshots: bool,
+    },
+    /// Prints what the discovery image and the installer have written to a host's console
+    ImageLog {
+        /// Machine id or name
+        host: String,
     },
     /// Lists what became of each disk in each cleaning, newest first
     Wipes(wipes::WipesArgs),
@@ -160,8 +164,10 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         }
         HostCommand::History { host, limit, snapshots } => {
             let request = HostHistoryRequest { host, limit, with_snapshots: snapshots };
-            format.answer(&site.get_host_history(request).await.map_err(failure)?.into_inner(), history)
+            format.answer(&site.get_host_history(request).await.map_err(failure)?.into_inner(), history::text)
         }
+        HostCommand::ImageLog { host } => format
+            .answer(&site.get_image_log(HostRef { host }).await.map_err(failure)?.into_inner(), history::image_log),
         HostCommand::Request(request) => request.run(controller, terms.needs_reason, format).await,
         HostCommand::Wipes(wipes) => wipes.run(controller, format).await,
         HostCommand::ForgetDisk(disk) => disk.run(controller, format).await,
@@ -261,20 +267,4 @@ pub(crate) fn show(host: &HostDetail) -> String {
         parts.push(table(["AT", "WHO", "WHAT", "REASON"], host.acts.iter().map(row).collect(), ""));
     }
     parts.join("\n\n")
-}
-
-fn history(answer: &HostHistory) -> String {
-    let steps = answer.transitions.iter().map(|step| {
-        let pack = step.pack_hash.get(..12).unwrap_or(&step.pack_hash).to_owned();
-        [step.at.clone(), step.from.clone(), step.to.clone(), step.reason.clone(), pack]
-    });
-    let acts = answer.acts.iter().map(|act| {
-        let reason = if act.reason.is_empty() { String::new() } else { format!(": {}", act.reason) };
-        [act.at.clone(), String::new(), String::new(), format!("{} {}{reason}", act.author, act.what), String::new()]
-    });
-    let mut rows: Vec<_> = steps.chain(acts).collect();
-    // Newest first; within a second, what followed a change stands above it.
-    rows.sort_by_cached_key(|[at, ..]| std::cmp::Reverse(instant(at).map(jiff::Timestamp::as_second)));
-    rows.iter_mut().for_each(|[at, ..]| *at = clock(at));
-    table(["AT", "FROM", "TO", "REASON", "RULES"], rows, "no transitions yet")
 }

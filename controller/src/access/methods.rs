@@ -30,9 +30,9 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/DiscoveryCompleted"
         | "/forge.Forge/RebootCompleted"
         | "/forge.Forge/ReportForgeScoutError" => Permission::RunDiscovery,
-        "/forge.Forge/CleanupMachineCompleted" | "/forge.Forge/MachineValidationCompleted" => {
-            Permission::ReportHostResults
-        }
+        "/forge.Forge/CleanupMachineCompleted"
+        | "/forge.Forge/MachineValidationCompleted"
+        | "/forge.Forge/ReportImageStatus" => Permission::ReportHostResults,
         "/forge.Forge/AllocateInstance"
         | "/forge.Forge/AllocateInstances"
         | "/forge.Forge/ReleaseInstance"
@@ -64,6 +64,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/GetRollout"
         | "/site.Site/GetHostHistory"
         | "/site.Site/GetHostSnapshot"
+        | "/site.Site/GetImageLog"
         | "/site.Site/GetInstanceHistory"
         | "/site.Site/GetRulePack"
         | "/site.Site/GetSecurityGroup"

@@ -13,8 +13,10 @@ mod routes;
 mod server;
 mod slots;
 mod stream;
+mod without_dpus;
 
 pub(crate) use dpu::dpu_router;
 pub(crate) use files::BootFiles;
 pub(crate) use routes::{BootState, router};
 pub(crate) use server::serve_boot;
+pub(crate) use without_dpus::installer_router;

@@ -66,7 +66,7 @@ pub(crate) fn router(state: BootState) -> Router {
 /// Whether the response to a path is a script or the CA, and no download.
 pub(super) fn is_short(path: &str) -> bool {
     let file = path.strip_prefix(FILES_PATH).and_then(|name| name.strip_prefix('/')?.split_once('/'));
-    matches!(path, "/boot" | "/ca.pem") || matches!(file, Some((_, "autoexec.ipxe")))
+    matches!(path, "/boot" | "/ca.pem") || path.starts_with("/latest/") || matches!(file, Some((_, "autoexec.ipxe")))
 }
 
 /// Answers with a script even if the operation fails: after an HTTP error, iPXE would end, and the host boot its disk.

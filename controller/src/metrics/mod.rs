@@ -2,6 +2,7 @@
 
 mod boot;
 mod calls;
+mod cycles;
 mod drivers;
 mod first_release;
 mod interlocks;
@@ -123,6 +124,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     site(registry, stats);
     active_rules(registry, rules);
     reconciler(registry, counters);
+    cycles::register(registry, counters);
     database(registry, store);
     management_dhcp::register(registry, &sources.management, now);
     calls.register(registry);

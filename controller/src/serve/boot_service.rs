@@ -24,7 +24,7 @@ use super::{
     sockets::{listen, local},
 };
 use crate::{
-    boot::{BootFiles, BootState, dpu_router, router, serve_boot},
+    boot::{BootFiles, BootState, dpu_router, installer_router, router, serve_boot},
     metrics::BootMetrics,
 };
 
@@ -63,7 +63,8 @@ impl BootServer {
             failures: Arc::default(),
         };
         let of_dpus = installer.map(|installer| dpu_router(state.clone(), installer));
-        let router = router(state).merge(of_dpus.unwrap_or_default());
+        let of_hosts = site.switches().boot_without_dpus.then(|| installer_router(state.clone()));
+        let router = router(state).merge(of_dpus.unwrap_or_default()).merge(of_hosts.unwrap_or_default());
         runner.start(server("boot", listener, move |listener| serve_boot(listener, router.clone(), metrics.clone())));
     }
 }

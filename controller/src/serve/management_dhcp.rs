@@ -14,7 +14,7 @@ use super::{checked::Checked, error::ServeError};
 pub(super) fn check_settings(config: &Config, network: Option<&SiteNetwork>) -> Result<(), ServeError> {
     let Some(settings) = &config.management_dhcp else { return Ok(()) };
     network.map(|network| settings.check_pools(network)).transpose().map_err(ServeError::ManagementDhcp)?;
-    template(settings).map(drop)
+    template(config, settings).map(drop)
 }
 
 /// Refuses prefixes that overlap a VPC.
@@ -34,7 +34,7 @@ pub(super) async fn check_vpcs(config: &Config, store: &Store) -> Result<(), Ser
 /// The result for `check-config`, for which a running Kea checks its configuration.
 pub(super) async fn check(config: &Config, network: Option<&SiteNetwork>) -> Option<(&'static str, Checked)> {
     let settings = config.management_dhcp.as_ref()?;
-    let unreachable = match check_settings(config, network).and_then(|()| template(settings)) {
+    let unreachable = match check_settings(config, network).and_then(|()| template(config, settings)) {
         Ok(template) => check_with_kea(&template).await.map_err(ServeError::ManagementDhcp),
         Err(error) => Err(error),
     };
@@ -49,9 +49,13 @@ pub(super) async fn check(config: &Config, network: Option<&SiteNetwork>) -> Opt
 /// The driver, if the controller manages DHCP. It has to be opened before the reconciler runs.
 pub(super) async fn open(config: &Config, site: &Site, explorer: &Explorer) -> Result<Option<DhcpManager>, ServeError> {
     let Some(settings) = &config.management_dhcp else { return Ok(None) };
-    Ok(Some(DhcpManager::open(site, template(settings)?).await?.feeding(explorer.clone())))
+    Ok(Some(DhcpManager::open(site, template(config, settings)?).await?.feeding(explorer.clone())))
 }
 
-fn template(settings: &ManagementDhcp) -> Result<KeaTemplate, ServeError> {
-    KeaTemplate::open(settings).map_err(ServeError::ManagementDhcp)
+fn template(config: &Config, settings: &ManagementDhcp) -> Result<KeaTemplate, ServeError> {
+    let template = KeaTemplate::open(settings).map_err(ServeError::ManagementDhcp)?;
+    match config.boot.as_ref().filter(|boot| boot.hosts_without_dpus) {
+        Some(boot) => template.booting_hosts_from(&boot.url.to_string()).map_err(ServeError::ManagementDhcp),
+        None => Ok(template),
+    }
 }

@@ -141,7 +141,7 @@ pub(crate) async fn serve_as(
     if let Some(development) = &development {
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
     }
-    let explorer = app::explore::Explorer::new(&site, redfish.clone());
+    let explorer = app::explore::Explorer::new(&site, redfish.clone()).with_settings(config.discovery.clone());
     let dhcp = management_dhcp::open(&config, &site, &explorer).await?;
     let redfish = redfish.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
     let reconciler = reconciler(&config, &site, firmware, redfish.clone(), log.clone());

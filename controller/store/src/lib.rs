@@ -29,6 +29,7 @@ pub use dirty_hosts::DirtyHosts;
 pub use error::{Result, StoreError};
 pub use leader::{LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file_of};
 pub use sql::{CommitFate, DatabaseLoad, Interference};
+pub use tables::INSTALLED;
 pub use tables::{
     Added, AuditEvent, AuditFilter, BmcKey, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost,
     EnrolmentToken, ExpectedHost, InstanceChange, LoginAttempt, LoginOutcome, PackFile, PackUse, RELEASED,

@@ -383,3 +383,20 @@ async fn supernics_are_left_out_of_a_host_only_where_that_is_declared() {
     site.list(&rows[3..]).await;
     assert_eq!(added(&site.discover(&Vec::from_iter(&bmcs)).await), ["MT2400X00004"], "a listed card is managed");
 }
+
+#[tokio::test]
+async fn a_host_without_dpus_boots_from_its_first_port_with_a_link() {
+    let database = Database::sqlite();
+    let mut site = Delivery::open(&database).await;
+    let mut settings = fleet::config::Discovery::default();
+    settings.boots_without_dpus = true;
+    site.explorer = site.explorer.clone().with_settings(settings);
+    let (bmc, ports) = (host_bmc("hpe", 1, &[]).await, ["02:00:00:00:0a:01", "02:00:00:00:0a:02"]);
+    site.list(&[HostSpec { without_dpus: true, ..row(1, bmc.url(), BMC_PASSWORD) }]).await;
+    assert_expected(&site.discover(&[&bmc]).await, "sn1", "its BMC lists no network port");
+    ports.iter().for_each(|mac| bmc.describe_port(mac, false));
+    assert_expected(&site.discover(&[&bmc]).await, "sn1", &format!("boot port ({})", ports.join(", ")));
+    bmc.describe_port(ports[1], true);
+    site.discover(&[&bmc]).await;
+    assert_eq!(site.host("sn1").await.host.mac, ports[1]);
+}

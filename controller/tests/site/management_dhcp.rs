@@ -142,6 +142,42 @@ async fn needs_kea_leases_become_known_with_the_kind_of_their_client() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and Kea"]
+async fn needs_kea_only_the_boot_port_of_a_host_without_dpus_is_sent_to_the_boot_service() {
+    let network = Network::up().await;
+    let (site, _lock) = ManagedSite::of_vendor("generic", false, "Ready").await.reopen_to_lead().await;
+    let own = site.record(1).await.host.mac;
+    let boot_file = |mac: &str, class: &str| {
+        let client = network.client(mac).with_vendor_class(class);
+        let told = if class.starts_with("PXE") { client.with_user_class("iPXE").ask() } else { client.ask() };
+        told.unwrap().get("bootfile").to_owned()
+    };
+    let (x86, arm, ipxe) = ("HTTPClient:Arch:00016:UNDI:003001", "HTTPClient:Arch:00019", "PXEClient:Arch:00011");
+    let of_dpus = "boot_url = 'http://dpus.example/efi'\nipxe_script_url = 'http://dpus.example/script'";
+    let settings = Config::parse("c", &network.section(of_dpus)).unwrap().management_dhcp.unwrap();
+    let template = KeaTemplate::open(&settings).unwrap().booting_hosts_from("http://boot.example/").unwrap();
+    let mut manager = DhcpManager::open(&site.app, template).await.unwrap();
+    manager.poll().await;
+    // Its first lease becomes a reservation in the subnet.
+    for loads in [1, 2] {
+        eventually("Kea to have the plan", async || {
+            manager.poll().await;
+            site.app.management().status().loads >= loads
+        })
+        .await;
+        assert_eq!(boot_file(&own, x86), "http://boot.example/public/blobs/internal/x86_64/ipxe.efi");
+        assert_eq!(boot_file(&own, arm), "http://boot.example/public/blobs/internal/aarch64/ipxe.efi");
+        assert_eq!(boot_file(&own, ipxe), "http://boot.example/boot");
+    }
+    let strangers = [x86, arm, ipxe].map(|class| boot_file(STRANGER, class));
+    assert_eq!(strangers, ["", "http://dpus.example/efi", "http://dpus.example/script"]);
+
+    drop(manager);
+    network.manager(&site, of_dpus).await;
+    assert_eq!(boot_file(&own, x86), "", "the setting is off again");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and Kea"]
 async fn needs_kea_no_address_gets_a_second_holder_when_kea_loses_its_leases() {
     let (mut network, (site, lock)) = (Network::up().await, leader("Ready").await);
     let mut second = new_hosts(2).split_off(1);

@@ -29,9 +29,12 @@ const POLL: Duration = Duration::from_millis(100);
 /// What the command line asks of the script.
 #[derive(clap::Args)]
 pub(crate) struct Walk {
-    /// Stops after this step: site, discover, ready, checksum, install, login, restart or release
+    /// Stops after this step: site, discover, ready, checksum, install, login, restart, spoil, release, second or outage
     #[arg(long, value_name = "STEP")]
     until: Option<String>,
+    /// The machine has no DPU, and is on a flat network. Its steps are site, discover, ready, install and release
+    #[arg(long)]
+    without_dpu: bool,
     /// Starts a shell in the lab at the end, or at an error
     #[arg(long)]
     keep: bool,
@@ -57,7 +60,10 @@ fn file(name: &str) -> PathBuf {
 impl Walk {
     fn arguments(&self) -> Vec<String> {
         let until = self.until.iter().map(|step| format!("--until={step}"));
-        until.chain(self.keep.then(|| "--keep".into())).collect()
+        until
+            .chain(self.keep.then(|| "--keep".into()))
+            .chain(self.without_dpu.then(|| "--without-dpu".into()))
+            .collect()
     }
 
     /// Builds the images. That needs a mirror of Debian, which the sandbox cannot reach.
@@ -76,7 +82,7 @@ impl Walk {
         let addresses = [machine.bmc_address, machine.dpu_bmc_address];
         ip(BMC_NODE, &addresses.map(|address| format!("address replace {address}/32 dev lo")))?;
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let bmc = inside(BMC_NODE, || runtime.block_on(start_bmcs(&machine)))?;
+        let bmc = inside(BMC_NODE, || runtime.block_on(start_bmcs(&machine, self.without_dpu)))?;
         let mut script = Command::new(file("walk"));
         script.args(self.arguments()).env("LAB_PROGRAM", env::current_exe()?);
         script.envs([("BMC_USER", BMC_USER), ("BMC_PASSWORD", BMC_PASSWORD), ("UEFI_PASSWORD", UEFI_PASSWORD)]);
@@ -90,12 +96,15 @@ impl Walk {
 }
 
 /// Starts both BMCs, and returns the host's.
-async fn start_bmcs(machine: &Machine) -> Result<VendorBmc> {
+async fn start_bmcs(machine: &Machine, without_dpu: bool) -> Result<VendorBmc> {
     let card = DpuCard { base_mac: machine.mac.clone(), ..DpuCard::numbered(1) };
     let dpu = VendorBmc::start_on("bluefield", &machine.mac, SocketAddr::from((machine.dpu_bmc_address, 80))).await?;
     dpu.describe_dpu(&card);
     let host = VendorBmc::start_on(&machine.vendor, &machine.mac, SocketAddr::from((machine.bmc_address, 80))).await?;
-    host.describe_host(&machine.serial, &machine.bmc_mac, &[card]);
+    host.describe_host(&machine.serial, &machine.bmc_mac, &Vec::from_iter((!without_dpu).then_some(card)));
+    if without_dpu {
+        host.describe_port(&machine.mac, true);
+    }
     Ok(host)
 }
 

@@ -78,7 +78,7 @@ impl Site {
             match next.take().unwrap_or_else(|| image.go_on()) {
                 Request::Controller(call, answer) => answer.send(self.image_calls(at, call).await?)?,
                 Request::Relayed(report, answer) => {
-                    answer.send(self.image_asks_dpu(at, report.as_ref()).await?)?;
+                    answer.send(self.image_asks_dpu(at, report.as_ref(), image.last_reported()).await?)?;
                     // A step of an installation can take its time.
                     if matches!(report, Some(Report::Progress { .. })) && self.chance(15) {
                         break;

@@ -20,13 +20,14 @@ impl Site {
         &mut self,
         at: usize,
         report: Option<&Report>,
+        json: Vec<u8>,
     ) -> Result<Result<String, Status>> {
         let Some(report) = report else {
             let instance = self.primary_config(at).and_then(|(_, config)| config.instance_id.clone());
             self.hosts[at].works_for = instance.unwrap_or_default().value;
             return self.relay(at, Resource::Task, Vec::new()).await;
         };
-        let answer = self.relay(at, Resource::Report, serde_json::to_vec(report)?).await?;
+        let answer = self.relay(at, Resource::Report, json).await?;
         let what = match report {
             Report::Booted => "its boot",
             Report::Progress { .. } => return Ok(answer),

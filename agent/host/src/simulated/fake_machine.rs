@@ -128,7 +128,7 @@ impl System for FakeMachine {
             ("nvme", ["sanitize-log", ..]) => return Ok(prints([0xff, 0xff, 1, 0])),
             ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::LyingDrive) => {}
             ("nvme", ["sanitize", drive, ..]) => fs::write(format!("{drive}n1"), [0; VOLUME_BYTES])?,
-            ("efibootmgr", _) => return Ok(prints("BootOrder: 0000\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
+            ("efibootmgr", _) => return Ok(prints("BootOrder: 0001\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
             ("blockdev" | "dmidecode" | "hwclock" | "smartctl", _) => {}
             _ => return fake_installation::run(program, arguments, self.has(Fault::CorruptDownload)),
         }

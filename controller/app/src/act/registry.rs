@@ -325,7 +325,7 @@ const ACTIONS: &[ActionSpec] = &[
         .within(4 * HOUR)
         .stales(&[Firmware::scout_upgrade, Firmware::scout_upgrade_overdue]),
     image("scout.discover", Harmless, ScoutTask::Discover),
-    // Large disks take many hours, and the image reports no progress.
+    // Large disks take many hours.
     image("scout.clean", Destroys, ScoutTask::Clean).within(24 * HOUR),
     image("scout.validate", Destroys, ScoutTask::Validate).within(24 * HOUR),
     image("scout.measure", Harmless, ScoutTask::Measure).within(4 * HOUR),

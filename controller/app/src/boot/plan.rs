@@ -1,7 +1,7 @@
 //! Which script a host gets for what its rules choose. Pure.
 //!
 //! These guards hold whatever the rules say: a tenant's installer goes only through the host's DPU, and an identity only
-//! to the admin address of a host on which no tenant's system can still run.
+//! to the admin address of a host on which no tenant's system can still run. A host without DPUs has one address for both.
 
 use fleet::{FindingId, HostRecord, network::unconfirmed_network};
 use proto::forge::instance_operating_system_config::Variant;
@@ -20,6 +20,8 @@ pub(crate) enum Route {
     InstanceAddress,
     /// A DPU of the host has relayed it.
     Dpu,
+    /// It is from the address that a host without DPUs has leased.
+    Lease,
 }
 
 /// A host's request for its script.
@@ -61,7 +63,7 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
     if !request.declares_boots {
         return Plan::Leave("the rules of the site do not say what hosts boot");
     }
-    if record.dpu_positions().is_none() {
+    if record.dpu_positions().is_none() && request.route != Route::Lease {
         return Plan::Leave("the boot service cannot identify a host without DPUs");
     }
     match request.choice {
@@ -94,14 +96,14 @@ fn installer(record: &HostRecord, route: Route) -> Plan<'_> {
     }
     match (route, instance.config.os.as_ref().and_then(|os| os.variant.as_ref())) {
         (Route::AdminAddress | Route::InstanceAddress, _) => Plan::AskDpu,
-        (Route::Dpu, Some(Variant::Ipxe(inline))) => Plan::TenantScript(&inline.ipxe_script),
-        (Route::Dpu, _) => Plan::RelayedImage(BootTarget::Installer),
+        (Route::Dpu | Route::Lease, Some(Variant::Ipxe(inline))) => Plan::TenantScript(&inline.ipxe_script),
+        (Route::Dpu | Route::Lease, _) => Plan::RelayedImage(BootTarget::Installer),
     }
 }
 
 /// Why whatever runs on the host may not get the identity of its discovery image.
 fn identity_refusal(service: &BootService, record: &HostRecord, request: Request) -> Option<&'static str> {
-    if request.route != Route::AdminAddress || !has_no_tenant(record) {
+    if !matches!(request.route, Route::AdminAddress | Route::Lease) || !has_no_tenant(record) {
         return Some("this host has not asked from its address on the admin network");
     }
     if record.lacks_primary_dpu() || unconfirmed_network(record).is_some() {
@@ -113,7 +115,7 @@ fn identity_refusal(service: &BootService, record: &HostRecord, request: Request
         return None;
     }
     let at = |id: FindingId| found(id).map(|finding| finding.at);
-    let restarted = at(FindingId::RESTART).max(at(rules::Bmc::last_power_request.into()));
+    let restarted = record.started_at();
     // A release removes both, so either shows that the host has booted from the network since.
     let trusted = at(FindingId::BOOT_TOKEN).max(at(FindingId::IMAGE_CERTIFICATE));
     let left_tenant = Timestamp::from_micros(record.host.desired_network_version.micros());

@@ -136,7 +136,9 @@ impl BootService {
 
     /// The script that boots the image without an identity.
     pub(crate) fn relayed_image_script(&self, record: &HostRecord, target: BootTarget) -> Result<String, ScriptError> {
-        self.scripts.render(IMAGE, &Values { target: target.name(), vendor: vendor(record), ..self.values() })
+        let metadata_url = if record.dpu_positions().is_some() { METADATA_URL } else { &self.url };
+        let values = Values { target: target.name(), vendor: vendor(record), metadata_url, ..self.values() };
+        self.scripts.render(IMAGE, &values)
     }
 
     /// The script that boots the image as the host.

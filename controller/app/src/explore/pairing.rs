@@ -149,7 +149,10 @@ impl<'a> Findings<'a> {
         let serial = serial.ok_or_else(|| format!("the BMC at {} reports no serial number", bmc.url))?;
         let mut cards = cards?;
         put_primary_first(&mut cards, host, &spec.mac)?;
-        let boot_mac = cards.first().and_then(|(_, _, dpu)| dpu.base_mac).map(|mac| mac.to_string());
+        let needs_port = spec.without_dpus && spec.mac.is_empty() && settings.boots_without_dpus;
+        let boot_mac =
+            if needs_port { Some(boot_port(host)?) } else { cards.first().and_then(|(_, _, dpu)| dpu.base_mac) };
+        let boot_mac = boot_mac.map(|mac| mac.to_string());
         Ok(HostSpec {
             machine_id: Some((&host_id(&serial).map_err(|error| error.to_string())?).into()),
             serial,
@@ -278,6 +281,18 @@ impl<'a> Findings<'a> {
             oob_mac: dpu.oob_mac.map_or(listed.oob_mac, |mac| mac.to_string()),
             serial: dpu.serial.clone(),
         })
+    }
+}
+
+/// The port from which a host without DPUs boots: the first with a link, or its only one.
+fn boot_port(host: &HostIdentity) -> Result<MacAddress, String> {
+    match (host.links.iter().find(|(_, has_link)| *has_link), host.links.as_slice()) {
+        (Some((mac, _)), _) | (None, [(mac, _)]) => Ok(*mac),
+        (None, []) => Err("its BMC lists no network port: give the MAC address of its boot port".to_owned()),
+        (None, all) => Err(format!(
+            "its BMC shows no port with a link: turn the host on, or give the MAC address of its boot port ({})",
+            Vec::from_iter(all.iter().map(|(mac, _)| mac.to_string())).join(", ")
+        )),
     }
 }
 

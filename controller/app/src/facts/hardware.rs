@@ -54,6 +54,9 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
         missing_disks: int(summary.missing_disks),
         new_disks: if summary.new_disks > 0 && is_cleaning_due(record) { int(summary.new_disks) } else { 0 },
         serial_mismatch,
+        only_4k_sectors: summary.only_4k_sectors,
+        wipe_methods: summary.last_wipe.used.into_iter().collect(),
+        refused_wipe_methods: summary.last_wipe.refused.into_iter().collect(),
         skus_in_site_file: verdict.is_some(),
         sku: verdict.as_ref().and_then(SkuVerdict::sku).unwrap_or_default().to_owned(),
     }

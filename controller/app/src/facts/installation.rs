@@ -13,14 +13,25 @@ pub(crate) fn agent_relays_boots(record: &HostRecord) -> bool {
     successes.any(|success| success.target.as_deref() == Some(RELAY_TARGET))
 }
 
+/// Whether a host has no DPUs, and boots from the boot service all the same.
+pub(crate) fn boots_without_dpus(record: &HostRecord, site: &rules::Site) -> bool {
+    site.boot_without_dpus && record.dpu_positions().is_none()
+}
+
 /// Whether a host can boot over this interface.
 pub(crate) fn is_boot_interface(interface: &InstanceInterface) -> bool {
     interface.dpu_position == 0 && interface.function == PortFunction::Physical && interface.address.is_ipv4()
 }
 
 /// Adds these facts to the others of an instance, on a site with a boot service.
-pub(super) fn with_installation(facts: rules::Instance, record: &HostRecord, instance: &Instance) -> rules::Instance {
-    let boot_relay = agent_relays_boots(record) && instance.interfaces.iter().any(is_boot_interface);
+pub(super) fn with_installation(
+    facts: rules::Instance,
+    record: &HostRecord,
+    instance: &Instance,
+    site: &rules::Site,
+) -> rules::Instance {
+    let boot_relay = boots_without_dpus(record, site)
+        || agent_relays_boots(record) && instance.interfaces.iter().any(is_boot_interface);
     let source = InstallSource::of(&instance.config);
     let every_boot = instance.config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot);
     let Some(installation) = record.installation() else {

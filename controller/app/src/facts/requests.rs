@@ -81,7 +81,7 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
         extension_services_terminated: confirmed(true).into(),
         ..facts
     };
-    if site.boot_service { with_installation(facts, record, instance) } else { facts }
+    if site.boot_service { with_installation(facts, record, instance, site) } else { facts }
 }
 
 pub(super) fn validation(record: &HostRecord, found: &Findings<'_>) -> rules::Validation {

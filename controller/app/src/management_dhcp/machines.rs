@@ -13,13 +13,14 @@ use types::MacAddress;
 
 use crate::{bmc_keys::machines_of, management::suppressed_macs};
 
-/// A BMC or an out-of-band port.
+/// A BMC, an out-of-band port, or the boot port of a host without DPUs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Port {
     pub(super) mac: Option<MacAddress>,
     /// The address at which the controller calls it.
     pub(super) address: Option<Ipv4Addr>,
     pub(super) is_suppressed: bool,
+    pub(super) is_boot_port: bool,
 }
 
 impl Port {
@@ -29,7 +30,7 @@ impl Port {
             Some(IpAddr::V4(address)) => Some(address),
             _ => None,
         };
-        Self { mac: mac.parse().ok(), address, is_suppressed: false }
+        Self { mac: mac.parse().ok(), address, is_suppressed: false, is_boot_port: false }
     }
 }
 
@@ -75,5 +76,6 @@ fn ports_of(record: &HostRecord) -> Vec<Port> {
     let oob = record.dpus.iter().map(|dpu| &dpu.oob_mac).chain(record.host.oob_macs.iter().flatten());
     let suppressed = suppressed_macs(record);
     let marked = |port: Port| Port { is_suppressed: port.mac.is_some_and(|mac| suppressed.contains(&mac)), ..port };
-    bmcs.chain(oob.map(|mac| Port::new(mac, ""))).map(marked).collect()
+    let boot_port = record.dpus.is_empty().then(|| Port { is_boot_port: true, ..Port::new(&record.host.mac, "") });
+    bmcs.chain(oob.map(|mac| Port::new(mac, ""))).map(marked).chain(boot_port).collect()
 }

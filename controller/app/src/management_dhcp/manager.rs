@@ -198,8 +198,8 @@ impl DhcpManager {
         let planned;
         (self.machines, planned) = offload(move || {
             let planned = (machines.update(records) || is_stale).then(|| {
-                let (ports, now): (Vec<Port>, _) =
-                    (machines.ports().copied().chain(expected).collect(), Timestamp::now());
+                let served = machines.ports().filter(|port| !port.is_boot_port || template.host_boot.is_some());
+                let (ports, now): (Vec<Port>, _) = (served.copied().chain(expected).collect(), Timestamp::now());
                 let plan = Plan::new(&template.settings, &local_addresses(), &ports, &leases, now);
                 if let Some(explorer) = explorer {
                     explorer.set_leases(candidates(&leases, &plan, now));

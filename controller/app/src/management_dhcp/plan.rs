@@ -25,6 +25,8 @@ pub(super) struct Plan {
     pub(super) excluded: BTreeSet<Ipv4Addr>,
     /// MACs that get no answer.
     pub(super) suppressed: BTreeSet<MacAddress>,
+    /// MACs that are sent to the boot service. None of them is suppressed.
+    pub(super) boot_ports: BTreeSet<MacAddress>,
     /// Addresses that more than one device claims, for people.
     pub(super) conflicts: Vec<String>,
 }
@@ -54,6 +56,8 @@ impl Plan {
             suppressed: ports.iter().filter(|port| port.is_suppressed).filter_map(|port| port.mac).collect(),
             ..Self::default()
         };
+        let boot_ports = ports.iter().filter(|port| port.is_boot_port).filter_map(|port| port.mac);
+        plan.boot_ports = boot_ports.filter(|mac| !plan.suppressed.contains(mac)).collect();
         let known: HashSet<MacAddress> = ports.iter().filter_map(|port| port.mac).collect();
         let mut reserved = HashSet::<MacAddress>::default();
 
@@ -108,7 +112,8 @@ impl Plan {
     /// Whether a Kea that has loaded `loaded` does what this plan says. Its own leases need no reservations.
     pub(super) fn is_met_by(&self, loaded: &Self) -> bool {
         let mut permanent = self.reservations.iter().filter(|(_, it)| it.is_permanent);
-        (&self.excluded, &self.suppressed) == (&loaded.excluded, &loaded.suppressed)
+        (&self.excluded, &self.suppressed, &self.boot_ports)
+            == (&loaded.excluded, &loaded.suppressed, &loaded.boot_ports)
             && permanent.all(|(address, it)| loaded.reserves(*address, it.mac))
             && loaded.reservations.iter().all(|(address, it)| self.reserves(*address, it.mac))
     }
@@ -155,7 +160,7 @@ mod tests {
     }
 
     fn port(own: Option<u8>, address: Option<u8>) -> Port {
-        Port { mac: own.map(mac), address: address.map(ip), is_suppressed: false }
+        Port { mac: own.map(mac), address: address.map(ip), is_suppressed: false, is_boot_port: false }
     }
 
     fn settings() -> ManagementDhcp {
@@ -215,5 +220,6 @@ mod tests {
         assert!(!empty.is_met_by(&leased), "an address that has become free is no longer reserved");
         assert!(!plan(&[port(Some(1), None)], &[(1, 11, 150)]).is_met_by(&empty));
         assert!(!plan(&[Port { is_suppressed: true, ..port(Some(1), None) }], &[]).is_met_by(&empty));
+        assert!(!plan(&[Port { is_boot_port: true, ..port(Some(1), None) }], &[]).is_met_by(&empty));
     }
 }

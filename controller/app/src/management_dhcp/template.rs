@@ -26,6 +26,8 @@ const DIALECT: Dialect =
 pub struct KeaTemplate {
     templates: Templates,
     pub(super) settings: ManagementDhcp,
+    /// The boot service, if hosts without DPUs boot from it.
+    pub(super) host_boot: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -42,7 +44,14 @@ struct Values<'a> {
     ipxe_script_url: Option<&'a str>,
     lease_secs: BTreeMap<&'static str, u64>,
     suppressed: Vec<String>,
+    host_boot: Option<HostBoot<'a>>,
     subnets: Vec<Subnet>,
+}
+
+#[derive(Serialize)]
+struct HostBoot<'a> {
+    url: &'a str,
+    macs: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -60,6 +69,7 @@ struct Reserved {
     mac: String,
     address: String,
     suppressed: bool,
+    host_boot: bool,
 }
 
 /// The parts of a configuration without which the controller would lose track of Kea.
@@ -87,8 +97,22 @@ impl KeaTemplate {
             None => BUILT_IN.to_owned(),
         };
         let templates = Templates::parse(&DIALECT, [(NAME, text)]).map_err(|error| fault(settings, error.cause))?;
-        let template = Self { templates, settings: settings.clone() };
+        let template = Self { templates, settings: settings.clone(), host_boot: None };
         template.render(&Plan::default(), "check", &settings.control_socket)?;
+        Ok(template)
+    }
+
+    /// Also sends the boot ports of hosts without DPUs to the boot service at this URL.
+    ///
+    /// # Errors
+    /// If the template makes no use of that.
+    pub fn booting_hosts_from(self, url: &str) -> Result<Self, String> {
+        let (url, socket) = (url.trim_end_matches('/'), self.settings.control_socket.clone());
+        let before = self.render(&Plan::default(), "check", &socket)?;
+        let template = Self { host_boot: Some(url.to_owned()), ..self };
+        if template.render(&Plan::default(), "check", &socket)? == before {
+            return Err(fault(&template.settings, "`boot.hosts_without_dpus` needs the parts with `host_boot`"));
+        }
         Ok(template)
     }
 
@@ -104,7 +128,7 @@ impl KeaTemplate {
     /// The configuration, as JSON.
     pub(super) fn render(&self, plan: &Plan, server_tag: &str, socket_name: &Path) -> Result<String, String> {
         let settings = &self.settings;
-        let values = Value::from(Serde(values(settings, plan, server_tag, socket_name)));
+        let values = Value::from(Serde(values(self, plan, server_tag, socket_name)));
         let text = self.templates.render(NAME, values).map_err(|error| fault(settings, error.cause))?;
         let Rendered { server } =
             serde_json::from_str(&text).map_err(|error| fault(settings, format!("in the rendered JSON: {error}")))?;
@@ -122,7 +146,9 @@ fn fault(settings: &ManagementDhcp, cause: impl std::fmt::Display) -> String {
     format!("management_dhcp.template: {}: {cause}", settings.template.as_deref().unwrap_or(Path::new(NAME)).display())
 }
 
-fn values<'a>(settings: &'a ManagementDhcp, plan: &Plan, server_tag: &'a str, control_socket: &'a Path) -> Values<'a> {
+fn values<'a>(template: &'a KeaTemplate, plan: &Plan, server_tag: &'a str, control_socket: &'a Path) -> Values<'a> {
+    let settings = &template.settings;
+    let macs = plan.boot_ports.iter().map(ToString::to_string).collect();
     let debian = || format!("/usr/lib/{}-linux-gnu/kea/hooks", std::env::consts::ARCH);
     Values {
         server_tag,
@@ -137,6 +163,7 @@ fn values<'a>(settings: &'a ManagementDhcp, plan: &Plan, server_tag: &'a str, co
         ipxe_script_url: settings.ipxe_script_url.as_deref(),
         lease_secs: ClientKind::ALL.map(|kind| (kind.name(), lease_time(settings.lease_secs, kind))).into(),
         suppressed: plan.suppressed.iter().map(ToString::to_string).collect(),
+        host_boot: template.host_boot.as_deref().map(|url| HostBoot { url, macs }),
         subnets: settings.subnets.iter().map(|it| subnet(it, plan)).collect(),
     }
 }
@@ -147,6 +174,7 @@ fn subnet(subnet: &ManagementSubnet, plan: &Plan) -> Subnet {
         mac: it.mac.to_string(),
         address: address.to_string(),
         suppressed: plan.suppressed.contains(&it.mac),
+        host_boot: plan.boot_ports.contains(&it.mac),
     });
     Subnet {
         // Leases name their subnet by its id, so that must not depend on the order of the subnets.

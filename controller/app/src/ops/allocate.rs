@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use fleet::{
-    HostRecord, Instance, InstanceId, Vpc,
+    Finding, FindingId, HostRecord, Instance, InstanceId, Vpc,
     network::{SiteNetwork, requested_addresses, requested_prefixes},
 };
 use proto::{ConfigVersion, MachineId, MachineKind, forge};
@@ -211,13 +211,14 @@ impl Operations {
             deletion_requested_at: None,
             phone_home_at: None,
         };
-        check_interfaces_serve(&instance.config, &instance, None)?;
-        let installation = self.first_installation(&record, &instance)?;
+        check_interfaces_serve(&instance.config, &instance, None, self.queries.switches())?;
+        let installation = self.first_installation(tx, &record, &instance).await?;
         check_size(tx, site, &instance, None).await?;
         change_services(&mut instance, services, now);
         tx.add_instance(&instance).await?;
         if let Some(installation) = installation {
             tx.put_finding(&instance.host, &installation.finding(now)).await?;
+            tx.put_finding(&instance.host, &Finding::new(FindingId::NO_SYSTEM_YET, id.to_string(), now)).await?;
         }
         tx.note_instance(&instance, "created", &caller.to_string(), now).await?;
         let record = HostRecord { instance: Some(instance.clone()), ..record };

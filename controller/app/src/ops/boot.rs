@@ -13,7 +13,8 @@ use tracing::{debug, info};
 use types::Timestamp;
 
 use super::{
-    caller::{Caller, Permission, Role},
+    boot_without_dpus::nobody,
+    caller::{Caller, Permission},
     context::Operations,
     error::OpError,
 };
@@ -33,10 +34,22 @@ impl Operations {
     pub async fn boot_script_by_address(&self, from: IpAddr) -> Result<BootScript, OpError> {
         let service = self.required_boot_service()?;
         let site = self.store.cached().await?;
-        match client_at(&site, from.to_canonical()) {
-            Some((record, route)) => self.boot_script(&Caller::new(Role::Nobody, None), &record, route).await,
-            None => Ok(BootScript { target: None, text: service.dpu_script(false).map_err(script_error)? }),
+        let from = from.to_canonical();
+        if let Some((record, route)) = client_at(&site, from) {
+            return self.boot_script(&nobody(), &record, route).await;
         }
+        let text = match self.host_without_dpus_at(&site, from) {
+            Some(record) => {
+                let script = self.boot_script(&nobody(), &record, Route::Lease).await?;
+                return Ok(BootScript {
+                    target: script.target,
+                    text: self.hand_out(&nobody(), &record, script).await?,
+                });
+            }
+            None if self.awaits_lease(from) => service.wait_script("no lease of this address is known yet"),
+            None => service.dpu_script(false),
+        };
+        Ok(BootScript { target: None, text: text.map_err(script_error)? })
     }
 
     /// The script for the host of a DPU, which relays it. It never has a token.
@@ -176,8 +189,7 @@ fn render(
 /// Whether the host got the same answer a moment ago, and has neither been restarted nor reported a boot since.
 fn is_repeated(record: &HostRecord, answer: &str, now: Timestamp) -> bool {
     let host = &record.host.id;
-    let restarted = record.finding(host, FindingId::RESTART).map(|restart| restart.at);
-    let booted = restarted.max(record.event_at(host, &[EventKind::Rebooted]));
+    let booted = record.started_at().max(record.event_at(host, &[EventKind::Rebooted]));
     record
         .finding(host, FindingId::BOOT_REQUEST)
         .is_some_and(|last| last.value == answer && Some(last.at) > booted && now.since(last.at) < REPEAT_INTERVAL)

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fleet::{
-    Event, EventKind, HostRecord, ImageUrl, InstallSource, InstallStage, Installation, InstanceId,
+    Event, EventKind, Finding, FindingId, HostRecord, ImageUrl, InstallSource, InstallStage, Installation, InstanceId,
     network::NetworkVersions,
 };
 use proto::{
@@ -16,7 +16,7 @@ use proto::{
 use rules::BootTarget;
 use types::{
     Timestamp,
-    installer::{Install, Report, Task},
+    installer::{FailureCause, Order, Report, Reported, SystemDisk, Task},
 };
 
 use super::{
@@ -24,8 +24,12 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::{dpu_id, instance_id},
+    hardware_report::cut,
+    image_status::log_lines,
+    install_setup::{Circumstances, install_order},
     install_view::failure,
 };
+use crate::boot::BootScript;
 
 /// Progress is stored at most this often, unless its step changes.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(4);
@@ -54,24 +58,79 @@ impl Operations {
         let record = self.store.cached().await?.current(&dpu).filter(|record| has_instance(record, instance));
         let record =
             record.ok_or_else(|| OpError::FailedPrecondition(format!("DPU {dpu} carries no instance {instance}")))?;
-        // A restored database may know less than the host has done.
-        if self.target(&record) != Some(BootTarget::Disk) {
-            self.store.check_pause()?;
-        }
         match request.resource() {
-            Resource::Script => self.relayed_script(caller, &dpu, &record).await,
-            Resource::Task => {
-                let task = self.relayed_task(caller, &dpu, &record).await?;
-                serde_json::to_string(&task).map_err(|error| OpError::Internal(error.to_string()))
+            Resource::Script => {
+                self.check_installer_pause(&record)?;
+                let script = self.boot_script_by_dpu(caller, &dpu).await?;
+                self.hand_out(caller, &record, script).await
             }
-            Resource::Report => {
-                // The parser's error would quote the host's bytes.
-                let report =
-                    serde_json::from_slice(&request.content).map_err(|_| invalid("content", "is no report"))?;
-                self.relayed_report(caller, &record, report).await.map(|()| String::new())
-            }
+            Resource::Task => self.installer_task(caller, Some(&dpu), &record).await,
+            Resource::Report => self.installer_report(caller, &record, &request.content).await.map(|()| String::new()),
             Resource::Unspecified => Err(invalid("resource", "is missing")),
         }
+    }
+
+    /// A restored database may know less than the host has done.
+    fn check_installer_pause(&self, record: &HostRecord) -> Result<(), OpError> {
+        if self.target(record) != Some(BootTarget::Disk) {
+            self.store.check_pause()?;
+        }
+        Ok(())
+    }
+
+    /// The task of a host's image, as JSON. `dpu` has relayed the request.
+    pub(super) async fn installer_task(
+        &self,
+        caller: &Caller,
+        dpu: Option<&MachineId>,
+        record: &HostRecord,
+    ) -> Result<String, OpError> {
+        self.check_installer_pause(record)?;
+        let order = self.relayed_order(caller, dpu, record).await?;
+        serde_json::to_string(&order).map_err(|error| OpError::Internal(error.to_string()))
+    }
+
+    /// Takes in a report of a host's image. Its log and its disk count only if the report does.
+    pub(super) async fn installer_report(
+        &self,
+        caller: &Caller,
+        record: &HostRecord,
+        json: &[u8],
+    ) -> Result<(), OpError> {
+        self.check_installer_pause(record)?;
+        // The parser's error would quote the host's bytes.
+        let Reported { report, disk, log, is_silent, .. } =
+            serde_json::from_slice::<Reported<Report>>(json).map_err(|_| invalid("content", "is no report"))?;
+        let is_installing = record.installation().is_some_and(|last| last.is_unfinished());
+        let disk = disk
+            .filter(|_| is_installing && report != Report::Booted)
+            .map(|disk| SystemDisk::new(cut(&disk.serial, MAX_DETAIL), cut(&disk.model, MAX_DETAIL), disk.bytes));
+        let disk = disk.filter(|disk| record.system_disk().as_ref() != Some(disk));
+        let has_log = !log.is_empty() && (is_installing || self.awaits_boot_report(record));
+        let silent_attempt = match report {
+            Report::Installed { attempt } if is_silent => Some(attempt).filter(|_| !is_silent_system(record)),
+            _ => None,
+        };
+        self.relayed_report(caller, record, report).await?;
+        if disk.is_none() && !has_log && silent_attempt.is_none() {
+            return Ok(());
+        }
+        let (host, now) = (&record.host.id, Timestamp::now());
+        let mut tx = self.begin(caller).await?;
+        let stored = tx.host_record(host).await?;
+        let Some(instance) = stored.instance.as_ref().filter(|instance| has_instance(record, instance.id)) else {
+            return Err(not_expected());
+        };
+        if let Some(disk) = disk {
+            let (text, at) = (serde_json::to_string(&disk).ok(), now.max(instance.created_at));
+            tx.put_finding(host, &Finding::new(FindingId::SYSTEM_DISK, text, at)).await?;
+        }
+        if let Some(attempt) = silent_attempt {
+            tx.put_finding(host, &Finding::new(FindingId::SILENT_SYSTEM, attempt, now)).await?;
+        }
+        let log: Vec<_> = log.iter().map(|line| redacted(record, line)).collect();
+        tx.add_image_log(host, "installer", &log_lines(&log), now).await?;
+        tx.commit().await
     }
 
     fn target(&self, record: &HostRecord) -> Option<BootTarget> {
@@ -79,13 +138,21 @@ impl Operations {
     }
 
     /// Handing out a tenant's own script ends its installation: nothing would report before its next boot.
-    async fn relayed_script(&self, caller: &Caller, dpu: &MachineId, record: &HostRecord) -> Result<String, OpError> {
-        let script = self.boot_script_by_dpu(caller, dpu).await?;
+    pub(super) async fn hand_out(
+        &self,
+        caller: &Caller,
+        record: &HostRecord,
+        script: BootScript,
+    ) -> Result<String, OpError> {
+        // Nothing else shows that such a system is up.
+        if script.target == Some(BootTarget::Disk) && is_silent_system(record) {
+            self.note_first_call_home(caller, record).await?;
+        }
         if script.target != Some(BootTarget::Installer) {
             return Ok(script.text);
         }
         // What the script was chosen by can be newer than `record`.
-        let current = self.store.cached().await?.current(dpu);
+        let current = self.store.cached().await?.current(&record.host.id);
         let record = current.as_ref().unwrap_or(record);
         match record.installation().filter(Installation::is_unfinished) {
             Some(pending) if pending.source == InstallSource::Script => {
@@ -102,34 +169,64 @@ impl Operations {
         Ok(if script.text.starts_with("#!ipxe") { script.text } else { format!("#!ipxe\n{}", script.text) })
     }
 
-    async fn relayed_task(&self, caller: &Caller, dpu: &MachineId, record: &HostRecord) -> Result<Task, OpError> {
-        let (Some(instance), Some(target)) = (&record.instance, self.target(record)) else { return Ok(Task::Wait) };
+    /// Stores that a host's system is up, unless that is known.
+    pub(super) async fn note_first_call_home(&self, caller: &Caller, record: &HostRecord) -> Result<(), OpError> {
+        let Some(seen) = record.instance.as_ref().filter(|instance| instance.phone_home_at.is_none()) else {
+            return Ok(());
+        };
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        if let Some(mut instance) = tx.instance(seen.id).await? {
+            instance.phone_home_at = Some(Timestamp::now());
+            tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+        }
+        tx.commit().await
+    }
+
+    async fn relayed_order(
+        &self,
+        caller: &Caller,
+        dpu: Option<&MachineId>,
+        record: &HostRecord,
+    ) -> Result<Order<Task>, OpError> {
+        let only = |task| Ok(Order::new(task, None));
+        let (Some(instance), Some(target)) = (&record.instance, self.target(record)) else { return only(Task::Wait) };
         if target == BootTarget::Discovery {
             let host = self.queries.snapshot(record, Timestamp::now()).host;
-            return Ok(match (self.awaits_boot_report(record), host.rebooted_at > host.boot_requested_at) {
+            return only(match (self.awaits_boot_report(record), host.rebooted_at > host.boot_requested_at) {
                 (true, false) => Task::ReportBoot,
                 _ => Task::Wait,
             });
         }
         // The installer needs its way to the image open, and the installed system must find it closed.
-        if !runs_host_network(record, dpu) {
-            return Ok(Task::Wait);
+        if dpu.is_some_and(|dpu| !runs_host_network(record, dpu)) {
+            return only(Task::Wait);
         }
         let installation = record.installation();
         let Some(image) = instance.image().filter(|_| target == BootTarget::Installer) else {
             let has_failed = installation.is_some_and(|last| matches!(last.stage, InstallStage::Failed { .. }));
-            return Ok(if has_failed { Task::Wait } else { Task::Reboot });
+            return only(if has_failed { Task::Wait } else { Task::Reboot });
         };
-        let attempt = match installation.filter(Installation::is_unfinished) {
-            Some(unfinished) => unfinished.attempt,
+        let unfinished = match installation.filter(Installation::is_unfinished) {
+            Some(unfinished) => unfinished,
             None => {
-                let Some(next) = Installation::requested(instance, Timestamp::now()) else { return Ok(Task::Wait) };
+                let Some(next) = Installation::requested(instance, Timestamp::now()) else { return only(Task::Wait) };
                 let next = Installation { requested: false, ..next };
                 self.replace_installation(caller, record, &next, "the image is installed again at this boot").await?;
-                next.attempt
+                next
             }
         };
-        Ok(Task::Install(Install { attempt, url: image.url.clone(), sha256: image.sha256.clone() }))
+        let hardware = self.store.read().await?.hardware(&record.host.id).await?.unwrap_or_default();
+        let network = self.active_network().ok();
+        let site = Circumstances { network: network.as_deref(), inventory: hardware.inventory.as_ref() };
+        match install_order(record, (instance, image), unfinished.attempt, &site) {
+            Ok(order) => Ok(order),
+            Err(detail) => {
+                let cause = failure(FailureCause::Disk, &detail);
+                let failed =
+                    Installation { stage: InstallStage::Failed { cause: FailureCause::Disk, detail }, ..unfinished };
+                self.replace_installation(caller, record, &failed, &cause).await.and(only(Task::Wait))
+            }
+        }
     }
 
     async fn relayed_report(&self, caller: &Caller, record: &HostRecord, report: Report) -> Result<(), OpError> {
@@ -159,21 +256,21 @@ impl Operations {
             {
                 return Ok(());
             }
-            (_, InstallStage::Done) => "the image is installed".to_owned(),
+            (_, InstallStage::Done) => store::INSTALLED.to_owned(),
             (_, InstallStage::Failed { cause, detail }) => failure(*cause, detail),
             _ => return self.store_progress(caller, record, Installation { stage, ..last }).await,
         };
         self.replace_installation(caller, record, &Installation { stage, ..last }, &cause).await
     }
 
-    /// Whether the discovery image is what runs on the host: the rules want it, the controller has restarted the host,
-    /// and the host has asked for its script since.
+    /// Whether the discovery image is what runs on the host: the rules want it, the controller has restarted the host
+    /// or turned it on, and the host has asked for its script since.
     fn awaits_boot_report(&self, record: &HostRecord) -> bool {
         let host = self.queries.snapshot(record, Timestamp::now()).host;
         let released_at = record.instance.as_ref().and_then(|instance| instance.deletion_requested_at);
         self.target(record) == Some(BootTarget::Discovery)
-            && host.reboot_requested_at > released_at.map(Timestamp::micros)
-            && host.boot_requested_at > host.reboot_requested_at
+            && record.started_at() > released_at
+            && host.boot_requested_at > record.started_at().map(Timestamp::micros)
     }
 
     async fn record_boot(&self, caller: &Caller, seen: &HostRecord) -> Result<(), OpError> {
@@ -225,6 +322,12 @@ fn not_expected() -> OpError {
     OpError::Conflict("this does not belong to the host's current task".to_owned())
 }
 
+/// Whether the host's last installation has written a system that never calls home.
+fn is_silent_system(record: &HostRecord) -> bool {
+    let silent = record.finding(&record.host.id, FindingId::SILENT_SYSTEM);
+    silent.zip(record.installation()).is_some_and(|(silent, last)| silent.value == last.attempt)
+}
+
 fn has_instance(record: &HostRecord, id: InstanceId) -> bool {
     record.instance.as_ref().is_some_and(|instance| instance.id == id)
 }
@@ -246,8 +349,11 @@ fn runs_host_network(record: &HostRecord, dpu: &MachineId) -> bool {
 
 /// The host's words as one short line, without the credentials of the image's URL.
 fn safe_detail(record: &HostRecord, detail: &str) -> String {
+    cut(&redacted(record, detail), MAX_DETAIL)
+}
+
+fn redacted(record: &HostRecord, text: &str) -> String {
     let image = record.instance.as_ref().and_then(|instance| instance.image());
     let url = image.and_then(|image| ImageUrl::parse(&image.url).ok());
-    let detail = url.map_or_else(|| detail.to_owned(), |url| url.redact(detail));
-    types::one_line(&detail).chars().take(MAX_DETAIL).collect()
+    url.map_or_else(|| text.to_owned(), |url| url.redact(text))
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
-use fleet::{InterlockSettings, OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
+use fleet::{InterlockSettings, OthersFulfil, SiteCache, VirtualFunctions, WipeSettings, network::SiteNetwork};
 use store::{Author, DirtyHosts, Store};
 
 use super::{
@@ -35,6 +35,7 @@ pub struct Operations {
     pub(super) site_file: Option<PathBuf>,
     management: ManagementNetwork,
     pub(super) interlocks: Arc<InterlockSettings>,
+    pub(super) wipe: Arc<WipeSettings>,
 }
 
 impl Operations {
@@ -55,6 +56,7 @@ impl Operations {
             site_file: None,
             management: ManagementNetwork::default(),
             interlocks: Arc::default(),
+            wipe: Arc::default(),
         }
     }
 
@@ -84,6 +86,10 @@ impl Operations {
 
     pub(crate) fn with_interlocks(self, interlocks: InterlockSettings) -> Self {
         Self { interlocks: Arc::new(interlocks), ..self }
+    }
+
+    pub(crate) fn with_wipe(self, wipe: Arc<WipeSettings>) -> Self {
+        Self { wipe, ..self }
     }
 
     /// Leases of BMCs and DPUs, and the exploration of BMCs.

@@ -15,6 +15,8 @@ use super::{
 const MAX_TEXT_BYTES: usize = 256;
 /// Characters of a disk's error that are kept.
 const MAX_ERROR_LENGTH: usize = 1_024;
+/// Refused methods of one disk that are kept.
+const MAX_REFUSED: usize = 16;
 /// Limit for each list of components.
 pub(super) const MAX_COMPONENTS: usize = 1_024;
 
@@ -62,8 +64,13 @@ pub(super) fn parse_wipes(reported: &WipeReport) -> Result<Vec<DiskWipe>, OpErro
         let at_disk = format!("{at}.disk");
         normalise_disk(&at_disk, wipe.disk.as_mut().ok_or_else(|| invalid(at_disk.as_str(), "is missing"))?)?;
         if !wipe.error.is_empty() {
-            let error: String = one_line(&wipe.error).chars().take(MAX_ERROR_LENGTH).collect();
+            let error = cut(&wipe.error, MAX_ERROR_LENGTH);
             wipe.error = if error.is_empty() { "the image does not say why".to_owned() } else { error };
+        }
+        wipe.refused.truncate(MAX_REFUSED);
+        for refused in &mut wipe.refused {
+            refused.method = cut(&refused.method, MAX_TEXT_BYTES);
+            refused.reason = cut(&refused.reason, MAX_TEXT_BYTES);
         }
         normalise(at, [("method", &mut wipe.method)])
     })?;
@@ -90,6 +97,11 @@ fn normalise<const N: usize>(at: &str, texts: [(&str, &mut String); N]) -> Resul
         *text = one_line(text);
     }
     Ok(())
+}
+
+/// A host's text as one line of at most so many characters.
+pub(super) fn cut(text: &str, characters: usize) -> String {
+    one_line(text).chars().take(characters).collect()
 }
 
 /// Devices pad their texts with spaces or zeros, and some have garbage in them, which must not keep a host from working.

@@ -14,6 +14,7 @@ use super::{
     names::deleted_host,
     paging::{Page, PageSize, invalid_page_token, time_and_id},
 };
+use crate::cycles::{Past, cycles};
 
 const AUDIT_PAGE: PageSize = PageSize { default: 50, max: 1_000 };
 /// Limit for journal lines and transitions in a response.
@@ -93,6 +94,20 @@ impl Operations {
         };
         let limit = HISTORY_PAGE.of(limit);
         Ok((tx.history(&id, limit).await?, tx.acts(&name, "", Timestamp::default(), limit).await?))
+    }
+
+    /// A host's last cycles, newest first; none for a deleted host.
+    pub async fn host_cycles(&self, caller: &Caller, id_or_name: &str) -> Result<Vec<site::Cycle>, OpError> {
+        caller.require(Permission::Read)?;
+        let Ok(record) = self.store.cached().await?.find(id_or_name) else { return Ok(Vec::new()) };
+        let (mut tx, id) = (self.store.read_for_list().await?, &record.host.id);
+        let mut transitions = tx.history(id, MAX_LINES).await?;
+        let (actions, installed_at) = (tx.actions(id, MAX_LINES).await?, tx.installed_at(id).await?);
+        let journal_begins = actions.last().filter(|oldest| oldest.number > 1).map(|oldest| oldest.intended_at);
+        transitions.retain(|one| Some(one.at) > journal_begins);
+        let added_at = transitions.last().filter(|oldest| oldest.version.number() <= 2).map(|_| record.host.added_at);
+        let past = Past { added_at, transitions: &transitions, actions: &actions, installed_at: &installed_at };
+        Ok(cycles(&past, Timestamp::now()))
     }
 
     /// The deleted hosts, each with the audit event of the request to delete it, if there is one.

@@ -9,7 +9,9 @@ use crate::facts;
 /// How far the installation is, or why it has failed; `None` if the rules' words say all.
 pub(super) fn installation_details(record: &HostRecord) -> Option<String> {
     match record.installation()?.stage {
-        InstallStage::Pending => (!facts::agent_relays_boots(record)).then(|| NO_RELAY.to_owned()),
+        InstallStage::Pending => {
+            (!record.dpus.is_empty() && !facts::agent_relays_boots(record)).then(|| NO_RELAY.to_owned())
+        }
         InstallStage::Running { step, done_bytes, total_bytes } => Some(progress(step, done_bytes, total_bytes)),
         InstallStage::Done => None,
         InstallStage::Failed { cause, detail } => Some(failure(cause, &detail)),
@@ -34,7 +36,7 @@ fn progress(step: Step, done_bytes: u64, total_bytes: Option<u64>) -> String {
 pub(super) fn failure(cause: FailureCause, detail: &str) -> String {
     let what = match cause {
         FailureCause::Download => "the image cannot be downloaded from its URL",
-        FailureCause::Checksum => "the image does not have the given SHA-256 checksum",
+        FailureCause::Checksum => "the image does not have the given checksum",
         FailureCause::InvalidImage => "the file is not a disk image that can be installed",
         FailureCause::DiskTooSmall => "the host's disk is too small for the image",
         FailureCause::Disk => "the host's disk cannot be written",

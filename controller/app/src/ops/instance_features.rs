@@ -41,16 +41,17 @@ pub(super) fn check_interfaces_serve(
     config: &forge::InstanceConfig,
     instance: &Instance,
     before: Option<&Instance>,
+    site: &rules::Site,
 ) -> Result<(), OpError> {
-    let former = before.map(|before| unserved(&before.config, before)).unwrap_or_default();
-    let unmet = unserved(config, instance).into_iter().filter(|one| !former.contains(one));
+    let former = before.map(|before| unserved(&before.config, before, site)).unwrap_or_default();
+    let unmet = unserved(config, instance, site).into_iter().filter(|one| !former.contains(one));
     let errors: Vec<String> =
         unmet.map(|(feature, needs)| format!("config.{}: needs {needs}", feature.field)).collect();
     if errors.is_empty() { Ok(()) } else { Err(OpError::InvalidArgument(errors.join("; "))) }
 }
 
 /// Features that the interfaces which an instance is to have cannot fulfil, each with what it needs.
-fn unserved(config: &forge::InstanceConfig, instance: &Instance) -> Vec<(Feature, &'static str)> {
+fn unserved(config: &forge::InstanceConfig, instance: &Instance, site: &rules::Site) -> Vec<(Feature, &'static str)> {
     let interfaces = instance.target_interfaces();
     // Only there a DPU serves metadata.
     if interfaces.iter().any(|one| one.function == PortFunction::Physical && one.address.is_ipv4()) {
@@ -64,9 +65,11 @@ fn unserved(config: &forge::InstanceConfig, instance: &Instance) -> Vec<(Feature
     if !interfaces.is_empty() {
         return unmet.into_iter().map(|feature| (feature, "a physical interface with IPv4")).collect();
     }
-    // Such a host boots from a server of the site, which reads the script and the user data.
-    unmet.retain(|feature| feature.by == Some(OthersFulfil::PhoneHome));
-    let hostname = config.tenant.as_ref().map_or("", forge::TenantConfig::hostname);
+    // Such a host boots from the boot service, or from a server of the site, which reads the script and the user data.
+    unmet.retain(|feature| feature.by == Some(OthersFulfil::PhoneHome) && !site.boot_without_dpus);
+    let has_config_drive = site.boot_without_dpus
+        && matches!(config.os.as_ref().and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
+    let hostname = config.tenant.as_ref().filter(|_| !has_config_drive).map_or("", forge::TenantConfig::hostname);
     let of_dpus = [("network_security_group_id", config.network_security_group_id()), ("tenant.hostname", hostname)];
     let of_dpus = of_dpus.into_iter().filter(|(_, value)| !value.is_empty());
     unmet.extend(of_dpus.map(|(field, value)| Feature { field, value: value.into(), by: None }));

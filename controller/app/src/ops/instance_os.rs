@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use fleet::{FindingId, HostRecord, ImageUrl, InstallSource, Installation, Instance, OthersFulfil};
 use proto::forge::{self, instance_operating_system_config::Variant};
 use store::Tx;
-use types::Timestamp;
+use types::{Timestamp, installer::DiskChoice};
 
 use super::{
     context::Operations,
     error::{OpError, invalid},
+    install_setup::disk_choice,
     instance_features::check_features,
 };
-use crate::{facts, ssh_key};
+use crate::{ca_certificates::ca_certificates, facts, ssh_key};
 
 /// SSH keys that an instance may have.
 const MAX_KEYS: usize = 100;
@@ -35,12 +36,7 @@ pub(super) const NO_RELAY: &str = "the host's DPU does not relay boot requests: 
 pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpError> {
     let Some(os) = &mut config.os else { return Ok(()) };
     if let Some(Variant::Image(image)) = &mut os.variant {
-        let url = ImageUrl::parse(&image.url).map_err(|error| invalid("config.os.image.url", error))?;
-        url.expose().clone_into(&mut image.url);
-        if image.sha256.len() != 64 || !image.sha256.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-            return Err(invalid("config.os.image.sha256", "must be 64 hex digits"));
-        }
-        image.sha256.make_ascii_lowercase();
+        normalize_image(image)?;
     }
     if let Some(keys) = &mut os.ssh_keys {
         if keys.items.len() > MAX_KEYS {
@@ -51,6 +47,28 @@ pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpE
         }
     }
     os.ssh_keys.take_if(|keys| keys.items.is_empty());
+    Ok(())
+}
+
+fn normalize_image(image: &mut forge::DiskImage) -> Result<(), OpError> {
+    let url = ImageUrl::parse(&image.url).map_err(|error| invalid("config.os.image.url", error))?;
+    url.expose().clone_into(&mut image.url);
+    let (field, sum, digits) = match (image.sha256.as_str(), image.sha512.as_str()) {
+        (_, "") => ("config.os.image.sha256", &mut image.sha256, 64),
+        ("", _) => ("config.os.image.sha512", &mut image.sha512, 128),
+        _ => return Err(invalid("config.os.image", "has both `sha256` and `sha512`: give one")),
+    };
+    if sum.len() != digits || !sum.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+        return Err(invalid(field, format_args!("must be {digits} hex digits")));
+    }
+    sum.make_ascii_lowercase();
+    if !image.ca_pem.is_empty() {
+        image.ca_pem = ca_certificates(&image.ca_pem).map_err(|error| invalid("config.os.image.ca_pem", error))?;
+    }
+    if !image.disk.is_empty() {
+        let choice = image.disk.parse::<DiskChoice>().map_err(|error| invalid("config.os.image.disk", error))?;
+        image.disk = choice.to_string();
+    }
     Ok(())
 }
 
@@ -87,24 +105,35 @@ impl Operations {
         before: Option<&forge::InstanceConfig>,
     ) -> Result<(), OpError> {
         let has_dpus = config.network.as_ref().is_none_or(|network| !network.auto);
-        let own = WITH_BOOT_SERVICE.into_iter().filter(|_| self.has_boot_service() && has_dpus);
+        // Without a DPU there is no metadata service, and only an image gets a config drive.
+        let has_image = matches!(config.os.as_ref().and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
+        let is_served = |feature: &OthersFulfil| {
+            has_dpus
+                || self.queries.switches().boot_without_dpus
+                    && (has_image || !matches!(feature, OthersFulfil::UserData | OthersFulfil::SshKeys))
+        };
+        let own = WITH_BOOT_SERVICE.into_iter().filter(|feature| self.has_boot_service() && is_served(feature));
         let fulfilled: BTreeSet<_> = self.delegated.iter().copied().chain(own).collect();
         check_features(config, before, &fulfilled)
     }
 
     /// Whether the boot service installs this instance's operating system.
     pub(super) fn installs(&self, instance: &Instance) -> bool {
-        self.has_boot_service() && !instance.interfaces.is_empty() && InstallSource::of(&instance.config).is_some()
+        let is_served = !instance.interfaces.is_empty() || self.queries.switches().boot_without_dpus;
+        self.has_boot_service() && is_served && InstallSource::of(&instance.config).is_some()
     }
 
     /// Refuses a host on which the boot service could not install the instance.
     pub(super) fn check_installable(&self, record: &HostRecord, instance: &Instance) -> Result<(), OpError> {
         let field = if instance.image().is_some() { "config.os.image" } else { "config.os.ipxe" };
-        let why = if !instance.target_interfaces().iter().any(facts::is_boot_interface) {
+        let is_direct = facts::boots_without_dpus(record, self.queries.switches());
+        let why = if !is_direct && !instance.target_interfaces().iter().any(facts::is_boot_interface) {
             return Err(invalid(field, "needs IPv4 on the physical function of the primary DPU"));
         } else if !self.queries.declares_boots(record) {
             "the site's rules do not say what hosts boot: its operators have to run `sitectl rules upgrade`"
-        } else if !facts::agent_relays_boots(record) {
+        } else if is_direct && record.host.mac.is_empty() {
+            "the site does not know the MAC address that the host boots from"
+        } else if !is_direct && !facts::agent_relays_boots(record) {
             NO_RELAY
         } else {
             return Ok(());
@@ -113,13 +142,15 @@ impl Operations {
     }
 
     /// The installation that a new instance begins with, if any.
-    pub(super) fn first_installation(
+    pub(super) async fn first_installation(
         &self,
+        tx: &mut Tx,
         record: &HostRecord,
         instance: &Instance,
     ) -> Result<Option<Installation>, OpError> {
         if self.installs(instance) {
             self.check_installable(record, instance)?;
+            check_disk(tx, record, instance).await?;
             return Ok(Installation::requested(instance, instance.created_at));
         }
         self.check_keys_served(record, instance, None).map(|()| None)
@@ -134,11 +165,27 @@ impl Operations {
     ) -> Result<(), OpError> {
         let keys = |instance: &Instance| instance.config.os.as_ref().and_then(|os| os.ssh_keys.clone());
         let are_new = keys(instance).is_some() && keys(instance) != before.and_then(keys);
-        if are_new && !self.delegated.contains(&OthersFulfil::SshKeys) && !facts::agent_relays_boots(record) {
+        let are_served =
+            facts::agent_relays_boots(record) || facts::boots_without_dpus(record, self.queries.switches());
+        if are_new && !self.delegated.contains(&OthersFulfil::SshKeys) && !are_served {
             return Err(OpError::FailedPrecondition(format!("config.os.ssh_keys: {NO_RELAY}")));
         }
         Ok(())
     }
+}
+
+/// Refuses a host whose inventory has no disk of the kind that is named for the system.
+async fn check_disk(tx: &mut Tx, record: &HostRecord, instance: &Instance) -> Result<(), OpError> {
+    let refusal = |why: String| OpError::FailedPrecondition(format!("config.os.image.disk: {why}"));
+    let Some(image) = instance.image() else { return Ok(()) };
+    let Some(choice) = disk_choice(record, image).map_err(refusal)? else { return Ok(()) };
+    let inventory = tx.hardware(&record.host.id).await?.and_then(|stored| stored.inventory);
+    let disks = inventory.map(|inventory| inventory.disks);
+    if disks.is_some_and(|disks| !disks.iter().any(|disk| choice.matches(&disk.serial, &disk.model, disk.size_bytes))) {
+        let by = if image.disk.is_empty() { ", which its label names" } else { "" };
+        return Err(refusal(format!("the host has no disk with {choice}{by}")));
+    }
+    Ok(())
 }
 
 /// After an update of an instance: an unfinished installation starts over with the new image or script. A finished one
@@ -147,6 +194,9 @@ pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp
     let record = tx.host_record(&before.host).await?;
     let (Some(instance), Some(installation)) = (&record.instance, record.installation()) else { return Ok(()) };
     let variant = |instance: &Instance| instance.config.os.as_ref().and_then(|os| os.variant.clone());
+    if instance.image().map(|image| &image.disk) != before.image().map(|image| &image.disk) {
+        check_disk(tx, &record, instance).await?;
+    }
     if !installation.is_unfinished() || variant(instance) == variant(before) {
         return Ok(());
     }
@@ -154,6 +204,7 @@ pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp
         Some(next) => tx.begin_or_end_installation(&record, &next, now).await?,
         None => {
             tx.remove_finding(&before.host, FindingId::OS_INSTALLATION).await?;
+            tx.remove_finding(&before.host, FindingId::NO_SYSTEM_YET).await?;
             super::pending_update::renew_host_network(tx, &before.host, now).await?;
         }
     }

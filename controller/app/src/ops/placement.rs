@@ -2,11 +2,11 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
 };
 
-use fleet::HostRecord;
-use proto::forge;
+use fleet::{HostRecord, hardware::HardwareSummary};
+use proto::forge::{self, instance_operating_system_config::Variant};
 use store::Author;
 
 use super::{
@@ -30,7 +30,8 @@ struct SkippedHosts {
 }
 
 impl Operations {
-    /// Allocates the first host by name that fits the request and that a tenant can get.
+    /// Allocates the first host by name that fits the request and that a tenant can get. For an image, hosts
+    /// without a disk for usual images come last.
     pub async fn allocate_any_host(
         &self,
         caller: &Caller,
@@ -42,11 +43,20 @@ impl Operations {
         caller.author().into_iter().try_for_each(Author::check_reason)?;
         let site = self.store.cached().await?;
         let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
-        for stored in site.after("") {
+        let os = request.config.as_ref().and_then(|config| config.os.as_ref());
+        let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
+        let (mut by_name, mut last) = (site.after(""), VecDeque::new());
+        while let Some((stored, is_last)) =
+            by_name.next().map(|one| (one, false)).or_else(|| Some((last.pop_front()?, true)))
+        {
             // DPUs must not wait for a long search.
             tokio::task::consume_budget().await;
             let id = &stored.host.id;
             let Some(record) = fits(&stored, &request).then(|| site.current(id)).flatten() else { continue };
+            if has_image && !is_last && HardwareSummary::cached(&record).only_4k_sectors {
+                last.push_back(stored);
+                continue;
+            }
             let cause = match self.queries.availability(&record, request.allow_unhealthy_machine) {
                 Availability::Busy(_) => continue,
                 Availability::Unallocatable(blocker) => blocker.cause(),

@@ -25,7 +25,7 @@ impl Operations {
     /// Follows a packet and its reply through the desired configuration.
     pub async fn explain_reach(&self, caller: &Caller, request: site::ReachRequest) -> Result<site::Reach, OpError> {
         caller.require(Permission::Read)?;
-        let (_, cache) = (self.active_network()?, self.store.cached().await?);
+        let cache = self.store.cached().await?;
         let source = optional_address("source", &request.source)?;
         let sender = host_of(&cache, "instance_id", &request.instance_id)?;
         let address = request.destination.parse::<types::Address>().ok().map(|address| address.0);

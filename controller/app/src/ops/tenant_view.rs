@@ -35,7 +35,12 @@ pub(super) fn tenant_view(
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
             configs_synced: sync(pending.is_none()),
             pending_updates: unapproved_updates(record).map(|(_, what)| what.to_owned()).collect(),
-            system_disk: None,
+            system_disk: record.system_disk().map(|disk| proto::hardware::Disk {
+                serial: disk.serial,
+                model: disk.model,
+                size_bytes: disk.bytes,
+                ..Default::default()
+            }),
         }),
         network_config_version: instance.desired_instance_version.to_string(),
         config_version: instance.config_version.to_string(),

@@ -1,6 +1,9 @@
 //! Changes a running instance; its DPUs have to confirm it.
 
-use fleet::{Instance, NetworkUpdate, UpdateStage, network::requested_prefixes};
+use fleet::{
+    Instance, NetworkUpdate, UpdateStage,
+    network::{requested_prefixes, settles_for_tenant},
+};
 use proto::forge;
 use types::Timestamp;
 
@@ -58,7 +61,7 @@ impl Operations {
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
         let vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
         let before = instance.clone();
-        let mut replaces_update = false;
+        let (mut replaces_update, mut is_deferred) = (false, false);
         if instance.config.network.as_ref() != Some(network) {
             let record = tx.host_record(&instance.host).await?;
             let present = instance.interfaces_by_age();
@@ -74,7 +77,7 @@ impl Operations {
                     Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
             }
         }
-        check_interfaces_serve(&config, &instance, Some(&before))?;
+        check_interfaces_serve(&config, &instance, Some(&before), self.queries.switches())?;
         if instance.config.dpu_extension_services != config.dpu_extension_services {
             let record = tx.host_record(&instance.host).await?;
             change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);
@@ -83,7 +86,11 @@ impl Operations {
         let changed = instance.config != config || instance.metadata != metadata;
         let (read_config_version, read_instance_version) = (instance.config_version, instance.desired_instance_version);
         if changed {
-            if replaces_update || confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config) {
+            let reaches_dpus = confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config);
+            // A new version would put off the host's first restart.
+            let defers =
+                reaches_dpus && !replaces_update && settles_for_tenant(&tx.host_record(&instance.host).await?, now);
+            if replaces_update || reaches_dpus && !defers {
                 instance.desired_instance_version = read_instance_version.next(now.micros());
             }
             let cause = format!("changed {}", changed_fields(&instance, &config, &metadata).join(", "));
@@ -92,6 +99,10 @@ impl Operations {
             instance.config_version = read_config_version.next(now.micros());
             check_size(&mut tx, site, &instance, Some(&before)).await?;
             tx.store_instance(&instance, read_config_version, read_instance_version).await?;
+            if defers {
+                tx.renew_or_defer(vec![instance.clone()], &cause, &caller.to_string(), now).await?;
+                is_deferred = true;
+            }
             if replaces_update {
                 renew_host_network(&mut tx, &instance.host, now).await?;
             }
@@ -102,7 +113,7 @@ impl Operations {
             tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
         }
         let record = tx.host_record(&instance.host).await?;
-        let is_due = self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
+        let is_due = is_deferred || self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
         let [before, after] = [read_config_version, instance.config_version].map(|version| version.number());
         tx.describe(format!("changed instance {id}: config V{before} → V{after}"));
         tx.commit().await?;

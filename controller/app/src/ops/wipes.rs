@@ -2,9 +2,12 @@
 
 use fleet::{
     Finding, HostRecord,
-    hardware::{WipeOutcome, WipeRecord, WipeResult, disk_name},
+    hardware::{WipeMethods, WipeOutcome, WipeRecord, WipeResult, disk_name},
 };
-use proto::{hardware::DiskWipe, site};
+use proto::{
+    hardware::{DiskWipe, WipeOrder},
+    site,
+};
 use store::{StoreError, Tx, WipeFilter};
 use types::Timestamp;
 
@@ -22,8 +25,14 @@ const PAGE: PageSize = PageSize { default: 500, max: 500 };
 const MAX_NAMED: usize = 8;
 
 impl Operations {
+    /// What a discovery image is told with the order to clean.
+    #[must_use]
+    pub fn wipe_order(&self) -> WipeOrder {
+        self.wipe.order()
+    }
+
     /// Records a cleaning's report on disks, and returns why the cleaning has failed, if it has. Images that report
-    /// neither an inventory nor disks are taken at their word.
+    /// neither an inventory nor disks are taken at their word, unless the site asks for certain methods.
     pub(super) async fn judge_wipes(
         &self,
         tx: &mut Tx,
@@ -36,11 +45,16 @@ impl Operations {
                 vec!["no disk was found, and no inventory says that the host has none".to_owned()]
             }
             Some(report) => {
-                let outcomes = hardware.disks.judge(report, |disk| self.is_tracked(disk));
+                let report: Vec<_> = report.iter().map(|wipe| self.with_method_checked(wipe)).collect();
+                let outcomes = hardware.disks.judge(&report, |disk| self.is_tracked(disk));
+                hardware.last_wipe = WipeMethods::of(&outcomes);
                 check_known_disks(&hardware.disks)?;
                 tx.put_hardware(&record.host.id, &hardware, now).await?;
                 tx.add_wipe_records(&record.host, &outcomes, now).await?;
                 outcomes.iter().filter_map(fault).collect()
+            }
+            None if self.wipe.accepted_methods.is_some() => {
+                vec!["the report names no methods, and the site has `wipe.accepted_methods`".to_owned()]
             }
             None => {
                 let known = hardware.disks.all().iter();
@@ -52,6 +66,15 @@ impl Operations {
             tx.put_finding(&record.host.id, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
         }
         Ok(shortened(faults))
+    }
+
+    /// An older image does not read which methods are enough.
+    fn with_method_checked(&self, wipe: &DiskWipe) -> DiskWipe {
+        let mut wipe = wipe.clone();
+        if wipe.error.is_empty() && !wipe.method.is_empty() && !self.wipe.accepts(&wipe.method) {
+            wipe.error = format!("`{}` is not in `wipe.accepted_methods`", wipe.method);
+        }
+        wipe
     }
 
     /// A page of wipe records, newest first, with the token of the next page. The host may have been deleted.

@@ -8,11 +8,13 @@ use std::{
     },
 };
 
+use fleet::{HostRecord, InstallSource};
 use proto::MachineId;
+use rules::StatePath;
 use types::Timestamp;
 
 use super::gauges::{HostGauges, Observed};
-use crate::trouble::Trouble;
+use crate::{cycles, trouble::Trouble};
 
 /// What the reconciler has done since it started, for metrics.
 #[derive(Debug, Default)]
@@ -32,6 +34,17 @@ pub struct ReconcileCounters {
     observed: Mutex<HashMap<MachineId, Observed>>,
     /// Number of names in each host's health reports that the rules do not declare, if there are any.
     undeclared: Mutex<HashMap<MachineId, u64>>,
+    cycles: Mutex<CycleFigures>,
+}
+
+/// What the cycles of all hosts have taken, from their release or first set-up to a tenant.
+#[derive(Debug, Clone, Default, PartialEq)]
+#[non_exhaustive]
+pub struct CycleFigures {
+    /// Those that have ended.
+    pub ended: u64,
+    /// Restarts and seconds, by phase.
+    pub phases: BTreeMap<&'static str, (u64, f64)>,
 }
 
 /// A snapshot of the counters.
@@ -89,6 +102,32 @@ impl ReconcileCounters {
             ReconcileEvent::Late => &self.late,
         };
         counter.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts an action that is done, if it has restarted a host on its way to a tenant.
+    pub(super) fn count_restart(&self, record: &HostRecord, action: &str) {
+        if let Some(phase) = cycles::phase_of(record).filter(|_| cycles::restarts_host(action)) {
+            self.cycles.lock().unwrap_or_else(PoisonError::into_inner).phases.entry(phase).or_default().0 += 1;
+        }
+    }
+
+    /// Counts the time in the state that such a host has left.
+    pub(super) fn count_move(&self, record: &HostRecord, to: &StatePath) {
+        let Some(phase) = cycles::phase_of(record) else { return };
+        let stay = Timestamp::now().since(Timestamp::from_micros(record.life.version.micros()));
+        let ends = cycles::ends_cycle(record, to);
+        let installs = ends && record.installation().is_some_and(|one| one.source == InstallSource::Image);
+        let mut figures = self.cycles.lock().unwrap_or_else(PoisonError::into_inner);
+        figures.ended += u64::from(ends);
+        let (restarts, seconds) = figures.phases.entry(phase).or_default();
+        *restarts += u64::from(installs);
+        *seconds += stay.as_secs_f64();
+    }
+
+    /// What hosts' cycles have taken.
+    #[must_use]
+    pub fn cycles(&self) -> CycleFigures {
+        self.cycles.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     pub(super) fn queue(&self, queued: usize, running: usize) {

@@ -209,6 +209,7 @@ impl Evaluation<'_> {
             Ok(()) => {
                 self.log(|| movement.snapshot);
                 self.context.counters.count(ReconcileEvent::Transition);
+                self.context.counters.count_move(self.record, &go.to);
                 info!(host = %self.record.host.name, from = %self.record.life.state, to = %go.to, "host moved");
                 Ok(Evaluated::Moved)
             }

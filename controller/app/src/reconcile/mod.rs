@@ -39,7 +39,7 @@ mod update_slots;
 mod upkeep;
 mod worker;
 
-pub use counters::{ReconcileCounters, ReconcileFigures};
+pub use counters::{CycleFigures, ReconcileCounters, ReconcileFigures};
 pub use gauges::HostGauges;
 pub use observe::{BmcOverview, BmcQuery};
 pub use reconciler::Reconciler;

@@ -27,6 +27,8 @@ pub struct HostIdentity {
     pub hides_dpu_serials: bool,
     /// Its network ports that have a UEFI device path.
     pub ports: Vec<(MacAddress, String)>,
+    /// All its network ports in the BMC's order, each with whether it has a link.
+    pub links: Vec<(MacAddress, bool)>,
 }
 
 impl HostIdentity {
@@ -83,9 +85,18 @@ pub(super) async fn read(machine: &Machine<'_>) -> Result<HostIdentity, BmcError
     let dpus: BTreeSet<String> = part_numbers.keys().cloned().collect();
     let hides_dpu_serials = dpus.is_empty() && devices.iter().any(|device| is_bluefield(&device.body));
 
-    let mut ports = Vec::new();
+    let (mut ports, mut links) = (Vec::new(), Vec::new());
     for port in linked(call, &system, "EthernetInterfaces").await? {
         ports.extend(mac_of_port(&port).zip(port.body["UefiDevicePath"].as_str().map(str::to_owned)));
+        links.extend(mac_of_port(&port).map(|mac| (mac, port.body["LinkStatus"] == "LinkUp")));
     }
-    Ok(HostIdentity { serials, bmc_macs: bmc_macs(machine).await?, dpus, part_numbers, hides_dpu_serials, ports })
+    Ok(HostIdentity {
+        serials,
+        bmc_macs: bmc_macs(machine).await?,
+        dpus,
+        part_numbers,
+        hides_dpu_serials,
+        ports,
+        links,
+    })
 }

@@ -36,6 +36,10 @@ pub struct Boot {
     /// The site installs its DPUs in another way than by `[dpu_install]`.
     #[serde(default)]
     pub external_dpu_install: bool,
+    /// Hosts without DPUs boot from here too, on a network of `[management_dhcp]`. Nothing isolates them, and only their
+    /// addresses identify them.
+    #[serde(default)]
+    pub hosts_without_dpus: bool,
 }
 
 impl Boot {

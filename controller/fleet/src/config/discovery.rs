@@ -16,6 +16,9 @@ pub struct Discovery {
     /// The same by instance type. A type's list replaces `unmanaged_cards` for its hosts.
     #[serde(deserialize_with = "part_numbers_by_type")]
     pub unmanaged_cards_by_type: BTreeMap<String, Vec<String>>,
+    /// `boot.hosts_without_dpus`: such a host needs a boot port.
+    #[serde(skip)]
+    pub boots_without_dpus: bool,
 }
 
 impl Discovery {

@@ -2,6 +2,7 @@
 
 mod boot;
 mod command;
+mod discovery;
 mod dpu_install;
 mod error;
 mod interlocks;
@@ -14,6 +15,7 @@ mod sections;
 mod syntax;
 mod time_zone;
 mod values;
+mod wipe;
 
 use std::{
     collections::BTreeMap,
@@ -28,6 +30,7 @@ use self::error::{MAX_BYTES, read_fault};
 
 pub use boot::{Boot, ServerUrl};
 pub use command::{CommandFault, password_from};
+pub use discovery::Discovery;
 pub use dpu_install::DpuInstall;
 pub use error::ConfigError;
 pub use interlocks::InterlockSettings;
@@ -40,6 +43,7 @@ pub use sections::{
     Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, Timing, Tls,
     VirtualFunctions,
 };
+pub use wipe::WipeSettings;
 
 /// Environment variable with the database's URL, for one with a password. It counts before the file's.
 pub const DATABASE_VARIABLE: &str = "SITE_CONTROLLER_DATABASE";
@@ -126,6 +130,9 @@ pub struct Config {
     /// Settings for requests to BMCs.
     #[serde(default)]
     pub bmc: BmcAccess,
+    /// How expected hosts are paired with their DPUs.
+    #[serde(default)]
+    pub discovery: Discovery,
     /// What the controller installs on DPUs; they are installed in another way if absent.
     pub dpu_install: Option<DpuInstall>,
     /// DHCP for BMCs and DPUs, by a Kea server that the controller configures; left to other services if absent.
@@ -139,6 +146,9 @@ pub struct Config {
     /// How network settings, templates and agents reach the DPUs.
     #[serde(default)]
     pub rollout: RolloutSettings,
+    /// What the site asks of the wiping of disks.
+    #[serde(default)]
+    pub wipe: WipeSettings,
     /// How many decisions are kept for `sitectl rules replay`.
     #[serde(default)]
     pub replay: ReplayLimits,
@@ -191,11 +201,13 @@ impl Default for Config {
             nico_agent: NicoAgent::default(),
             log: Log::default(),
             bmc: BmcAccess::default(),
+            discovery: Discovery::default(),
             dpu_install: None,
             management_dhcp: None,
             firmware: Firmware::default(),
             interlocks: InterlockSettings::default(),
             rollout: RolloutSettings::default(),
+            wipe: WipeSettings::default(),
             replay: ReplayLimits::default(),
             instances: Instances::default(),
             site: rules::Site::default(),
@@ -297,7 +309,9 @@ impl Config {
                 return Err(wrong(format!("{name}: {value} is not within 0.01 and 86400 seconds")));
             }
         }
-        if let Some(fault) = config.interlocks.fault().or_else(|| config.rollout.fault()) {
+        if let Some(fault) =
+            config.interlocks.fault().or_else(|| config.rollout.fault()).or_else(|| config.wipe.fault())
+        {
             return Err(wrong(fault));
         }
         let superseded =
@@ -330,6 +344,15 @@ impl Config {
             }
             None => {}
         }
+        let boots_without_dpus = config.boot.as_ref().is_some_and(|boot| boot.hosts_without_dpus);
+        if boots_without_dpus && config.management_dhcp.is_none() {
+            let fault = "boot.hosts_without_dpus: needs [management_dhcp], whose leases identify such hosts";
+            return Err(wrong(fault.to_owned()));
+        }
+        if config.site.boot_without_dpus && !boots_without_dpus {
+            return Err(wrong("site.boot_without_dpus: is set by `boot.hosts_without_dpus`".to_owned()));
+        }
+        (config.site.boot_without_dpus, config.discovery.boots_without_dpus) = (boots_without_dpus, boots_without_dpus);
         let share = config.rules_changed_share;
         if !(0.0..=1.0).contains(&share) {
             return Err(wrong(format!("rules_changed_share: {share} is not a share from 0 to 1")));

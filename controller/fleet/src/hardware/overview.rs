@@ -3,7 +3,9 @@
 use proto::{hardware::Disk, site::HostHardware};
 use types::Components;
 
-use super::stored::bill_of_materials;
+use super::stored::{bill_of_materials, has_only_4k_sectors};
+
+const ONLY_4K: &str = "no disk has 512 bytes, so only images that are made for 4096 can be installed";
 
 /// A size in the unit that disks are sold in.
 #[must_use]
@@ -42,6 +44,7 @@ pub fn overview(hardware: &HostHardware) -> Vec<(&'static str, String)> {
         ("memory", if inventory.memory_bytes == 0 { String::new() } else { format!("{} GiB", bill.memory_gib) }),
         ("NICs", counted(&bill.nics)),
         ("GPUs", counted(&bill.gpus)),
+        ("sectors", if has_only_4k_sectors(&inventory) { ONLY_4K } else { "" }.to_owned()),
     ];
     lines.retain(|(_, value)| !value.is_empty());
     lines

@@ -7,7 +7,10 @@ use proto::{
 use serde::{Deserialize, Serialize};
 use types::{BillOfMaterials, Components};
 
-use super::disks::{KnownDisks, is_same};
+use super::{
+    disks::{KnownDisks, is_same},
+    wipe::WipeMethods,
+};
 
 const GIB: u64 = 1 << 30;
 const GB: u64 = 1_000_000_000;
@@ -26,6 +29,8 @@ pub struct StoredHardware {
     pub disks: KnownDisks,
     /// The SKU that an inventory has matched. It stays, so that a host that loses a part does not match a smaller one.
     pub matched_sku: Option<String>,
+    /// The methods of its last cleaning.
+    pub last_wipe: WipeMethods,
 }
 
 impl StoredHardware {
@@ -41,6 +46,11 @@ impl StoredHardware {
         }
         Some(disk)
     }
+}
+
+/// Whether a host has disks, and none that a usual image could boot from.
+pub(super) fn has_only_4k_sectors(inventory: &Inventory) -> bool {
+    !inventory.disks.is_empty() && inventory.disks.iter().all(|disk| disk.sector_bytes > 512)
 }
 
 /// An inventory as SKUs are compared with it.

@@ -5,7 +5,8 @@ use types::BillOfMaterials;
 
 use super::{
     disks::DiskStatus,
-    stored::{StoredHardware, bill_of_materials},
+    stored::{StoredHardware, bill_of_materials, has_only_4k_sectors},
+    wipe::WipeMethods,
 };
 use crate::records::{FindingId, HostRecord};
 
@@ -38,6 +39,12 @@ pub struct HardwareSummary {
     pub new_disks: usize,
     /// The SKU that an inventory has matched.
     pub matched_sku: Option<String>,
+    /// None of its disks has sectors of 512 bytes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_4k_sectors: bool,
+    /// The methods of its last cleaning.
+    #[serde(skip_serializing_if = "WipeMethods::is_empty")]
+    pub last_wipe: WipeMethods,
 }
 
 impl HardwareSummary {
@@ -55,6 +62,8 @@ impl HardwareSummary {
             missing_disks: stored.disks.with(DiskStatus::Missing).count(),
             new_disks: stored.disks.with(DiskStatus::New).count(),
             matched_sku: stored.matched_sku.clone(),
+            only_4k_sectors: stored.inventory.as_ref().is_some_and(has_only_4k_sectors),
+            last_wipe: stored.last_wipe.clone(),
         }
     }
 

@@ -1,10 +1,10 @@
 //! What became of a disk in a cleaning, and the record of it.
 
-use std::{fmt, str::FromStr};
+use std::{collections::BTreeSet, fmt, str::FromStr};
 
 use proto::{
     MachineId,
-    hardware::{Disk, DiskWipe},
+    hardware::{Disk, DiskWipe, RefusedMethod},
 };
 use serde::{Deserialize, Serialize, de::IntoDeserializer};
 use types::Timestamp;
@@ -53,6 +53,47 @@ pub struct WipeOutcome {
     pub verified_samples: u32,
     /// Why it has failed, or who has removed or waived it and why.
     pub detail: String,
+    /// The methods that it offers and did not carry out.
+    pub refused: Vec<RefusedMethod>,
+}
+
+/// The methods of one cleaning, over all disks.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct WipeMethods {
+    /// Those that wiped a disk.
+    pub used: BTreeSet<String>,
+    /// Those that a disk refused.
+    pub refused: BTreeSet<String>,
+}
+
+impl WipeMethods {
+    /// More are no real image's, and would only fill the cache.
+    const MAX: usize = 16;
+
+    /// Those of a cleaning's outcomes.
+    #[must_use]
+    pub fn of(outcomes: &[WipeOutcome]) -> Self {
+        let first = |all: BTreeSet<&String>| all.into_iter().take(Self::MAX).cloned().collect();
+        let wiped = outcomes.iter().filter(|outcome| outcome.result == WipeResult::Wiped);
+        Self {
+            used: first(wiped.map(|outcome| &outcome.method).collect()),
+            refused: first(outcomes.iter().flat_map(|outcome| &outcome.refused).map(|one| &one.method).collect()),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.used.is_empty() && self.refused.is_empty()
+    }
+}
+
+/// A record's detail for people, followed by the methods that were refused.
+#[must_use]
+pub fn wipe_detail(detail: &str, refused: &[RefusedMethod]) -> String {
+    let refused = refused.iter().map(|one| format!("refused {}: {}", one.method, one.reason));
+    let detail = Some(detail.to_owned()).filter(|detail| !detail.is_empty());
+    detail.into_iter().chain(refused).collect::<Vec<_>>().join("; ")
 }
 
 impl WipeOutcome {
@@ -70,13 +111,15 @@ impl WipeOutcome {
             method: report.method.clone(),
             verified_samples: report.verified_samples,
             detail: detail.to_owned(),
+            refused: report.refused.clone(),
         }
     }
 
     /// For a disk that no report has.
     #[must_use]
     pub fn unwiped(disk: &Disk, result: WipeResult) -> Self {
-        Self { disk: disk.clone(), result, method: String::new(), verified_samples: 0, detail: String::new() }
+        let (method, detail, refused) = Default::default();
+        Self { disk: disk.clone(), result, method, verified_samples: 0, detail, refused }
     }
 }
 

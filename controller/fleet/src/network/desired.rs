@@ -257,7 +257,8 @@ fn tenant_interface(
 }
 
 /// The first interface has the tenant's host name; the others have names made from their addresses, so that all differ.
-fn tenant_fqdn(site: &SiteNetwork, instance: &Instance, interface: &InstanceInterface) -> String {
+#[must_use]
+pub fn tenant_fqdn(site: &SiteNetwork, instance: &Instance, interface: &InstanceInterface) -> String {
     let hostname = instance.config.tenant.as_ref().and_then(|tenant| tenant.hostname.as_deref());
     let first = instance.interfaces.first() == Some(interface);
     match hostname.filter(|name| first && !name.is_empty()) {

@@ -32,7 +32,7 @@ pub use convergence::{
     NetworkVersions, Unconfirmed, is_being_handed_over, runs_instance, runs_instance_network, runs_its_part,
     settles_for_tenant, unconfirmed_network, unconverged,
 };
-pub use desired::{DesiredInput, desired_config};
+pub use desired::{DesiredInput, desired_config, tenant_fqdn};
 pub use extension_services::{DesiredService, desired_services};
 pub use intercept::TrafficIntercept;
 pub use link::{Attachment, changing_links, generated_links, host_sides};

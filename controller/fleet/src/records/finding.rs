@@ -48,6 +48,12 @@ impl FindingId {
     pub const BOOT_TOKEN: Self = Self("boot.token");
     /// Serial number of the certificate that a host's discovery image has enrolled for.
     pub const IMAGE_CERTIFICATE: Self = Self("boot.image_certificate");
+    /// The disk that an installation of the host's instance has last begun to write, as JSON text.
+    pub const SYSTEM_DISK: Self = Self("boot.system_disk");
+    /// The attempt whose installed system has no cloud-init, and never calls home.
+    pub const SILENT_SYSTEM: Self = Self("boot.silent_system");
+    /// No system of the host's instance has been installed or started yet.
+    pub const NO_SYSTEM_YET: Self = Self("boot.no_system_yet");
     /// The site has forgotten a DPU of the host, so the host is not one without DPUs.
     pub const DPU_FORGOTTEN: Self = Self("forgotten.dpu");
     /// The host has left management: no logins are stored for its BMCs.
@@ -62,6 +68,8 @@ impl FindingId {
     pub const BMC_FAULT: Self = Self("observed.bmc_fault");
     /// BIOS settings with wrong values.
     pub const BIOS_DIFFERENCES: Self = Self("observed.bios_differences");
+    /// Those that were wrong before the last setup of a host's BIOS.
+    pub const BIOS_DIFFERENCES_BEFORE: Self = Self("requested.bios_differences_before");
     /// When a machine was last reset, as its BMC reports it.
     pub const LAST_RESET: Self = Self("observed.last_reset");
     /// Version of a BMC's own firmware.

@@ -125,6 +125,13 @@ impl HostRecord {
         (installation.attempt >= instance.created_at.micros()).then_some(installation)
     }
 
+    /// When the controller last restarted the host, or switched its power.
+    #[must_use]
+    pub fn started_at(&self) -> Option<Timestamp> {
+        let at = |id: FindingId| self.finding(&self.host.id, id).map(|finding| finding.at);
+        at(FindingId::RESTART).max(at(rules::Bmc::last_power_request.into()))
+    }
+
     /// When that installation began or last changed.
     #[must_use]
     pub fn installation_changed_at(&self) -> Option<Timestamp> {

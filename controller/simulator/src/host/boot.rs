@@ -173,7 +173,7 @@ impl System {
                 (Self::Relayed { image, has_reported }, Some(relay)) => match image.go_on() {
                     Request::Relayed(report, answer) => {
                         *has_reported |= report.is_some();
-                        answer.send(relay.send(report.as_ref()).await?)?;
+                        answer.send(relay.send(report.map(|_| image.last_reported())).await)?;
                     }
                     // A simulated host can boot before the controller has recorded its restart, and then has to ask again.
                     Request::Pause if is_discovery && !*has_reported => {

@@ -58,6 +58,12 @@ impl VendorBmc {
         self.describe_managers(bmc_mac);
     }
 
+    /// Lists a network port of the host that is no DPU's.
+    pub fn describe_port(&self, mac: &str, has_link: bool) {
+        let port = json!({ "MACAddress": mac, "LinkStatus": if has_link { "LinkUp" } else { "LinkDown" } });
+        self.add_interface(&self.vendor.profile.system, &mac.replace(':', ""), &port);
+    }
+
     /// Makes the BMC of a `bluefield` that of this card.
     pub fn describe_dpu(&self, dpu: &DpuCard) {
         let system = self.vendor.profile.system.clone();

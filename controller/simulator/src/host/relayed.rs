@@ -10,7 +10,6 @@ use proto::{
     site::HostDetail,
 };
 use tonic::{Status, transport::Channel};
-use types::installer::Report;
 
 /// The way from a host through its primary DPU to the controller.
 pub(super) struct Relay {
@@ -49,11 +48,11 @@ impl Relay {
     }
 
     /// Sends a report of the site's image, or without one asks for its task.
-    pub(super) async fn send(&mut self, report: Option<&Report>) -> Result<Result<String, Status>> {
-        Ok(match report {
-            Some(report) => self.call(Resource::Report, serde_json::to_vec(report)?).await,
+    pub(super) async fn send(&mut self, report: Option<Vec<u8>>) -> Result<String, Status> {
+        match report {
+            Some(report) => self.call(Resource::Report, report).await,
             None => self.call(Resource::Task, Vec::new()).await,
-        })
+        }
     }
 
     async fn call(&mut self, resource: Resource, content: Vec<u8>) -> Result<String, Status> {

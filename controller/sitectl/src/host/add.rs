@@ -55,6 +55,9 @@ pub(crate) struct Add {
     /// DPU of the host, the primary first
     #[arg(long = "dpu", value_name = "NAME=MACHINE_ID", value_parser = pair)]
     dpus: Vec<(String, String)>,
+    /// The host has no DPUs, so none are looked for
+    #[arg(long, conflicts_with_all = ["file", "dpus", "dpu_password_file"])]
+    without_dpus: bool,
     /// MAC address of the host's first port
     #[arg(long, default_value = "")]
     mac: String,
@@ -137,6 +140,7 @@ impl Add {
                 password: read_password(self.dpu_password_file.as_deref())?,
                 ..BmcSpec::default()
             }),
+            without_dpus: self.without_dpus,
             initial_state: self.state.clone(),
             mac: self.mac.clone(),
             rack: self.rack.clone(),

@@ -55,8 +55,16 @@ pub(super) fn paragraphs(hardware: &HostHardware, now: SystemTime) -> Vec<String
     lines.extend(overview(hardware));
     let disks = disk_overview(hardware).into_iter().map(|(disk, status)| {
         let serial = if disk.serial.is_empty() { "(no serial)" } else { disk.serial.as_str() };
-        [serial.to_owned(), disk.model.clone(), disk_size(disk.size_bytes), disk.interface.clone(), status.to_owned()]
+        let sector = if disk.sector_bytes == 0 { String::new() } else { disk.sector_bytes.to_string() };
+        [
+            serial.to_owned(),
+            disk.model.clone(),
+            disk_size(disk.size_bytes),
+            disk.interface.clone(),
+            sector,
+            status.to_owned(),
+        ]
     });
-    let disks = table(["DISK", "MODEL", "SIZE", "INTERFACE", "STATUS"], disks.collect(), "");
+    let disks = table(["DISK", "MODEL", "SIZE", "INTERFACE", "SECTOR", "STATUS"], disks.collect(), "");
     [fields(&lines), disks].into_iter().filter(|paragraph| !paragraph.is_empty()).collect()
 }

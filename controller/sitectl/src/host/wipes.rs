@@ -1,5 +1,6 @@
 //! `sitectl host wipes` and `sitectl host forget-disk`.
 
+use fleet::hardware::wipe_detail;
 use proto::site::{ForgetDiskRequest, ListWipesRequest, Wipe, Wipes};
 
 use super::csv_rows::csv;
@@ -74,7 +75,7 @@ fn row(wipe: &Wipe) -> [String; 9] {
         if wipe.method.is_empty() { String::new() } else { wipe.verified_samples.to_string() },
         wipe.tenant.clone(),
         wipe.instance_id.clone(),
-        wipe.detail.clone(),
+        wipe_detail(&wipe.detail, &wipe.refused),
     ]
 }
 
@@ -106,7 +107,7 @@ fn csv_row(wipe: Wipe) -> Vec<String> {
         wipe.verified_samples.to_string(),
         wipe.tenant,
         wipe.instance_id,
-        wipe.detail,
+        wipe_detail(&wipe.detail, &wipe.refused),
     ]
 }
 

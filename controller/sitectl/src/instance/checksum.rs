@@ -1,21 +1,45 @@
-//! Reads the SHA-256 of an image in the forms that tools print and distributions publish. Pure.
+//! Reads the checksum of an image in the forms that tools print and distributions publish. Pure.
 
-/// The checksum in a text: bare, as `sha256:HEX`, or in the output of `sha256sum` and its relatives. Of several, the one
-/// in the line that names the image's file counts.
-pub(super) fn sha256_in(text: &str, file_name: &str) -> Result<String, String> {
-    let lines: Vec<(&str, &str)> = text.lines().filter_map(|line| Some((line, hex_in(line, 64)?))).collect();
-    let names_file = |line: &str| line.split([' ', '\t', '*', '(', ')', '/', '\\']).any(|word| word == file_name);
-    let named: Vec<_> = lines.iter().copied().filter(|(line, _)| !file_name.is_empty() && names_file(line)).collect();
-    match (lines.as_slice(), named.as_slice()) {
-        ([(_, hex)], _) | (_, [(_, hex)]) => Ok(hex.to_ascii_lowercase()),
-        ([], _) => {
-            let others = [(128, "SHA-512"), (40, "SHA-1"), (32, "MD5")];
-            Err(match others.iter().find(|(digits, _)| hex_in(text, *digits).is_some()) {
-                Some((_, other)) => format!("has a checksum of {other}: `sha256sum IMAGE` prints the right one"),
-                None => "has no checksum of 64 hex digits: `sha256sum IMAGE` prints it".to_owned(),
-            })
+/// A kind of checksum.
+#[derive(Clone, Copy)]
+pub(super) enum Sum {
+    Sha256,
+    Sha512,
+}
+
+impl Sum {
+    /// As in its option, and in the name of its program.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Sha256 => "sha256",
+            Self::Sha512 => "sha512",
         }
-        _ => Err(format!("has {} checksums, and not exactly one for `{}`", lines.len(), file_name.escape_debug())),
+    }
+
+    /// The checksum in a text: bare, as `sha256:HEX`, or in the output of `sha256sum` and its relatives. Of several, the
+    /// one in the line that names the image's file counts.
+    pub(super) fn find(self, text: &str, file_name: &str) -> Result<String, String> {
+        let (name, digits) = (self.name(), if matches!(self, Self::Sha256) { 64 } else { 128 });
+        let lines: Vec<(&str, &str)> = text.lines().filter_map(|line| Some((line, hex_in(line, digits)?))).collect();
+        let names_file = |line: &str| line.split([' ', '\t', '*', '(', ')', '/', '\\']).any(|word| word == file_name);
+        let named: Vec<_> =
+            lines.iter().copied().filter(|(line, _)| !file_name.is_empty() && names_file(line)).collect();
+        match (lines.as_slice(), named.as_slice()) {
+            ([(_, hex)], _) | (_, [(_, hex)]) => Ok(hex.to_ascii_lowercase()),
+            ([], _) => {
+                let others = [
+                    (128, "SHA-512, which --sha512 takes"),
+                    (64, "SHA-256, which --sha256 takes"),
+                    (40, "SHA-1"),
+                    (32, "MD5"),
+                ];
+                Err(match others.iter().find(|(digits, _)| hex_in(text, *digits).is_some()) {
+                    Some((_, other)) => format!("has a checksum of {other}: `{name}sum IMAGE` prints the right one"),
+                    None => format!("has no checksum of {digits} hex digits: `{name}sum IMAGE` prints it"),
+                })
+            }
+            _ => Err(format!("has {} checksums, and not exactly one for `{}`", lines.len(), file_name.escape_debug())),
+        }
     }
 }
 
@@ -44,14 +68,17 @@ mod tests {
             format!("SHA256 hash of os.img:\n{right}\nCertUtil: -hashfile command completed successfully."),
             format!("{other}  os.img.xz\n{right} *./os.img\n{other}  big-os.img\n"),
         ] {
-            assert_eq!(sha256_in(&text, "os.img").as_ref(), Ok(&right), "{text}");
+            assert_eq!(Sum::Sha256.find(&text, "os.img").as_ref(), Ok(&right), "{text}");
         }
+        let list = format!("{other}{other}  other.img\n{right}{right}  os.img\n");
+        assert_eq!(Sum::Sha512.find(&list, "os.img"), Ok(right.repeat(2)));
+        assert!(Sum::Sha512.find(&right, "os.img").unwrap_err().contains("which --sha256 takes"));
         for (text, error) in [
             (format!("{right}{right}  os.img"), "has a checksum of SHA-512"),
             (right[1..].to_owned(), "has no checksum"),
             (format!("{right}  a.img\n{other}  b.img"), "has 2 checksums, and not exactly one for `os.img`"),
         ] {
-            assert!(sha256_in(&text, "os.img").unwrap_err().starts_with(error), "{text}");
+            assert!(Sum::Sha256.find(&text, "os.img").unwrap_err().starts_with(error), "{text}");
         }
     }
 }

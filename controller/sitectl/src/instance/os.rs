@@ -2,14 +2,16 @@
 
 use std::{fs::File, io::Read as _, path::Path};
 
-use app::ssh_key::read_keys;
+use app::{ca_certificates::ca_certificates, ssh_key::read_keys};
 use fleet::ImageUrl;
 use proto::{
     common::StringList,
     forge::{self, instance_operating_system_config::Variant},
 };
 
-use super::checksum::sha256_in;
+use types::installer::{DiskChoice, DiskChoiceError};
+
+use super::checksum::Sum;
 use crate::{connect::Controller, failure::Failure};
 
 /// Limit for each file, in bytes: that of an instance's whole configuration.
@@ -17,12 +19,22 @@ const MAX_BYTES: u64 = 128 << 10;
 
 #[derive(clap::Args, Default, PartialEq)]
 pub(crate) struct OsArgs {
-    /// Disk image (raw or qcow2) that the host downloads and writes to its disk
+    /// Disk image (raw or qcow2, also compressed with xz, gzip or zstd) that the host downloads and writes to its disk
     #[arg(long, value_name = "URL", conflicts_with = "ipxe")]
     image: Option<String>,
     /// SHA-256 of the image's file: hex digits, a line of `sha256sum`, or a file of such lines
     #[arg(long, value_name = "HEX|FILE", conflicts_with = "ipxe")]
     sha256: Option<String>,
+    /// SHA-512 of the image's file, in the same forms
+    #[arg(long, value_name = "HEX|FILE", conflicts_with_all = ["ipxe", "sha256"])]
+    sha512: Option<String>,
+    /// Certificate (PEM) of a private CA that the image's server has
+    #[arg(long, value_name = "FILE", conflicts_with = "ipxe")]
+    image_ca: Option<String>,
+    /// Disk for the system: `serial=…`, `model=…`, `size=480GB`, or `any`. Only one that is named by its serial is
+    /// written although it has other data
+    #[arg(long, value_name = "KEY=VALUE", conflicts_with = "ipxe", value_parser = disk)]
+    disk: Option<String>,
     /// iPXE script that the host boots once, instead of an image
     #[arg(long, value_name = "FILE")]
     ipxe: Option<String>,
@@ -40,6 +52,10 @@ pub(crate) struct OsArgs {
     every_boot: Option<bool>,
 }
 
+fn disk(text: &str) -> Result<String, DiskChoiceError> {
+    if text == "any" { Ok(String::new()) } else { text.parse::<DiskChoice>().map(String::from) }
+}
+
 impl OsArgs {
     /// Whether any of the options is given.
     pub(super) fn is_given(&self) -> bool {
@@ -48,7 +64,11 @@ impl OsArgs {
 
     /// Whether the options name what is to be installed.
     pub(super) fn names_source(&self) -> bool {
-        self.image.is_some() || self.sha256.is_some() || self.ipxe.is_some()
+        self.image.is_some() || self.sha256.is_some() || self.ipxe.is_some() || self.has_image_options()
+    }
+
+    fn has_image_options(&self) -> bool {
+        self.sha512.is_some() || self.image_ca.is_some() || self.disk.is_some()
     }
 
     /// Changes what the options name in a config, and leaves the rest.
@@ -61,10 +81,15 @@ impl OsArgs {
             return Ok(());
         }
         self.change(config.os.get_or_insert_default()).map_err(Failure::Usage)?;
-        if self.image.is_some() || !self.ssh_keys.is_empty() {
+        if self.image.is_some() || !self.ssh_keys.is_empty() || self.has_image_options() {
             let failure = controller.failure();
             let build = controller.forge.version(forge::VersionRequest::default()).await.map_err(failure)?;
-            if !build.into_inner().reads_os_images {
+            if self.has_image_options() && !build.get_ref().reads_image_options {
+                return Err(Failure::Refused(
+                    "the controller is too old for --sha512, --image-ca and --disk".to_owned(),
+                ));
+            }
+            if !build.get_ref().reads_os_images {
                 return Err(Failure::Refused("the controller is too old for --image and --ssh-key".to_owned()));
             }
         }
@@ -99,7 +124,7 @@ impl OsArgs {
         Ok(())
     }
 
-    /// The image; an instance that has one keeps its URL or checksum if the options lack it.
+    /// The image; an instance that has one keeps what the options do not name.
     fn disk_image(&self, former: Option<&Variant>) -> Result<forge::DiskImage, String> {
         let former = match former {
             Some(Variant::Image(image)) => Some(image),
@@ -108,23 +133,38 @@ impl OsArgs {
         let url = match (&self.image, former) {
             (Some(url), _) => ImageUrl::parse(url).map_err(|error| format!("--image {error}"))?.expose().to_owned(),
             (None, Some(former)) => former.url.clone(),
-            (None, None) => return Err("--sha256 needs --image".to_owned()),
+            (None, None) if self.sha256.is_some() => return Err("--sha256 needs --image".to_owned()),
+            (None, None) => return Err("--sha512, --image-ca and --disk need --image".to_owned()),
         };
-        let sha256 = match (&self.sha256, former) {
+        let mut image = forge::DiskImage { url, ..former.cloned().unwrap_or_default() };
+        match (&self.sha256, &self.sha512) {
             (Some(given), _) => {
-                // A checksum in any form is longer, so a short text was meant as a file.
-                let is_file = Path::new(given).exists()
-                    || (given.len() < 32 && !given.bytes().all(|byte| byte.is_ascii_hexdigit()));
-                let text = if is_file { read("--sha256", given)? } else { given.clone() };
-                let path = url.split(['?', '#']).next().unwrap_or_default();
-                sha256_in(&text, path.rsplit('/').next().unwrap_or_default())
-                    .map_err(|why| format!("--sha256 {why}"))?
+                (image.sha256, image.sha512) = (checksum(Sum::Sha256, given, &image.url)?, String::new())
             }
-            (None, Some(former)) => former.sha256.clone(),
-            (None, None) => return Err("--image needs --sha256: `sha256sum IMAGE` prints it".to_owned()),
-        };
-        Ok(forge::DiskImage { url, sha256, ..Default::default() })
+            (_, Some(given)) => {
+                (image.sha256, image.sha512) = (String::new(), checksum(Sum::Sha512, given, &image.url)?)
+            }
+            _ if former.is_some() => {}
+            _ => return Err("--image needs --sha256 or --sha512: `sha256sum IMAGE` prints it".to_owned()),
+        }
+        if let Some(path) = &self.image_ca {
+            image.ca_pem =
+                ca_certificates(&read("--image-ca", path)?).map_err(|why| format!("--image-ca {path}: {why}"))?;
+        }
+        image.disk = self.disk.clone().unwrap_or(image.disk);
+        Ok(image)
     }
+}
+
+/// The checksum of the file at `url`, from an option's value or the file that it names.
+fn checksum(sum: Sum, given: &str, url: &str) -> Result<String, String> {
+    let option = format!("--{}", sum.name());
+    // A checksum in any form is longer, so a short text was meant as a file.
+    let is_file =
+        Path::new(given).exists() || (given.len() < 32 && !given.bytes().all(|byte| byte.is_ascii_hexdigit()));
+    let text = if is_file { read(&option, given)? } else { given.to_owned() };
+    let path = url.split(['?', '#']).next().unwrap_or_default();
+    sum.find(&text, path.rsplit('/').next().unwrap_or_default()).map_err(|why| format!("{option} {why}"))
 }
 
 /// The keys in a file, or in the option's value itself, as with `"$(cat FILE)"`.

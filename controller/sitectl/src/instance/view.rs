@@ -1,5 +1,6 @@
 //! Formats instances.
 
+use fleet::hardware::disk_size;
 use proto::{
     forge::{
         Instance, InstanceInterfaceStatus, InterfaceState, SyncState, TenantState,
@@ -38,9 +39,24 @@ pub(crate) struct View {
     image: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     image_sha256: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    image_sha512: String,
+    /// The disk that the tenant has named.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    disk: String,
+    /// The disk that the system was written to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    system_disk: Option<SystemDiskView>,
     /// Updates that wait for the tenant's consent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pending_updates: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct SystemDiskView {
+    serial: String,
+    model: String,
+    size_bytes: u64,
 }
 
 #[derive(Serialize)]
@@ -100,6 +116,13 @@ impl View {
         Self {
             image: image.url,
             image_sha256: image.sha256,
+            image_sha512: image.sha512,
+            disk: image.disk,
+            system_disk: status.system_disk.clone().map(|disk| SystemDiskView {
+                serial: disk.serial,
+                model: disk.model,
+                size_bytes: disk.size_bytes,
+            }),
             pending_updates: status.pending_updates.clone(),
             id: instance.id.unwrap_or_default().value,
             name: instance.metadata.unwrap_or_default().name,
@@ -150,6 +173,8 @@ impl View {
 
     pub(crate) fn text(&self) -> String {
         let synced = if self.network_synced { "acknowledged by its DPUs" } else { "not acknowledged yet" };
+        let written =
+            |disk: &SystemDiskView| format!("{}  {}  {}", disk.serial, disk.model, disk_size(disk.size_bytes));
         let head = fields(&[
             ("instance", self.id.clone()),
             ("name", self.name.clone()),
@@ -165,6 +190,9 @@ impl View {
             ("services", self.services.join(" ")),
             ("image", self.image.clone()),
             ("sha256", self.image_sha256.clone()),
+            ("sha512", self.image_sha512.clone()),
+            ("named disk", self.disk.clone()),
+            ("system disk", self.system_disk.as_ref().map(written).unwrap_or_default()),
             ("pending updates", self.pending_updates.join(", ")),
         ]);
         let rows = self.interfaces.iter().map(|interface| {

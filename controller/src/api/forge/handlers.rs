@@ -238,7 +238,7 @@ impl Forge for ForgeService {
     ) -> ForgeResult<forge::ForgeAgentControlResponse> {
         let (caller, request) = split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
-        respond(self.ops.take_image_task(&caller, &id).await.map(task_to_proto))
+        respond(self.ops.take_image_task(&caller, &id).await.map(|work| task_to_proto(work, || self.ops.wipe_order())))
     }
 
     async fn discovery_completed(
@@ -288,6 +288,16 @@ impl Forge for ForgeService {
         respond(
             self.ops.image_failed(&caller, &id, &request.error).await.map(|()| forge::ForgeScoutErrorReportResult {}),
         )
+    }
+
+    async fn report_image_status(
+        &self,
+        request: Request<forge::ImageStatusRequest>,
+    ) -> ForgeResult<forge::ImageStatusResponse> {
+        let (caller, request) = split(request);
+        let (id, status) =
+            (parse_machine("machine_id", request.machine_id.as_ref())?, request.status.unwrap_or_default());
+        respond(self.ops.report_image_status(&caller, &id, &status).await.map(|()| forge::ImageStatusResponse {}))
     }
 
     async fn discover_machine(

@@ -2,15 +2,18 @@
 
 use app::ops::validation_id;
 use fleet::WorkOrder;
-use proto::forge;
+use proto::{forge, hardware::WipeOrder};
 use rules::ScoutTask;
 
-pub(super) fn task_to_proto(work: Option<(WorkOrder, ScoutTask)>) -> forge::ForgeAgentControlResponse {
+pub(super) fn task_to_proto(
+    work: Option<(WorkOrder, ScoutTask)>,
+    wipe: impl FnOnce() -> WipeOrder,
+) -> forge::ForgeAgentControlResponse {
     use forge::forge_agent_control_response::{self as control, Action, LegacyAction};
     let (legacy, action) = match work {
         None => (LegacyAction::Noop, Action::Noop(control::Noop {})),
         Some((_, ScoutTask::Discover)) => (LegacyAction::Discovery, Action::Discovery(control::Discovery {})),
-        Some((_, ScoutTask::Clean)) => (LegacyAction::Reset, Action::Reset(control::Reset::default())),
+        Some((_, ScoutTask::Clean)) => (LegacyAction::Reset, Action::Reset(control::Reset { order: Some(wipe()) })),
         Some((_, ScoutTask::Measure)) => (LegacyAction::Measure, Action::Measure(control::Measure {})),
         Some((_, ScoutTask::Retry)) => (LegacyAction::Retry, Action::Retry(control::Retry {})),
         Some((order, ScoutTask::Validate)) => {

@@ -126,6 +126,11 @@ impl Site for SiteService {
         respond(self.ops.wipe_records(&caller, &request).await.map(wipes_to_proto))
     }
 
+    async fn get_image_log(&self, request: Request<site::HostRef>) -> SiteResult<site::ImageLog> {
+        let (caller, request) = split(request);
+        respond(self.ops.image_log(&caller, &request.host).await)
+    }
+
     async fn forget_disk(&self, request: Request<site::ForgetDiskRequest>) -> SiteResult<()> {
         let (caller, request) = split(request);
         respond(self.ops.forget_disk(&caller, &request).await)
@@ -141,8 +146,10 @@ impl Site for SiteService {
 
     async fn get_host_history(&self, request: Request<site::HostHistoryRequest>) -> SiteResult<site::HostHistory> {
         let (caller, request) = split(request);
-        let history = self.ops.host_history(&caller, &request.host, request.limit).await;
-        respond(history.map(|(transitions, events)| history_to_proto(transitions, events, request.with_snapshots)))
+        let (transitions, events) =
+            self.ops.host_history(&caller, &request.host, request.limit).await.map_err(site_status)?;
+        let cycles = self.ops.host_cycles(&caller, &request.host).await;
+        respond(cycles.map(|cycles| history_to_proto(transitions, events, cycles, request.with_snapshots)))
     }
 
     async fn request_host(&self, request: Request<site::HostRequest>) -> SiteResult<()> {

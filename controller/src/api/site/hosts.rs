@@ -73,6 +73,7 @@ impl SiteService {
 pub(super) fn history_to_proto(
     lines: Vec<TransitionRecord>,
     events: Vec<AuditEvent>,
+    cycles: Vec<site::Cycle>,
     with_snapshots: bool,
 ) -> site::HostHistory {
     let transitions = lines.into_iter().map(|line| site::Transition {
@@ -84,7 +85,7 @@ pub(super) fn history_to_proto(
         reason: line.reason,
         snapshot: line.snapshot.filter(|_| with_snapshots).unwrap_or_default(),
     });
-    site::HostHistory { transitions: transitions.collect(), acts: audit_events_to_proto(events), cycles: Vec::new() }
+    site::HostHistory { transitions: transitions.collect(), acts: audit_events_to_proto(events), cycles }
 }
 
 pub(super) fn deleted_hosts_to_proto(hosts: Vec<(DeletedHost, Option<AuditEvent>)>) -> site::DeletedHosts {

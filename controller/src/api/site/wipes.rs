@@ -17,7 +17,7 @@ pub(super) fn wipes_to_proto((records, next_page_token): (Vec<WipeRecord>, Strin
         detail: outcome.detail,
         instance_id: instance,
         tenant,
-        refused: Vec::new(),
+        refused: outcome.refused,
     };
     site::Wipes { wipes: records.into_iter().map(to_proto).collect(), next_page_token }
 }

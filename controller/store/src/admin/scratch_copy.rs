@@ -16,13 +16,14 @@ use crate::{
 };
 
 /// Tables that a start does not read, and that can be large; and that of migrations, which the copy writes itself.
-const SKIPPED: [&str; 8] = [
+const SKIPPED: [&str; 9] = [
     "_sqlx_migrations",
     "acts",
     "change_log",
     "decision_batches",
     "history",
     "host_hardware",
+    "image_logs",
     "instance_history",
     "wipe_records",
 ];

@@ -10,6 +10,9 @@ use crate::{
     writer::Tx,
 };
 
+/// The cause of the entry in an instance's history with which an installation succeeds.
+pub const INSTALLED: &str = "the image is installed";
+
 impl Tx {
     /// Stores an installation that begins or ends. Earlier calls home were not those of the new system, and what the
     /// installer of an image may reach changes, which is a new network version.
@@ -21,6 +24,9 @@ impl Tx {
     ) -> Result<()> {
         let host = &record.host;
         self.put_finding(&host.id, &installation.finding(now)).await?;
+        if installation.stage == InstallStage::Done {
+            self.remove_finding(&host.id, FindingId::NO_SYSTEM_YET).await?;
+        }
         if let Some(instance) = record.instance.as_ref().filter(|instance| instance.phone_home_at.is_some()) {
             let instance = Instance { phone_home_at: None, ..instance.clone() };
             self.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
@@ -35,8 +41,19 @@ impl Tx {
         Ok(())
     }
 
+    /// When the images of a host's instances were installed, as far as their histories go back.
+    pub async fn installed_at(&mut self, host: &proto::MachineId) -> Result<Vec<Timestamp>> {
+        let rows = sqlx::query("SELECT at FROM instance_history WHERE host_id = $1 AND cause = $2")
+            .bind(host.as_str())
+            .bind(INSTALLED)
+            .fetch_all(&mut *self.inner)
+            .await
+            .map_err(failed("reading a host's installations"))?;
+        rows.iter().map(|row| Row(row).timestamp("at")).collect()
+    }
+
     /// Fails the installations that a backup has as unfinished: they may have ended since, and repeating one would
-    /// destroy its tenant's data.
+    /// destroy its tenant's data. For the same reason, any instance may have a system by now.
     pub(crate) async fn fail_restored_installations(&mut self, now: Timestamp) -> Result<()> {
         let rows = sqlx::query("SELECT machine_id, name, value, at FROM findings WHERE name = $1")
             .bind(FindingId::OS_INSTALLATION.name())
@@ -45,6 +62,7 @@ impl Tx {
             .map_err(failed("reading installations"))?;
         let stored = rows.iter().map(Row).map(|row| Ok((row.parsed("machine_id")?, read_finding(&row)?)));
         for (host, finding) in stored.collect::<Result<Vec<(proto::MachineId, _)>>>()? {
+            self.remove_finding(&host, FindingId::NO_SYSTEM_YET).await?;
             if let Some(installation) = Installation::read(&finding).filter(Installation::is_unfinished) {
                 let detail = "the site was restored from a backup that does not have its result".to_owned();
                 let stage = InstallStage::Failed { cause: FailureCause::Other, detail };

@@ -162,7 +162,11 @@ impl Tx {
         for identity in [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE] {
             self.remove_finding(&instance.host, identity).await?;
         }
-        self.remove_finding(&instance.host, FindingId::OS_INSTALLATION).await?;
+        for of_system in
+            [FindingId::OS_INSTALLATION, FindingId::SYSTEM_DISK, FindingId::SILENT_SYSTEM, FindingId::NO_SYSTEM_YET]
+        {
+            self.remove_finding(&instance.host, of_system).await?;
+        }
         // The tenant's requests end with the instance.
         sqlx::query(
             "DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot') \

@@ -38,8 +38,8 @@ impl Tx {
         for outcome in outcomes.iter().rev() {
             sqlx::query(
                 "INSERT INTO wipe_records (number, at, host_id, host_name, instance_id, tenant, serial, disk, result, \
-                 method, verified_samples, detail) VALUES ((SELECT COALESCE(MAX(number), 0) + 1 FROM wipe_records), \
-                 $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
+                 method, verified_samples, detail, refused) VALUES ((SELECT COALESCE(MAX(number), 0) + 1 FROM wipe_records), \
+                 $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
             )
             .bind(micros(now))
             .bind(host.id.as_str())
@@ -52,6 +52,7 @@ impl Tx {
             .bind(&outcome.method)
             .bind(i64::from(outcome.verified_samples))
             .bind(&outcome.detail)
+            .bind(to_json("refused", &outcome.refused)?)
             .execute(&mut *self.inner)
             .await
             .map_err(failed("recording a wipe"))?;
@@ -113,6 +114,7 @@ fn read(row: Row<'_>) -> Result<WipeRecord> {
             method: row.text("method")?,
             verified_samples: row.number("verified_samples")?,
             detail: row.text("detail")?,
+            refused: row.json("refused")?,
         },
     })
 }

@@ -1,8 +1,12 @@
 //! The controller judges each cleaning by the disks that it knows, and keeps the records.
 
 use proto::{
-    forge::{forge_agent_control_response::LegacyAction, forge_server::Forge as _},
-    hardware::DiskWipe,
+    forge::{
+        self,
+        forge_agent_control_response::{Action, LegacyAction},
+        forge_server::Forge as _,
+    },
+    hardware::{DiskWipe, ImageStatus, RefusedMethod, WipeProgress},
     site::{self, site_server::Site as _},
 };
 use tonic::{Code, Request, Status};
@@ -209,4 +213,64 @@ async fn a_search_finds_a_host_by_the_serial_that_it_reports() {
         let request = Request::new(proto::site::SearchHostsRequest { query: query.into(), limit: 0 });
         assert_eq!(site.operators.search_hosts(request).await.unwrap().into_inner().host, expected, "{query}");
     }
+}
+
+#[tokio::test]
+async fn a_record_names_the_refused_methods_and_the_site_says_which_are_enough() {
+    let refused =
+        vec![RefusedMethod { method: "nvme-sanitize-crypto".into(), reason: "Access Denied\n(0x4286)".into() }];
+    let overwritten =
+        || Some(vec![wiped("A"), DiskWipe { method: "overwrite".into(), refused: refused.clone(), ..wiped("B") }]);
+    let site = ManagedSite::start(1, CLEANING).await;
+    assert_eq!(clean(&site, overwritten()).await, "");
+    let record = records(&site, of_first_host()).await.wipes.remove(1);
+    let detail = fleet::hardware::wipe_detail(&record.detail, &record.refused);
+    assert!(detail.starts_with("refused nvme-sanitize-crypto: Access Denied") && !detail.contains('\n'), "{detail}");
+    let facts = app::facts::snapshot(&site.record(1).await, &settings().site, types::Timestamp::now()).hardware;
+    assert_eq!(facts.wipe_methods, ["nvme-sanitize-crypto", "overwrite"]);
+    assert_eq!(facts.refused_wipe_methods, ["nvme-sanitize-crypto"]);
+
+    let site = site.with_wipe("accepted_methods = ['nvme-sanitize']\nstall_secs = 60");
+    site.put_in_state(&host(1), CLEANING).await;
+    site.evaluate(settings()).await;
+    let task = site.forge.forge_agent_control(Request::new(asking(1))).await.unwrap().into_inner().action;
+    let Some(Action::Reset(reset)) = task else { panic!("{task:?}") };
+    assert_eq!(
+        reset.order.map(|order| (order.accepted_methods, order.stall_secs)),
+        Some((vec!["nvme-sanitize".into()], 60))
+    );
+    assert_eq!(
+        clean(&site, overwritten()).await,
+        "disk B was not wiped: `overwrite` is not in `wipe.accepted_methods`"
+    );
+    assert!(clean(&site, None).await.contains("names no methods"));
+}
+
+on_each_database!(a_wipes_progress_shows_with_its_order_and_the_log_is_bounded);
+
+async fn a_wipes_progress_shows_with_its_order_and_the_log_is_bounded(database: &Database) {
+    let site = ManagedSite::ready(database).await;
+    site.put_in_state(&host(1), CLEANING).await;
+    site.evaluate(settings()).await;
+    assert!(is_told_to_clean(&site).await);
+    for batch in 0..7 {
+        let wiping = [("A", Some(batch)), ("B", None)];
+        let wiping =
+            wiping.map(|(serial, percent)| WipeProgress { disk: wiped(serial).disk, method: "m".into(), percent });
+        let log = (0..200).map(|line| format!("{batch}.{line}\0\n{}", "x".repeat(600))).collect();
+        let (machine_id, status) = (Some((&host(1)).into()), Some(ImageStatus { wiping: wiping.into(), log }));
+        site.forge.report_image_status(Request::new(forge::ImageStatusRequest { machine_id, status })).await.unwrap();
+    }
+    assert_eq!(site.explain(1).await.work[0].progress, "disk A: m 6 %; disk B: m");
+    let log = site
+        .operators
+        .get_image_log(Request::new(site::HostRef { host: "host-1".into() }))
+        .await
+        .unwrap()
+        .into_inner()
+        .lines;
+    assert_eq!(
+        (log.len(), &log[0].text[..3], &log[999].text[..5], log[0].text.chars().count()),
+        (1_000, "2.0", "6.199", 500)
+    );
 }

@@ -237,6 +237,12 @@ async fn an_edit_does_not_put_off_the_first_restart_of_a_host() {
     site.store.renew_next_slice(&site.dirty).await.unwrap();
     assert_eq!(told().await.instance_network_config_version, first.instance_network_config_version);
 
+    let (id, mut config) =
+        first.instance.clone().map(|instance| (instance.id.unwrap(), instance.config.unwrap())).unwrap();
+    config.tenant.as_mut().unwrap().hostname = Some("renamed".into());
+    site.update(&id, config).await.unwrap();
+    assert_eq!(told().await.instance_network_config_version, first.instance_network_config_version);
+
     let later = Timestamp::now().after(std::time::Duration::from_secs(31));
     site.put_in_state_at(&host(1), "Assigned/WaitingForRebootToReady", later).await;
     site.store.renew_next_slice(&site.dirty).await.unwrap();

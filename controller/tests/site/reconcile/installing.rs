@@ -1,5 +1,7 @@
 //! A tenant's operating system, from the allocation to the release, as the DPU's agent relays it.
 
+mod setup;
+
 use controller::{Timestamp, store::RequestKind};
 use proto::{
     MachineId, common,
@@ -20,7 +22,7 @@ use crate::support::{
 
 const URL: &str = "http://me:s3cret@192.0.2.80:8000/os.qcow2?sig=s3cret";
 const SCRIPT: &str = "#!ipxe\nchain http://192.0.2.80/mine\n";
-const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB me";
+pub(super) const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB me";
 
 type Os = forge::InstanceOperatingSystemConfig;
 
@@ -35,7 +37,7 @@ fn image(url: &str, sha256: &str) -> Os {
     }
 }
 
-fn good_image() -> Os {
+pub(super) fn good_image() -> Os {
     image(URL, &"ab".repeat(32))
 }
 
@@ -44,7 +46,7 @@ fn script() -> Os {
 }
 
 /// The DPUs of a host confirm their configuration, with agents that relay.
-async fn confirm(site: &ManagedSite, n: usize) {
+pub(super) async fn confirm(site: &ManagedSite, n: usize) {
     for id in (0..DPUS).map(|place| dpu(n, place)) {
         let mut status = acknowledgement(&id, &site.config(&id).await.unwrap());
         let relays = HealthProbeSuccess { id: "MetadataService".into(), target: Some(RELAY_TARGET.into()) };

@@ -54,6 +54,10 @@ pub(crate) struct Running {
 }
 
 impl Running {
+    pub(crate) fn cycles(&self) -> app::CycleFigures {
+        self.counters.cycles()
+    }
+
     pub(crate) fn figures(&self) -> ReconcileFigures {
         self.counters.figures()
     }
@@ -216,16 +220,27 @@ impl ManagedSite {
 
     /// The same site with a boot service, whose address nobody calls.
     pub(crate) fn with_boot_service(self) -> Self {
+        self.with_boot_switches(rules::Site { boot_service: true, ..bare_site() })
+    }
+
+    /// The same with these switches.
+    pub(crate) fn with_boot_switches(self, switches: rules::Site) -> Self {
         let boot: fleet::Boot =
             serde_json::from_value(serde_json::json!({ "url": "http://100.64.0.1:8080", "directory": "boot" }))
                 .unwrap();
         let server = app::boot::GrpcServer { port: 1079, ca_pem: None, needs_certificates: false };
         let boot = Arc::new(app::boot::BootService::new(&boot, server).unwrap());
-        let settings = RuleSettings { switches: rules::Site { boot_service: true, ..bare_site() }, ..rule_settings() };
+        let settings = RuleSettings { switches, ..rule_settings() };
         let rules = self.packs.rules().current();
         let app = Site::resume(self.store.clone(), Some(site_network()), settings, rules).with_boot(Some(boot));
         let (site, operators, packs) = (TestSite::of(&app), SiteService::of(&app), Arc::clone(app.packs()));
         Self { app, site, operators, packs, ..self }
+    }
+
+    /// The same site with these lines in its table `[wipe]`.
+    pub(crate) fn with_wipe(self, lines: &str) -> Self {
+        let app = self.app.clone().with_wipe(fleet::Config::parse("c", &format!("[wipe]\n{lines}")).unwrap().wipe);
+        Self { site: TestSite::of(&app), operators: SiteService::of(&app), app, ..self }
     }
 
     /// Evaluates the first host once.

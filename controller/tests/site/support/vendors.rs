@@ -36,7 +36,7 @@ impl DiscoveryImage {
     const MAX_BOOT: Duration = Duration::from_secs(15);
 
     /// A real boot takes minutes, so it ends after the commit of the move that caused it, however busy the controller is.
-    async fn boot(site: &ManagedSite, n: usize) {
+    pub(crate) async fn boot(site: &ManagedSite, n: usize) {
         let committed = async {
             while is_moving(&site.record(n).await) {
                 sleep(Duration::from_millis(100)).await;

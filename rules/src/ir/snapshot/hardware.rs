@@ -29,6 +29,12 @@ area! {
             new_disks: i64,
             /// The host is listed with a serial, and reports only others.
             serial_mismatch: bool,
+            /// It has disks, and none has sectors of 512 bytes, for which usual images are made.
+            only_4k_sectors: bool,
+            /// The methods that wiped disks in the last cleaning, such as `nvme-sanitize-crypto` or `overwrite`.
+            wipe_methods: Vec<String>,
+            /// The methods that disks offered and refused in that cleaning.
+            refused_wipe_methods: Vec<String>,
         [Record]
             /// The site file has SKUs, so the controller supplies `validation.sku_*` instead of a service.
             skus_in_site_file: bool,

@@ -94,6 +94,8 @@ area! {
             rebooted_since_state_change: Bool = after(s.host.rebooted_at, s.state.since) => AfterState of rebooted_at,
             /// A reboot was reported after the last restart that the controller asked for.
             rebooted_since_restart: Bool = after(s.host.rebooted_at, s.host.reboot_requested_at.unwrap_or(0)),
+            /// A reboot was reported after the last power request of the controller, which can also be to turn it on.
+            rebooted_since_power_request: Bool = after(s.host.rebooted_at, s.bmc.power_requested_at.unwrap_or(0)),
             /// Cleanup was reported after the current state was entered.
             cleaned_since_state_change: Bool = after(s.host.cleaned_at, s.state.since) => AfterState of cleaned_at,
             /// Discovery was reported after the recorded failure.

@@ -107,6 +107,8 @@ area! {
             segment_service: bool,
             /// Hosts boot from the controller's boot service, which `[boot]` turns on.
             boot_service: bool,
+            /// Hosts without DPUs do so too, which `boot.hosts_without_dpus` turns on.
+            boot_without_dpus: bool,
             /// Install DPU images over Redfish with secure boot on.
             dpu_secure_boot: bool,
             /// The controller installs DPUs itself: its configuration has `[dpu_install]`.

@@ -12,6 +12,7 @@ CACHE = WORKSPACE / "target/real-parts/boot-lab"
 DISCOVERY = CACHE / "discovery"
 RECIPE = HERE / "build-tenant-image"
 TENANT = CACHE / f"debian-{hashlib.sha256(RECIPE.read_bytes()).hexdigest()[:12]}.qcow2"
+SECOND_TENANT = TENANT.with_suffix(".lvm.raw.xz")
 
 
 def build_discovery(program: Path) -> None:
@@ -24,8 +25,8 @@ def build_base() -> None:
     build_discovery(Path("/bin/true"))
 
 
-def build(with_tenant: bool) -> None:
-    """Builds the discovery image around this build of host-agent, and the tenant's image unless it is there."""
+def build(with_tenant: bool, with_second_tenant: bool) -> None:
+    """Builds the discovery image around this build of host-agent, and the tenants' images unless they are there."""
     subprocess.run([WORKSPACE / "tests/lab/install", "--boot", "--check"], check=True)
     if built := os.environ.get("LAB_DISCOVERY_IMAGE"):
         shutil.copytree(built, DISCOVERY, dirs_exist_ok=True)
@@ -34,3 +35,5 @@ def build(with_tenant: bool) -> None:
     if with_tenant and not TENANT.exists():
         print("Building the tenant's image, which takes some minutes the first time", flush=True)
         subprocess.run([RECIPE, TENANT], check=True)
+    if with_second_tenant and not SECOND_TENANT.exists():
+        subprocess.run([RECIPE, "--lvm", TENANT, SECOND_TENANT], check=True)

@@ -1,4 +1,4 @@
-"""The QEMU machine, seen from outside: power, console, network port and the file of its disk."""
+"""The QEMU machine, seen from outside: power, console, network port and the files of its drives."""
 
 import mmap
 import os
@@ -10,6 +10,7 @@ import threading
 import tomllib
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from pathlib import Path
 
 from .shell import FILES, HERE, run
 
@@ -17,29 +18,31 @@ FACTS: dict[str, str] = tomllib.loads((HERE / "machine.toml").read_text())
 NODE = "h1"
 DIRECTORY = FILES / "host"
 DISK = DIRECTORY / "disk.img"
+DATA_DISK = DIRECTORY / "data.img"
 CONSOLE = DIRECTORY / "console.log"
 MIB = 1 << 20
-DISK_SIZE = 2048 * MIB
+SIZES = {DISK: 2048 * MIB, DATA_DISK: 2304 * MIB}
 OLD_DATA = b"data of the machine's previous owner"
 
 
-def create() -> None:
-    """Cables the machine to its DPU, and gives it a disk with old data from the first to the last sector."""
+def create(port: str = "eth0") -> None:
+    """Cables the machine to a port of its node, and gives it drives with old data from the first to the last sector."""
     DIRECTORY.mkdir()
     for name in ("serial", "mac"):
         (DIRECTORY / name).write_text(FACTS[name])
     shutil.copy("/usr/share/OVMF/OVMF_VARS_4M.fd", DIRECTORY / "uefi.fd")
-    with open(DISK, "wb") as disk:
-        for offset in [*range(0, DISK_SIZE, 31 * MIB), DISK_SIZE - len(OLD_DATA)]:
-            disk.seek(offset)
-            disk.write(OLD_DATA)
+    for file, size in SIZES.items():
+        with open(file, "wb") as disk:
+            for offset in [*range(0, size, 31 * MIB), size - len(OLD_DATA)]:
+                disk.seek(offset)
+                disk.write(OLD_DATA)
     run(
         NODE,
         "sysctl net.ipv6.conf.all.disable_ipv6=1 net.ipv6.conf.default.disable_ipv6=1",
         "ip link add cable up type bridge",
         "ip tuntap add tap0 mode tap",
         "ip link set tap0 master cable mtu 9000 up",
-        "ip link set eth0 master cable",
+        f"ip link set {port} master cable up",
     )
 
 
@@ -76,20 +79,34 @@ def send(number: signal.Signals) -> None:
         os.kill(int((DIRECTORY / "qemu.pid").read_text()), number)
 
 
-def find_on_disk(text: bytes) -> int | None:
-    """The offset of the text in the disk's file."""
-    with open(DISK, "rb") as disk, mmap.mmap(disk.fileno(), 0, prot=mmap.PROT_READ) as content:
-        offset = content.find(text)
-    return None if offset < 0 else offset
+def is_on_a_drive(text: bytes) -> bool:
+    return any(has(file, text) for file in SIZES)
 
 
-def disk_has(text: bytes, offset: int) -> bool:
-    with open(DISK, "rb") as disk:
-        return os.pread(disk.fileno(), len(text), offset) == text
+def has(file: Path, text: bytes) -> bool:
+    """Whether a drive's file has the text. Its holes are skipped."""
+    with open(file, "rb") as disk, mmap.mmap(disk.fileno(), 0, prot=mmap.PROT_READ) as content, suppress(OSError):
+        end = 0
+        while True:
+            start = os.lseek(disk.fileno(), end, os.SEEK_DATA)
+            end = os.lseek(disk.fileno(), start, os.SEEK_HOLE)
+            if content.find(text, start, end) >= 0:
+                return True
+    return False
+
+
+def begins_with(file: Path, text: bytes) -> bool:
+    with open(file, "rb") as disk:
+        return disk.read(len(text)) == text
+
+
+def boots() -> int:
+    """How often the firmware has started, whoever has caused that."""
+    return sum(line == "power cycle" or "reboot: Restarting system" in line for line in console())
 
 
 def disk_used() -> int:
-    """Bytes that the disk's file takes."""
+    """Bytes that the boot drive's file takes."""
     return DISK.stat().st_blocks * 512
 
 

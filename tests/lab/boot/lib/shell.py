@@ -38,8 +38,8 @@ def words(node: str, line: str) -> list[str]:
     return ["ip", "netns", "exec", node, *shlex.split(line)]
 
 
-def attempt(node: str, line: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(words(node, line), stdin=subprocess.DEVNULL, capture_output=True, text=True)
+def attempt(node: str, line: str, given: str = "") -> subprocess.CompletedProcess[str]:
+    return subprocess.run(words(node, line), input=given, capture_output=True, text=True)
 
 
 def run(node: str, *lines: str) -> str:

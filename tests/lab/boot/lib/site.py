@@ -18,7 +18,7 @@ HOST = "node-1"
 SERVICES, DPU_SYSTEM, OUTSIDE = "services", "d1-os", "outside"
 CONTROLLER_ADDRESS = "10.180.61.2"
 DPU = Path("/run/lab/d1")
-OPTIONS = shlex.join(["--config", "controller.toml", "--rules", f"{WORKSPACE}/rules/managed_host"])
+OPTIONS = shlex.join(["--config", "controller.toml", "--rules", "rules"])
 
 CONTROLLER = Daemon("controller", SERVICES)
 AGENT = Daemon("dpu-agent", DPU_SYSTEM)
@@ -29,6 +29,7 @@ def enter() -> None:
     """Makes this process that of an operator in the site's directory."""
     if not DIRECTORY.exists():
         shutil.copytree(HERE / "site", DIRECTORY)
+        shutil.copytree(WORKSPACE / "rules/managed_host", DIRECTORY / "rules")
         # Not their whole directory, which has stand-ins with the names of real programs.
         product = [Path(os.environ["SITE_BIN_DIR"], name) for name in ("site-controller", "sitectl", "dpu-agent")]
         PROGRAMS.mkdir()

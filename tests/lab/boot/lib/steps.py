@@ -1,6 +1,5 @@
 """What an operator and a tenant do, and what has to come of it. Each step goes on where the one before has ended."""
 
-import hashlib
 import os
 import secrets
 from collections.abc import Callable, Iterator
@@ -8,23 +7,34 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from . import images, machine, site
+from .doings import (
+    ADDRESS,
+    MARK,
+    check_last_cycle,
+    digest,
+    fetch,
+    instance_state,
+    ssh,
+    start_controller,
+    wait_until_free,
+    wipes,
+)
 from .machine import FACTS, MIB
-from .shell import Wrong, attempt, check, run, say, show
+from .shell import HERE, attempt, check, run, say, show
 from .site import HOST, OUTSIDE, SERVICES
 from .watch import Watch
 
-ADDRESS = "10.20.1.11"
 SERVED = Path("www/debian.qcow2")
-MARK = Path("mark")
+BOOTS_BEFORE_RELEASE = Path("boots")
 
 
 def new_site(watch: Watch) -> None:
-    """a new site without hosts, and a machine with old data on its disk"""
+    """a new site without hosts, and a machine with old data on its drives"""
     site.wire()
     machine.create()
     site.create()
     start_controller(watch)
-    check(machine.find_on_disk(machine.OLD_DATA) is not None, "the disk's file holds old data")
+    check(machine.is_on_a_drive(machine.OLD_DATA), "the drives' files hold old data")
 
 
 def discover(watch: Watch) -> None:
@@ -45,8 +55,10 @@ def discover(watch: Watch) -> None:
 def ready(watch: Watch) -> None:
     """the host boots the discovery image, is wiped, and becomes Ready"""
     wait_until_free(watch)
-    check(wipes() == [("NVME0001", "wiped", "")], "the wipe is recorded with the disk's serial number")
-    check(machine.find_on_disk(machine.OLD_DATA) is None, "the old data is nowhere in the disk's file")
+    expected = [("NVME0001", "wiped", ""), ("NVME0002", "wiped", "")]
+    check(sorted(wipes()) == expected, "the wipes are recorded with the drives' serial numbers")
+    check(not machine.is_on_a_drive(machine.OLD_DATA), "the old data is nowhere in the drives' files")
+    check("NVME0002" in show(SERVICES, f"sitectl host image-log {HOST}"), "the image's log has reached the controller")
 
 
 def checksum(watch: Watch) -> None:
@@ -54,8 +66,7 @@ def checksum(watch: Watch) -> None:
     SERVED.parent.mkdir()
     with open(images.TENANT, "rb") as image:
         SERVED.write_bytes(image.read(MIB))
-        image.seek(0)
-        sha256 = hashlib.file_digest(image, "sha256").hexdigest()
+    sha256 = digest(images.TENANT, "sha256")
     site.IMAGE_SERVER.start(f"python3 -m http.server --bind 198.51.100.1 --directory {SERVED.parent} 80")
     run(OUTSIDE, "ssh-keygen -q -t ed25519 -N '' -C tenant -f key", "ssh-keygen -q -t ed25519 -N '' -f other-key")
     used = machine.disk_used()
@@ -87,7 +98,7 @@ def install(watch: Watch) -> None:
     check(instance_state() == "provisioning", "the instance is not ready")
     machine.power("cycle")
     watch.until("the instance is ready", lambda: instance_state() in ("failed", "ready"))
-    show(SERVICES, "sitectl instance wait web")
+    check("NVME0001" in show(SERVICES, "sitectl instance show web"), "the instance names the smaller drive")
     check(written < machine.disk_used() // 2, "the power was cut in the first half of the image")
 
 
@@ -96,7 +107,7 @@ def login(watch: Watch) -> None:
     MARK.write_text(f"mark-{secrets.token_hex(16)}")
     watch.until("SSH answers", lambda: attempt(OUTSIDE, ssh("true")).returncode == 0)
     show(OUTSIDE, ssh(f"hostname; head -1 /etc/os-release; df -h /; echo {MARK.read_text()} >mark; sync"))
-    check(machine.find_on_disk(MARK.read_bytes()) is not None, "the mark is in the disk's file")
+    check(machine.has(machine.DISK, MARK.read_bytes()), "the mark is in the disk's file")
     check("Permission denied" in attempt(OUTSIDE, ssh("true", key="other-key")).stderr, "another key is refused")
     check(run(OUTSIDE, ssh("cat /etc/greeting")) == "from user data", "cloud-init has applied the user data")
     script = show(OUTSIDE, ssh(fetch("http://10.180.61.80:8080/boot")))
@@ -114,12 +125,20 @@ def restart(watch: Watch) -> None:
     check(show(OUTSIDE, ssh("cat mark")).strip() == MARK.read_text(), "the mark is still there")
 
 
+def spoil(watch: Watch) -> None:
+    """the tenant marks the data drive, adds a boot entry, and formats the boot drive to 4096 bytes"""
+    say("$ ssh … sudo python3 - < spoil.py")
+    script = (HERE / "spoil.py").read_text()
+    ended = attempt(OUTSIDE, ssh(f"sudo python3 - {MARK.read_text()}"), given=script)
+    say(f"{ended.stdout}{ended.stderr}")
+    check(machine.begins_with(machine.DATA_DISK, MARK.read_bytes()), "the mark is in the data drive's file")
+    check("nsid 1 lbaf 4" in (machine.DIRECTORY / "trace.log").read_text(), "the boot drive has sectors of 4096 bytes")
+
+
 def release(watch: Watch) -> None:
     """the host is released; the boot server dies in a download, and the controller in the wipe"""
     mark = MARK.read_bytes()
-    offset = machine.find_on_disk(mark)
-    if offset is None:
-        raise Wrong("the mark is gone before the release")
+    BOOTS_BEFORE_RELEASE.write_text(str(machine.boots()))
     # Only on the admin network, where the host boots for its wipe.
     downloads = "-p tcp --sport 8080 -d 10.180.60.0/24 -m connbytes --connbytes-dir reply --connbytes-mode bytes"
     with dropped("OUTPUT", f"{downloads} --connbytes {4 * MIB}:") as has_dropped:
@@ -128,7 +147,7 @@ def release(watch: Watch) -> None:
         site.CONTROLLER.kill()
         say("FAULT: the boot server is killed 4 MiB into a download, and is started again")
 
-    with machine.paused_when(lambda: not machine.disk_has(mark, offset)) as is_paused:
+    with machine.paused_when(lambda: not machine.begins_with(machine.DATA_DISK, mark)) as is_paused:
         start_controller(watch)
         watch.until("the wipe has begun", is_paused)
         state = site.host().get("state")
@@ -141,44 +160,55 @@ def release(watch: Watch) -> None:
     start_controller(watch)
 
     wait_until_free(watch)
-    check(("NVME0001", "wiped", "acme") in wipes(), "the record of the wipe names the tenant")
-    check(machine.find_on_disk(mark) is None, "the mark is nowhere in the disk's file")
-    check(machine.find_on_disk(Path("key.pub").read_bytes().split()[1]) is None, "nor is the tenant's key")
+    check({("NVME0001", "wiped", "acme"), ("NVME0002", "wiped", "acme")} <= set(wipes()), "the records name the tenant")
+    check(not machine.is_on_a_drive(mark), "the mark is nowhere in the drives' files")
+    show(SERVICES, f"sitectl host image-log {HOST}")
+    disks = site.ask(f"host show {HOST}")["hardware"]["inventory"]["disks"]
+    check([disk["sector_bytes"] for disk in disks] == [512, 512], "both drives have sectors of 512 bytes again")
+
+
+def second(watch: Watch) -> None:
+    """a second tenant brings a compressed image with its root on LVM, and user data with a call home of its own"""
+    served = SERVED.with_name("lvm.raw.xz")
+    served.symlink_to(images.SECOND_TENANT)
+    Path("known_hosts").unlink()
+    show(SERVICES, "sitectl vpc delete blue")
+    show(SERVICES, "sitectl vpc create green --tenant globex --prefix 10.20.1.0/24")
+    show(
+        SERVICES,
+        f"sitectl instance create --host any --name db --interface prefix=10.20.1.0/24,ip={ADDRESS} "
+        f"--image http://198.51.100.1/{served.name} --sha512 {digest(served, 'sha512')} --disk serial=NVME0001 "
+        "--ssh-key other-key.pub --user-data second-user-data.yaml",
+    )
+    watch.until("the instance is ready", lambda: instance_state("db") in ("failed", "ready"))
+    check("NVME0001" in show(SERVICES, "sitectl instance show db"), "the system is on the drive that it has named")
+    check(instance_state("db") == "ready", "the instance is ready")
+    check_last_cycle(4, int(BOOTS_BEFORE_RELEASE.read_text()))
+    watch.until("SSH answers", lambda: attempt(OUTSIDE, ssh("true", key="other-key")).returncode == 0)
+    seen = show(OUTSIDE, ssh("findmnt -n /; cat /etc/greeting", key="other-key"))
+    check("/dev/mapper/" in seen and "for the second tenant" in seen, "it runs from LVM, with its user data")
+    check("Permission denied" in attempt(OUTSIDE, ssh("true")).stderr, "the first tenant's key is refused")
+    entries = run(OUTSIDE, ssh("cat /sys/firmware/efi/efivars/Boot0* | tr -cd a-zA-Z", key="other-key"))
+    check("Rackgate" in entries and "firsttenant" not in entries, "the first tenant's boot entry is gone")
+
+
+def outage(watch: Watch) -> None:
+    """the power fails, and the host is back before the controller and the metadata service"""
+    boot_id = ssh("cat /proc/sys/kernel/random/boot_id", key="other-key")
+    before = run(OUTSIDE, boot_id)
+    run(OUTSIDE, ssh("sync", key="other-key"))
+    site.CONTROLLER.kill()
+    site.AGENT.kill()
+    say("FAULT: the controller and the DPU's agent are killed, and the power is cut")
+    machine.power("cycle")
+    watch.until("SSH answers with the same host key", lambda: attempt(OUTSIDE, boot_id).stdout not in ("", before))
+    status = show(OUTSIDE, ssh("cloud-init status --wait", key="other-key"))
+    check("status: done" in status, "cloud-init has not missed them")
 
 
 STEPS: dict[str, Callable[[Watch], None]] = {"site": new_site} | {
-    step.__name__: step for step in (discover, ready, checksum, install, login, restart, release)
+    step.__name__: step for step in (discover, ready, checksum, install, login, restart, spoil, release, second, outage)
 }
-
-
-def start_controller(watch: Watch) -> None:
-    site.start_controller()
-    watch.until("the controller answers", lambda: site.ask("host list") is not None)
-
-
-def wait_until_free(watch: Watch) -> None:
-    watch.until("the host is Ready", lambda: watch.state in ("Ready", "Failed") and not watch.host.get("withheld"))
-    check(watch.state == "Ready", "the host is Ready and can be allocated")
-
-
-def wipes() -> list[tuple[str, str, str]]:
-    show(SERVICES, f"sitectl host wipes {HOST}")
-    return [(wipe["serial"], wipe["result"], wipe["tenant"]) for wipe in site.ask(f"host wipes {HOST}")["wipes"]]
-
-
-def instance_state() -> str:
-    lines = attempt(SERVICES, "sitectl instance show web").stdout.splitlines()
-    return next((line.split()[1].rstrip(":,") for line in lines if line.startswith("state ")), "")
-
-
-def ssh(command: str, key: str = "key") -> str:
-    return f"ssh -F ssh.conf -i {key} debian@{ADDRESS} '{command}'"
-
-
-def fetch(url: str) -> str:
-    """A command that prints a URL's content. The tenant's image has Python, for cloud-init."""
-    code = "import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout=30).read().decode())"
-    return f'python3 -c "{code}" {url}'
 
 
 @contextmanager

@@ -1,6 +1,6 @@
 //! A host's hardware inventory and its last wipe records.
 
-use fleet::hardware::{disk_overview, disk_size, overview};
+use fleet::hardware::{disk_overview, disk_size, overview, wipe_detail};
 use maud::{Markup, html};
 use proto::{
     hardware::Disk,
@@ -22,7 +22,7 @@ pub(super) fn html(hardware: &HostHardware, wipes: &[Wipe], now: Timestamp) -> M
                 dt { "Reported" } dd { (ago(&hardware.reported_at, now)) }
                 @for (name, value) in overview(hardware) { dt { (capitalised(name)) } dd { (clipped(&value, 400)) } }
             }
-            (table(&["Disk", "Model", "Size", "Interface", "Status"], disks, "No disks."))
+            (table(&["Disk", "Model", "Size", "Sector", "Interface", "Status"], disks, "No disks."))
         }
         section id="wipes" {
             h2 { "Last wipes" }
@@ -42,6 +42,7 @@ fn disk(disk: &Disk, status: &str) -> Markup {
         td { code { (clipped(&disk.serial, 64)) } }
         td { (clipped(&disk.model, 64)) }
         td { (disk_size(disk.size_bytes)) }
+        td { @if disk.sector_bytes > 0 { (disk.sector_bytes) } }
         td { (clipped(&disk.interface, 16)) }
         td { @if !status.is_empty() { (badge("bad", status)) } }
     }
@@ -55,6 +56,6 @@ fn wipe(wipe: &Wipe) -> Markup {
         td { (clipped(&wipe.method, 64)) }
         td { (wipe.verified_samples) }
         td { @if !wipe.instance_id.is_empty() { (clipped(&wipe.tenant, 64)) ", instance " code { (wipe.instance_id) } } }
-        td.text { (clipped(&wipe.detail, 400)) }
+        td.text { (clipped(&wipe_detail(&wipe.detail, &wipe.refused), 800)) }
     }
 }

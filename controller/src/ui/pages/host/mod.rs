@@ -1,5 +1,6 @@
 //! One host: the verdict in a sentence, what to do, why the rules decide so, its DPUs, and how it got here.
 
+mod boots;
 mod commands;
 mod dpus;
 mod hardware;
@@ -56,6 +57,10 @@ pub(super) struct HostPage {
     timeline: Vec<timeline::Entry>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     wipes: Vec<Wipe>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    cycles: Vec<proto::site::Cycle>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    image_log: Vec<proto::site::ImageLogLine>,
     #[serde(skip)]
     commands: Vec<commands::Suggestion>,
 }
@@ -80,8 +85,12 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         let request = ListWipesRequest { host: host.clone(), page_size: hardware::MAX_WIPES, ..Default::default() };
         wipes = sources.site.list_wipes(Request::new(request)).await?.into_inner().wipes;
     }
-    let history =
+    let mut image_log =
+        sources.site.get_image_log(Request::new(HostRef { host: host.clone() })).await?.into_inner().lines;
+    image_log.drain(..image_log.len().saturating_sub(boots::MAX_LINES));
+    let mut history =
         sources.site.get_host_history(Request::new(HostHistoryRequest { host, ..Default::default() })).await?;
+    let cycles = std::mem::take(&mut history.get_mut().cycles);
     let (summary, now) = (detail.summary.take().unwrap_or_default(), Timestamp::now());
     let actions = std::mem::take(&mut detail.actions);
     detail.alerts.truncate(MAX_ALERTS);
@@ -103,6 +112,8 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         timeline: timeline::entries(&summary, history.into_inner(), actions, &detail.alerts, &rules, now),
         commands: commands::suggestions(&record, &detail, trouble),
         wipes,
+        cycles,
+        image_log,
         summary,
         detail,
         explanation,
@@ -154,6 +165,7 @@ impl View for HostPage {
             section { h2 { "Rule evaluation" } (why::html(&self.explanation, &self.rule_texts)) }
             div.columns { @for dpu in &self.dpus { (dpu.html(now)) } }
             div { @if let Some(found) = &self.detail.hardware { (hardware::html(found, &self.wipes, now)) } }
+            div { (boots::html(&self.summary.name, &self.cycles, &self.image_log)) }
             section {
                 h2 { "Timeline" }
                 (timeline::html(&self.timeline))
@@ -193,6 +205,7 @@ impl HostPage {
                     dd {
                         a href=(link("/work", &[("host", &host.name)])) { code { (order.action) } } ", offered " (ago(&order.offered_at, now)) ", "
                         (order.status) " " (clipped(&order.holder, 64))
+                        @if !order.progress.is_empty() { ": " (clipped(&order.progress, 1_000)) }
                     }
                 }
                 dt { "Tenant" }

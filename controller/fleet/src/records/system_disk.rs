@@ -1,0 +1,34 @@
+//! Which disk an instance's system is to go to, and which it has gone to.
+
+use types::installer::{DiskChoice, SystemDisk};
+
+use super::{finding::FindingId, host::Host, host_record::HostRecord};
+
+/// The disk that a host's labels name for systems: `system-disk.serial`, else `.model`, else `.size`.
+///
+/// # Errors
+/// If the label's value cannot be read.
+pub fn disk_label_choice(host: &Host) -> Result<Option<DiskChoice>, String> {
+    let named = |key: &str| {
+        let text = format!("{key}={}", host.value_of(&format!("system-disk.{key}"))?);
+        Some(text.parse().map_err(|error| format!("the host's label `system-disk.{key}` {error}")))
+    };
+    ["serial", "model", "size"].into_iter().find_map(named).transpose()
+}
+
+impl HostRecord {
+    /// The disk that an installation of the host's instance has last begun to write.
+    #[must_use]
+    pub fn system_disk(&self) -> Option<SystemDisk> {
+        let instance = self.instance.as_ref()?;
+        let found = self.finding(&self.host.id, FindingId::SYSTEM_DISK).filter(|one| one.at >= instance.created_at)?;
+        serde_json::from_str(found.value.as_str()?).ok()
+    }
+
+    /// Whether no disk can hold data of the host's instance yet.
+    #[must_use]
+    pub fn has_no_system_yet(&self) -> bool {
+        let found = self.finding(&self.host.id, FindingId::NO_SYSTEM_YET);
+        found.zip(self.instance.as_ref()).is_some_and(|(found, instance)| found.value == instance.id.to_string())
+    }
+}
