@@ -109,6 +109,37 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostswithheld
       summary: "{{ $value }} free hosts cannot be allocated"
       description: "`sitectl host list --trouble unallocatable --group-by reason` shows the reasons."
+  - alert: HostsLeak
+    expr: site_controller_hosts_with_hardware_fault{class="leak"} > 0
+    labels: {severity: critical}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsleak
+      summary: "{{ $value }} hosts have a coolant leak"
+      description: "`sitectl host list --alert Leak` lists them."
+  - alert: HostsWithCriticalParts
+    expr: site_controller_hosts_with_hardware_fault{class="critical"} > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostswithcriticalparts
+      summary: "{{ $value }} hosts have a part that their BMC calls critical"
+      description: "`sitectl host list --alert CriticalPart` lists them."
+  - alert: SensorsNotRead
+    expr: site_controller_sensors_unread_hosts > 0 or site_controller_sensors_delay_seconds > 300
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sensorsnotread
+      summary: "A leak would not be noticed on some hosts"
+      description: "`sitectl host list --alert SensorsUnread` lists BMCs that do not answer."
+  - alert: FirmwareUpdatesStopped
+    expr: site_controller_firmware_updates_stopped > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#firmwareupdatesstopped
+      summary: "A failure has stopped {{ $value }} automatic firmware updates"
+      description: "`sitectl firmware list` names the versions and the hosts that have failed."
   - alert: WorkNotDone
     # In a large site some host is always being cleaned; the time limits of states watch over that.
     expr: site_controller_work_orders_open{action!~"scout.(discover|clean|validate|measure|retry)"} > 0

@@ -25,12 +25,12 @@ pub use ir::{
         DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert, HealthReport,
         HealthSuccess, Host, HostHealth, InstallMethod, InstallTask, Instance, JobState, Lockdown,
         MaintenanceOperation, Measurement, Micros, PowerRequest, PowerState, Reported, Requests, Rotation,
-        ScriptStatus, SecureBoot, Site, Snapshot, State, Supplier, TaskState, UpdatePhase, UploadStatus, Validation,
-        Value, Vendor, Weekday, fact_dictionary,
+        ScriptStatus, SecureBoot, Sensors, Site, Snapshot, State, Supplier, TaskState, UpdatePhase, Updates,
+        UploadStatus, Validation, Value, Vendor, Weekday, fact_dictionary,
     },
     state_path::StatePath,
     trace::{AlertSeen, ArmResult, ArmTrace, Decided, Explanation, FactSeen, Trace, TraceStep},
-    view::{BootChoice, BootTarget, Prevented, ScoutTask, TenantState},
+    view::{BootChoice, BootTarget, ConsoleUse, Prevented, ScoutTask, TenantState},
 };
 pub use lang::{files::read_pack_files, format::format, load::verbs, options::LoadOptions};
 pub use load::{load_files, load_pack, load_pack_with};

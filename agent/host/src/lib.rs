@@ -19,6 +19,7 @@ mod installer;
 mod inventory;
 mod machine;
 mod nvme;
+mod output;
 mod pci;
 mod program;
 #[cfg(feature = "simulated")]

@@ -12,32 +12,15 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 
+pub(crate) use crate::output::{Output, shortened};
 use crate::{program, unsent_log::UnsentLog};
 
 /// Where the agent keeps what has to outlive its process but not the boot. It is in memory.
 pub(crate) const RUN: &str = "run";
 /// The time limit of a program that only asks a device or the firmware.
 pub(crate) const QUERY_SECS: u64 = 120;
-
-/// The result of a program.
-pub(crate) struct Output {
-    /// `None` if a signal ended it.
-    pub(crate) status: Option<i32>,
-    pub(crate) stdout: Vec<u8>,
-    pub(crate) stderr: String,
-}
-
-impl Output {
-    /// What `program` has printed, if it has succeeded. The error has neither arguments nor standard output, as those
-    /// can hold a password.
-    pub(crate) fn success(self, program: &str) -> Result<Vec<u8>> {
-        let ending = self.status.map_or("a signal".to_owned(), |status| format!("status {status}"));
-        ensure!(self.status == Some(0), "{program} ended with {ending}: {}", shortened(&self.stderr, 200));
-        Ok(self.stdout)
-    }
-}
 
 #[cfg(any(test, feature = "simulated"))]
 pub(crate) fn prints(stdout: impl Into<Vec<u8>>) -> Output {
@@ -197,13 +180,6 @@ impl Machine {
 pub(crate) fn names_in(directory: &Path) -> BTreeSet<String> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
-}
-
-/// A text as one printable line of at most `bytes`. The controller refuses a report with a text that is too long.
-pub(crate) fn shortened(text: &str, bytes: usize) -> String {
-    let mut line = types::one_line(text.trim());
-    line.truncate(line.floor_char_boundary(bytes));
-    line
 }
 
 /// Writes a line to the real console. A console that cannot be written must not stop a wipe.

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::machine::Output;
+use crate::output::Output;
 
 /// An error of the kind `TimedOut` if the program has not ended within `limit`. It is killed then, but not awaited: one
 /// that waits for a drive inside the kernel does not die.

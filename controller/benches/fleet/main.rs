@@ -11,6 +11,7 @@ mod downloads;
 mod operators;
 mod rollout;
 mod search;
+mod sensors;
 mod site;
 mod stored_facts;
 mod table;
@@ -109,6 +110,9 @@ struct Arguments {
     /// Measure only the discovery of 200 BMCs in a /22 on loopback, each of whose responses takes so many seconds.
     #[arg(long, value_name = "SECONDS")]
     discovery: Option<f64>,
+    /// Measure only the passes over hosts' sensors for so many minutes, with BMCs that take 0.2 s a request.
+    #[arg(long, value_name = "MINUTES")]
+    sensors: Option<u32>,
     /// What cargo passes to every bench.
     #[arg(long, hide = true)]
     bench: bool,
@@ -135,6 +139,12 @@ async fn main() -> Result<()> {
     setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
     if let Some(latency) = arguments.discovery {
         return discovery::measure(latency).await;
+    }
+    if let Some(minutes) = arguments.sensors {
+        for (&hosts, program) in arguments.hosts.iter().zip(arguments.program.iter().cycle()) {
+            sensors::measure(program, hosts, minutes).await?;
+        }
+        return Ok(());
     }
     if arguments.connected {
         return connected::measure(&arguments).await;

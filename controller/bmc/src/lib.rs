@@ -15,12 +15,14 @@ mod bios_write;
 mod bluefield;
 mod boot;
 mod class;
+mod console;
 mod error;
 mod event_log;
 mod factory_reset;
 mod firmware;
 mod firmware_update;
 mod gate;
+pub mod health;
 mod identity;
 mod idrac;
 mod keys;
@@ -52,6 +54,7 @@ use types::Timestamp;
 pub use access::{Access, UefiPasswords};
 pub use bios_write::BiosSetup;
 pub use class::{Class, UnknownClass};
+pub use console::{ConsolePort, ConsoleProtocol};
 pub use error::BmcError;
 pub use firmware::{InstalledFirmware, Model, inventory_of, plain_version};
 pub use firmware_update::{FirmwareImage, ImageSource};
@@ -222,6 +225,11 @@ pub trait BmcClient: Send + Sync {
 
     /// The same for the result of [`Self::clear_uefi_password`].
     async fn confirm_no_uefi_password(&self, access: &Access) -> Result<(), BmcError>;
+
+    /// Where the serial console is.
+    async fn console(&self, _access: &Access) -> Result<ConsolePort, BmcError> {
+        Err(BmcError::NotConfigured { what: "a client that knows consoles" })
+    }
 
     /// Enables IPMI over LAN.
     async fn enable_ipmi(&self, access: &Access) -> Result<(), BmcError>;

@@ -309,6 +309,10 @@ impl BmcClient for Redfish {
         password::check_after_boot(&self.open(access, "checking that the UEFI password is cleared").await?, "").await
     }
 
+    async fn console(&self, access: &Access) -> Result<crate::ConsolePort, BmcError> {
+        crate::console::read(&self.open(access, "looking for its serial console").await?, &access.url).await
+    }
+
     async fn enable_ipmi(&self, access: &Access) -> Result<(), BmcError> {
         let machine = self.open(access, "enabling IPMI over LAN").await?;
         lockdown::unlocked_for(&machine, || manager::enable_ipmi(&machine)).await

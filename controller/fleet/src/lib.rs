@@ -31,7 +31,9 @@ pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
     NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, Timing, Tls, VirtualFunctions, has_password,
 };
-pub use config::{InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings, WipeSettings};
+pub use config::{
+    InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings, SensorSettings, WipeSettings,
+};
 pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
 pub use natural_order::natural_key;
 pub use records::{

@@ -4,7 +4,7 @@ use clap::{Parser, Subcommand};
 
 use crate::{
     address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
-    failure::Failure, health, host, instance, interlock, lease, output::Format, pki, pool, rollout, rules,
+    failure::Failure, firmware, health, host, instance, interlock, lease, output::Format, pki, pool, rollout, rules,
     security_group, segment, ui, vpc, work,
 };
 
@@ -57,6 +57,9 @@ pub(super) enum Command {
     /// TLS keys of BMCs, and actions that BMCs have refused
     #[command(subcommand)]
     Bmc(bmc_command::BmcCommand),
+    /// Installed firmware, and its automatic updates
+    #[command(subcommand)]
+    Firmware(firmware::FirmwareCommand),
     /// Network settings, templates and the agent, for all DPUs in stages
     #[command(subcommand)]
     Rollout(rollout::RolloutCommand),
@@ -200,6 +203,7 @@ mod tests {
             "address list",
             "lease list host-1",
             "driver list",
+            "firmware resume --component uefi",
             "rollout apply --site-file site.yaml --templates t --agent a --allow-openings --wait --yes",
             "interlock pass host-1 tenant --yes",
             "events --host host-1 --who ada --since 24h --limit 5",

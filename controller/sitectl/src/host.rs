@@ -15,6 +15,7 @@ mod list;
 mod power;
 mod request;
 mod search;
+mod sensors;
 mod watch;
 mod wipes;
 
@@ -85,6 +86,27 @@ pub(crate) enum HostCommand {
         /// Includes the rules' input, for `sitectl rules replay`; with --output json
         #[arg(long)]
         snapshots: bool,
+    },
+    /// Opens a host's serial console; Ctrl-] leaves it
+    Console {
+        /// Machine id or name
+        host: String,
+        /// Prints what was recorded while no tenant had the host
+        #[arg(long)]
+        log: bool,
+        /// Ends a session that somebody has at the BMC without the controller
+        #[arg(long, conflicts_with = "log")]
+        take_over: bool,
+    },
+    /// Reads a host's sensors and parts from its BMC, and shows what is wrong
+    Sensors {
+        /// Machine id or name
+        host: String,
+    },
+    /// Reads the event logs of a host's BMC, newest first
+    Log {
+        /// Machine id or name
+        host: String,
     },
     /// Prints what the discovery image and the installer have written to a host's console
     ImageLog {
@@ -165,6 +187,20 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         HostCommand::History { host, limit, snapshots } => {
             let request = HostHistoryRequest { host, limit, with_snapshots: snapshots };
             format.answer(&site.get_host_history(request).await.map_err(failure)?.into_inner(), history::text)
+        }
+        HostCommand::Console { host, log: true, .. } => format.answer(
+            &site.get_host_console_log(HostRef { host }).await.map_err(failure)?.into_inner(),
+            crate::console::log,
+        ),
+        HostCommand::Console { host, take_over, .. } => {
+            let opened = site.open_host_console(proto::site::OpenHostConsoleRequest { host, take_over }).await;
+            crate::console::attach(controller, opened.map_err(failure)?.into_inner()).await
+        }
+        HostCommand::Sensors { host } => {
+            format.answer(&site.get_host_sensors(HostRef { host }).await.map_err(failure)?.into_inner(), sensors::text)
+        }
+        HostCommand::Log { host } => {
+            format.answer(&site.get_host_bmc_log(HostRef { host }).await.map_err(failure)?.into_inner(), sensors::log)
         }
         HostCommand::ImageLog { host } => format
             .answer(&site.get_image_log(HostRef { host }).await.map_err(failure)?.into_inner(), history::image_log),

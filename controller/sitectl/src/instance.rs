@@ -73,6 +73,14 @@ pub(crate) enum InstanceCommand {
         #[command(flatten)]
         consent: Consent,
     },
+    /// Opens the serial console of an instance's host; Ctrl-] leaves it
+    Console {
+        /// Id or name of the instance, or the name of its host
+        instance: String,
+        /// Prints what was recorded since the instance has had the host
+        #[arg(long)]
+        log: bool,
+    },
     /// Replaces the extension services of an instance
     Services {
         /// Id or name of the instance, or the name of its host
@@ -196,6 +204,16 @@ pub(crate) async fn run(
                 confirm_instance(&mut controller, &instance, effect).await?;
             }
             format.answer(&update(&mut controller, instance, config).await?, View::text)
+        }
+        InstanceCommand::Console { instance, log } => {
+            let instance_id = find(&mut controller, &instance).await?.id.unwrap_or_default().value;
+            let (request, failure) = (site::InstanceConsoleRequest { instance_id }, controller.failure());
+            if log {
+                let log = controller.site.read_instance_console_log(request).await.map_err(failure)?;
+                return format.answer(log.get_ref(), crate::console::log);
+            }
+            let output = controller.site.open_instance_console(request).await.map_err(failure)?.into_inner();
+            crate::console::attach(controller, output).await
         }
         InstanceCommand::Reboot { instance, reinstall, apply_updates, os, consent } => {
             if os.names_source() && !reinstall {

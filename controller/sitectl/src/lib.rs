@@ -11,12 +11,14 @@ mod bmc;
 mod bmc_command;
 mod cli;
 mod connect;
+mod console;
 mod dpu;
 mod driver;
 mod events;
 mod explain;
 mod extension_service;
 mod failure;
+mod firmware;
 mod health;
 mod host;
 mod init;
@@ -96,6 +98,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Token(command) => api_token::run(command, connect().await?, format).await,
         Command::Ui(command) => ui::run(command, connect().await?, format).await,
         Command::Lease(command) => lease::run(command, connect().await?, format).await,
+        Command::Firmware(command) => firmware::run(command, connect().await?, format).await,
         Command::Driver(command) => driver::run(command, connect().await?, format).await,
         Command::Pool(command) => pool::run(command, connect().await?, format).await,
         Command::Rules(command) => rules::run(command, &cli.controller, format).await,

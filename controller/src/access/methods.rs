@@ -37,6 +37,9 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/AllocateInstances"
         | "/forge.Forge/ReleaseInstance"
         | "/forge.Forge/UpdateInstanceConfig"
+        | "/site.Site/OpenInstanceConsole"
+        | "/site.Site/ReadInstanceConsoleLog"
+        | "/site.Site/WriteConsole"
         | "/forge.Forge/InvokeInstancePower" => Permission::ManageInstances,
         "/forge.Forge/FindInstanceIds" | "/forge.Forge/FindInstancesByIds" | "/site.Site/ListInstances" => {
             Permission::ReadInstances
@@ -60,7 +63,10 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/GetDpu"
         | "/site.Site/GetExtensionService"
         | "/site.Site/GetHost"
+        | "/site.Site/GetHostBmcLog"
         | "/site.Site/GetHostBmcs"
+        | "/site.Site/GetHostConsoleLog"
+        | "/site.Site/GetHostSensors"
         | "/site.Site/GetRollout"
         | "/site.Site/GetHostHistory"
         | "/site.Site/GetHostSnapshot"
@@ -80,6 +86,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/ListDpus"
         | "/site.Site/ListExpectedHosts"
         | "/site.Site/ListDrivers"
+        | "/site.Site/ListFirmware"
         | "/site.Site/ListInterlocks"
         | "/site.Site/ListExtensionServices"
         | "/site.Site/ListFacts"

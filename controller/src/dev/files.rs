@@ -19,6 +19,8 @@ use super::{
 
 /// A simulated BMC reads the component and its new version from the first line of an image.
 const UEFI_IMAGE: &str = "Installed-159-2.1.5__BIOS.Setup.1-1 2.7.5\n";
+/// It refuses one for a component that it does not have.
+const BAD_IMAGE: &str = "Installed-0-0__Other.Model.1-1 2.8.0\n";
 
 /// Creates the directory, for this user alone.
 pub(super) fn create_directory() -> Result<TempDir> {
@@ -38,14 +40,22 @@ pub(super) fn write_site(directory: &Path, machines: &Machines) -> Result<Config
         fs::create_dir(directory.join(name)).with_context(|| format!("cannot write to {}", directory.display()))?;
     }
     let network = include_str!("files/network.yaml").replace("ROUTE_SERVER", simulator::ROUTE_SERVER);
-    let checksum = HEXLOWER.encode(&Sha256::digest(UEFI_IMAGE));
+    let catalogue = |version: &str, image: &str| {
+        let text = include_str!("files/firmware.yaml").replace("VERSION", version);
+        text.replace("SHA256", &HEXLOWER.encode(&Sha256::digest(image)))
+    };
+    let installed = UEFI_IMAGE.replace(" 2.7.5", " 2.1.5");
     for (name, text) in [
         ("README.txt", include_str!("files/README.txt")),
         ("site-controller.toml", include_str!("files/site-controller.toml")),
         ("site.yaml", (network + hosts(&machines.hosts).as_str()).as_str()),
         ("spare-host.yaml", hosts(std::slice::from_ref(&machines.spare_host)).as_str()),
         ("spare-dpu.yaml", hosts(std::slice::from_ref(&machines.with_spare_dpu)).as_str()),
-        ("firmware.yaml", include_str!("files/firmware.yaml").replace("SHA256", &checksum).as_str()),
+        ("firmware.yaml", catalogue("2.1.5", &installed).as_str()),
+        ("firmware-newer.yaml", catalogue("2.7.5", UEFI_IMAGE).as_str()),
+        ("firmware-bad.yaml", catalogue("2.8.0", BAD_IMAGE).as_str()),
+        ("firmware/uefi-2.1.5.bin", installed.as_str()),
+        ("firmware/uefi-2.8.0.bin", BAD_IMAGE),
         ("firmware/uefi-2.7.5.bin", UEFI_IMAGE),
         ("uefi-password", UEFI_PASSWORD),
         ("pid", format!("{}\n", std::process::id()).as_str()),

@@ -1,6 +1,8 @@
 //! The simulated machines of a development site: their names, their BMCs, and their entries in a site file.
 
 use std::{
+    collections::BTreeSet,
+    ffi::OsStr,
     fmt::Write as _,
     path::{Path, PathBuf},
     time::Duration,
@@ -18,6 +20,12 @@ use super::prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, prepare};
 pub(super) const ADDRESS_FILE: &str = "controller.address";
 /// Directory with a file for each DPU whose first uplink is down.
 pub(super) const UPLINK_DOWN: &str = "uplink-down";
+
+/// Directories with a file for each host that has a leak, and for each whose drive fails.
+const LEAK: &str = "leak";
+const FAILING_DRIVE: &str = "failing-drive";
+/// The place of the host whose drive fails from the start, in a site that has so many.
+const FAILING_HOST: usize = 5;
 
 const BOOT_TIME: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -91,6 +99,7 @@ impl Machine {
 impl Host {
     async fn start(name: String, dpu: String, number: usize, rack: usize) -> Result<Self> {
         let machine = Machine::start(name, 'h', number, "dell").await?;
+        machine.bmc.describe_parts();
         Ok(Self { machine, dpu: Machine::start_dpu(dpu, number).await?, rack, is_adopted: true })
     }
 
@@ -150,7 +159,32 @@ impl Machines {
         for Host { machine, .. } in all.hosts.iter().chain([&all.spare_host]) {
             machine.bmc.attach_host(machine.id.to_string(), directory.join(ADDRESS_FILE), BOOT_TIME, POLL_INTERVAL);
         }
+        all.follow_fault_files(directory).context("cannot make the directories for faults")?;
         Ok(all)
+    }
+
+    /// Gives each host the faults that files ask for, for as long as the runtime lasts.
+    fn follow_fault_files(&self, directory: &Path) -> std::io::Result<()> {
+        let (leak, drive) = (directory.join(LEAK), directory.join(FAILING_DRIVE));
+        [&leak, &drive].into_iter().try_for_each(std::fs::create_dir_all)?;
+        self.hosts.get(FAILING_HOST).iter().try_for_each(|host| std::fs::write(drive.join(&host.machine.name), ""))?;
+        let machines: Vec<_> = self.hosts.iter().chain([&self.spare_host]).map(|host| host.machine.clone()).collect();
+        tokio::spawn(async move {
+            let names = |directory: &Path| -> BTreeSet<_> {
+                std::fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.file_name()).collect()
+            };
+            let mut before: [BTreeSet<_>; 2] = Default::default();
+            loop {
+                let now = [names(&leak), names(&drive)];
+                for Machine { name, bmc, .. } in machines.iter().filter(|_| now != before) {
+                    bmc.set_leak(now[0].contains(OsStr::new(name)));
+                    bmc.set_drive_failing(now[1].contains(OsStr::new(name)));
+                }
+                before = now;
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        });
+        Ok(())
     }
 
     async fn prepare(&self) -> Result<()> {

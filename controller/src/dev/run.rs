@@ -62,7 +62,9 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
         () = signals.end() => return Ok(()),
     };
     let for_tenant = if rules.is_some() { SETTLING } else { SETTLING_OF_TENANT };
-    let config = configure(files::write_site(directory, &machines)?, listen, rules)?;
+    let mut config = configure(files::write_site(directory, &machines)?, listen, rules)?;
+    // Two hosts a second, and never less often than a real site.
+    config.sensors.interval_secs = (f64::from(options.hosts) / 2.0).clamp(4.0, 60.0);
     drop(reserved);
     let mut site = Site {
         daemon: Daemon::new(config, directory.to_owned(), machines.bmcs()),

@@ -4,11 +4,16 @@ mod boot;
 mod calls;
 mod cycles;
 mod drivers;
+mod firmware;
 mod first_release;
 mod interlocks;
 mod management_dhcp;
+mod sensors;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use app::{ActiveRules, ReconcileCounters, Trouble, dpu_health::silence_limit, drivers::DriverBoard};
 use axum::{
@@ -65,6 +70,10 @@ pub(crate) struct Sources {
     pub(crate) boot: BootMetrics,
     pub(crate) drivers: DriverBoard,
     pub(crate) management: app::management::ManagementNetwork,
+    /// Hosts' firmware is compared with the catalogue.
+    pub(crate) checks_firmware: bool,
+    /// `None` if sensors are not read.
+    pub(crate) sensors: Option<Arc<Mutex<app::sensors::SensorFigures>>>,
     /// `None` if notifications are turned off.
     pub(crate) notifier: Option<Notifier>,
     /// Whether the first release's names are served, too.
@@ -127,6 +136,12 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     cycles::register(registry, counters);
     database(registry, store);
     management_dhcp::register(registry, &sources.management, now);
+    if let Some(site) = sources.store.cached_now().filter(|_| sources.checks_firmware) {
+        firmware::register(registry, &app::updates::overview(&site.all()));
+    }
+    if let Some(figures) = &sources.sensors {
+        sensors::register(registry, &figures.lock().unwrap_or_else(PoisonError::into_inner));
+    }
     calls.register(registry);
     sources.boot.register(registry);
     if let Some(notifier) = &sources.notifier {

@@ -31,6 +31,7 @@ mod web_page;
 
 use std::{fs, future::Future, io, net::SocketAddr, num::NonZeroU32, path::Path, sync::Arc};
 
+use app::sensors::{SensorQuery, SensorWatch};
 use app::{Catalogue, DecisionLog, ReconcileSettings, Reconciler, Site, drivers::Runner};
 use bmc::Redfish;
 use fleet::Config;
@@ -146,6 +147,8 @@ pub(crate) async fn serve_as(
     let redfish = redfish.with_key_store(inputs::bmc_keys(&config, site.store()).await?);
     let reconciler = reconciler(&config, &site, firmware, redfish.clone(), log.clone());
     let bmc_query = reconciler.bmc_query();
+    let consoles = app::consoles::Consoles::new(&site, Arc::new(redfish.clone()), config.consoles.clone());
+    let sensors = config.sensors.enabled.then(|| SensorWatch::new(&site, Arc::new(redfish.clone()), config.sensors));
     let notifier = NonZeroU32::new(config.notifications.per_second).map(|rate| Notifier::new(&site, rate));
     let (store, rules) = (site.store().clone(), Arc::clone(site.packs().rules()));
     let (counters, rollouts) = (reconciler.counters(), site.rollouts().clone());
@@ -159,6 +162,8 @@ pub(crate) async fn serve_as(
         boot: boot_metrics.clone(),
         drivers: runner.board().clone(),
         management: site.management().clone(),
+        checks_firmware: config.firmware_updates.check,
+        sensors: sensors.as_ref().map(SensorWatch::figures),
         notifier: notifier.clone(),
         unprefixed,
     });
@@ -179,6 +184,8 @@ pub(crate) async fn serve_as(
         .with_virtual_functions(virtual_functions);
     let operator = SiteService::of(&site)
         .asking(bmc_query)
+        .with_consoles(consoles.clone())
+        .reading_sensors(SensorQuery::new(&site, Arc::new(redfish.clone())))
         .discovering(explorer.clone())
         .enrolling(config.issuer.is_some())
         .with_page(page.as_ref().map(|page| page.entrance.clone()))
@@ -198,6 +205,16 @@ pub(crate) async fn serve_as(
     let of_site = app::drivers::of_site(&site, &config, &reconciler, &explorer, log.as_ref());
     for driver in of_site.into_iter().chain(drivers::of_daemon(&site, &health, tls.clone(), notifier)) {
         runner.start(driver);
+    }
+    if config.firmware_updates.check {
+        let (bmc, settings) = (Arc::new(redfish.clone()), config.firmware_updates.clone());
+        runner.start(Box::new(app::updates::UpdateWatch::new(&site, bmc, reconciler.firmware(), settings)));
+    }
+    if config.consoles.enabled {
+        runner.start(Box::new(consoles.clone()));
+    }
+    if let Some(sensors) = sensors {
+        runner.start(Box::new(sensors));
     }
     if let Some(dhcp) = dhcp {
         runner.start(Box::new(dhcp));
@@ -242,6 +259,7 @@ pub(crate) async fn serve_as(
         log.flush().await;
     }
     // A session that cannot be ended in time expires at its BMC.
+    let _ = tokio::time::timeout(LOGOUT_LIMIT, consoles.close_all()).await;
     let _ = tokio::time::timeout(LOGOUT_LIMIT, redfish.end_sessions()).await;
     if let Err(fault) = store.repair_login_file() {
         tracing::error!(%fault, "the login file cannot be rewritten: changed passwords may be lost");

@@ -12,6 +12,7 @@ mod bmc_keys;
 mod boot;
 mod bounds;
 mod careful_commands;
+mod consoles;
 mod costs;
 mod costs_of_changes;
 mod daemon;

@@ -79,7 +79,7 @@ impl Observer for Evidence {
         let visited = env.reports.visit(at, env, &mut |part| {
             parts += 1;
             for alert in part.alerts().iter().filter(|alert| query.finds(alert, part.classified)) {
-                let seen = seen(alert, &part);
+                let seen = seen(&part.worded(alert, env), &part);
                 if !self.alerts.contains(&seen) {
                     self.alerts.push(seen);
                 }

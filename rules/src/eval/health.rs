@@ -3,7 +3,7 @@
 //! The engine knows how to combine and merge. The pack declares which reports exist, what replaces what, and which probes
 //! and classifications matter.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use types::Timestamp;
 
@@ -37,6 +37,15 @@ impl<'a> Contribution<'a> {
             Content::Stored(report) => &report.alerts,
             Content::Made(alert) => std::slice::from_ref(alert),
         }
+    }
+
+    /// One of its alerts as people read it: one that the rules raise can name the host's faulty parts.
+    pub(crate) fn worded<'b>(&self, alert: &'b HealthAlert, env: &Env<'_>) -> Cow<'b, HealthAlert> {
+        if matches!(self.content, Content::Stored(_)) || !alert.message.contains("{sensors.") {
+            return Cow::Borrowed(alert);
+        }
+        let (message, since) = env.host.sensors.named_in(&alert.message);
+        Cow::Owned(HealthAlert { message, in_alert_since: since.map(Timestamp::from_micros), ..alert.clone() })
     }
 }
 
@@ -128,7 +137,7 @@ impl Reports {
     pub(crate) fn merged_alerts(&self, at: ReportRef, env: &Env<'_>) -> Evaluated<Vec<HealthAlert>> {
         let mut merge = Merge::default();
         self.visit(at, env, &mut |part| {
-            merge.add_alerts(&part);
+            merge.add_alerts(&part, env);
             true
         })?;
         Ok(merge.alerts.into_values().collect())
@@ -139,7 +148,7 @@ impl Reports {
         let mut merge = Merge::default();
         self.visit(at, env, &mut |part| {
             merge.add_successes(&part);
-            merge.add_alerts(&part);
+            merge.add_alerts(&part, env);
             true
         })?;
         let source = self.reports.get(at.report).map_or_else(String::new, |report| report.name.clone());
@@ -204,8 +213,9 @@ impl Merge {
         }
     }
 
-    fn add_alerts(&mut self, part: &Contribution<'_>) {
+    fn add_alerts(&mut self, part: &Contribution<'_>, env: &Env<'_>) {
         for alert in part.alerts() {
+            let alert = part.worded(alert, env);
             let classifications = if part.classified { alert.classifications.as_slice() } else { &[] };
             let merged = self.alerts.entry((alert.id.clone(), alert.target.clone())).or_insert_with(|| HealthAlert {
                 id: alert.id.clone(),

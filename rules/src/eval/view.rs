@@ -8,7 +8,7 @@ use crate::{
         expr::ReportRef,
         snapshot::{HealthAlert, Snapshot},
         trace::AlertSeen,
-        view::{BootChoice, BootView, Prevented, ScoutTask, ScoutView, TenantState, TenantView},
+        view::{BootChoice, BootView, ConsoleUse, Prevented, ScoutTask, ScoutView, TenantState, TenantView},
     },
 };
 
@@ -59,6 +59,13 @@ impl RuleSet {
         Some(BootChoice { target: view.target, at: view.guard.place.clone() })
     }
 
+    /// Whether a `console` line allows this use. One that cannot be evaluated does not.
+    #[must_use]
+    pub fn console_allows(&self, used: ConsoleUse, snapshot: &Snapshot) -> bool {
+        let env = self.env(snapshot);
+        self.views.consoles.iter().any(|(allowed, guard)| *allowed == used && guard.holds(&env) == Ok(true))
+    }
+
     /// Whether the pack has a `boots` line.
     #[must_use]
     pub fn declares_boots(&self) -> bool {
@@ -82,9 +89,10 @@ impl RuleSet {
         let mut alerts = Vec::new();
         let Some(report) = self.views.judged_by else { return alerts };
         // `prevented_by` tells of a report that cannot be composed.
-        let _ = self.reports.visit(ReportRef { report, dpu: None }, &self.env(snapshot), &mut |part| {
+        let env = self.env(snapshot);
+        let _ = self.reports.visit(ReportRef { report, dpu: None }, &env, &mut |part| {
             if let Content::Made(alert) = part.content {
-                alerts.push(seen(alert, &part));
+                alerts.push(seen(&part.worded(alert, &env), &part));
             }
             true
         });

@@ -150,6 +150,27 @@ pub struct BootChoice {
     pub at: Place,
 }
 
+/// What rules can allow for a host's serial console.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ConsoleUse {
+    /// The controller records it.
+    Recorded,
+    /// The host's tenant may attach to it.
+    Tenant,
+}
+
+impl ConsoleUse {
+    pub(crate) const ALL: [Self; 2] = [Self::Recorded, Self::Tenant];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Recorded => "recorded",
+            Self::Tenant => "tenant",
+        }
+    }
+}
+
 /// One `boots` line.
 #[derive(Debug, PartialEq)]
 pub(crate) struct BootView {
@@ -181,6 +202,8 @@ pub(crate) struct Views {
     pub(crate) scout: Vec<ScoutView>,
     /// The first line whose guard holds applies.
     pub(crate) boots: Vec<BootView>,
+    /// Any line whose guard holds allows its use.
+    pub(crate) consoles: Vec<(ConsoleUse, Guard)>,
     pub(crate) prevents: Vec<(Prevented, Arc<str>)>,
     /// Number of the report whose alerts count for `prevents`.
     pub(crate) judged_by: Option<usize>,

@@ -15,7 +15,9 @@ async fn dev_has_a_tenant_and_a_stuck_host_and_leaves_nothing_behind() -> Result
     assert!(greeting.contains(&dev.page()), "{greeting}");
     assert_eq!(dev.must("host list -o name")?.lines().count(), 8);
     assert_eq!(dev.must("host list --state Assigned/Ready -o name")?, "host-1\n");
-    assert_eq!(dev.must("host list --not-allocatable -o name")?.trim(), "");
+    let withheld =
+        async || Ok(Some(dev.must("host list --not-allocatable -o name")?).filter(|names| !names.trim().is_empty()));
+    assert_eq!(testbed::until("the failing drive to be found", 120.0, withheld).await?, "host-6\n");
     let explained = dev.must("host explain host-2")?;
     assert!(
         explained.contains("Assigned/WaitingForNetworkConfig") && explained.contains("BgpPeeringTor"),

@@ -51,17 +51,12 @@ async fn a_dpu_is_replaced_by_the_spare_one() -> Result<()> {
 }
 
 #[tokio::test]
-async fn firmware_power_and_passwords_of_a_host_change() -> Result<()> {
+async fn power_and_passwords_of_a_host_change() -> Result<()> {
     let dev = DevSite::start(&["--hosts", "5"]).await?;
     let logins = || fs::read_to_string(dev.directory().join("site.db.logins"));
     let first_passwords = logins()?.matches("simulated-bmc").count();
-    let is_outdated = || anyhow::Ok(dev.must("host show host-3 --bmc --ask")?.contains("uefi is 2.1.5, to be 2.7.5"));
-    ensure!(is_outdated()?, "there is nothing to update");
-    dev.must("host request host-3 host_reprovision")?;
     dev.must("host request host-4 maintenance --argument operation=power_cycle")?;
     dev.must("host event host-5 credentials.bmc --argument value=due")?;
-    passes(&dev, "host-3", "HostReprovision").await?;
-    ensure!(!is_outdated()?, "the firmware is not updated");
     passes(&dev, "host-4", "Maintenance").await?;
     passes(&dev, "host-5", "RotatingBmc").await?;
     let after = logins()?;

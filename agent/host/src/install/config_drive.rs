@@ -3,9 +3,9 @@
 use std::fs;
 
 use super::{
-    Job,
     failure::Failure,
     image::Image,
+    job::Job,
     layout::CONFIG_DRIVE_LABEL,
     medium::Extent,
     workspace::{self, DIRECTORY},

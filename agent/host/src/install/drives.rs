@@ -6,7 +6,7 @@ use anyhow::Result;
 use types::installer::{Setup, SystemDisk};
 
 use super::{
-    MEBIBYTE,
+    job::MEBIBYTE,
     layout::{Area, Layout},
     medium::{Extent, Medium},
     mounts::{self, Access},

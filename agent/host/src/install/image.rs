@@ -6,8 +6,8 @@
 use std::fs::{self, OpenOptions};
 
 use super::{
-    MEBIBYTE,
     failure::{Failure, mebibytes},
+    job::MEBIBYTE,
     layout::{Layout, Table},
     loader::Loader,
     medium::{Extent, Medium, number, read_at},

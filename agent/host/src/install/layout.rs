@@ -4,7 +4,7 @@ use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 
 use super::{
-    MEBIBYTE,
+    job::MEBIBYTE,
     lvm::{self, Group},
     medium::{Extent, Medium},
 };

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 
 use super::{
-    MEBIBYTE,
+    job::MEBIBYTE,
     medium::{Extent, Medium, number},
 };
 

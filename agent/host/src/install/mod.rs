@@ -11,6 +11,7 @@ mod download;
 mod drives;
 mod failure;
 mod image;
+mod job;
 mod layout;
 mod loader;
 mod lvm;
@@ -25,30 +26,15 @@ mod tests;
 mod unpack;
 mod workspace;
 
-use types::{
-    MacAddress,
-    installer::{Checksum, Install, Setup, Step, SystemDisk},
-};
+use types::installer::{Checksum, Step, SystemDisk};
 
 use self::{choice::Needs, image::Image, seed::Start, target::Target, workspace::Memory};
-pub(crate) use self::{download::downloaded, failure::Failure};
+pub(crate) use self::{
+    download::downloaded,
+    failure::Failure,
+    job::{Job, MEBIBYTE},
+};
 use crate::machine::Machine;
-
-/// [`Job::unit_bytes`] on real disks.
-pub(crate) const MEBIBYTE: u64 = 1 << 20;
-
-/// An attempt to install.
-pub(crate) struct Job<'a> {
-    pub(crate) task: &'a Install,
-    /// Without it, the system is set up for the metadata service instead of a config drive.
-    pub(crate) setup: Option<&'a Setup>,
-    /// The URL of the metadata service. Its path can be a secret.
-    pub(crate) metadata: &'a str,
-    /// The port that the host has booted from.
-    pub(crate) mac: MacAddress,
-    /// The config drive is measured and aligned in these.
-    pub(crate) unit_bytes: u64,
-}
 
 /// How an attempt has ended, if it has not failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

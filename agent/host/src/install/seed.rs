@@ -12,7 +12,7 @@ use types::{
     installer::{PHONE_HOME_PATH, Port, Seed},
 };
 
-use super::Job;
+use super::job::Job;
 
 /// How user data that cloud-init acts on begins, unless it is a MIME message.
 const CLOUD_INIT_FORMATS: [&str; 5] = ["#!", "#cloud-", "#include", "#part-handler", "## template:"];

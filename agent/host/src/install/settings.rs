@@ -2,7 +2,7 @@
 
 use types::installer::{PHONE_HOME_PATH, Seed};
 
-use super::Job;
+use super::job::Job;
 
 pub(super) const SCRIPT_FILE: &str = "etc/cloud/rackgate-first-boot";
 

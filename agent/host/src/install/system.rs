@@ -11,8 +11,8 @@ use rustix::fs::{XattrFlags, getxattr, setxattr};
 use types::installer::Seed;
 
 use super::{
-    Job,
     failure::Failure,
+    job::Job,
     layout::{Area, Layout},
     lvm,
     medium::read_at,

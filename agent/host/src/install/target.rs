@@ -6,10 +6,10 @@ use std::{
 };
 
 use super::{
-    MEBIBYTE,
     drives::{Drive, State},
     failure::Failure,
     image::Image,
+    job::MEBIBYTE,
     layout::CONFIG_DRIVE_LABEL,
     medium::Extent,
     workspace::{self, IMAGE},

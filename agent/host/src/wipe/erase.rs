@@ -6,7 +6,7 @@ use super::{
     ata,
     job::{Job, Stalled},
     method::{Method, names},
-    nvme,
+    nvme, nvme_format,
     scsi::{self, NotOffered},
 };
 use crate::{
@@ -113,7 +113,7 @@ fn check_other_paths(job: &Job, volume: &Volume, markers: &Markers) -> Result<()
 fn erase(job: &Job, method: Method) -> Result<()> {
     match method {
         Method::NvmeSanitize(kind) => nvme::sanitize(job, kind),
-        Method::NvmeFormat { crypto } => nvme::format(job, crypto),
+        Method::NvmeFormat { crypto } => nvme_format::format(job, crypto),
         Method::AtaSanitize(kind) => ata::sanitize(job, kind),
         Method::AtaSecureErase { enhanced } => ata::secure_erase(job, enhanced),
         Method::ScsiSanitize(kind) => scsi::sanitize(job, kind),

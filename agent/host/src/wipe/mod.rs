@@ -9,6 +9,7 @@ mod job;
 mod method;
 mod namespaces;
 mod nvme;
+mod nvme_format;
 mod order;
 mod record;
 mod scsi;

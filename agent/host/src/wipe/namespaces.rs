@@ -10,7 +10,7 @@ use serde::Deserialize;
 use super::{
     job::{Job, Stalled},
     method::Method,
-    nvme::{self, identify},
+    nvme_format::{self, identify},
 };
 use crate::nvme::{BINARY, Identity, Namespace};
 
@@ -129,7 +129,7 @@ fn make_plain(job: &Job, identity: Identity, ids: &[u32]) -> Result<bool> {
         job.say(format_args!("formatting the namespace {id} to plain sectors of {} bytes", format.sector_bytes));
         let formatted = if identity.can_format() {
             let settings = [job.device.as_str(), &format!("--namespace-id={id}"), "--ses=0"];
-            nvme::run_format(job, &settings, format.index, namespace.bytes)
+            nvme_format::run_format(job, &settings, format.index, namespace.bytes)
         } else {
             Err(anyhow!("the drive has no such command"))
         };
@@ -154,7 +154,7 @@ fn replace(job: &Job, identity: Identity, ids: &Ids) -> Result<bool> {
     job.say(format_args!("replacing its namespaces {:?} by one", ids.all));
     // Namespaces can have keys of their own, which deleting them need not destroy.
     if identity.can_format_cryptographically() && job.order.accepts(Method::NvmeFormat { crypto: true }) {
-        job.tolerate("format the old namespaces", nvme::format(job, true))?;
+        job.tolerate("format the old namespaces", nvme_format::format(job, true))?;
     }
     for id in &ids.all {
         let deleted = job.tolerate(format_args!("delete the namespace {id}"), command(job, "delete-ns", *id, &[]))?;

@@ -6,13 +6,9 @@ use super::{
     job::{Background, Job},
     method::{Method, Sanitize},
     namespaces,
+    nvme_format::identify,
 };
-use crate::nvme::{BINARY, Identity, Namespace, SanitizeLog, SanitizeStatus};
-
-/// A format tells no progress. Even one that writes every block is faster than this.
-const FORMAT_MEGABYTES_PER_SEC: u64 = 200;
-/// So that the kernel ends a command that is overdue before its program is killed.
-const ABORT_SECS: u64 = 60;
+use crate::nvme::{BINARY, Identity, SanitizeLog, SanitizeStatus};
 
 pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
     let identity = identify(job)?;
@@ -31,10 +27,6 @@ pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
         ensure!(!methods.is_empty(), "{hidden}, and no method that erases it");
     }
     Ok(methods)
-}
-
-pub(super) fn identify(job: &Job) -> Result<Identity> {
-    Identity::parse(&job.bytes("nvme", &["id-ctrl", &job.device, BINARY])?)
 }
 
 fn methods(identity: Identity) -> Vec<Method> {
@@ -57,26 +49,6 @@ fn leave_failed_sanitize(job: &Job, identity: Identity) -> Result<()> {
     }
     job.tolerate("leave the failure mode", job.run("nvme", &["sanitize", &job.device, "--sanact=1"]))?;
     job.rescan()
-}
-
-/// Erases each namespace, and keeps its sector size.
-pub(super) fn format(job: &Job, crypto: bool) -> Result<()> {
-    for volume in job.volumes() {
-        let device = job.machine.device(&volume.name);
-        let namespace = Namespace::parse(&job.bytes("nvme", &["id-ns", &device, BINARY])?)?;
-        // Without `--lbaf`, nvme-cli takes the first format on a drive that formats all its namespaces together.
-        let settings = [device.as_str(), if crypto { "--ses=2" } else { "--ses=1" }];
-        run_format(job, &settings, namespace.format.index, volume.bytes)?;
-    }
-    Ok(())
-}
-
-/// Formats a namespace of so many `bytes` to the LBA format `index`, without protection information.
-pub(super) fn run_format(job: &Job, settings: &[&str], index: usize, bytes: u64) -> Result<()> {
-    let secs = job.order.limit_by_size(bytes, FORMAT_MEGABYTES_PER_SEC);
-    let (format, timeout) = (format!("--lbaf={index}"), format!("--timeout={}", (secs * 1000).min(u32::MAX.into())));
-    let arguments = [&["format"][..], settings, &[&format, "--force", &timeout]].concat();
-    job.output_within(secs + ABORT_SECS, "nvme", &arguments)?.success("nvme").map(drop)
 }
 
 pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {

@@ -15,7 +15,7 @@ use rules::{
 };
 
 use super::{
-    arguments::{ALERT, COMPONENT, IMAGE, ORDER, REQUEST, SOURCE},
+    arguments::{ALERT, COMPONENT, IMAGE, ORDER, REQUEST, SOURCE, UPDATE},
     backoff::Backoff,
     journal_entry::{RESTART_DPU, RESTART_HOST},
     remote::{Evidence, PowerWork, Remote, SettingsWork, StorageWork, UefiWork},
@@ -284,6 +284,7 @@ const ACTIONS: &[ActionSpec] = &[
         .seen_by(Evidence::LastReset)
         .stales(&[Dpu::bios_setup]),
     settings("redfish.enable_rshim", Harmless, SettingsWork::EnableRshim),
+    settings("redfish.enable_console", Harmless, SettingsWork::EnableConsole),
     settings("redfish.enable_ipmi_over_lan", Harmless, SettingsWork::EnableIpmi),
     settings("redfish.set_uefi_password", Interrupts, SettingsWork::SetUefiPassword).stales(UEFI_PASSWORD),
     settings("redfish.offer_uefi_password", Interrupts, SettingsWork::OfferUefiPassword).stales(&[
@@ -400,6 +401,7 @@ const ACTIONS: &[ActionSpec] = &[
     rows("db.clear_dpu_reprovision_request", Harmless, Rows::EndDpuReprovision),
     rows("db.clear_host_reprovision_request", Harmless, Rows::ClearRequest(RequestKind::HostReprovision))
         .stales(&[Firmware::rack_upgrade]),
+    rows("db.request_update", Harmless, Rows::RequestUpdate).takes(UPDATE),
     rows("db.clear_decommission_request", Harmless, Rows::BeginDecommissioning),
     rows("db.clear_request", Harmless, Rows::ClearNamedRequest).takes(REQUEST),
 ];

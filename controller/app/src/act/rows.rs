@@ -41,6 +41,8 @@ pub enum Rows {
     BeginReinstallation,
     /// The request of the argument `kind` is done.
     ClearNamedRequest,
+    /// The rules request the update of the argument `kind`, unless somebody has. That is no consent of a tenant.
+    RequestUpdate,
     /// A fact is true from now on.
     Note(FactId),
     /// A fact is false from now on.
@@ -157,13 +159,13 @@ impl Rows {
                     tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
                 }
             }
-            Self::ClearNamedRequest => {
-                let wrong = |_| ActionError::Argument {
-                    action: action.name.to_string(),
-                    argument: "kind",
-                    what: "a kind of request",
-                };
-                tx.remove_request(&host.id, text(action, "kind")?.parse().map_err(wrong)?).await?;
+            Self::ClearNamedRequest => drop(tx.remove_request(&host.id, named_request(action)?).await?),
+            Self::RequestUpdate => {
+                let (kind, arguments) =
+                    (named_request(action)?, [(Request::AUTOMATIC.to_owned(), "true".to_owned())].into());
+                if tx.host_record(&host.id).await?.request(kind).is_none() {
+                    tx.put_request(&host.id, &Request { kind, at: now, author: RULES.to_owned(), arguments }).await?;
+                }
             }
             Self::Note(fact) | Self::Deny(fact) => {
                 let finding = Finding::new(fact, matches!(self, Self::Note(_)), now);
@@ -192,6 +194,12 @@ impl Rows {
         }
         Ok(())
     }
+}
+
+fn named_request(action: &Action) -> Result<RequestKind, ActionError> {
+    let wrong =
+        |_| ActionError::Argument { action: action.name.to_string(), argument: "kind", what: "a kind of request" };
+    text(action, "kind")?.parse().map_err(wrong)
 }
 
 fn forget_logins(tx: &mut Tx, record: &HostRecord) {

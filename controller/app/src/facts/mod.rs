@@ -14,6 +14,8 @@ mod journal;
 mod kinds;
 mod machines;
 mod requests;
+mod sensors;
+mod updates;
 
 use std::{sync::Arc, time::Duration};
 
@@ -90,6 +92,8 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         failure: machines::failure(record),
         validation,
         hardware,
+        sensors: sensors::sensors(record, site),
+        updates: updates::updates(record, site),
         attestation: found.area(),
         firmware: machines::firmware(record, &found),
         decommission: decommission::decommission(record, &found),

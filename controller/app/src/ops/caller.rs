@@ -207,7 +207,7 @@ impl Caller {
     }
 
     /// Refuses a caller whose role lacks a permission. Each operation begins with this.
-    pub(super) fn require(&self, permission: Permission) -> Result<(), OpError> {
+    pub(crate) fn require(&self, permission: Permission) -> Result<(), OpError> {
         if self.role.has(permission) {
             Ok(())
         } else {

@@ -44,9 +44,10 @@ impl Operations {
             tx.put_request(&instance.host, &self.reinstallation(&record, asked(RequestKind::CustomIpxe))?).await?;
             causes.push("reinstallation requested");
         }
-        if request.apply_updates_on_reboot && unapproved_updates(&record).next().is_some() {
-            for (update, _) in unapproved_updates(&record) {
-                let mut update = update.clone();
+        let updates = unapproved_updates(&record, self.queries.switches());
+        if request.apply_updates_on_reboot && !updates.is_empty() {
+            for (mut update, _) in updates {
+                update.arguments.remove(Request::AUTOMATIC);
                 update.arguments.insert("approved".to_owned(), "true".to_owned());
                 tx.put_request(&instance.host, &update).await?;
             }

@@ -34,7 +34,10 @@ pub(super) fn tenant_view(
             tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
             configs_synced: sync(pending.is_none()),
-            pending_updates: unapproved_updates(record).map(|(_, what)| what.to_owned()).collect(),
+            pending_updates: unapproved_updates(record, queries.switches())
+                .into_iter()
+                .map(|(_, what)| what.to_owned())
+                .collect(),
             system_disk: record.system_disk().map(|disk| proto::hardware::Disk {
                 serial: disk.serial,
                 model: disk.model,
@@ -87,10 +90,14 @@ pub(super) fn mask_secrets(config: &mut forge::InstanceConfig) {
 }
 
 /// The updates that wait for the tenant's consent, each with its name for the tenant.
-pub(super) fn unapproved_updates(record: &HostRecord) -> impl Iterator<Item = (&Request, &'static str)> {
+pub(super) fn unapproved_updates(record: &HostRecord, site: &rules::Site) -> Vec<(Request, &'static str)> {
+    let standing = site.firmware_check.then(|| fleet::hardware::Standing::of(record)).flatten().unwrap_or_default();
+    let offer =
+        |kind| Request { kind, at: types::Timestamp::now(), author: "the site".to_owned(), arguments: [].into() };
+    let pending = |kind| record.request(kind).cloned().or_else(|| standing.offers(record, kind).then(|| offer(kind)));
     let updates = [(RequestKind::HostReprovision, "host firmware"), (RequestKind::DpuReprovision, "DPU software")];
-    let requested = updates.into_iter().filter_map(|(kind, what)| Some((record.request(kind)?, what)));
-    requested.filter(|(request, _)| !request.is_approved())
+    let updates = updates.into_iter().filter_map(|(kind, what)| Some((pending(kind)?, what)));
+    updates.filter(|(request, _)| !request.is_approved()).collect()
 }
 
 /// A released instance, from the last entry of its history.

@@ -3,6 +3,7 @@
 
 mod booting;
 mod declared;
+mod health;
 mod links;
 mod locks;
 mod models;

@@ -2,9 +2,11 @@
 
 mod boot;
 mod command;
+mod consoles;
 mod discovery;
 mod dpu_install;
 mod error;
+mod firmware_updates;
 mod interlocks;
 mod management_dhcp;
 mod notifications;
@@ -12,6 +14,7 @@ mod passwords;
 mod replay;
 mod rollout;
 mod sections;
+mod sensors;
 mod syntax;
 mod time_zone;
 mod values;
@@ -30,9 +33,11 @@ use self::error::{MAX_BYTES, read_fault};
 
 pub use boot::{Boot, ServerUrl};
 pub use command::{CommandFault, password_from};
+pub use consoles::ConsoleSettings;
 pub use discovery::Discovery;
 pub use dpu_install::DpuInstall;
 pub use error::ConfigError;
+pub use firmware_updates::FirmwareUpdateSettings;
 pub use interlocks::InterlockSettings;
 pub use management_dhcp::{ManagementDhcp, ManagementSubnet};
 pub use notifications::Notifications;
@@ -43,6 +48,7 @@ pub use sections::{
     Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, Timing, Tls,
     VirtualFunctions,
 };
+pub use sensors::SensorSettings;
 pub use wipe::WipeSettings;
 
 /// Environment variable with the database's URL, for one with a password. It counts before the file's.
@@ -146,6 +152,15 @@ pub struct Config {
     /// How network settings, templates and agents reach the DPUs.
     #[serde(default)]
     pub rollout: RolloutSettings,
+    /// Whether hosts' firmware is compared with the catalogue, and updated without a request.
+    #[serde(default)]
+    pub firmware_updates: FirmwareUpdateSettings,
+    /// How hosts' serial consoles are opened.
+    #[serde(default)]
+    pub consoles: ConsoleSettings,
+    /// How the health of hosts' parts is read from their BMCs.
+    #[serde(default)]
+    pub sensors: SensorSettings,
     /// What the site asks of the wiping of disks.
     #[serde(default)]
     pub wipe: WipeSettings,
@@ -207,6 +222,9 @@ impl Default for Config {
             firmware: Firmware::default(),
             interlocks: InterlockSettings::default(),
             rollout: RolloutSettings::default(),
+            firmware_updates: FirmwareUpdateSettings::default(),
+            consoles: ConsoleSettings::default(),
+            sensors: SensorSettings::default(),
             wipe: WipeSettings::default(),
             replay: ReplayLimits::default(),
             instances: Instances::default(),
@@ -245,6 +263,7 @@ impl Config {
             install.resolve(base);
         }
         config.management_dhcp.iter_mut().for_each(|dhcp| dhcp.resolve_paths(base));
+        config.consoles.directory = base.join(&config.consoles.directory);
         let bmc = &mut config.bmc;
         for command in
             [&mut bmc.uefi_password_command, &mut bmc.new_password_command, &mut bmc.new_uefi_password_command]
@@ -309,8 +328,12 @@ impl Config {
                 return Err(wrong(format!("{name}: {value} is not within 0.01 and 86400 seconds")));
             }
         }
-        if let Some(fault) =
-            config.interlocks.fault().or_else(|| config.rollout.fault()).or_else(|| config.wipe.fault())
+        if let Some(fault) = config
+            .interlocks
+            .fault()
+            .or_else(|| config.rollout.fault())
+            .or_else(|| config.wipe.fault())
+            .or_else(|| config.sensors.fault())
         {
             return Err(wrong(fault));
         }
@@ -353,6 +376,15 @@ impl Config {
             return Err(wrong("site.boot_without_dpus: is set by `boot.hosts_without_dpus`".to_owned()));
         }
         (config.site.boot_without_dpus, config.discovery.boots_without_dpus) = (boots_without_dpus, boots_without_dpus);
+        if config.site.sensors && !config.sensors.enabled {
+            return Err(wrong("site.sensors: is set by `sensors.enabled`".to_owned()));
+        }
+        (config.site.sensors, config.site.consoles) = (config.sensors.enabled, config.consoles.enabled);
+        let checks = config.firmware_updates.check || config.firmware_updates.automatic;
+        if !checks && (config.site.firmware_check || config.site.outdated_firmware_prevents_allocations) {
+            return Err(wrong("site: its switches about firmware need `firmware_updates.check`".to_owned()));
+        }
+        (config.firmware_updates.check, config.site.firmware_check) = (checks, checks);
         let share = config.rules_changed_share;
         if !(0.0..=1.0).contains(&share) {
             return Err(wrong(format!("rules_changed_share: {share} is not a share from 0 to 1")));

@@ -3,6 +3,8 @@
 //! The database has [`StoredHardware`]. The cache has only its [`HardwareSummary`], as a finding.
 
 mod disks;
+mod faults;
+mod firmware;
 mod overview;
 mod stored;
 mod summary;
@@ -10,6 +12,8 @@ mod verdict;
 mod wipe;
 
 pub use disks::{DiskStatus, KnownDisk, KnownDisks, disk_name};
+pub use faults::{KnownFault, KnownFaults, Pass};
+pub use firmware::{Installed, Standing};
 pub use overview::{disk_overview, disk_size, overview};
 pub use stored::{StoredHardware, bill_of_materials};
 pub use summary::HardwareSummary;

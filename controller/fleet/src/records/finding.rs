@@ -78,6 +78,20 @@ impl FindingId {
     pub const NIC_MACS: Self = Self("observed.nic_macs");
     /// The summary of a host's hardware inventory, as JSON text.
     pub const HARDWARE: Self = Self("inventory.summary");
+    /// What a host's BMC says is wrong with its parts, as JSON text.
+    pub const PART_FAULTS: Self = Self("hardware_health.faults");
+    /// A host's BMC could not be read since this finding's time, and why.
+    pub const SENSORS_UNREAD: Self = Self("hardware_health.unread");
+    /// How many hosts in a host's rack have a leak.
+    pub const RACK_LEAKS: Self = Self("hardware_health.rack_leaks");
+    /// How a host's firmware compares with the catalogue, as JSON text.
+    pub const FIRMWARE_STANDING: Self = Self("catalogue.standing");
+    /// The failed updates of a host that an operator has resumed after.
+    pub const FIRMWARE_EXCUSED: Self = Self("catalogue.excused");
+    /// Somebody has opened a host's console or read its tenant's log.
+    pub const CONSOLE_USED: Self = Self("console.used");
+    /// A controller has a session for a host's console at its BMC, or has ended without closing it.
+    pub const CONSOLE_SESSION: Self = Self("console.session");
     /// Secure boot of a host.
     pub const SECURE_BOOT: Self = Self("observed.secure_boot");
     /// What a machine's BMC has shown of which machine it is.

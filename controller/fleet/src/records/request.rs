@@ -71,6 +71,9 @@ impl Request {
     /// The argument of a request `custom_ipxe` that the boot service has to fulfil. Callers cannot send it.
     pub const FOR_BOOT_SERVICE: &str = "boot_service";
 
+    /// The argument of an update that the rules have requested. Callers cannot send it.
+    pub const AUTOMATIC: &str = "automatic";
+
     /// The value of an argument.
     #[must_use]
     pub fn argument(&self, name: &str) -> Option<&str> {

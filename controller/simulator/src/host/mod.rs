@@ -8,6 +8,7 @@ mod hardware;
 mod identity;
 mod moved;
 mod new_firmware;
+mod parts;
 mod profile;
 mod relayed;
 mod serve;

@@ -13,6 +13,7 @@ use super::{
     addresses::parse_address,
     api_tokens::token_to_proto,
     canary::canary_to_proto,
+    console::{self, ConsoleStream},
     discover::DiscoveryStream,
     extension_services::service_to_proto,
     follow::WorkStream,
@@ -124,6 +125,46 @@ impl Site for SiteService {
     async fn list_wipes(&self, request: Request<site::ListWipesRequest>) -> SiteResult<site::Wipes> {
         let (caller, request) = split(request);
         respond(self.ops.wipe_records(&caller, &request).await.map(wipes_to_proto))
+    }
+
+    async fn open_host_console(&self, request: Request<site::OpenHostConsoleRequest>) -> SiteResult<ConsoleStream> {
+        let (admission, (caller, request)) = (Admission::of(&request), split(request));
+        let viewer = self.consoles()?.open_host(&caller, &request).await;
+        respond(viewer.map(|viewer| console::stream(viewer, admission, self.stop.clone())))
+    }
+
+    async fn open_instance_console(&self, request: Request<site::InstanceConsoleRequest>) -> SiteResult<ConsoleStream> {
+        let (admission, (caller, request)) = (Admission::of(&request), split(request));
+        let viewer = self.consoles()?.open_instance(&caller, &request.instance_id).await;
+        respond(viewer.map(|viewer| console::stream(viewer, admission, self.stop.clone())))
+    }
+
+    async fn write_console(&self, request: Request<site::WriteConsoleRequest>) -> SiteResult<()> {
+        let (caller, request) = split(request);
+        respond(self.consoles()?.write(&caller, request).await)
+    }
+
+    async fn get_host_console_log(&self, request: Request<site::HostRef>) -> SiteResult<site::ConsoleLog> {
+        let (caller, request) = split(request);
+        respond(self.ops.host_console_log(&caller, &request.host).await)
+    }
+
+    async fn read_instance_console_log(
+        &self,
+        request: Request<site::InstanceConsoleRequest>,
+    ) -> SiteResult<site::ConsoleLog> {
+        let (caller, request) = split(request);
+        respond(self.consoles()?.instance_log(&caller, &request.instance_id).await)
+    }
+
+    async fn get_host_sensors(&self, request: Request<site::HostRef>) -> SiteResult<site::HostSensors> {
+        let (caller, request) = split(request);
+        respond(self.sensors()?.sensors(&caller, &request.host).await)
+    }
+
+    async fn get_host_bmc_log(&self, request: Request<site::HostRef>) -> SiteResult<site::BmcLog> {
+        let (caller, request) = split(request);
+        respond(self.sensors()?.log(&caller, &request.host).await)
     }
 
     async fn get_image_log(&self, request: Request<site::HostRef>) -> SiteResult<site::ImageLog> {
@@ -482,6 +523,18 @@ impl Site for SiteService {
 
     async fn list_address_page(&self, request: Request<site::AddressPageRequest>) -> SiteResult<site::AddressPage> {
         respond(self.address_page(request.get_ref()).await)
+    }
+
+    async fn list_firmware(&self, request: Request<site::ListFirmwareRequest>) -> SiteResult<site::FirmwareVersions> {
+        respond(self.ops.firmware_versions(&split(request).0).await)
+    }
+
+    async fn resume_firmware_updates(
+        &self,
+        request: Request<site::ResumeFirmwareUpdatesRequest>,
+    ) -> SiteResult<site::ResumedFirmwareUpdates> {
+        let (caller, request) = split(request);
+        respond(self.ops.resume_firmware_updates(&caller, &request).await)
     }
 
     async fn list_drivers(&self, _: Request<site::ListDriversRequest>) -> SiteResult<site::ListDriversResponse> {

@@ -4,6 +4,7 @@ mod addresses;
 mod api_tokens;
 mod bmcs;
 mod canary;
+mod console;
 mod discover;
 mod dpus;
 mod drivers;

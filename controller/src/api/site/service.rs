@@ -9,6 +9,7 @@ use app::{
     ops::Operations,
     reconcile::BmcQuery,
     rule_packs::{DecisionLog, RuleQueries},
+    sensors::SensorQuery,
 };
 use fleet::network::SiteNetwork;
 use store::{DirtyHosts, Store};
@@ -44,6 +45,10 @@ pub struct SiteService {
     pub(super) bmc_query: Option<BmcQuery>,
     /// `None` if this controller does not call BMCs.
     pub(super) explorer: Option<Explorer>,
+    /// `None` if this controller does not call BMCs.
+    sensors: Option<SensorQuery>,
+    /// Likewise.
+    consoles: Option<app::consoles::Consoles>,
     /// Whether DPUs can get certificates from this controller.
     pub(super) signs_certificates: bool,
     /// `None` if this controller serves no web page.
@@ -88,6 +93,8 @@ impl SiteService {
             watchers,
             bmc_query: None,
             explorer: None,
+            sensors: None,
+            consoles: None,
             signs_certificates: false,
             page: None,
             decisions: None,
@@ -101,6 +108,26 @@ impl SiteService {
     #[must_use]
     pub fn asking(self, bmc_query: BmcQuery) -> Self {
         Self { bmc_query: Some(bmc_query), ..self }
+    }
+
+    /// Also reads hosts' sensors and their BMCs' logs when operators request it.
+    #[must_use]
+    pub fn reading_sensors(self, sensors: SensorQuery) -> Self {
+        Self { sensors: Some(sensors), ..self }
+    }
+
+    pub(super) fn sensors(&self) -> Result<&SensorQuery, tonic::Status> {
+        self.sensors.as_ref().ok_or_else(|| tonic::Status::unavailable("this controller does not call BMCs"))
+    }
+
+    /// Also opens these consoles.
+    #[must_use]
+    pub fn with_consoles(self, consoles: app::consoles::Consoles) -> Self {
+        Self { consoles: Some(consoles), ..self }
+    }
+
+    pub(super) fn consoles(&self) -> Result<&app::consoles::Consoles, tonic::Status> {
+        self.consoles.as_ref().ok_or_else(|| tonic::Status::unavailable("this controller does not call BMCs"))
     }
 
     /// Also discovers hosts when operators request it.

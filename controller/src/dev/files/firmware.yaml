@@ -1,12 +1,12 @@
-# The simulated hosts have UEFI 2.1.5. `sitectl host request HOST host_reprovision` updates one.
+# The simulated hosts begin with UEFI 2.1.5.
 directory: firmware
 hosts:
   - vendor: dell
     components:
       - {component: bmc, version: any}
       - component: uefi
-        version: 2.7.5
+        version: VERSION
         files:
-          - {name: uefi-2.7.5.bin, sha256: SHA256}
+          - {name: uefi-VERSION.bin, sha256: SHA256}
 dpus:
   - versions: {bmc: BF-24.10-17}

@@ -5,6 +5,7 @@ mod certificates;
 mod dpus;
 mod drivers;
 mod events;
+mod firmware;
 mod fleet;
 mod host;
 mod hosts;
@@ -56,6 +57,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn
         ("events", "") => Box::new(events::load(sources, filters).await?),
         ("certificates", "") => Box::new(certificates::load(sources, filters).await?),
         ("rollout", "") => Box::new(rollout::load(sources).await?),
+        ("firmware", "") => Box::new(firmware::load(sources).await?),
         ("drivers", "") => Box::new(drivers::load(sources).await?),
         _ => return Err(Status::not_found("There is no such page.")),
     };

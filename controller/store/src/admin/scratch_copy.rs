@@ -16,10 +16,11 @@ use crate::{
 };
 
 /// Tables that a start does not read, and that can be large; and that of migrations, which the copy writes itself.
-const SKIPPED: [&str; 9] = [
+const SKIPPED: [&str; 10] = [
     "_sqlx_migrations",
     "acts",
     "change_log",
+    "console_logs",
     "decision_batches",
     "history",
     "host_hardware",

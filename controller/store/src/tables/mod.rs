@@ -7,6 +7,7 @@ mod audit_events;
 mod bmc_keys;
 mod cached;
 mod canaries;
+mod console_logs;
 mod decision_batches;
 mod dpus;
 mod enrolment_tokens;

@@ -16,7 +16,10 @@ use crate::support::{Database, ManagedSite, TENANT, allocation, eventually, host
 
 const CLEANING: &str = "WaitingForCleanup/HostCleanup";
 
-on_each_database!(records_name_the_tenant_and_outlive_the_host);
+on_each_database!(
+    records_name_the_tenant_and_outlive_the_host,
+    a_wipes_progress_shows_with_its_order_and_the_log_is_bounded
+);
 
 async fn report(site: &ManagedSite, disks: &[&str]) -> Result<(), Status> {
     site.forge.discover_machine(Request::new(inventory(1, disks, 8))).await.map(drop)
@@ -245,8 +248,6 @@ async fn a_record_names_the_refused_methods_and_the_site_says_which_are_enough()
     );
     assert!(clean(&site, None).await.contains("names no methods"));
 }
-
-on_each_database!(a_wipes_progress_shows_with_its_order_and_the_log_is_bounded);
 
 async fn a_wipes_progress_shows_with_its_order_and_the_log_is_bounded(database: &Database) {
     let site = ManagedSite::ready(database).await;

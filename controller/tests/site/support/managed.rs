@@ -96,7 +96,7 @@ pub(crate) fn bmc_at(url: &str) -> Bmc {
 }
 
 /// How the controller reaches a BMC that tells whose it is.
-pub(super) fn vendor_at(url: &str) -> Bmc {
+pub(crate) fn vendor_at(url: &str) -> Bmc {
     Bmc { url: url.into(), username: BMC_USER.into(), password: BMC_PASSWORD.into(), ..Bmc::default() }
 }
 
@@ -119,7 +119,7 @@ impl ManagedSite {
     }
 
     /// These hosts, as they are, with the shipped rules. Power needs no time to drain.
-    pub(super) async fn of_hosts(new: &[NewHost], vendors: Vec<VendorBmc>) -> Self {
+    pub(crate) async fn of_hosts(new: &[NewHost], vendors: Vec<VendorBmc>) -> Self {
         let database = Database::sqlite();
         let store = open(&database).await;
         super::add(&store, &site_network(), new).await;

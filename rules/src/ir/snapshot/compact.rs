@@ -46,6 +46,8 @@ impl Serialize for CompactSnapshot<'_> {
             decommission => decommission.compact(),
             credentials => credentials.compact(),
             hardware => hardware.compact(),
+            sensors => sensors.compact(),
+            updates => updates.compact(),
             health => health,
             site => site.compact(),
         }

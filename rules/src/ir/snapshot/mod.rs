@@ -19,7 +19,9 @@ mod instance;
 pub(crate) mod predicate;
 mod reported;
 mod requests;
+mod sensors;
 mod state;
+mod updates;
 mod values;
 
 use serde::{Deserialize, Serialize};
@@ -40,8 +42,10 @@ pub use host::{Answer, Host};
 pub use instance::Instance;
 pub use reported::Reported;
 pub use requests::{Failure, HardwareHealth, MaintenanceOperation, Requests, Site};
+pub use sensors::Sensors;
 pub use state::{ActionRecord, ActionStatus, State};
 pub use types::{HealthAlert, HealthReport, HealthSuccess};
+pub use updates::Updates;
 pub use values::Micros;
 
 /// Everything that rules can see of one host.
@@ -78,6 +82,10 @@ pub struct Snapshot {
     pub credentials: Credentials,
     /// The host's hardware inventory.
     pub hardware: Hardware,
+    /// What its BMC says is wrong with its parts.
+    pub sensors: Sensors,
+    /// How its firmware compares with the catalogue.
+    pub updates: Updates,
     /// Stored health reports.
     pub health: HostHealth,
     /// Settings of the site.
@@ -90,7 +98,7 @@ pub fn fact_dictionary() -> Vec<&'static Fact> {
     AREAS.iter().flat_map(|facts| facts.iter()).collect()
 }
 
-pub(crate) const AREAS: [&[Fact]; 14] = [
+pub(crate) const AREAS: [&[Fact]; 16] = [
     State::FACTS,
     Host::FACTS,
     Bmc::FACTS,
@@ -104,6 +112,8 @@ pub(crate) const AREAS: [&[Fact]; 14] = [
     Decommission::FACTS,
     Credentials::FACTS,
     Hardware::FACTS,
+    Sensors::FACTS,
+    Updates::FACTS,
     Site::FACTS,
 ];
 

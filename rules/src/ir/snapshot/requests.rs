@@ -119,6 +119,14 @@ area! {
             scout_timeout_prevents_allocations: bool,
             /// A superseded agent keeps tenants off the host.
             stale_agent_prevents_allocations: bool,
+            /// The controller reads the health of hosts' parts from their BMCs, which `sensors.enabled` turns on.
+            sensors: bool,
+            /// Hosts' firmware is compared with the catalogue, which `firmware_updates.check` turns on.
+            firmware_check: bool,
+            /// Outdated firmware keeps tenants off the host, and so does firmware that has not been read since a release.
+            outdated_firmware_prevents_allocations: bool,
+            /// The controller opens hosts' serial consoles, which `consoles.enabled` turns on.
+            consoles: bool,
             /// What reports of hardware health monitors mean.
             hardware_health: Reported<HardwareHealth>,
         [Record]

@@ -178,6 +178,7 @@ pub(crate) struct Declarations {
     pub(crate) tenant_views: Vec<Named<TenantViewDecl>>,
     pub(crate) scout_tasks: Vec<Named<GuardDecl>>,
     pub(crate) boots: Vec<Named<GuardDecl>>,
+    pub(crate) consoles: Vec<Named<GuardDecl>>,
     pub(crate) causes: Vec<Use>,
     pub(crate) actions: Vec<Named<Signature>>,
     pub(crate) impacts: BTreeMap<Arc<str>, Impact>,

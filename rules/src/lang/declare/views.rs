@@ -1,4 +1,4 @@
-//! Declares `tenant_sees`, `scout_task`, `boots`, `classification(…).prevents` and `judged_by`.
+//! Declares `tenant_sees`, `scout_task`, `boots`, `console`, `classification(…).prevents` and `judged_by`.
 
 use rhai::{Engine, EvalAltResult, FnPtr, ImmutableString, NativeCallContext};
 
@@ -38,6 +38,12 @@ pub(super) fn register(collector: &Collector, engine: &mut Engine) {
     engine.register_fn("boots", move |ctx: NativeCallContext, target: &str, closure: FnPtr| {
         let line = Named { name: target.into(), place: call_place(&ctx), value: guard(&ctx, closure) };
         to.lock().reserve()?.boots.push(line);
+        Ok::<_, Box<EvalAltResult>>(())
+    });
+    let to = collector.clone();
+    engine.register_fn("console", move |ctx: NativeCallContext, what: &str, closure: FnPtr| {
+        let line = Named { name: what.into(), place: call_place(&ctx), value: guard(&ctx, closure) };
+        to.lock().reserve()?.consoles.push(line);
         Ok::<_, Box<EvalAltResult>>(())
     });
     engine.register_type_with_name::<ClassificationChain>("classification");

@@ -1,4 +1,4 @@
-//! Resolves `tenant_sees`, `scout_task`, `boots`, and what alerts prevent.
+//! Resolves `tenant_sees`, `scout_task`, `boots`, `console`, and what alerts prevent.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use super::resolver::Resolver;
 use crate::{
     ir::{
         diagnostic::Place,
-        view::{BootTarget, BootView, Prevented, ScoutTask, ScoutView, TenantState, TenantView, Views},
+        view::{BootTarget, BootView, ConsoleUse, Prevented, ScoutTask, ScoutView, TenantState, TenantView, Views},
     },
     lang::declare::Declarations,
 };
@@ -37,7 +37,20 @@ impl Resolver<'_> {
                 prevents.extend(known.map(|known| (known, classification.name.clone())));
             }
         }
-        Views { tenant, scout, boots: self.boots(declarations), prevents, judged_by: self.judged_by(declarations) }
+        let mut consoles = Vec::new();
+        for decl in &declarations.consoles {
+            let what = ("unknown-console-use", "use of a console");
+            let used = self.one_of(ConsoleUse::ALL, ConsoleUse::name, what, &decl.name, &decl.place);
+            consoles.extend(used.zip(self.host_guard(&decl.value)));
+        }
+        Views {
+            tenant,
+            scout,
+            boots: self.boots(declarations),
+            consoles,
+            prevents,
+            judged_by: self.judged_by(declarations),
+        }
     }
 
     fn boots(&mut self, declarations: &Declarations) -> Vec<BootView> {

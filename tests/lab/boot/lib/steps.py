@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from . import images, machine, site
+from . import console, images, machine, site
 from .doings import (
     ADDRESS,
     MARK,
@@ -26,12 +26,14 @@ from .watch import Watch
 
 SERVED = Path("www/debian.qcow2")
 BOOTS_BEFORE_RELEASE = Path("boots")
+TYPED = "typed-by-acme"
 
 
 def new_site(watch: Watch) -> None:
     """a new site without hosts, and a machine with old data on its drives"""
     site.wire()
     machine.create()
+    console.start_bmc()
     site.create()
     start_controller(watch)
     check(machine.is_on_a_drive(machine.OLD_DATA), "the drives' files hold old data")
@@ -117,11 +119,18 @@ def login(watch: Watch) -> None:
 
 
 def restart(watch: Watch) -> None:
-    """a restart keeps the tenant's system"""
+    """a restart keeps the tenant's system, and the tenant watches it on the console"""
     boot_id = ssh("cat /proc/sys/kernel/random/boot_id")
     before = run(OUTSIDE, boot_id)
-    show(SERVICES, "sitectl instance reboot web")
-    watch.until("the system has booted again", lambda: attempt(OUTSIDE, boot_id).stdout not in ("", before))
+    with console.attached("web") as type_in:
+        watch.until("the console is open", lambda: "the console is open" in console.seen())
+        show(SERVICES, "sitectl instance reboot web")
+        watch.until("the system has booted again", lambda: attempt(OUTSIDE, boot_id).stdout not in ("", before))
+        watch.until("the console shows iPXE, and then a login", lambda: "login:" in console.seen().partition("iPXE")[2])
+        type_in(f"{TYPED}\r")
+        watch.until("it asks for the password", lambda: "Password" in console.seen().partition(TYPED)[2])
+    say("the tenant has seen iPXE and the login, and has typed a name")
+    watch.until("that is recorded", lambda: TYPED in run(SERVICES, "sitectl instance console web --log"))
     check(show(OUTSIDE, ssh("cat mark")).strip() == MARK.read_text(), "the mark is still there")
 
 
@@ -190,6 +199,10 @@ def second(watch: Watch) -> None:
     check("Permission denied" in attempt(OUTSIDE, ssh("true")).stderr, "the first tenant's key is refused")
     entries = run(OUTSIDE, ssh("cat /sys/firmware/efi/efivars/Boot0* | tr -cd a-zA-Z", key="other-key"))
     check("Rackgate" in entries and "firsttenant" not in entries, "the first tenant's boot entry is gone")
+    own, sites = (run(SERVICES, f"sitectl {whose} --log") for whose in ("instance console db", f"host console {HOST}"))
+    check("Cloud-init" in own and "wiped by" not in own, "its console's log has its own boot, and not the site's wipe")
+    check("wiped by" in sites, "the site's log has that")
+    check(TYPED not in own + sites, "neither has what the first tenant has typed")
 
 
 def outage(watch: Watch) -> None:

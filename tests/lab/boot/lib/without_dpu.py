@@ -5,7 +5,7 @@ import os
 from collections.abc import Callable
 from pathlib import Path
 
-from . import images, machine, site, steps
+from . import console, images, machine, site, steps
 from .doings import MARK, check_last_cycle, digest, instance_state, ssh, start_controller, wait_until_free, wipes
 from .machine import FACTS
 from .shell import Daemon, attempt, check, run, show
@@ -38,6 +38,7 @@ def new_site(watch: Watch) -> None:
         f"ip address add {GATEWAY}/24 dev flat",
     )
     machine.create(port="flat")
+    console.start_bmc()
     KEA_FILES.mkdir()
     socket = {"socket-type": "unix", "socket-name": f"{KEA_FILES}/socket"}
     own = {"Dhcp4": {"control-socket": socket, "lease-database": {"type": "memfile", "persist": False}}}

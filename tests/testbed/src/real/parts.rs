@@ -35,6 +35,10 @@ pub enum Part {
     ApiClients,
     /// `ansible` and `ansible-inventory`.
     Ansible,
+    /// `ipmitool`, and `ipmi_sim` as a BMC.
+    Ipmi,
+    /// `ssh` and `sshd`.
+    Ssh,
 }
 
 impl Part {
@@ -54,6 +58,8 @@ impl Part {
             Self::RedfishValidator => "the Python package redfish-service-validator",
             Self::ApiClients => "the Python packages openapi-python-client and schemathesis",
             Self::Ansible => "the Debian package ansible-core",
+            Self::Ipmi => "the Debian packages ipmitool and openipmi",
+            Self::Ssh => "the Debian packages openssh-client and openssh-server",
         }
     }
 
@@ -72,6 +78,8 @@ impl Part {
             Self::RedfishValidator => validator_program().is_file(),
             Self::ApiClients => api_client_program("schemathesis").is_file(),
             Self::Ansible => program("ansible-inventory").is_some(),
+            Self::Ipmi => program("ipmitool").is_some() && program("ipmi_sim").is_some(),
+            Self::Ssh => program("ssh").is_some() && program("sshd").is_some(),
         }
     }
 }

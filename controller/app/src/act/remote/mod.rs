@@ -208,6 +208,7 @@ impl Remote {
                 SettingsWork::ResetBios
                 | SettingsWork::SecureBoot(_)
                 | SettingsWork::BootOnceUefiHttp
+                | SettingsWork::EnableConsole
                 | SettingsWork::EnableIpmi,
             )
             | Self::NewPasswords => LockdownEffect::Opens,

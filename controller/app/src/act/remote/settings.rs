@@ -43,6 +43,8 @@ pub enum SettingsWork {
     ConfirmNoUefiPassword,
     /// IPMI over LAN.
     EnableIpmi,
+    /// The same if the machine's serial console needs it.
+    EnableConsole,
     /// The BMC's access to the DPU over rshim.
     EnableRshim,
 }
@@ -66,6 +68,8 @@ impl SettingsWork {
             Self::Lockdown(on) => bmc.set_lockdown(target.bmc, on).await?,
             Self::ConfirmUefiPassword => bmc.confirm_uefi_password(target.bmc).await?,
             Self::EnableIpmi => bmc.enable_ipmi(target.bmc).await?,
+            Self::EnableConsole if bmc.console(target.bmc).await?.protocol == bmc::ConsoleProtocol::Ssh => {}
+            Self::EnableConsole => bmc.enable_ipmi(target.bmc).await?,
             Self::EnableRshim => bmc.enable_rshim(target.bmc).await?,
             // Every call replaces a default password first.
             Self::RestoreLogin => drop(bmc.system(target.bmc).await?),

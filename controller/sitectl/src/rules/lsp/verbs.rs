@@ -31,6 +31,7 @@ pub(super) const ALONE: Vocabulary = &[
     ("no_sla_while(|h| …)", "Suspends time limits."),
     ("tenant_sees(\"Word\", |h| …)", "The status that a tenant sees, from the first line that holds."),
     ("scout_task(\"clean\", |h| …)", "The work of the discovery image, from the first line that holds."),
+    ("console(\"recorded\", |h| …)", "When the serial console is recorded, or open to its `tenant`."),
     ("boots(\"discovery\", |h| …)", "What a host boots from the boot service, from the first line that holds."),
     ("seconds(30)", "A time."),
     ("minutes(30)", "A time."),

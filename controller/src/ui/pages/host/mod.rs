@@ -3,6 +3,7 @@
 mod boots;
 mod commands;
 mod dpus;
+mod faults;
 mod hardware;
 mod machine;
 mod timeline;
@@ -57,6 +58,12 @@ pub(super) struct HostPage {
     timeline: Vec<timeline::Entry>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     wipes: Vec<Wipe>,
+    /// The last lines that were recorded while no tenant had it.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    console: String,
+    /// `None` if the site does not read sensors.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    parts: Option<faults::PartFaults>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     cycles: Vec<proto::site::Cycle>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -112,6 +119,8 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         timeline: timeline::entries(&summary, history.into_inner(), actions, &detail.alerts, &rules, now),
         commands: commands::suggestions(&record, &detail, trouble),
         wipes,
+        console: console_tail(sources, &record).await?,
+        parts: sources.packs.switches().sensors.then(|| faults::PartFaults::of(&record)),
         cycles,
         image_log,
         summary,
@@ -162,6 +171,8 @@ impl View for HostPage {
                     }
                 }
             }
+            div { @if let Some(parts) = &self.parts { (parts.html(&self.summary.name, now)) } }
+            div { @if !self.console.is_empty() { section id="console" { h2 { "Console" } pre { (self.console) } } } }
             section { h2 { "Rule evaluation" } (why::html(&self.explanation, &self.rule_texts)) }
             div.columns { @for dpu in &self.dpus { (dpu.html(now)) } }
             div { @if let Some(found) = &self.detail.hardware { (hardware::html(found, &self.wipes, now)) } }
@@ -247,4 +258,17 @@ fn alert(alert: &Alert, now: Timestamp) -> Markup {
         }
         td { (clipped(&alert.source, 80)) }
     }
+}
+
+async fn console_tail(sources: &PageSources, record: &fleet::HostRecord) -> Result<String, tonic::Status> {
+    const LINES: usize = 40;
+    const LINE_LENGTH: usize = 200;
+    if !sources.packs.switches().consoles {
+        return Ok(String::new());
+    }
+    let request = tonic::Request::new(proto::site::HostRef { host: record.host.id.to_string() });
+    let text = sources.site.get_host_console_log(request).await?.into_inner().text;
+    let lines: Vec<String> =
+        text.lines().rev().take(LINES).map(|line| line.chars().take(LINE_LENGTH).collect()).collect();
+    Ok(Vec::from_iter(lines.into_iter().rev()).join("\n"))
 }

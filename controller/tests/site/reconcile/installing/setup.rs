@@ -197,9 +197,12 @@ async fn any_host_for_an_image_is_one_with_usual_sectors_while_there_is_one() {
     let detail = site.operators.get_host(Request::new(site::HostRef { host: "host-1".into() })).await.unwrap();
     let overview = fleet::hardware::overview(&detail.into_inner().hardware.unwrap());
     assert!(overview.iter().any(|(_, value)| value.contains("only images that are made for 4096")), "{overview:?}");
-    let request = forge::InstanceAllocationRequest { machine_id: None, ..request_for(&site, good_image()).await };
+    let request = forge::InstanceAllocationRequest {
+        machine_id: Some(proto::common::MachineId { id: proto::ANY_HOST.into() }),
+        ..request_for(&site, good_image()).await
+    };
     for n in [2, 1] {
-        let instance = site.operators.allocate_any_host(Request::new(request.clone())).await.unwrap().into_inner();
+        let instance = site.allocate(request.clone()).await.unwrap();
         assert_eq!(instance.machine_id.unwrap().id, host(n).as_str());
     }
 }

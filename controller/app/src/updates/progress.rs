@@ -1,0 +1,89 @@
+//! What each host has tried, failed and reached, and what that means for an update. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fleet::{
+    HostRecord,
+    hardware::{Installed, Standing},
+};
+use rules::UploadStatus;
+
+/// The state in which the shipped rules wait after a failed update of a host.
+const FAILED: &str = "HostReprovision/FailedFirmwareUpgrade";
+
+fn outdated(standing: &Standing) -> BTreeSet<String> {
+    standing.outdated().map(Installed::update).collect()
+}
+
+/// Takes in what a host's BMCs show while it rests. An update that has ended without its version has failed.
+pub(super) fn after_survey(standing: &mut Standing, installed: Vec<Installed>) {
+    let before = outdated(standing);
+    standing.installed = installed;
+    let (now, all): (_, BTreeSet<_>) = (outdated(standing), standing.installed.iter().map(Installed::update).collect());
+    standing.reached = &(&(&standing.reached | &before) & &all) - &now;
+    standing.failed = &(&standing.failed | &std::mem::take(&mut standing.tried)) & &now;
+}
+
+/// Takes in a host's state.
+pub(super) fn follow(standing: &mut Standing, record: &HostRecord) {
+    let is_begun = |one: &&Installed| {
+        let top = if one.of_dpu { "DPUReprovision" } else { "HostReprovision" };
+        record.life.state.as_str().split('/').any(|part| part == top)
+    };
+    let begun: Vec<_> = standing.outdated().filter(is_begun).map(Installed::update).collect();
+    let upload = record.finding(&record.host.id, rules::Firmware::upload);
+    let is_refused = upload.is_some_and(|found| {
+        found.value == UploadStatus::Failed.as_str() && found.at.micros() > standing.read_at && !begun.is_empty()
+    });
+    standing.tried.extend(begun);
+    if is_refused || record.life.state.as_str() == FAILED || record.life.failure.is_some() {
+        standing.failed.extend(standing.tried.iter().cloned());
+    }
+}
+
+/// How far the site is with each update.
+#[derive(Debug, Default)]
+pub(super) struct Progress {
+    /// A host has got it.
+    pub(super) proven: BTreeSet<String>,
+    /// The names of the hosts whose failures stop it.
+    pub(super) stopped: BTreeMap<String, Vec<String>>,
+}
+
+impl Progress {
+    pub(super) fn add(&mut self, record: &HostRecord, standing: &Standing) {
+        self.proven.extend(standing.reached.iter().cloned());
+        if !standing.failed.is_empty() {
+            for update in &standing.failed - &Standing::excused(record) {
+                self.stopped.entry(update).or_default().push(record.host.name.clone());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn uefi(wanted: &str, is_outdated: bool) -> Vec<Installed> {
+        let mut one = Installed::default();
+        (one.model, one.component, one.wanted, one.is_outdated) =
+            ("m".into(), "uefi".into(), wanted.into(), is_outdated);
+        vec![one]
+    }
+
+    #[test]
+    fn only_a_host_that_was_outdated_proves_a_version_and_one_that_still_is_after_its_try_has_failed() {
+        let (mut standing, update) = (Standing::default(), BTreeSet::from(["m uefi 2".to_owned()]));
+        after_survey(&mut standing, uefi("2", false));
+        assert!(standing.reached.is_empty());
+        after_survey(&mut standing, uefi("2", true));
+        standing.tried = update.clone();
+        after_survey(&mut standing, uefi("2", true));
+        assert_eq!((&standing.failed, standing.tried.len()), (&update, 0));
+        after_survey(&mut standing, uefi("2", false));
+        assert_eq!((&standing.reached, standing.failed.len()), (&update, 0));
+        after_survey(&mut standing, uefi("3", true));
+        assert!(standing.reached.is_empty() && standing.failed.is_empty());
+    }
+}

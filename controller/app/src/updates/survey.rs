@@ -1,0 +1,108 @@
+//! Reads the versions that the catalogue names from a host's BMCs.
+
+use bmc::{Access, BmcClient, BmcError, Class};
+use fleet::{HostRecord, hardware::Installed};
+
+use crate::firmware::{Catalogue, UpdateMethod};
+
+const MAX_TEXT_LENGTH: usize = 80;
+const IMAGE: &str = "image";
+
+/// What one host has.
+#[derive(Debug, Default)]
+pub(super) struct Survey {
+    pub(super) installed: Vec<Installed>,
+    /// What the catalogue does not cover, or the BMCs do not list.
+    pub(super) faults: Vec<String>,
+}
+
+fn short(text: &str) -> String {
+    types::one_line(text.trim()).chars().take(MAX_TEXT_LENGTH).collect()
+}
+
+fn installed(model: &str, component: &str, version: &str, wanted: &str) -> Installed {
+    let mut one = Installed::default();
+    (one.model, one.component, one.version, one.wanted) =
+        (short(model), short(component), short(version), short(wanted));
+    one
+}
+
+impl Survey {
+    /// Fails if a BMC does not answer.
+    pub(super) async fn of(
+        bmc: &dyn BmcClient,
+        record: &HostRecord,
+        catalogue: &Catalogue,
+        dpu_image: Option<&str>,
+    ) -> Result<Self, BmcError> {
+        let mut survey = Self::default();
+        if !catalogue.hosts.is_empty() && !record.host.bmc.url.is_empty() {
+            survey.host(bmc, &record.host.bmc, catalogue).await?;
+        }
+        for dpu in record.dpus.iter().filter(|dpu| !dpu.bmc.url.is_empty()) {
+            if !catalogue.dpus.is_empty() || dpu_image.is_some() {
+                survey.dpu(bmc, &dpu.bmc, catalogue, dpu_image).await?;
+            }
+        }
+        survey.installed.sort();
+        survey.installed.dedup();
+        Ok(survey)
+    }
+
+    async fn host(&mut self, bmc: &dyn BmcClient, access: &Access, catalogue: &Catalogue) -> Result<(), BmcError> {
+        let read = bmc.model(access).await?;
+        let model = format!("{} {}", read.class.name(), read.name);
+        let Some(entry) = catalogue.host(read.class, &read.name) else {
+            self.faults.push(format!("the catalogue has no entry for {}", short(&model)));
+            return Ok(());
+        };
+        let reported = bmc.firmware(access, &entry.inventory()).await?;
+        for component in &entry.components {
+            let older = match component.older(&reported) {
+                Ok(older) => older,
+                Err(fault) => {
+                    self.faults.push(fault.to_string());
+                    continue;
+                }
+            };
+            let first = reported.iter().find(|member| bmc::fits(&component.inventory, &member.id));
+            let version = older.or(first.map(|member| member.version.as_str())).unwrap_or_default();
+            let mut one = installed(&model, &component.name, version, &component.version);
+            (one.is_outdated, one.by_hand) = (older.is_some(), component.method == UpdateMethod::Manual);
+            self.installed.push(one);
+        }
+        Ok(())
+    }
+
+    async fn dpu(
+        &mut self,
+        bmc: &dyn BmcClient,
+        access: &Access,
+        catalogue: &Catalogue,
+        image: Option<&str>,
+    ) -> Result<(), BmcError> {
+        let name = bmc.model(access).await?.name;
+        let (entry, model) = (catalogue.dpu(&name), format!("dpu {name}"));
+        let wanted =
+            entry.iter().flat_map(|entry| &entry.versions).map(|(name, wanted)| (name.as_str(), wanted.as_str()));
+        let wanted: Vec<_> = wanted.chain(image.map(|wanted| (IMAGE, wanted))).collect();
+        for (component, wanted) in wanted {
+            let version = match (component, bmc::inventory_of(Class::BlueField, component)) {
+                ("bmc", _) => bmc.firmware_version(access).await?,
+                (IMAGE, _) | (_, None) => bmc.image_version(access).await?,
+                (_, Some(pattern)) => bmc.firmware(access, &[pattern.to_owned()]).await?.pop().map(|one| one.version),
+            };
+            let Some(version) = version.filter(|version| !version.is_empty()) else {
+                self.faults.push(format!("a DPU's BMC does not tell the version of `{component}`"));
+                continue;
+            };
+            let mut one = installed(&model, component, &version, wanted);
+            one.of_dpu = true;
+            one.is_outdated = if component == IMAGE { !version.contains(wanted) } else { version != wanted };
+            one.by_hand =
+                matches!(component, "bmc" | "cec") && entry.is_none_or(|entry| entry.file(component).is_none());
+            self.installed.push(one);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,167 @@
+//! What is wrong with a machine, from its parts. Pure.
+
+use super::part::{Health, Part, PartKind};
+
+/// How rules tell faults apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FaultClass {
+    /// A working detector has found coolant.
+    Leak,
+    /// The BMC calls a part critical.
+    Critical,
+    /// It warns of a part.
+    Warning,
+    /// A chassis is or was open.
+    Intrusion,
+    /// A leak detector is out of order, or a sensor is called bad and has no reading.
+    Broken,
+}
+
+impl FaultClass {
+    /// All, the gravest first.
+    pub const ALL: [Self; 5] = [Self::Leak, Self::Critical, Self::Warning, Self::Intrusion, Self::Broken];
+
+    /// In lower case.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Leak => "leak",
+            Self::Critical => "critical",
+            Self::Warning => "warning",
+            Self::Intrusion => "intrusion",
+            Self::Broken => "broken",
+        }
+    }
+}
+
+/// One thing that is wrong.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+#[non_exhaustive]
+pub struct Fault {
+    /// Its class.
+    pub class: FaultClass,
+    /// The kind and name of its part, such as `drive Disk.Bay.0`.
+    pub part: String,
+    /// The part's resource.
+    pub path: String,
+    /// The BMC's reason; empty if it gives none.
+    pub message: String,
+}
+
+impl Fault {
+    /// Whether a quick pass finds and clears it.
+    #[must_use]
+    pub fn is_of_leak_detector(&self) -> bool {
+        self.part.split(' ').next() == Some(PartKind::LeakDetector.name())
+    }
+}
+
+/// The faults that these parts show, the gravest first. Each cause is one fault: a system, chassis or storage that is bad
+/// because of another part is none.
+#[must_use]
+pub fn faults(parts: &[Part]) -> Vec<Fault> {
+    let bad: Vec<&Part> = parts.iter().filter(|part| part.health > Some(Health::Ok) && !part.is_absent()).collect();
+    let causes = bad.iter().filter(|part| !bad.iter().any(|other| other.path != part.path && explains(other, part)));
+    let mut faults: Vec<_> = causes.map(|part| fault(part)).collect();
+    faults.sort();
+    faults
+}
+
+/// Whether one bad part is the reason for another, or names its reason better.
+fn explains(cause: &Part, part: &Part) -> bool {
+    use PartKind::{Chassis, Drive, Event, Storage, System};
+    let sums_up = |part: &Part| matches!(part.kind, System | Chassis | Storage);
+    if cause.health < part.health {
+        return false;
+    }
+    if !part.message.is_empty() {
+        return cause.kind == Chassis && part.kind != Chassis && cause.message == part.message;
+    }
+    let is_within = cause.path.strip_prefix(&part.path).is_some_and(|rest| rest.starts_with(['/', '#']));
+    match part.kind {
+        Chassis if part.is_intrusion => cause.kind == Event && cause.is_intrusion,
+        // Of a system and its chassis, which are bad for no known reason, the system stays.
+        System => !cause.is_whole || cause.is_intrusion || !cause.message.is_empty(),
+        Chassis if part.is_whole => cause.kind == System || !sums_up(cause) || !cause.is_whole,
+        Chassis => is_within,
+        Storage => cause.kind == Drive,
+        _ => false,
+    }
+}
+
+fn fault(part: &Part) -> Fault {
+    let class = match part.kind {
+        _ if part.is_intrusion => FaultClass::Intrusion,
+        PartKind::LeakDetector if part.works() => FaultClass::Leak,
+        PartKind::LeakDetector => FaultClass::Broken,
+        PartKind::Sensor if part.reading.is_none() => FaultClass::Broken,
+        _ if part.health == Some(Health::Critical) => FaultClass::Critical,
+        _ => FaultClass::Warning,
+    };
+    let message = match (part.message.as_str(), class) {
+        ("", FaultClass::Intrusion) => "it is or was open".to_owned(),
+        ("", FaultClass::Broken) if part.kind == PartKind::Sensor => "it has no reading".to_owned(),
+        ("", _) if !part.works() => format!("its state is {}", part.state),
+        (message, _) => message.to_owned(),
+    };
+    Fault { class, part: format!("{} {}", part.kind.name(), part.name), path: part.path.clone(), message }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn found(parts: &[(PartKind, &str, Value)]) -> Vec<String> {
+        let part = |(kind, path, body): &(PartKind, &str, Value)| {
+            let part = Part::of(*kind, (*path).to_owned(), body);
+            Part { is_whole: part.is_whole || *path == "/C/own", ..part }
+        };
+        let parts: Vec<_> = parts.iter().map(part).collect();
+        faults(&parts).iter().map(|fault| format!("{} {}", fault.class.name(), fault.part)).collect()
+    }
+
+    fn status(health: &str, state: &str) -> Value {
+        json!({ "Status": { "Health": health, "State": state }, "Reading": 1, "DetectorState": health })
+    }
+
+    #[test]
+    fn a_cause_is_one_fault_and_hides_no_other() {
+        use PartKind::{Chassis, Drive, LeakDetector, PowerSupply, Sensor, Storage, System};
+        let critical = || status("Critical", "Enabled");
+        let whole = || vec![(System, "/S/1", critical()), (Chassis, "/C/own", critical())];
+        let open = json!({ "Status": { "Health": "Critical" }, "PhysicalSecurity": { "IntrusionSensor": "HardwareIntrusion" } });
+        for (parts, more, expected) in [
+            (whole(), vec![], vec!["critical system 1"]),
+            (whole(), vec![(Storage, "/S/1/s", critical()), (Drive, "/C/own/d", critical())], vec!["critical drive d"]),
+            (
+                whole(),
+                vec![(Sensor, "/C/own/t", status("Warning", "Enabled"))],
+                vec!["critical system 1", "warning sensor t"],
+            ),
+            (whole(), vec![(PowerSupply, "/C/own/p", status("Critical", "Absent"))], vec!["critical system 1"]),
+            (
+                whole(),
+                vec![(Sensor, "/C/own/t", json!({ "Status": { "Health": "Critical" } }))],
+                vec!["broken sensor t"],
+            ),
+            (
+                whole(),
+                vec![(Chassis, "/C/gpu", critical()), (LeakDetector, "/C/own/l", status("Critical", "Degraded"))],
+                vec!["critical chassis gpu", "broken leak_detector l"],
+            ),
+            (vec![(System, "/S/1", critical())], vec![(Chassis, "/C/own", open)], vec!["intrusion chassis own"]),
+            (vec![], vec![(LeakDetector, "/C/own/l", status("Warning", "Enabled"))], vec!["leak leak_detector l"]),
+            (
+                vec![],
+                vec![(Sensor, "/t", json!({ "Reading": 900, "Thresholds": { "UpperFatal": { "Reading": 90 } } }))],
+                vec![],
+            ),
+        ] {
+            assert_eq!(found(&[parts, more].concat()), expected);
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Hardware health: recorded machines, and what BMCs do wrong.
+
+use std::{
+    collections::BTreeMap,
+    process::Command,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use axum::{
+    Json, Router,
+    extract::State,
+    http::{Method, StatusCode, Uri},
+    response::{IntoResponse as _, Response},
+};
+use bmc::{
+    Access,
+    health::{Pace, PartKind, Reading, Sensors as _, faults},
+};
+use serde_json::{Value, json};
+
+use super::{client, vendor};
+
+type Resources = BTreeMap<String, Value>;
+
+fn pace() -> Pace {
+    Pace::new(Duration::from_secs(120), || false)
+}
+
+fn found(reading: &Reading) -> Vec<String> {
+    faults(&reading.parts).iter().map(|fault| format!("{} {}", fault.class.name(), fault.part)).collect()
+}
+
+/// Serves resources as they are, and a number as that status. It ignores `$expand`, and has no sessions.
+async fn serve(resources: Resources) -> Access {
+    async fn answer(State(all): State<Arc<Resources>>, method: Method, uri: Uri) -> Response {
+        let path = uri.path().trim_end_matches('/');
+        let page = uri.query().filter(|query| !query.contains("expand")).map(|query| format!("{path}?{query}"));
+        match all.get(page.as_deref().unwrap_or(path)).filter(|_| method == Method::GET) {
+            Some(Value::Number(_)) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+            Some(body) => Json(body).into_response(),
+            None => StatusCode::NOT_FOUND.into_response(),
+        }
+    }
+    let resources = resources.into_iter().map(|(path, body)| (path.trim_end_matches('/').to_owned(), body)).collect();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(axum::serve(listener, Router::new().fallback(answer).with_state(Arc::new(resources))).into_future());
+    Access { url, username: "root".into(), password: "not checked".into(), ..Access::default() }
+}
+
+#[tokio::test]
+#[ignore = "needs the reference fixtures"]
+async fn needs_fixtures_recorded_machines_have_their_faults_and_no_others() {
+    for (name, expected, sensors) in [
+        ("dell", &[][..], 33),
+        ("lenovo", &[], 236),
+        ("nvidia_gh200", &[], 247),
+        ("nvidia_gbswitch", &[], 5),
+        ("hpe", &["critical drive DA00001C"], 40),
+        ("dell_multi_dpu", &["intrusion event SEC0033"], 38),
+        ("nvidia_gb200", &["critical chassis HGX_CPU_0", "critical chassis HGX_CPU_1", "broken leak_detector"], 236),
+    ] {
+        let file = testbed::reference_fixtures().join(format!("redfish_health/{name}.json.gz"));
+        let json = Command::new("gzip").arg("-dc").arg(file).output().unwrap().stdout;
+        let (access, redfish) = (serve(serde_json::from_slice(&json).unwrap()).await, client());
+        let reading = redfish.full(&access, &pace()).await.unwrap();
+        let found = found(&reading);
+        let fits = found.len() == expected.len() && found.iter().zip(expected).all(|(is, start)| is.starts_with(start));
+        assert!(fits && reading.unread.is_empty(), "{name}: {found:?} {:?}", reading.unread);
+        let listed = reading.parts.iter().filter(|part| part.kind == PartKind::Sensor).count();
+        assert!(listed >= sensors, "{name}: {listed} sensors");
+        let log = redfish.log(&access, &pace()).await.unwrap();
+        assert!(log.unread.is_empty() && (name != "dell" || log.entries.len() > 10), "{name}: {log:?}");
+    }
+}
+
+fn link(path: &str) -> Value {
+    json!({ "@odata.id": format!("/redfish/v1{path}") })
+}
+
+/// A machine with these power supplies.
+fn machine(supplies: &[(&str, Value)]) -> Resources {
+    let members: Vec<_> = supplies.iter().map(|(id, _)| link(&format!("/Chassis/1/Supplies/{id}"))).collect();
+    let fixed = [
+        ("", json!({ "Systems": link("/Systems"), "Chassis": link("/Chassis"), "Managers": link("/Managers") })),
+        ("/Managers", json!({ "Members": [] })),
+        ("/Systems", json!({ "Members": [link("/Systems/1")] })),
+        ("/Systems/1", json!({ "PowerState": "On" })),
+        ("/Chassis", json!({ "Members": [link("/Chassis/1")] })),
+        ("/Chassis/1", json!({ "PowerSubsystem": link("/Chassis/1/Power") })),
+        ("/Chassis/1/Power", json!({ "PowerSupplies": link("/Chassis/1/Supplies") })),
+        ("/Chassis/1/Supplies", json!({ "Members": members })),
+    ];
+    let own = supplies.iter().map(|(id, body)| (format!("/redfish/v1/Chassis/1/Supplies/{id}"), body.clone()));
+    fixed.into_iter().map(|(path, body)| (format!("/redfish/v1{path}"), body)).chain(own).collect()
+}
+
+#[tokio::test]
+async fn parts_are_told_apart_by_their_paths_and_one_that_cannot_be_read_hides_no_other() {
+    let supply = |health: Value, state: &str| json!({ "Name": "PSU", "Status": { "Health": health, "State": state } });
+    let without_input = || supply(json!("Critical"), "UnavailableOffline");
+    let access = serve(machine(&[
+        ("well", supply(json!("OK"), "Enabled")),
+        ("without-input", without_input()),
+        ("without-input", without_input()),
+        ("empty", supply(json!("Critical"), "Absent")),
+        ("untold", supply(Value::Null, "Enabled")),
+        ("mistyped", json!({ "Status": "Critical", "PowerInputWatts": "many" })),
+        ("failing", json!(500)),
+    ]))
+    .await;
+    let reading = client().full(&access, &pace()).await.unwrap();
+    let paths: Vec<_> = faults(&reading.parts).into_iter().map(|fault| fault.path).collect();
+    assert_eq!(paths, ["/redfish/v1/Chassis/1/Supplies/without-input"]);
+    assert_eq!(reading.parts.iter().filter(|part| part.kind == PartKind::PowerSupply).count(), 5);
+    assert!(matches!(reading.unread.as_slice(), [why] if why.contains("500")), "{:?}", reading.unread);
+}
+
+#[tokio::test]
+async fn a_pass_only_reads_and_waits_for_other_work() {
+    let ((bmc, access), redfish) = (vendor("dell").await, client());
+    bmc.describe_parts();
+    bmc.set_leak(true);
+    let first = redfish.quick(&access, None, &pace()).await.unwrap();
+    assert_eq!(found(&first), ["leak leak_detector ColdPlate"]);
+
+    let (is_busy, before) = (Arc::new(AtomicBool::new(true)), bmc.requests());
+    let flag = Arc::clone(&is_busy);
+    let pace = Pace::new(Duration::from_secs(120), move || flag.load(Ordering::SeqCst));
+    let (second, ()) = tokio::join!(redfish.quick(&access, first.layout.clone(), &pace), async {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        assert_eq!(bmc.requests(), before);
+        is_busy.store(false, Ordering::SeqCst);
+    });
+    assert_eq!(second.unwrap().parts, first.parts);
+    assert!(bmc.requests() - before <= 8, "{}", bmc.requests() - before);
+    assert_eq!(bmc.changes(), [""; 0]);
+}

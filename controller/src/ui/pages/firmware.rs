@@ -1,0 +1,53 @@
+//! The installed firmware by model and version.
+
+use maud::{Markup, html};
+use proto::site::{FirmwareVersion, FirmwareVersions};
+use types::Timestamp;
+
+use crate::ui::{
+    parts::{badge, clipped, table},
+    runbooks::runbook,
+    sources::PageSources,
+    view::View,
+};
+
+pub(super) async fn load(sources: &PageSources) -> Result<FirmwareVersions, tonic::Status> {
+    use proto::site::site_server::Site as _;
+    if !sources.packs.switches().firmware_check {
+        return Ok(FirmwareVersions::default());
+    }
+    Ok(sources.site.list_firmware(tonic::Request::new(Default::default())).await?.into_inner())
+}
+
+impl View for FirmwareVersions {
+    fn title(&self) -> String {
+        "Firmware".to_owned()
+    }
+
+    fn html(&self, _: Timestamp) -> Markup {
+        let row = |row: &FirmwareVersion| {
+            html! {
+                td { (row.model) }
+                td { (row.component) }
+                td { (row.installed) }
+                td { (row.wanted) }
+                td.number { (row.hosts) }
+                td {
+                    @match row.state.as_str() {
+                        "current" => { "current" }
+                        "stopped" => { (badge("bad", "stopped")) " by " (row.failed_on.join(", ")) " " (runbook("FirmwareUpdatesStopped")) }
+                        state => { (badge("late", "outdated")) " " (state.replace('_', " ")) }
+                    }
+                }
+            }
+        };
+        let heads = ["Model", "Component", "Installed", "Wanted", "Hosts", "State"];
+        html! {
+            section {
+                (table(&heads, self.versions.iter().map(row), "No versions are known. They need a catalogue and [firmware_updates]."))
+                @if self.unread > 0 { p { "Hosts that are not compared: " (self.unread) } }
+                @for fault in &self.faults { p.muted { (clipped(fault, 400)) } }
+            }
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! What a host's BMC says is wrong with its parts.
+
+use fleet::{FindingId, HostRecord, hardware::KnownFaults};
+use maud::{Markup, html};
+use proto::site::HardwareFault;
+use serde::Serialize;
+use types::Timestamp;
+
+use crate::ui::parts::{ago, badge, clipped, table};
+
+#[derive(Serialize)]
+pub(super) struct PartFaults {
+    faults: Vec<HardwareFault>,
+    /// Why its BMC cannot be read; empty if it can.
+    unread: String,
+}
+
+impl PartFaults {
+    pub(super) fn of(record: &HostRecord) -> Self {
+        let (known, unread) = (KnownFaults::of(record), record.finding(&record.host.id, FindingId::SENSORS_UNREAD));
+        Self {
+            faults: known.all().iter().map(|one| known.shown(&one.fault)).collect(),
+            unread: unread.and_then(|found| found.value.as_str()).unwrap_or_default().to_owned(),
+        }
+    }
+
+    pub(super) fn html(&self, host: &str, now: Timestamp) -> Markup {
+        html! {
+            section id="parts" {
+                h2 { "Faulty parts" }
+                @if !self.unread.is_empty() { p { (badge("late", "unread")) " " (clipped(&self.unread, 400)) } }
+                (table(&["Class", "Part", "Since", "Reason"], self.faults.iter().map(|one| fault(one, now)), "None is known."))
+                p { "Readings and events: " code { "sitectl host sensors " (host) } ", " code { "sitectl host log " (host) } }
+            }
+        }
+    }
+}
+
+fn fault(fault: &HardwareFault, now: Timestamp) -> Markup {
+    html! {
+        td { (badge(if matches!(fault.class.as_str(), "leak" | "critical") { "bad" } else { "late" }, &fault.class)) }
+        td title=(clipped(&fault.path, 200)) { (fault.part) }
+        td { (ago(&fault.since, now)) }
+        td.text { (fault.message) }
+    }
+}
