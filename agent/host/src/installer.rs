@@ -60,7 +60,11 @@ pub(crate) async fn serve(machine: &Machine, service: &impl Service) {
         };
         let mut is_accepted = false;
         if let Some(reported) = reported {
-            machine.log(format_args!("reporting {:?}", reported.report));
+            match &reported.report {
+                Report::Failed { detail, .. } => machine.log(format_args!("the installation has failed: {detail}")),
+                Report::Installed { .. } => machine.log("the system is installed"),
+                Report::Booted | Report::Progress { .. } => machine.log("reporting the boot"),
+            }
             is_accepted = deliver(machine, service, reported).await;
         }
         service.pause(if is_accepted { 1 } else { PAUSE_SECS }).await;
@@ -273,7 +277,7 @@ mod tests {
         }
         let numbers: Vec<u32> = log.iter().filter_map(|line| line.split(' ').next()?.parse().ok()).collect();
         assert_eq!(numbers, (0..100).collect::<Vec<_>>());
-        for part in ["(60) no name matches", "bad path", "reporting Failed"] {
+        for part in ["(60) no name matches", "bad path", "the installation has failed"] {
             assert!(log.iter().any(|line| line.contains(part)), "{part}: {:?}", &log[100..]);
         }
     }

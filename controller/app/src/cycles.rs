@@ -2,12 +2,14 @@
 //!
 //! Phases follow the names of the shipped states. The time in a state of another name counts as `other`.
 
+use std::{collections::BTreeMap, sync::Arc};
+
 use fleet::{Action, ActionStatus, HostRecord, TransitionRecord};
 use proto::site::{Cycle, CyclePhase};
-use rules::StatePath;
+use rules::{Argument, StatePath};
 use types::Timestamp;
 
-use crate::interlocks::Tenancy;
+use crate::{act::JournalEntry, interlocks::Tenancy};
 
 const TENANT_STATE: &str = "Assigned/Ready";
 /// A release enters one of these first.
@@ -17,9 +19,12 @@ const RELEASE_STATES: [&str; 2] =
 pub(crate) const PROVISIONING: &str = "provisioning";
 
 /// Whether an action makes the host's firmware start again.
-pub(crate) fn restarts_host(action: &str) -> bool {
+pub(crate) fn restarts_host(action: &str, arguments: &BTreeMap<Arc<str>, Argument>) -> bool {
+    let is_for_host =
+        || matches!(arguments.get("component"), Some(Argument::Text(component)) if &**component == "host");
     ["redfish.force_restart", "instance.release_and_force_restart", "redfish.power_on", "redfish.ac_power_cycle"]
         .contains(&action)
+        || action == "redfish.reset_for_component" && is_for_host()
 }
 
 fn phase(state: &StatePath, is_released: bool) -> &'static str {
@@ -64,7 +69,10 @@ pub(crate) struct Past<'a> {
 pub(crate) fn cycles(past: &Past<'_>, now: Timestamp) -> Vec<Cycle> {
     let first = past.transitions.last().zip(past.added_at).map(|(first, added_at)| (&first.from, added_at));
     let visits: Vec<_> = first.into_iter().chain(past.transitions.iter().rev().map(|one| (&one.to, one.at))).collect();
-    let done = past.actions.iter().filter(|line| line.status == ActionStatus::Done && restarts_host(&line.name));
+    let done = past
+        .actions
+        .iter()
+        .filter(|line| line.status == ActionStatus::Done && restarts_host(&line.name, &JournalEntry::of(line).args));
     let restarts: Vec<_> = done.map(|line| line.intended_at).collect();
     let (mut cycles, mut open, mut is_released) = (Vec::new(), None, false);
     for (at, &(state, entered)) in visits.iter().enumerate() {

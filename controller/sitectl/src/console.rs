@@ -18,7 +18,11 @@ const LEAVE: u8 = 0x1d;
 const SILENCE: Duration = Duration::from_secs(2);
 
 pub(crate) fn log(log: &ConsoleLog) -> String {
-    if log.text.is_empty() { "nothing is recorded".to_owned() } else { log.text.trim_end().to_owned() }
+    if log.text.is_empty() {
+        "nothing is recorded; that takes [consoles], and a state that the rules record".to_owned()
+    } else {
+        log.text.trim_end().to_owned()
+    }
 }
 
 /// Every key goes to the host until this is dropped.

@@ -223,6 +223,9 @@ pub(crate) async fn run(
             let id = instance.id.clone().unwrap_or_default();
             let mut config = instance.config.clone().unwrap_or_default();
             os.apply(&mut controller, &mut config).await?;
+            if apply_updates && instance.status.as_ref().is_none_or(|status| status.pending_updates.is_empty()) {
+                crate::terminal::warn("no update is pending, so none will run");
+            }
             if consent.is_needed() {
                 let effect = reboot_effect(&instance, reinstall || installs_at_every_boot(&config), apply_updates);
                 confirm_instance(&mut controller, &instance, &effect).await?;

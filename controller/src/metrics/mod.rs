@@ -137,7 +137,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     database(registry, store);
     management_dhcp::register(registry, &sources.management, now);
     if let Some(site) = sources.store.cached_now().filter(|_| sources.checks_firmware) {
-        firmware::register(registry, &app::updates::overview(&site.all()));
+        firmware::register(registry, &app::firmware::overview(&site.all()));
     }
     if let Some(figures) = &sources.sensors {
         sensors::register(registry, &figures.lock().unwrap_or_else(PoisonError::into_inner));

@@ -86,6 +86,7 @@ impl Rig {
         Consoles::new(&self.site.app, bmc, fleet::Config::parse("c", &text).unwrap().consoles)
     }
 
+    /// `ipmi_sim` connects at the first session, and stays.
     async fn host(&self) -> TcpStream {
         self.serial.accept().await.unwrap().0
     }
@@ -122,13 +123,13 @@ async fn needs_ipmi_viewers_share_a_session_that_no_key_escapes_from_and_a_forei
     other.args(format!("-I lanplus -H 127.0.0.1 -p {} -U {BMC_USER} -E -C 3 sol activate", rig.port).split(' '));
     let mut other =
         other.env("IPMI_PASSWORD", BMC_PASSWORD).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-    let _others = rig.host().await;
+    let mut host = rig.host().await;
     let refusal = consoles.open_host(&operator, &request(false)).await.err().unwrap().to_string();
     assert!(refusal.contains("somebody else has the BMC's session"), "{refusal}");
 
     let mut first = consoles.open_host(&operator, &request(true)).await.unwrap();
     other.kill().and_then(|()| other.wait()).unwrap();
-    let (mut second, mut host) = (consoles.open_host(&operator, &request(false)).await.unwrap(), rig.host().await);
+    let mut second = consoles.open_host(&operator, &request(false)).await.unwrap();
     for typed in ["~", ".ls\r", "~", ".\r~?"] {
         write(&consoles, Role::Operator, &second, typed).await.unwrap();
     }
@@ -158,6 +159,7 @@ async fn needs_ipmi_viewers_share_a_session_that_no_key_escapes_from_and_a_forei
 async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets_its_log() {
     let (rig, tenant) = (Rig::new("hpe", "Ready").await, caller(Role::Tenant));
     let (_bmc, mut consoles) = (rig.ipmi(), rig.consoles("for_tenants = true"));
+    rig.site.acknowledge_all(1).await;
     let vpc = rig.site.create_vpc().await;
     let instance = rig.site.create_instance(1, &vpc).await;
     let (id, running) = (instance.value.as_str(), rig.site.reconcile(crate::support::settings()));
@@ -202,7 +204,6 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
         record.finding(&record.host.id, fleet::FindingId::CONSOLE_SESSION).is_some()
     })
     .await;
-    let mut host = rig.host().await;
     host.write_all(b"wiping\r\n").await.unwrap();
     eventually("the site's recording", async || rig.site_log().await == "wiping\n").await;
 }
@@ -220,9 +221,10 @@ async fn needs_sshd_a_grace_host_has_its_console_by_ssh_while_its_key_stays_the_
     }
     // The server has users of its own, in a mount namespace.
     let script = format!(
-        "rm -f key && ssh-keygen -q -t ed25519 -N '' -f key && hash=$(echo \"$PASSWORD\" | openssl passwd -6 -stdin) && \
-         printf 'root:%s:0:0::/:/bin/sh\\n{BMC_USER}:%s:0:0::/:/bin/sh\\nsshd:*:1:1::/:/bin/false\\n' $hash $hash >passwd && \
-         mount --bind passwd /etc/passwd && mount --bind /dev/null /etc/shadow && mount -t tmpfs none /run && mkdir /run/sshd && \
+        "rm -f key && ssh-keygen -q -t ed25519 -N '' -f key && \
+         printf '{BMC_USER}:x:0:0::/:/bin/sh\nsshd:x:1:1::/:/bin/false\n' >passwd && mount --bind passwd /etc/passwd && \
+         echo {BMC_USER}:$(echo $PASSWORD | openssl passwd -6 -stdin)::::::: >shadow && \
+         mount --bind shadow /etc/shadow && mount -t tmpfs none /run && mkdir /run/sshd && \
          exec /usr/sbin/sshd -D -e -f /dev/null -h $PWD/key -o ListenAddress=127.0.0.1:{} -o PermitRootLogin=yes -o UsePAM=no \
          -o PrintMotd=no -o PrintLastLog=no -o 'ForceCommand=stty raw -echo; printf ready; exec cat'",
         rig.port

@@ -72,16 +72,60 @@ pub(super) fn last_name<'a>(names: impl Iterator<Item = &'a String>) -> String {
     later.map_or(USUAL.to_owned(), |name| format!("{name}.{USUAL}"))
 }
 
-/// A boot loader's settings, with the kernel arguments that keep cloud-init from the config drive renamed.
-pub(super) fn without_kernel_arguments(text: &str) -> String {
+/// The serial console in the image's own kernel arguments, such as `ttyS1,115200`: the port that the BMC redirects.
+pub(super) fn serial_console(arguments: &str) -> Option<&str> {
+    let is_plain = |value: &&str| value.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b',');
+    arguments
+        .split_whitespace()
+        .filter_map(|word| word.strip_prefix("console="))
+        .filter(is_plain)
+        .rfind(|it| is_serial(it))
+}
+
+fn is_serial(console: &str) -> bool {
+    console.starts_with("ttyS") || console.starts_with("ttyAMA")
+}
+
+fn port_of(console: &str) -> &str {
+    console.split([',', ' ', '\t', '"', '\'', '\n']).next().unwrap_or_default()
+}
+
+/// The path and content of what starts a login on that console.
+pub(super) fn login_on(console: &str) -> (&'static str, String) {
+    (
+        "etc/systemd/system/getty.target.d/rackgate.conf",
+        format!("[Unit]\nWants=serial-getty@{}.service\n", port_of(console)),
+    )
+}
+
+/// A boot loader's settings, with the kernel arguments that keep cloud-init from the config drive renamed, and with the
+/// port of `console` in place of any other serial one.
+pub(super) fn with_kernel_arguments(text: &str, console: Option<&str>) -> String {
+    let change_word = |word: &str| match (word.strip_prefix("console=").filter(|it| is_serial(it)), console) {
+        (Some(own), Some(console)) => word.replacen(port_of(own), port_of(console), 1),
+        _ if KERNEL_ARGUMENTS.iter().any(|start| word.starts_with(start)) => format!("was-{word}"),
+        _ => word.to_owned(),
+    };
     let change = |line: &str| {
         let starts = ["linux", "options", "GRUB_CMDLINE_LINUX", "set kernelopts"];
         if !starts.iter().any(|start| line.trim_start().starts_with(start)) {
             return line.to_owned();
         }
-        let words = line.split_inclusive([' ', '\t', '"', '\'']);
-        let is_harmful = |word: &str| KERNEL_ARGUMENTS.iter().any(|start| word.starts_with(start));
-        words.flat_map(|word| [if is_harmful(word) { "was-" } else { "" }, word]).collect()
+        line.split_inclusive([' ', '\t', '"', '\'']).map(change_word).collect()
     };
     text.split_inclusive('\n').map(change).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_system_gets_the_serial_port_of_the_image_that_installs_it() {
+        let console = serial_console("console=tty0 console=ttyS1,115200 quiet");
+        let text = "linux /vmlinuz console=tty0 console=ttyS0,115200n8 ro\nGRUB_CMDLINE_LINUX=\"console=ttyS0\"\n";
+        assert_eq!(with_kernel_arguments(text, console), text.replace("ttyS0", "ttyS1"));
+        assert_eq!(with_kernel_arguments(text, serial_console("console=tty0")), text);
+        assert_eq!(login_on(console.unwrap()).1, "[Unit]\nWants=serial-getty@ttyS1.service\n");
+    }
 }

@@ -59,6 +59,11 @@ pub(super) fn prepare(
         if has(&["usr/lib/systemd/systemd", "lib/systemd/systemd"]) {
             write(root, settings::SCRIPT_FILE, &seed::first_boot(job, seed), 0o600)?;
             settings::UNITS.iter().try_for_each(|(path, content)| write(root, path, content, 0o644))?;
+            if let Some((path, content)) =
+                settings::serial_console(&machine.text("proc/cmdline")).map(settings::login_on)
+            {
+                write(root, path, &content, 0o644)?;
+            }
             has_unit = true;
         }
         Ok(())
@@ -150,9 +155,11 @@ fn clear_kernel_arguments(machine: &Machine, directory: &Path) -> Result<(), Fai
         }
         let bytes = read_at(&path.to_string_lossy(), 0, MAX_TEXT_BYTES).map_err(|error| refusal(&name, &error))?;
         let Ok(old) = String::from_utf8(bytes) else { continue };
-        let new = settings::without_kernel_arguments(&old);
+        let new = settings::with_kernel_arguments(&old, settings::serial_console(&machine.text("proc/cmdline")));
         if new != old {
-            machine.log(format_args!("disabling kernel arguments for cloud-init in the image's {name}"));
+            machine.log(format_args!(
+                "changing kernel arguments for cloud-init or the serial console in the image's {name}"
+            ));
             fs::write(&path, new).map_err(|error| refusal(&name, &error))?;
         }
     }

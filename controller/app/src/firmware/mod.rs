@@ -2,6 +2,8 @@
 
 mod catalogue;
 mod files;
+mod overview;
+pub(crate) mod progress;
 mod step;
 mod updates;
 mod uploads;
@@ -9,6 +11,7 @@ mod versions;
 
 pub use catalogue::Catalogue;
 pub(crate) use catalogue::{Component, DpuFirmware, HostFirmware, Image, UpdateMethod};
+pub use overview::overview;
 pub(crate) use step::{DpuUpdate, UpdateStep};
 pub use updates::FirmwareUpdates;
 pub(crate) use updates::ImageError;

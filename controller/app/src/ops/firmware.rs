@@ -23,7 +23,7 @@ impl Operations {
             let fault = "the site does not read firmware versions: set `check = true` in [firmware_updates]";
             return Err(OpError::FailedPrecondition(fault.to_owned()));
         }
-        Ok(crate::updates::overview(&self.cached().await?.all()))
+        Ok(crate::firmware::overview(&self.cached().await?.all()))
     }
 
     /// Has the failures so far stop no update any more.

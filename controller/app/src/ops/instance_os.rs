@@ -181,9 +181,16 @@ async fn check_disk(tx: &mut Tx, record: &HostRecord, instance: &Instance) -> Re
     let Some(choice) = disk_choice(record, image).map_err(refusal)? else { return Ok(()) };
     let inventory = tx.hardware(&record.host.id).await?.and_then(|stored| stored.inventory);
     let disks = inventory.map(|inventory| inventory.disks);
-    if disks.is_some_and(|disks| !disks.iter().any(|disk| choice.matches(&disk.serial, &disk.model, disk.size_bytes))) {
+    if let Some(disks) =
+        disks.filter(|disks| !disks.iter().any(|disk| choice.matches(&disk.serial, &disk.model, disk.size_bytes)))
+    {
+        let named = disks
+            .iter()
+            .take(8)
+            .map(|disk| format!("{} ({}, {} GB)", disk.serial, disk.model, disk.size_bytes / 1_000_000_000));
+        let has = Vec::from_iter(named).join(", ");
         let by = if image.disk.is_empty() { ", which its label names" } else { "" };
-        return Err(refusal(format!("the host has no disk with {choice}{by}")));
+        return Err(refusal(format!("the host has no disk with {choice}{by}; it has {has}")));
     }
     Ok(())
 }

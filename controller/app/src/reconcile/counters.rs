@@ -105,8 +105,8 @@ impl ReconcileCounters {
     }
 
     /// Counts an action that is done, if it has restarted a host on its way to a tenant.
-    pub(super) fn count_restart(&self, record: &HostRecord, action: &str) {
-        if let Some(phase) = cycles::phase_of(record).filter(|_| cycles::restarts_host(action)) {
+    pub(super) fn count_restart(&self, record: &HostRecord, action: &rules::Action) {
+        if let Some(phase) = cycles::phase_of(record).filter(|_| cycles::restarts_host(&action.name, &action.args)) {
             self.cycles.lock().unwrap_or_else(PoisonError::into_inner).phases.entry(phase).or_default().0 += 1;
         }
     }

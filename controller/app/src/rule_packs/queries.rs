@@ -66,8 +66,9 @@ impl RuleQueries {
     /// ready, and the one that stops its moves. Gates read that one by name, so a pack has no declaration to find it by.
     pub(crate) fn fencing_classifications(&self, host: &HostRecord) -> Vec<String> {
         let rules = self.rules.of(host);
-        let all = [Prevented::Allocation, Prevented::Readiness].map(|what| rules.classifications_preventing(what));
-        let all = all.into_iter().flatten().chain(["PreventHostStateChanges"]);
+        // Later ones name a cause, such as a leak.
+        let all = rules.classifications_preventing(Prevented::Allocation).take(1);
+        let all = all.chain(rules.classifications_preventing(Prevented::Readiness)).chain(["PreventHostStateChanges"]);
         BTreeSet::from_iter(all).into_iter().map(str::to_owned).collect()
     }
 

@@ -7,7 +7,7 @@ use fleet::{
     hardware::{Installed, Standing},
 };
 
-use super::progress::Progress;
+use crate::firmware::progress::Progress;
 
 /// What a host does, the busiest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

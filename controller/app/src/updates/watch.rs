@@ -18,7 +18,6 @@ use types::Timestamp;
 
 use super::{
     offers::{Host, Use, offers},
-    progress::{Progress, after_survey, follow},
     survey::Survey,
 };
 use crate::{
@@ -26,7 +25,10 @@ use crate::{
     change::ChangeContext,
     drivers::{Driver, Needs, PassError, Schedule},
     facts,
-    firmware::{Catalogue, FirmwareUpdates},
+    firmware::{
+        Catalogue, FirmwareUpdates,
+        progress::{Progress, after_survey, follow},
+    },
     site::Site,
 };
 
@@ -178,6 +180,21 @@ impl UpdateWatch {
     }
 }
 
+/// Whether a host's BMCs are to be read. While it is on its way somewhere, only a changed catalogue is a reason.
+fn is_due(record: &HostRecord, standing: &Standing, digest: &str) -> bool {
+    let (state, is_other) = (&record.life.state, standing.catalogue != digest);
+    if matches!(state.as_str(), "Ready" | "Assigned/Ready") {
+        let is_old = Timestamp::now().since(Timestamp::from_micros(standing.read_at)) > READ_AGAIN;
+        return is_other || is_old || !standing.is_fresh(record);
+    }
+    let is_set_up = standing.read_at > 0 || record.instance.is_some();
+    is_other
+        && is_set_up
+        && standing.tried.is_empty()
+        && !record.is_in_update_state()
+        && !state.is_within("Decommissioning")
+}
+
 #[async_trait]
 impl Driver for UpdateWatch {
     fn name(&self) -> &'static str {
@@ -201,9 +218,7 @@ impl Driver for UpdateWatch {
         for (record, standing) in records.iter().zip(&mut standings) {
             follow(standing, record);
             self.end_survey(record, standing).await;
-            let is_old = Timestamp::now().since(Timestamp::from_micros(standing.read_at)) > READ_AGAIN;
-            let is_due = is_old || !standing.is_fresh(record) || standing.catalogue != digest;
-            if is_due && matches!(record.life.state.as_str(), "Ready" | "Assigned/Ready") {
+            if is_due(record, standing, &digest) {
                 self.begin_survey(&site, record, &catalogue, &digest);
             }
         }

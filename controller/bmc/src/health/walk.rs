@@ -1,5 +1,7 @@
 //! Which resources a quick and a full pass read.
 
+use std::collections::HashSet;
+
 use serde_json::Value;
 
 use super::{
@@ -44,6 +46,8 @@ struct Walk<'a> {
     systems: Vec<(String, Value)>,
     chassis: Vec<(String, Value)>,
     parts: Vec<Part>,
+    /// The serial numbers of the drives among them.
+    drives: HashSet<String>,
 }
 
 pub(super) async fn quick(call: &Call<'_>, layout: Option<Layout>, pace: &Pace) -> Result<Reading, BmcError> {
@@ -84,7 +88,7 @@ impl<'a> Walk<'a> {
         };
         reader.expand = layout.expand;
         let (systems, chassis) = (reader.members(&layout.systems).await?, reader.members(&layout.chassis).await?);
-        let mut walk = Self { reader, layout, systems, chassis, parts: Vec::new() };
+        let mut walk = Self { reader, layout, systems, chassis, parts: Vec::new(), drives: HashSet::new() };
         if !is_known {
             walk.find_leak_detectors().await?;
         }
@@ -119,7 +123,13 @@ impl<'a> Walk<'a> {
 
     fn add(&mut self, kind: PartKind, resources: Vec<(String, Value)>) {
         for (path, body) in resources {
-            if self.parts.iter().all(|known| known.path != path) {
+            // Most BMCs list a drive with its storage and with its chassis, some under two paths.
+            let serial = body["SerialNumber"]
+                .as_str()
+                .map(str::trim)
+                .filter(|serial| kind == PartKind::Drive && serial.len() > 4);
+            let is_new = serial.is_none_or(|serial| self.drives.insert(serial.to_owned()));
+            if is_new && self.parts.iter().all(|known| known.path != path) {
                 self.parts.push(Part::of(kind, path, &body));
             }
         }
@@ -164,11 +174,7 @@ impl<'a> Walk<'a> {
                 }
             }
         }
-        // Most BMCs list a drive here and with its storage.
-        if self.parts.iter().all(|part| part.kind != PartKind::Drive) {
-            self.add_linked(PartKind::Drive, &chassis["Drives"]).await?;
-        }
-        Ok(())
+        self.add_linked(PartKind::Drive, &chassis["Drives"]).await
     }
 
     /// Adds a part unless the chassis, whose parts begin at `first`, has it as a resource of its own.

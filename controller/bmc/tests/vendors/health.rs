@@ -74,7 +74,7 @@ async fn needs_fixtures_recorded_machines_have_their_faults_and_no_others() {
         let listed = reading.parts.iter().filter(|part| part.kind == PartKind::Sensor).count();
         assert!(listed >= sensors, "{name}: {listed} sensors");
         let log = redfish.log(&access, &pace()).await.unwrap();
-        assert!(log.unread.is_empty() && (name != "dell" || log.entries.len() > 10), "{name}: {log:?}");
+        assert!(log.unread.is_empty() && (name != "dell" || log.entries[0].id == "1024"), "{name}: {log:?}");
     }
 }
 

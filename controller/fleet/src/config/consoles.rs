@@ -29,3 +29,11 @@ impl Default for ConsoleSettings {
         }
     }
 }
+
+impl ConsoleSettings {
+    /// The first setting that cannot be meant.
+    pub(super) fn fault(&self) -> Option<String> {
+        (!(2..=4_096).contains(&self.max_sessions))
+            .then(|| format!("consoles.max_sessions: {} is not within 2 and 4096", self.max_sessions))
+    }
+}

@@ -334,6 +334,8 @@ impl Config {
             .or_else(|| config.rollout.fault())
             .or_else(|| config.wipe.fault())
             .or_else(|| config.sensors.fault())
+            .or_else(|| config.consoles.fault())
+            .or_else(|| firmware_updates::rule_fault(&config.rule_timeouts, &config.rule_limits))
         {
             return Err(wrong(fault));
         }

@@ -526,7 +526,11 @@ impl Site for SiteService {
     }
 
     async fn list_firmware(&self, request: Request<site::ListFirmwareRequest>) -> SiteResult<site::FirmwareVersions> {
-        respond(self.ops.firmware_versions(&split(request).0).await)
+        let mut versions = self.ops.firmware_versions(&split(request).0).await.map_err(site_status)?;
+        let drivers = super::drivers::list(&self.drivers).drivers.into_iter();
+        let refusals = drivers.filter(|driver| driver.name == "firmware" && driver.state == "failing");
+        versions.faults.extend(refusals.map(|driver| driver.last_error));
+        respond(Ok(versions))
     }
 
     async fn resume_firmware_updates(

@@ -33,6 +33,12 @@ fn wishes(blue: &Vpc, green: &Vpc) -> Vec<(Vec<(&'static str, Value)>, Answer)> 
     let id = |id: &str| json!({ "value": id });
     let uuid = "00000000-0000-0000-0000-00000000000a";
     let one = |field, value, answer| (vec![(field, value)], answer);
+    let of_image = |field: &'static str, value| {
+        let mut wish = vec![("config.os.image.url", json!("https://192.0.2.1/os"))];
+        wish.extend((!field.ends_with("sha512")).then(|| ("config.os.image.sha256", json!("ab".repeat(32)))));
+        wish.push((field, value));
+        (wish, Refused)
+    };
     vec![
         one("machine_id", json!({ "id": "no machine" }), Compared(&["machine_id: "])),
         one("instance_id", id(uuid), Shown(uuid)),
@@ -64,6 +70,9 @@ fn wishes(blue: &Vpc, green: &Vpc) -> Vec<(Vec<(&'static str, Value)>, Answer)> 
             json!({ "items": [format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{}", "A".repeat(43))] }),
             Refused,
         ),
+        of_image("config.os.image.sha512", json!("ab".repeat(64))),
+        of_image("config.os.image.disk", json!("serial=S1")),
+        of_image("config.os.image.ca_pem", json!("no certificate")),
         one("config.os.os_image_id", id(uuid), Refused),
         one("config.os.operating_system_id", id(uuid), Refused),
         one("config.os.phone_home_enabled", json!(true), Refused),
@@ -188,7 +197,7 @@ async fn outcome(site: &TestSite, n: usize, instance: &forge::Instance) -> (Stri
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_wish_is_lost() {
     let database = Database::sqlite();
-    let site = TestSite::with_hosts(&database.url, 45).await;
+    let site = TestSite::with_hosts(&database.url, 48).await;
     let blue = site.vpc("blue", &["192.0.2.0/24", "198.51.100.0/24", "2001:db8::/64"]).await;
     let green = site.vpc_of(Virtualization::Fnn, "green", &["10.20.0.0/24"]).await;
     for n in 1..=45 {

@@ -178,12 +178,12 @@ async fn are_restarted(expected: &[(&str, u32, u32)]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_is_restarted_four_times_between_tenants_and_six_times_with_dells_boot_storage() {
-    are_restarted(&[("dell", 6, 6), ("hpe", 6, 4), ("lenovo", 6, 4), ("supermicro", 6, 4), ("ami", 6, 4)]).await;
+    are_restarted(&[("dell", 9, 6), ("hpe", 7, 4), ("lenovo", 7, 4), ("supermicro", 7, 4), ("ami", 7, 4)]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nvidias_platforms_are_restarted_four_times_between_tenants() {
     let vendors =
-        [("viking", 6, 4), ("grace", 6, 4), ("lenovo-ami", 6, 4), ("lenovo-gb300", 6, 4), ("supermicro-gb300", 6, 4)];
+        [("viking", 7, 4), ("grace", 7, 4), ("lenovo-ami", 7, 4), ("lenovo-gb300", 7, 4), ("supermicro-gb300", 7, 4)];
     are_restarted(&vendors).await;
 }

@@ -255,7 +255,7 @@ async fn a_failed_installation_says_why_and_waits_for_its_tenant() {
     let database = Database::sqlite();
     let tenant = Tenant::with(&database, good_image()).await;
     for (cause, reason) in [
-        (FailureCause::Checksum, "the image does not have the given SHA-256 checksum"),
+        (FailureCause::Checksum, "the image does not have the given checksum"),
         (FailureCause::Download, "the image cannot be downloaded from its URL"),
         (FailureCause::DiskTooSmall, "the host's disk is too small for the image"),
     ] {
@@ -336,7 +336,7 @@ async fn at_a_release_a_boot_counts_after_the_restart_and_the_script() {
     assert_eq!(tenant.post(Report::Booted).await, Code::Aborted);
     assert_eq!(tenant.post(Report::Installed { attempt }).await, Code::Aborted);
     assert_eq!(tenant.power(false, false).await.unwrap_err().code(), Code::FailedPrecondition);
-    tenant.reach("Assigned/BootingWithDiscoveryImage").await;
+    tenant.reach("Assigned/WaitingForDpusToUp").await;
     assert_eq!((tenant.task().await, tenant.post(Report::Booted).await), (Task::Wait, Code::Aborted));
     let of_other_host = tenant.relay(&dpu(2, 0), Resource::Script, Vec::new()).await;
     assert_eq!(of_other_host.unwrap_err().code(), Code::FailedPrecondition);

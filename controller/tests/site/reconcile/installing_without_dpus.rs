@@ -9,14 +9,17 @@ use proto::{common::StringList, forge::TenantState};
 use types::installer::{Order, Report, Task};
 
 use super::installing::{KEY, good_image};
-use crate::support::{ManagedSite, allocation_without_dpus, bare_site, eventually, settings};
+use crate::support::{ManagedSite, allocation_without_dpus, bare_site, bmc_at, eventually, new_hosts, settings};
 
 const OWN: [u8; 4] = [127, 77, 0, 11];
 const STRANGER: [u8; 4] = [127, 77, 0, 12];
 
 async fn leased_site(boot_without_dpus: bool) -> (ManagedSite, Operations, ReconcileSettings) {
     let switches = rules::Site { boot_service: true, boot_without_dpus, ..bare_site() };
-    let site = ManagedSite::of_vendor("generic", false, "Ready").await.with_boot_switches(switches.clone());
+    let (mut hosts, bmc) = (new_hosts(1), testbed::VendorBmc::start("generic").await.unwrap());
+    (hosts[0].bmc, hosts[0].mac) = (bmc_at(bmc.url()), "9c:63:c0:a1:b2:c3".into());
+    (hosts[0].bmc.mac, hosts[0].state, hosts[0].dpus) = ("02:00:00:01:00:01".into(), "Ready".into(), Vec::new());
+    let site = ManagedSite::of_hosts(&hosts, vec![bmc]).await.with_boot_switches(switches.clone());
     let (renewed_at, own_mac) = (Timestamp::now(), site.record(1).await.host.mac);
     let lease = |(address, mac): ([u8; 4], &str)| Lease {
         address: address.into(),

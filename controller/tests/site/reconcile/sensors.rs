@@ -26,6 +26,9 @@ impl Watched {
         }
         let site =
             ManagedSite::of_hosts(&hosts, bmcs).await.with_boot_switches(rules::Site { sensors: true, ..bare_site() });
+        for n in 1..=3 {
+            site.acknowledge_all(n).await;
+        }
         Self { watch: watch(&site), site }
     }
 

@@ -33,7 +33,7 @@ use tonic::{Request, Status};
 pub(crate) use daemon::{Daemon, config, config_of, refused, start};
 pub(crate) use database::{Database, lose_answer};
 pub(crate) use guarded::{Guarded, ISSUER, Pair, Signer, now, write_tls};
-pub(crate) use managed::{ManagedSite, Running, settings, vendor_at};
+pub(crate) use managed::{ManagedSite, Running, bmc_at, settings, vendor_at};
 pub(crate) use messages::{
     acknowledgement, alert, allocation, allocation_without_dpus, for_virtual, healthy, instance_config, interface,
     interface_at,

@@ -103,6 +103,6 @@ fn kernel_arguments_that_keep_cloud_init_away_are_renamed() {
         ("GRUB_CMDLINE_LINUX=\"cloud-init=disabled\"", "GRUB_CMDLINE_LINUX=\"was-cloud-init=disabled\""),
         ("options mds=full\nset ds=1\n", "options mds=full\nset ds=1\n"),
     ] {
-        assert_eq!(settings::without_kernel_arguments(old), new);
+        assert_eq!(settings::with_kernel_arguments(old, None), new);
     }
 }

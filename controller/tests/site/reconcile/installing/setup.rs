@@ -22,8 +22,8 @@ fn image_with(change: impl FnOnce(&mut forge::DiskImage)) -> Os {
     os
 }
 
-async fn free_site() -> ManagedSite {
-    let site = ManagedSite::ready(&Database::sqlite()).await.with_boot_service();
+async fn free_site(database: &Database) -> ManagedSite {
+    let site = ManagedSite::ready(database).await.with_boot_service();
     confirm(&site, 1).await;
     confirm(&site, 2).await;
     site
@@ -120,7 +120,8 @@ async fn a_reinstallation_knows_the_systems_disk_and_overwrites_another_only_by_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_config_drive_has_keys_user_data_and_the_ports_of_all_dpus() {
-    let site = free_site().await;
+    let database = Database::sqlite();
+    let site = free_site(&database).await;
     let boot_mac = site.record(1).await.host.mac;
     let nic = |mac: &str, model: &str, pci: &str| Nic { mac: mac.into(), model: model.into(), pci_address: pci.into() };
     let nics = vec![
@@ -170,7 +171,8 @@ async fn the_config_drive_has_keys_user_data_and_the_ports_of_all_dpus() {
 
 #[tokio::test]
 async fn an_image_that_cannot_be_installed_as_it_is_asked_for_allocates_nothing() {
-    let site = free_site().await;
+    let database = Database::sqlite();
+    let site = free_site(&database).await;
     report(&site, 1, with_disk("S1", 512)).await;
     let mut request = request_for(&site, good_image()).await;
     let mut refusal = async |change: &dyn Fn(&mut forge::DiskImage)| {
@@ -191,7 +193,8 @@ async fn an_image_that_cannot_be_installed_as_it_is_asked_for_allocates_nothing(
 
 #[tokio::test]
 async fn any_host_for_an_image_is_one_with_usual_sectors_while_there_is_one() {
-    let site = free_site().await;
+    let database = Database::sqlite();
+    let site = free_site(&database).await;
     report(&site, 1, with_disk("S1", 4096)).await;
     report(&site, 2, with_disk("S2", 512)).await;
     let detail = site.operators.get_host(Request::new(site::HostRef { host: "host-1".into() })).await.unwrap();
@@ -209,7 +212,8 @@ async fn any_host_for_an_image_is_one_with_usual_sectors_while_there_is_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_system_without_cloud_init_is_ready_when_it_boots_its_disk() {
-    let tenant = Tenant::with(&Database::sqlite(), good_image()).await;
+    let database = Database::sqlite();
+    let tenant = Tenant::with(&database, good_image()).await;
     let mut reported = Reported::new(Report::Installed { attempt: tenant.order().await.0 });
     reported.is_silent = true;
     tenant.relay(&dpu(1, 0), Resource::Report, serde_json::to_vec(&reported).unwrap()).await.unwrap();

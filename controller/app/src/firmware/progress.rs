@@ -11,21 +11,27 @@ use rules::UploadStatus;
 /// The state in which the shipped rules wait after a failed update of a host.
 const FAILED: &str = "HostReprovision/FailedFirmwareUpgrade";
 
+const MAX_REACHED: usize = 16;
+
 fn outdated(standing: &Standing) -> BTreeSet<String> {
     standing.outdated().map(Installed::update).collect()
 }
 
 /// Takes in what a host's BMCs show while it rests. An update that has ended without its version has failed.
-pub(super) fn after_survey(standing: &mut Standing, installed: Vec<Installed>) {
+pub(crate) fn after_survey(standing: &mut Standing, installed: Vec<Installed>) {
     let before = outdated(standing);
     standing.installed = installed;
     let (now, all): (_, BTreeSet<_>) = (outdated(standing), standing.installed.iter().map(Installed::update).collect());
-    standing.reached = &(&(&standing.reached | &before) & &all) - &now;
+    // They outlast a change of the catalogue, which may be taken back.
+    if standing.reached.len() > MAX_REACHED {
+        standing.reached = &standing.reached & &all;
+    }
+    standing.reached = &(&standing.reached | &(&before & &all)) - &now;
     standing.failed = &(&standing.failed | &std::mem::take(&mut standing.tried)) & &now;
 }
 
 /// Takes in a host's state.
-pub(super) fn follow(standing: &mut Standing, record: &HostRecord) {
+pub(crate) fn follow(standing: &mut Standing, record: &HostRecord) {
     let is_begun = |one: &&Installed| {
         let top = if one.of_dpu { "DPUReprovision" } else { "HostReprovision" };
         record.life.state.as_str().split('/').any(|part| part == top)
@@ -43,15 +49,15 @@ pub(super) fn follow(standing: &mut Standing, record: &HostRecord) {
 
 /// How far the site is with each update.
 #[derive(Debug, Default)]
-pub(super) struct Progress {
+pub(crate) struct Progress {
     /// A host has got it.
-    pub(super) proven: BTreeSet<String>,
+    pub(crate) proven: BTreeSet<String>,
     /// The names of the hosts whose failures stop it.
-    pub(super) stopped: BTreeMap<String, Vec<String>>,
+    pub(crate) stopped: BTreeMap<String, Vec<String>>,
 }
 
 impl Progress {
-    pub(super) fn add(&mut self, record: &HostRecord, standing: &Standing) {
+    pub(crate) fn add(&mut self, record: &HostRecord, standing: &Standing) {
         self.proven.extend(standing.reached.iter().cloned());
         if !standing.failed.is_empty() {
             for update in &standing.failed - &Standing::excused(record) {
@@ -84,6 +90,6 @@ mod tests {
         after_survey(&mut standing, uefi("2", false));
         assert_eq!((&standing.reached, standing.failed.len()), (&update, 0));
         after_survey(&mut standing, uefi("3", true));
-        assert!(standing.reached.is_empty() && standing.failed.is_empty());
+        assert_eq!((&standing.reached, standing.failed.len()), (&update, 0));
     }
 }
