@@ -162,13 +162,13 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
     rig.site.acknowledge_all(1).await;
     let vpc = rig.site.create_vpc().await;
     let instance = rig.site.create_instance(1, &vpc).await;
-    let (id, running) = (instance.value.as_str(), rig.site.reconcile(crate::support::settings()));
-    eventually("the hand-over", async || {
-        super::reconcile::installing::confirm(&rig.site, 1).await;
-        rig.site.state(1).await == "Assigned/Ready"
-    })
-    .await;
-    running.stop().await;
+    let (id, record) = (instance.value.as_str(), rig.site.record(1).await);
+    assert!(consoles.open_instance(&tenant, id).await.is_err(), "it is not handed over yet");
+    let (version, mut tx) = (record.host.desired_network_version, rig.site.store.write().await.unwrap());
+    tx.set_host_network(&record.host.id, version, false, None, controller::Timestamp::now()).await.unwrap();
+    tx.commit().await.unwrap();
+    // Here the rules both record the console and let the tenant attach.
+    rig.site.put_in_state(&record.host.id, "Assigned/NetworkConfigUpdate/WaitingForConfigSynced").await;
     let refusal = rig.consoles("").open_instance(&tenant, id).await.err().unwrap();
     assert!(matches!(refusal, OpError::PermissionDenied(_)), "{refusal}");
 

@@ -11,7 +11,7 @@ use std::{
 use bmc::BmcClient;
 use fleet::{Finding, FindingId, HostRecord, InstanceId, config::ConsoleSettings};
 use proto::MachineId;
-use store::{Store, StoreError};
+use store::Store;
 use tokio::sync::{broadcast, mpsc, watch};
 use tracing::warn;
 use types::Timestamp;
@@ -204,7 +204,7 @@ impl Session {
                 Some(false) => drop(tx.remove_finding(&self.host, FindingId::CONSOLE_SESSION).await?),
                 _ => {}
             }
-            Ok::<_, StoreError>(tx.commit().await?)
+            tx.commit().await
         };
         if let Err(error) = stored.await {
             warn!(host = %self.host, %error, "a part of a console's log is lost");

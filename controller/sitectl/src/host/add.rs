@@ -149,7 +149,6 @@ impl Add {
             oob_macs: (!self.oob_macs.is_empty()).then(|| OobMacs {
                 macs: self.oob_macs.iter().filter(|mac| !mac.eq_ignore_ascii_case("none")).cloned().collect(),
             }),
-            ..HostSpec::default()
         })
     }
 }

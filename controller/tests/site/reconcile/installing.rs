@@ -46,7 +46,7 @@ fn script() -> Os {
 }
 
 /// The DPUs of a host confirm their configuration, with agents that relay.
-pub(crate) async fn confirm(site: &ManagedSite, n: usize) {
+pub(super) async fn confirm(site: &ManagedSite, n: usize) {
     for id in (0..DPUS).map(|place| dpu(n, place)) {
         let mut status = acknowledgement(&id, &site.config(&id).await.unwrap());
         let relays = HealthProbeSuccess { id: "MetadataService".into(), target: Some(RELAY_TARGET.into()) };

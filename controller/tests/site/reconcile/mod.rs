@@ -15,7 +15,7 @@ mod firmware;
 mod first_wipe;
 mod handed_over;
 mod health_reports;
-pub(crate) mod installing;
+mod installing;
 mod installing_without_dpus;
 mod late_dpus;
 mod leaving;

@@ -163,9 +163,10 @@ async fn the_config_drive_has_keys_user_data_and_the_ports_of_all_dpus() {
         (tenant.id.value.clone(), "web", vec![KEY.to_owned()])
     );
     assert_eq!(seed.user_data.as_deref(), Some("#cloud-config\n"));
+    // What the second DPU has seen of its port counts before the inventory.
     assert_eq!(
         seed.ports,
-        [boot_mac.as_str(), "02:00:5e:00:0b:00"].map(|mac| Port::new(mac.parse().unwrap(), true, false))
+        [boot_mac.as_str(), "02:00:5e:00:00:01"].map(|mac| Port::new(mac.parse().unwrap(), true, false))
     );
 }
 
