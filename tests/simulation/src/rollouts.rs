@@ -52,6 +52,22 @@ impl Site {
     /// Some have the mistake that would let tenants meet.
     async fn start_rollout(&mut self) -> Result<()> {
         let (servers, opens) = (SERVERS[self.rng.usize(..SERVERS.len())], self.chance(20));
+        self.roll_out(servers, opens).await
+    }
+
+    /// A route server that no DPU reaches can get through a rollout. Its alerts then last until an operator takes it out.
+    pub(crate) async fn restore_route_servers(&mut self) -> Result<()> {
+        let active = self.controller.site.rollouts().network();
+        let is_other =
+            active.is_some_and(|active| !active.route_servers.iter().map(ToString::to_string).eq([SERVERS[0]]));
+        if is_other && !self.is_rolling() && self.careless.is_none() {
+            self.roll_out(SERVERS[0], false).await
+        } else {
+            Ok(())
+        }
+    }
+
+    async fn roll_out(&mut self, servers: &str, opens: bool) -> Result<()> {
         let text = NETWORK.replace(SERVERS[0], servers).replace("SECRET", &testbed::marked_password(SECRET));
         let site_file = Some(if opens { text.replace("10.20.0.0/16", "10.200.0.0/16") } else { text });
         let (request, operators) =

@@ -47,6 +47,7 @@ impl Site {
         self.read_truth().await?;
         self.leave_refused_networks().await?;
         self.resume_rollout().await?;
+        self.restore_route_servers().await?;
         // The last host may have been added again, and its DPUs can ask next.
         self.read_truth().await
     }
