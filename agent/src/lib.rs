@@ -8,6 +8,7 @@
 //!
 //! ```text
 //! cli                                     the commands of `dpu-agent`
+//! fabric                                  `fabric-agent`, the other program: InfiniBand partitions
 //! agent                                   one pass after the other
 //! program                                 the agent's own builds
 //! apply                                   makes the DPU run a target
@@ -16,6 +17,7 @@
 //! controller                              the link to the site
 //! health                                  probes
 //! hbn                                     HBN as it is
+//! https                                   requests to NVUE and UFM
 //! config                                  the configuration file
 //! state                                   what survives a restart
 //! render, lint                            files from a response, and faults in them
@@ -28,8 +30,10 @@ mod apply;
 mod config;
 mod controller;
 mod desired;
+pub mod fabric;
 mod hbn;
 mod health;
+mod https;
 pub mod lint;
 mod metadata;
 pub mod parse;
@@ -48,13 +52,14 @@ pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};
 #[cfg(test)]
 mod tests {
     /// From the lowest to the highest.
-    const ROOMS: [testbed::Room<'static>; 15] = [
+    const ROOMS: [testbed::Room<'static>; 17] = [
         ("simulated", &[]),
         ("parse", &[]),
         ("lint", &[]),
         ("render", &[]),
         ("state", &["MAX_FILE_BYTES"]),
         ("config", &["Settings"]),
+        ("https", &[]),
         ("hbn", &[]),
         ("health", &[]),
         ("controller", &[]),
@@ -63,6 +68,7 @@ mod tests {
         ("apply", &[]),
         ("program", &["Program"]),
         ("agent", &[]),
+        ("fabric", &[]),
         ("cli", &[]),
     ];
 

@@ -140,6 +140,22 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#firmwareupdatesstopped
       summary: "A failure has stopped {{ $value }} automatic firmware updates"
       description: "`sitectl firmware list` names the versions and the hosts that have failed."
+  - alert: InfinibandFault
+    expr: site_controller_infiniband_fault > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#infinibandfault
+      summary: "The InfiniBand fabric cannot be read or changed"
+      description: "`sitectl ib status` says why."
+  - alert: InfinibandOpen
+    expr: site_controller_infiniband_open > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#infinibandopen
+      summary: "The InfiniBand fabric does not keep tenants apart"
+      description: "`sitectl ib status` says why."
   - alert: WorkNotDone
     # In a large site some host is always being cleaned; the time limits of states watch over that.
     expr: site_controller_work_orders_open{action!~"scout.(discover|clean|validate|measure|retry)"} > 0

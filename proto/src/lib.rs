@@ -27,6 +27,13 @@ pub mod hardware {
     include!(concat!(env!("OUT_DIR"), "/hardware.rs"));
 }
 
+/// The controller and the agent of an InfiniBand fabric.
+#[cfg(feature = "messages")]
+#[allow(missing_docs, clippy::all, unreachable_pub)]
+pub mod fabric {
+    include!(concat!(env!("OUT_DIR"), "/fabric.rs"));
+}
+
 /// Health reports.
 #[cfg(feature = "messages")]
 #[allow(missing_docs, clippy::all, unreachable_pub)]

@@ -130,13 +130,83 @@ const POWER: &[&str] = &[
     "value forge.InstancePowerRequest.Operation 0 POWER_RESET",
     "message forge.InstancePowerResult",
 ];
+/// Deployed calls and messages for InfiniBand that the table lacks, from the deployed .proto files.
+const INFINIBAND: &[&str] = &[
+    "rpc forge.Forge CreateIBPartition forge.IBPartitionCreationRequest forge.IBPartition",
+    "rpc forge.Forge UpdateIBPartition forge.IBPartitionUpdateRequest forge.IBPartition",
+    "rpc forge.Forge DeleteIBPartition forge.IBPartitionDeletionRequest forge.IBPartitionDeletionResult",
+    "rpc forge.Forge FindIBPartitionIds forge.IBPartitionSearchFilter forge.IBPartitionIdList",
+    "rpc forge.Forge FindIBPartitionsByIds forge.IBPartitionsByIdsRequest forge.IBPartitionList",
+    "message common.IBPartitionId",
+    "field common.IBPartitionId 1 value string implicit",
+    "message forge.InstanceInfinibandStatus",
+    "field forge.InstanceInfinibandStatus 1 ib_interfaces forge.InstanceIBInterfaceStatus repeated",
+    "field forge.InstanceInfinibandStatus 101 configs_synced forge.SyncState implicit",
+    "message forge.InstanceIBInterfaceStatus",
+    "field forge.InstanceIBInterfaceStatus 1 pf_guid string optional",
+    "field forge.InstanceIBInterfaceStatus 2 guid string optional",
+    "field forge.InstanceIBInterfaceStatus 11 lid uint32 implicit",
+    "message forge.IBPartition",
+    "field forge.IBPartition 1 id common.IBPartitionId message",
+    "field forge.IBPartition 2 config forge.IBPartitionConfig message",
+    "field forge.IBPartition 3 config_version string implicit",
+    "field forge.IBPartition 4 status forge.IBPartitionStatus message",
+    "field forge.IBPartition 5 metadata forge.Metadata message",
+    "message forge.IBPartitionConfig",
+    "field forge.IBPartitionConfig 1 name string implicit",
+    "field forge.IBPartitionConfig 2 tenantOrganizationId string implicit",
+    "field forge.IBPartitionConfig 3 pkey string optional",
+    "message forge.IBPartitionStatus",
+    "field forge.IBPartitionStatus 1 state forge.TenantState implicit",
+    "field forge.IBPartitionStatus 2 pkey string optional",
+    "message forge.IBPartitionCreationRequest",
+    "field forge.IBPartitionCreationRequest 1 config forge.IBPartitionConfig message",
+    "field forge.IBPartitionCreationRequest 2 id common.IBPartitionId optional",
+    "field forge.IBPartitionCreationRequest 3 metadata forge.Metadata message",
+    "message forge.IBPartitionUpdateRequest",
+    "field forge.IBPartitionUpdateRequest 1 id common.IBPartitionId message",
+    "field forge.IBPartitionUpdateRequest 2 config forge.IBPartitionConfig message",
+    "field forge.IBPartitionUpdateRequest 3 if_version_match string optional",
+    "field forge.IBPartitionUpdateRequest 4 metadata forge.Metadata message",
+    "message forge.IBPartitionDeletionRequest",
+    "field forge.IBPartitionDeletionRequest 1 id common.IBPartitionId message",
+    "message forge.IBPartitionDeletionResult",
+    "message forge.IBPartitionSearchFilter",
+    "field forge.IBPartitionSearchFilter 1 tenant_org_id string optional",
+    "field forge.IBPartitionSearchFilter 2 name string optional",
+    "message forge.IBPartitionIdList",
+    "field forge.IBPartitionIdList 1 ib_partition_ids common.IBPartitionId repeated",
+    "message forge.IBPartitionsByIdsRequest",
+    "field forge.IBPartitionsByIdsRequest 1 ib_partition_ids common.IBPartitionId repeated",
+    "field forge.IBPartitionsByIdsRequest 2 include_history bool implicit",
+    "message forge.IBPartitionList",
+    "field forge.IBPartitionList 1 ib_partitions forge.IBPartition repeated",
+    "message machine_discovery.InfinibandInterface",
+    "field machine_discovery.InfinibandInterface 1 pci_properties machine_discovery.PciDeviceProperties message",
+    "field machine_discovery.InfinibandInterface 2 guid string implicit",
+    "message machine_discovery.PciDeviceProperties",
+    "field machine_discovery.PciDeviceProperties 1 vendor string implicit",
+    "field machine_discovery.PciDeviceProperties 2 device string implicit",
+    "field machine_discovery.PciDeviceProperties 3 path string implicit",
+    "field machine_discovery.PciDeviceProperties 4 numa_node sint32 implicit",
+    "field machine_discovery.PciDeviceProperties 5 description string optional",
+    "field machine_discovery.PciDeviceProperties 6 slot string optional",
+];
+/// What this product adds for InfiniBand.
+const ADDED_FOR_INFINIBAND: &[&str] = &[
+    "rpc forge.Forge GetFabricConfig fabric.FabricConfigRequest fabric.FabricConfig",
+    "rpc forge.Forge RecordFabricStatus fabric.FabricStatus google.protobuf.Empty",
+    "field forge.InstanceInfinibandConfig 10000 all_ports_partition_id common.IBPartitionId message",
+    "field machine_discovery.InfinibandInterface 10000 port uint32 implicit",
+    "field machine_discovery.InfinibandInterface 10001 is_down bool implicit",
+];
 
 #[test]
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
     let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
-    let deployed = deployed
-        .chain(ADDED_FOR_SYSTEMS.iter().chain(POWER).chain(NOTIFICATIONS).chain(ROLLOUTS).map(ToString::to_string));
+    let more = [ADDED_FOR_SYSTEMS, POWER, NOTIFICATIONS, ROLLOUTS, INFINIBAND, ADDED_FOR_INFINIBAND].concat();
+    let deployed = deployed.chain(more.into_iter().map(str::to_owned));
     let spoken: BTreeSet<String> = deployed.chain(ADDED.into_iter().chain(NEWER).map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();
     let unknown: Vec<_> = ours.difference(&spoken).collect();

@@ -23,7 +23,7 @@ pub use ir::{
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Credentials, Decommission, DpfPhase, Dpu,
         DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert, HealthReport,
-        HealthSuccess, Host, HostHealth, InstallMethod, InstallTask, Instance, JobState, Lockdown,
+        HealthSuccess, Host, HostHealth, Infiniband, InstallMethod, InstallTask, Instance, JobState, Lockdown,
         MaintenanceOperation, Measurement, Micros, PowerRequest, PowerState, Reported, Requests, Rotation,
         ScriptStatus, SecureBoot, Sensors, Site, Snapshot, State, Supplier, TaskState, UpdatePhase, Updates,
         UploadStatus, Validation, Value, Vendor, Weekday, fact_dictionary,

@@ -9,6 +9,7 @@ use proto::{
 
 use crate::{
     disks::{self, MAX_TEXT_BYTES},
+    infiniband,
     machine::{Machine, QUERY_SECS, shortened},
     pci,
 };
@@ -52,6 +53,7 @@ pub(crate) fn collect(machine: &Machine) -> DiscoveryInfo {
             product_name: dmi("product_name"),
             sys_vendor: dmi("sys_vendor"),
         }),
+        infiniband_interfaces: devices.iter().flat_map(|device| infiniband::ports(machine, device, &names)).collect(),
         inventory: Some(inventory),
         ..Default::default()
     }

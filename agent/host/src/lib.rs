@@ -14,6 +14,7 @@ mod disks;
 mod fake;
 mod firmware;
 mod http;
+mod infiniband;
 mod install;
 mod installer;
 mod inventory;

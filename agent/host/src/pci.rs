@@ -20,13 +20,22 @@ impl Device {
         format!("{}:{}", self.vendor, self.device)
     }
 
-    /// Its name in the text of `pci.ids`, or else its ids.
-    pub(crate) fn model(&self, names: &str) -> String {
+    fn listed<'a>(&self, names: &'a str) -> Option<(&'a str, &'a str)> {
         let mut lines = names.lines();
         let vendor = lines.find_map(|line| line.strip_prefix(self.vendor.as_str())?.strip_prefix("  "));
         let mut devices = lines.map_while(|line| line.strip_prefix('\t'));
-        let device = devices.find_map(|line| line.strip_prefix(self.device.as_str())?.strip_prefix("  "));
-        vendor.zip(device).map_or_else(|| self.ids(), |(vendor, device)| format!("{vendor} {device}"))
+        vendor.zip(devices.find_map(|line| line.strip_prefix(self.device.as_str())?.strip_prefix("  ")))
+    }
+
+    /// Its name in the text of `pci.ids`, or else its ids.
+    pub(crate) fn model(&self, names: &str) -> String {
+        self.listed(names).map_or_else(|| self.ids(), |(vendor, device)| format!("{vendor} {device}"))
+    }
+
+    /// Vendor and model apart.
+    pub(crate) fn names(&self, names: &str) -> (String, String) {
+        self.listed(names)
+            .map_or_else(|| (self.vendor.clone(), self.ids()), |(vendor, device)| (vendor.into(), device.into()))
     }
 
     /// A path below its directory in sysfs.

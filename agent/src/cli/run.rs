@@ -6,18 +6,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-use agent::{Agent, LogFormat, Program, Settings, StateDirLock, render::DhcpServer};
+use agent::{Agent, Program, Settings, StateDirLock, render::DhcpServer};
 use anyhow::{Context as _, ensure};
 use sd_notify::NotifyState;
 use tokio::signal::unix::{SignalKind, signal};
-use tracing_subscriber::{Layer as _, filter::Targets, layer::SubscriberExt as _, util::SubscriberInitExt as _};
 
 /// Longest time between two passes of a build on trial.
 const TRIAL_PERIOD: Duration = Duration::from_secs(5);
 
 /// Runs until SIGTERM or SIGINT. SIGHUP starts the next pass at once.
 pub(crate) fn run(mut settings: Settings) -> anyhow::Result<ExitCode> {
-    log(&settings)?;
+    settings.log.start()?;
     settings.rpc.notifications &= !Program::is_on_trial();
     let _lock = (!Program::is_on_trial()).then(|| lock(&settings)).transpose()?;
     let program = Program::start(&settings).context("the agent cannot read its own program")?;
@@ -97,16 +96,4 @@ fn notify(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
         tracing::debug!("systemd cannot be notified: {error}");
     }
-}
-
-/// Starts logging to standard error.
-fn log(settings: &Settings) -> anyhow::Result<()> {
-    let filter: Targets = settings.log.filter.parse().context("`log.filter` of the configuration")?;
-    let format = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
-    let format = match settings.log.format {
-        LogFormat::Text => format.with_target(false).with_ansi(false).boxed(),
-        LogFormat::Json => format.json().boxed(),
-    };
-    tracing_subscriber::registry().with(filter).with(format).init();
-    Ok(())
 }

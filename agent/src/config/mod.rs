@@ -1,5 +1,6 @@
 //! The configuration file: its sections, defaults and checks. Every module may read [`Settings`].
 
+mod log;
 mod read;
 mod sections;
 
@@ -12,14 +13,15 @@ use proto::MachineId;
 use serde::Deserialize;
 
 use self::{
-    read::{one_or_more, parsed},
-    sections::{HealthSection, LogSection, MetadataSection, PeriodSection, TemplatesSection, UpdatesSection},
+    read::parsed,
+    sections::{HealthSection, MetadataSection, PeriodSection, TemplatesSection, UpdatesSection},
 };
 use crate::render::{DhcpServer, DhcpSettings, Environment, MetadataInterface};
 
+pub(crate) use read::{one_or_more, seconds};
 pub use sections::LogFormat;
 pub(crate) use sections::{
-    CommandPrefix, DhcpSection, HbnSection, NvueRest, ProbeFamily, RpcSection, TlsSection, under,
+    CommandPrefix, DhcpSection, HbnSection, LogSection, NvueRest, ProbeFamily, RpcSection, TlsSection, under,
 };
 
 /// Placeholder in a command for the id of HBN's container.
@@ -91,15 +93,41 @@ pub enum ConfigFault {
     },
 }
 
+/// Gives the text of a configuration file to `parse`.
+pub(crate) fn load<T>(path: &Path, parse: fn(&str) -> Result<T, String>) -> Result<T, ConfigFault> {
+    let text = types::read_document(path, crate::MAX_FILE_BYTES)
+        .map_err(|source| ConfigFault::Read { path: path.into(), source })?;
+    parse(&text).map_err(|fault| ConfigFault::Content { path: path.into(), fault })
+}
+
+/// Reads TOML as people type it.
+pub(crate) fn from_toml<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, String> {
+    toml::from_str(text).or_else(|_| toml::from_str(&types::plain_spaces(text))).map_err(|error| {
+        let fault = error.to_string().trim_end().to_owned();
+        // The message quotes the line.
+        types::typographic_hint(&fault).map_or_else(|| fault.clone(), |hint| format!("{fault}\n{hint}"))
+    })
+}
+
+/// Checks the settings of the connection to the controller.
+pub(crate) fn check_link(controller: &[String], tls: &TlsSection) -> Result<(), &'static str> {
+    let is_url = |text: &String| text.starts_with("http://") || text.starts_with("https://");
+    if controller.is_empty() || !controller.iter().all(is_url) {
+        return Err("`controller` must start with http:// or https://");
+    }
+    if tls.cert.is_some() != tls.key.is_some() {
+        return Err("`tls.cert` and `tls.key` go together");
+    }
+    Ok(())
+}
+
 impl Settings {
     /// Reads and checks a TOML file.
     ///
     /// # Errors
     /// [`ConfigFault`] with the file and the place.
     pub fn load(path: &Path) -> Result<Self, ConfigFault> {
-        let text = types::read_document(path, crate::MAX_FILE_BYTES)
-            .map_err(|source| ConfigFault::Read { path: path.into(), source })?;
-        Self::parse(&text).map_err(|fault| ConfigFault::Content { path: path.into(), fault })
+        load(path, Self::parse)
     }
 
     /// Reads and checks TOML text.
@@ -107,25 +135,14 @@ impl Settings {
     /// # Errors
     /// The place and the reason, as text.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let settings: Self =
-            toml::from_str(text).or_else(|_| toml::from_str(&types::plain_spaces(text))).map_err(|error| {
-                let fault = error.to_string().trim_end().to_owned();
-                // The message quotes the line.
-                types::typographic_hint(&fault).map_or_else(|| fault.clone(), |hint| format!("{fault}\n{hint}"))
-            })?;
+        let settings: Self = from_toml(text)?;
         settings.check()?;
         Ok(settings)
     }
 
     fn check(&self) -> Result<(), String> {
         let fault = |text: &str| Err(text.to_owned());
-        let is_url = |text: &String| text.starts_with("http://") || text.starts_with("https://");
-        if self.controller.is_empty() || !self.controller.iter().all(is_url) {
-            return fault("`controller` must start with http:// or https://");
-        }
-        if self.tls.cert.is_some() != self.tls.key.is_some() {
-            return fault("`tls.cert` and `tls.key` go together");
-        }
+        check_link(&self.controller, &self.tls)?;
         if self.tls.token_file.is_some() && self.tls.cert.is_none() {
             return fault("`tls.token_file` needs `tls.cert` and `tls.key`, where the certificate is stored");
         }

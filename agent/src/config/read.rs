@@ -1,4 +1,4 @@
-//! Deserializers for single values of the configuration. Only `sections` calls it.
+//! Deserializers for single values of the configuration.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -17,7 +17,7 @@ pub(super) fn parsed_some<'de, D: Deserializer<'de>, T: FromStr<Err: fmt::Displa
     parsed(deserializer).map(Some)
 }
 
-pub(super) fn seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
+pub(crate) fn seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
     let time = seconds_or_none(deserializer)?;
     if time.is_zero() { Err(D::Error::custom("a time above 0 is needed, in seconds")) } else { Ok(time) }
 }
@@ -32,7 +32,7 @@ pub(super) fn seconds_or_none<'de, D: Deserializer<'de>>(deserializer: D) -> Res
 }
 
 /// A text, or a list of texts.
-pub(super) fn one_or_more<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+pub(crate) fn one_or_more<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     struct Texts;
 
     impl<'de> Visitor<'de> for Texts {

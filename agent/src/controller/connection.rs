@@ -69,11 +69,16 @@ pub(super) enum ConnectFault {
 impl Controller {
     pub(super) fn new(settings: &Settings) -> Self {
         let Settings { controller, tls, rpc, .. } = settings.clone();
+        Self::at(controller, tls, rpc, settings.period.pass)
+    }
+
+    /// The client of an agent that calls once in each `period`.
+    pub(super) fn at(controller: Vec<String>, tls: TlsSection, rpc: RpcSection, period: Duration) -> Self {
         let secured = controller.iter().any(|address| address.starts_with("https://"));
         let pair = tls.cert.clone().zip(tls.key.clone()).filter(|_| secured);
         let own = pair.map(|(cert, key)| OwnCertificate::new(cert, key));
         // Polls check the connection. Pings between them would cost the controller nearly as much again.
-        let ping_after = Duration::from_secs(20).saturating_add(settings.period.pass.saturating_mul(2));
+        let ping_after = Duration::from_secs(20).saturating_add(period.saturating_mul(2));
         Self {
             settings: ConnectionSettings { addresses: controller.into(), tls, rpc, ping_after },
             connection: None,

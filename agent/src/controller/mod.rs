@@ -8,6 +8,7 @@ mod connection;
 mod dial;
 mod enrolment;
 mod extension_services;
+mod fabric_link;
 mod fetch;
 mod relay;
 mod renewal;
@@ -19,6 +20,7 @@ mod subscription;
 mod trial;
 
 pub(crate) use builds::BuildSource;
+pub(crate) use fabric_link::FabricLink;
 pub(crate) use fetch::Instruction;
 pub(crate) use relay::BootRelay;
 pub(crate) use report::Report;

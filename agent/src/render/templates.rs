@@ -314,8 +314,8 @@ fn collect(root: &Path, dir: &Path, found: &mut BTreeMap<String, String>, depth:
     };
     for entry in fs::read_dir(dir).map_err(|error| fault(dir, &error))? {
         let path = entry.map_err(|error| fault(dir, &error))?.path();
-        if ["boot", "dpu-install", "management"].iter().any(|name| path == root.join(name)) {
-            // The controller's templates, in a copy of the shipped directory.
+        if ["boot", "dpu-install", "fabric", "management"].iter().any(|name| path == root.join(name)) {
+            // Other programs' templates, in a copy of the shipped directory.
             continue;
         }
         if path.is_dir() {

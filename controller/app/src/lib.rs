@@ -20,6 +20,7 @@
 //! bmc_keys                which TLS keys of BMCs are trusted
 //! dpu_install             renders what is appended to a DPU's bundle
 //! templates               reads and renders the templates of scripts, `bf.cfg` and Kea
+//! fabric                  what the InfiniBand fabric's agent is told and has said
 //! management              the leases of BMCs and DPUs, and which BMCs are being explored
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
@@ -39,6 +40,7 @@ pub mod dpu_install;
 pub mod drivers;
 pub mod explanation;
 pub mod explore;
+pub mod fabric;
 pub mod facts;
 pub mod firmware;
 mod interlocks;

@@ -9,6 +9,7 @@ use store::{DirtyHosts, Store};
 
 use crate::{
     boot::BootService,
+    fabric::Exchange,
     management::ManagementNetwork,
     ops::Operations,
     reconcile::{ReconcileSettings, Reconciler},
@@ -30,6 +31,7 @@ pub struct Site {
     interlocks: InterlockSettings,
     rollouts: Rollouts,
     wipe: Arc<WipeSettings>,
+    fabric: Exchange,
 }
 
 impl Site {
@@ -61,10 +63,10 @@ impl Site {
     }
 
     fn of(store: Store, network: Option<Arc<SiteNetwork>>, packs: Arc<RulePacks>, dirty: DirtyHosts) -> Self {
-        let (management, interlocks, wipe) = Default::default();
+        let (management, interlocks, wipe, fabric) = Default::default();
         let queries = RuleQueries::new(Arc::clone(packs.rules()), packs.switches().clone());
         let rollouts = Rollouts::new(store.clone(), dirty.clone(), queries, network.clone());
-        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks, rollouts, wipe }
+        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks, rollouts, wipe, fabric }
     }
 
     /// Gives the operations and drivers that are made from now on these stages, and an inspector for plans.
@@ -139,6 +141,12 @@ impl Site {
         &self.management
     }
 
+    /// What the InfiniBand fabric's agent is told and has said.
+    #[must_use]
+    pub fn fabric(&self) -> &Exchange {
+        &self.fabric
+    }
+
     /// Queries to the active rules.
     #[must_use]
     pub(crate) fn rule_queries(&self) -> RuleQueries {
@@ -155,6 +163,7 @@ impl Site {
             .with_management(self.management.clone())
             .with_interlocks(self.interlocks.clone())
             .with_wipe(Arc::clone(&self.wipe))
+            .with_fabric(self.fabric.clone())
     }
 
     /// The default settings of a reconciler, with this site's switches and interlocks.

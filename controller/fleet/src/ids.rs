@@ -1,4 +1,4 @@
-//! Typed ids of instances, VPCs, prefixes, extension services and work orders.
+//! Typed ids of instances, VPCs, prefixes, partitions, extension services and work orders.
 
 use std::{fmt, str::FromStr};
 
@@ -64,6 +64,8 @@ id!(VpcPrefixId, "VPC prefix", "Id of a prefix of a VPC.");
 
 id!(ExtensionServiceId, "extension service", "Id of an extension service, the same for all its versions.");
 
+id!(IbPartitionId, "partition", "Id of an InfiniBand partition.");
+
 id!(WorkOrderId, "work order", "Id of a work order: work that a service of the site has to do.");
 
 impl InstanceId {
@@ -75,4 +77,4 @@ impl InstanceId {
     }
 }
 
-on_the_wire!(InstanceId, VpcId, VpcPrefixId);
+on_the_wire!(IbPartitionId, InstanceId, VpcId, VpcPrefixId);

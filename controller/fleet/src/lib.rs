@@ -4,6 +4,7 @@
 //!
 //! ```text
 //! network    admission, each DPU's desired configuration, convergence, who may reach whom
+//! infiniband hosts' ports, what is wanted of them, and what was read
 //! search     finds hosts by names, MACs, addresses and serials
 //! hardware   a host's inventory, its disks and their wipes, its SKU
 //! cache      the site in memory
@@ -17,6 +18,7 @@ mod cache;
 pub mod config;
 pub mod hardware;
 pub mod ids;
+pub mod infiniband;
 mod natural_order;
 pub mod network;
 mod records;
@@ -34,7 +36,7 @@ pub use config::{
 pub use config::{
     InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings, SensorSettings, WipeSettings,
 };
-pub use ids::{ExtensionServiceId, InstanceId, VpcId, VpcPrefixId};
+pub use ids::{ExtensionServiceId, IbPartitionId, InstanceId, VpcId, VpcPrefixId};
 pub use natural_order::natural_key;
 pub use records::{
     Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu,
@@ -46,7 +48,7 @@ pub use records::{
     Transition, TransitionRecord, UpdateSlot, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease,
     WorkOrder, WorkResult, addresses_of, addresses_of_host,
 };
-pub use records::{ApiToken, TokenRole};
+pub use records::{ApiToken, IbPartition, TokenRole};
 pub use records::{ClientKind, Lease};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};

@@ -7,6 +7,8 @@
 mod boot_relay;
 #[cfg(feature = "agents")]
 mod dpu;
+#[cfg(feature = "agents")]
+mod fabric;
 mod hbn;
 mod host;
 mod mutation;
@@ -16,6 +18,8 @@ pub mod passwords;
 pub use boot_relay::announce_boot_relay;
 #[cfg(feature = "agents")]
 pub use dpu::{SimDpu, run_dpus};
+#[cfg(feature = "agents")]
+pub use fabric::run_fabric;
 pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
 pub use host::{
     BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,

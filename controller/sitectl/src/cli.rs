@@ -4,8 +4,8 @@ use clap::{Parser, Subcommand};
 
 use crate::{
     address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
-    failure::Failure, firmware, health, host, instance, interlock, lease, output::Format, pki, pool, rollout, rules,
-    security_group, segment, ui, vpc, work,
+    failure::Failure, firmware, health, host, ib, instance, interlock, lease, output::Format, pki, pool, rollout,
+    rules, security_group, segment, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -54,6 +54,9 @@ pub(super) enum Command {
     /// DPUs, with their desired and applied versions
     #[command(subcommand)]
     Dpu(dpu::DpuCommand),
+    /// InfiniBand partitions and ports
+    #[command(subcommand)]
+    Ib(ib::IbCommand),
     /// TLS keys of BMCs, and actions that BMCs have refused
     #[command(subcommand)]
     Bmc(bmc_command::BmcCommand),

@@ -248,6 +248,9 @@ pub(crate) fn show(host: &HostDetail) -> String {
     let network = if host.use_admin_network { "admin" } else { "tenant" };
     let quarantine = match host.quarantine_reason.as_str() {
         _ if !summary.quarantined => String::new(),
+        _ if !summary.quarantine_waits_for.is_empty() => {
+            format!("not in effect yet: it waits for {}", summary.quarantine_waits_for)
+        }
         "" => "all traffic is blocked".to_owned(),
         reason => format!("all traffic is blocked: {reason}"),
     };

@@ -53,6 +53,9 @@ pub(crate) enum InstanceCommand {
         /// The instance's own security group, or `none`; unchanged if left out
         #[arg(long)]
         security_group: Option<String>,
+        /// InfiniBand partition for all cabled ports, or `none`; unchanged if left out
+        #[arg(long, value_name = "PARTITION")]
+        ib: Option<String>,
         #[command(flatten)]
         os: Box<OsArgs>,
         #[command(flatten)]
@@ -157,6 +160,9 @@ pub(crate) struct Create {
     /// The instance's own security group, instead of those of its VPCs
     #[arg(long)]
     security_group: Option<String>,
+    /// InfiniBand partition for all cabled ports
+    #[arg(long, value_name = "PARTITION")]
+    ib: Option<String>,
     /// Extension service for its DPUs, by default in its newest version; may be repeated
     #[arg(long = "service", value_name = "NAME[@VERSION]")]
     services: Vec<String>,
@@ -186,9 +192,9 @@ pub(crate) async fn run(
             let instance = create.run(&mut controller).await?;
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
-        InstanceCommand::Update { instance, network, security_group, os, consent } => {
-            if !network.is_given()? && security_group.is_none() && !os.is_given() {
-                let options = "--vpc, --vpc-prefix, --interface, --auto, --security-group, --image, --ipxe, …";
+        InstanceCommand::Update { instance, network, security_group, ib, os, consent } => {
+            if !network.is_given()? && security_group.is_none() && ib.is_none() && !os.is_given() {
+                let options = "--vpc, --vpc-prefix, --interface, --auto, --security-group, --ib, --image, --ipxe, …";
                 return Err(Failure::Usage(format!("nothing to change: give one of {options}")));
             }
             let instance = find(&mut controller, &instance).await?;
@@ -197,6 +203,10 @@ pub(crate) async fn run(
                 config.network = Some(network.resolve(&mut controller).await?.0);
             }
             os.apply(&mut controller, &mut config).await?;
+            if let Some(partition) = ib {
+                let tenant = config.tenant.clone().unwrap_or_default().tenant_organization_id;
+                config.infiniband = crate::ib::resolve(&mut controller, &partition, &tenant).await?;
+            }
             if let Some(group) = security_group {
                 config.network_security_group_id = Some(group).filter(|group| group != "none");
             }
@@ -302,7 +312,9 @@ impl Create {
         let (network, owner) = self.network.resolve(controller).await?;
         let unknown = || Failure::Usage("without a VPC, --tenant has to name the organization".to_owned());
         let tenant = self.tenant.clone().or(owner).ok_or_else(unknown)?;
+        let infiniband = crate::ib::resolve(controller, self.ib.as_deref().unwrap_or("none"), &tenant).await?;
         let mut config = forge::InstanceConfig {
+            infiniband,
             tenant: Some(forge::TenantConfig {
                 tenant_organization_id: tenant,
                 hostname: self.hostname.clone(),
@@ -343,6 +355,10 @@ fn update_effect(instance: &forge::Instance, new: &forge::InstanceConfig) -> Opt
         Some("from now on each boot installs its image or script again, which overwrites the disk")
     } else if old.network != new.network {
         Some("this replaces its network, which ends the connections of each address that it loses")
+    } else if old.infiniband.as_ref().is_some_and(|had| !had.ib_interfaces.is_empty())
+        && old.infiniband != new.infiniband
+    {
+        Some("this replaces its InfiniBand partitions, which ends its connections in each that it leaves")
     } else {
         had.iter().any(|service| !has.contains(service)).then_some("this stops extension services that it runs")
     }

@@ -21,6 +21,7 @@ mod failure;
 mod firmware;
 mod health;
 mod host;
+mod ib;
 mod init;
 mod instance;
 mod interlock;
@@ -85,6 +86,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Instance(command) => instance::run(command, connect().await?, format).await,
         Command::Vpc(command) => vpc::run(command, connect().await?, format).await,
         Command::Segment(command) => segment::run(command, connect().await?, format).await,
+        Command::Ib(command) => ib::run(command, connect().await?, format).await,
         Command::SecurityGroup(command) => security_group::run(command, connect().await?, format).await,
         Command::ExtensionService(command) => extension_service::run(command, connect().await?, format).await,
         Command::Health(command) => health::run(command, connect().await?, format).await,

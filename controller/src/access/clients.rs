@@ -55,6 +55,7 @@ impl Clients {
             ("operators", &access.operators, Role::Operator),
             ("tenants", &access.tenants, Role::Tenant),
             ("observers", &access.observers, Role::Observer),
+            ("fabric_agents", &access.fabric_agents, Role::FabricAgent),
         ] {
             for pattern in patterns {
                 let fault = |fault| AccessFault::new(list, pattern, fault);

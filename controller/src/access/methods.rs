@@ -23,6 +23,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/forge.Forge/UpdateAgentReportedInventory"
         | "/forge.Forge/GetNextRemediationForMachine"
         | "/forge.Forge/RemediationApplied" => Permission::RunDpuAgent,
+        "/forge.Forge/GetFabricConfig" | "/forge.Forge/RecordFabricStatus" => Permission::RunFabricAgent,
         "/forge.Forge/Version" => Permission::ReadVersion,
         "/forge.Forge/RenewMachineCertificate" => Permission::GetCertificate,
         "/forge.Forge/DiscoverMachine" => Permission::DescribeMachine,
@@ -54,6 +55,8 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         "/site.Site/TakeWork" | "/site.Site/ReportWork" => Permission::DoWork,
         "/site.Site/FollowWork" => Permission::FollowWork,
         "/forge.Forge/GetAllManagedHostNetworkStatus"
+        | "/forge.Forge/FindIBPartitionIds"
+        | "/forge.Forge/FindIBPartitionsByIds"
         | "/forge.Forge/GetManagedHostQuarantineState"
         | "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"
         | "/site.Site/ExplainHost"
@@ -62,6 +65,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/GetCanary"
         | "/site.Site/GetDpu"
         | "/site.Site/GetExtensionService"
+        | "/site.Site/GetFabric"
         | "/site.Site/GetHost"
         | "/site.Site/GetHostBmcLog"
         | "/site.Site/GetHostBmcs"
@@ -113,6 +117,7 @@ pub(super) fn is_for_machines(path: &str) -> bool {
         Permission::GetCertificate
             | Permission::DescribeMachine
             | Permission::RunDpuAgent
+            | Permission::RunFabricAgent
             | Permission::RunDiscovery
             | Permission::ReportHostResults
     )
@@ -159,6 +164,12 @@ mod tests {
         ] {
             let callers = [&dpu, &host, &Role::Tenant, &Role::Observer, &Role::Operator, &Role::Nobody, &service];
             assert_eq!(callers.map(|caller| caller.has(permission_for(path))), may, "{path}");
+            assert_eq!(Role::FabricAgent.has(permission_for(path)), path.ends_with("/Version"), "{path}");
         }
+        let of_fabric = permission_for("/forge.Forge/RecordFabricStatus");
+        assert!(
+            Role::FabricAgent.has(of_fabric)
+                && ![dpu, host, service, Role::Tenant].iter().any(|one| one.has(of_fabric))
+        );
     }
 }

@@ -55,7 +55,7 @@ impl Shares {
             // Operators must always be able to inspect the site.
             Role::Operator => return Ok(InFlight { shares: self.clone(), client: None }),
             Role::Machine(id) => (Client::Machine(id.clone()), MAX_PER_MACHINE),
-            Role::Viewer | Role::Tenant | Role::Observer | Role::Service(_) => {
+            Role::Viewer | Role::Tenant | Role::Observer | Role::Service(_) | Role::FabricAgent => {
                 (Client::Service(certificate), MAX_PER_SERVICE)
             }
             Role::Nobody => (Client::Address(address), MAX_PER_MACHINE),
@@ -90,7 +90,7 @@ impl InFlight {
             Role::Machine(_) => Clientele::Machines,
             Role::Anybody if is_for_machines(path) => Clientele::Machines,
             Role::Operator | Role::Anybody => Clientele::Operators,
-            Role::Tenant | Role::Observer | Role::Service(_) => Clientele::Services,
+            Role::Tenant | Role::Observer | Role::Service(_) | Role::FabricAgent => Clientele::Services,
             Role::Viewer | Role::Nobody => Clientele::Others,
         };
         let client = self.client.as_ref().map(|client| BuildHasherDefault::<DefaultHasher>::new().hash_one(client));

@@ -17,6 +17,8 @@ use super::{
     prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD},
 };
 
+/// Directory with a file for each InfiniBand port that is down.
+pub(super) const IB_DOWN: &str = "ib-down";
 /// A simulated BMC reads the component and its new version from the first line of an image.
 const UEFI_IMAGE: &str = "Installed-159-2.1.5__BIOS.Setup.1-1 2.7.5\n";
 /// It refuses one for a component that it does not have.
@@ -35,11 +37,12 @@ pub(super) fn write(path: &Path, text: &str) -> Result<()> {
 }
 
 /// Writes the files of a site with these machines, and returns its configuration.
-pub(super) fn write_site(directory: &Path, machines: &Machines) -> Result<Config> {
-    for name in ["boot", "firmware", UPLINK_DOWN] {
+pub(super) fn write_site(directory: &Path, machines: &Machines, external_fabric: bool) -> Result<Config> {
+    for name in ["boot", "firmware", IB_DOWN, UPLINK_DOWN] {
         fs::create_dir(directory.join(name)).with_context(|| format!("cannot write to {}", directory.display()))?;
     }
     let network = include_str!("files/network.yaml").replace("ROUTE_SERVER", simulator::ROUTE_SERVER);
+    let network = network.replace("WAIVED", if external_fabric { "enforcement" } else { "" });
     let catalogue = |version: &str, image: &str| {
         let text = include_str!("files/firmware.yaml").replace("VERSION", version);
         text.replace("SHA256", &HEXLOWER.encode(&Sha256::digest(image)))

@@ -32,6 +32,9 @@ pub struct Options {
     /// Port of the metrics [default: 1080]
     #[arg(long, value_name = "PORT")]
     metrics_port: Option<u16>,
+    /// Leaves InfiniBand to a `fabric-agent` of your own, e.g. on ibsim, and waives `enforcement`, which that lacks.
+    #[arg(long)]
+    pub(super) external_fabric: bool,
 }
 
 /// The addresses to listen on, all on loopback.
@@ -82,7 +85,8 @@ mod tests {
             (Some(0), None, [0, 0, 0]),
             (Some(2079), Some(2081), [2079, 2081, 0]),
         ] {
-            let listen = Options { hosts: 1, port, ui_port, metrics_port: None }.listen(None).unwrap();
+            let listen =
+                Options { hosts: 1, port, ui_port, metrics_port: None, external_fabric: false }.listen(None).unwrap();
             assert_eq!([listen.grpc, listen.page, listen.metrics], ports.map(loopback));
         }
     }

@@ -61,8 +61,10 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
         machines = Machines::start(options.hosts.into(), directory) => Arc::new(machines?),
         () = signals.end() => return Ok(()),
     };
-    let for_tenant = if rules.is_some() { SETTLING } else { SETTLING_OF_TENANT };
-    let mut config = configure(files::write_site(directory, &machines)?, listen, rules)?;
+    // No host can be allocated before an agent has read its ports.
+    let for_others = if options.external_fabric { Duration::ZERO } else { SETTLING };
+    let for_tenant = if rules.is_some() || options.external_fabric { for_others } else { SETTLING_OF_TENANT };
+    let mut config = configure(files::write_site(directory, &machines, options.external_fabric)?, listen, rules)?;
     // Two hosts a second, and never less often than a real site.
     config.sensors.interval_secs = (f64::from(options.hosts) / 2.0).clamp(4.0, 60.0);
     drop(reserved);
@@ -70,11 +72,12 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
         daemon: Daemon::new(config, directory.to_owned(), machines.bmcs()),
         directory,
         machines,
+        external_fabric: options.external_fabric,
         agents: JoinSet::new(),
         stop_agents: watch::channel(false).0,
     };
     let started = tokio::select! {
-        started = site.start(began + for_tenant, began + SETTLING) => started.map(|()| true),
+        started = site.start(began + for_tenant, began + for_others) => started.map(|()| true),
         () = signals.end() => Ok(false),
     };
     let ran = match started {
@@ -119,6 +122,7 @@ struct Site<'a> {
     directory: &'a Path,
     machines: Arc<Machines>,
     daemon: Daemon,
+    external_fabric: bool,
     agents: JoinSet<Result<()>>,
     stop_agents: watch::Sender<bool>,
 }
@@ -160,12 +164,17 @@ impl Site<'_> {
     }
 
     fn start_agents(&mut self, url: &str) {
+        let stopped = || {
+            let mut stop = self.stop_agents.subscribe();
+            async move { drop(stop.wait_for(|stop| *stop).await) }
+        };
         for dpus in self.machines.dpus(self.directory) {
-            let (url, mut stop) = (url.to_owned(), self.stop_agents.subscribe());
-            let stopped = async move {
-                let _ = stop.wait_for(|stop| *stop).await;
-            };
+            let (url, stopped) = (url.to_owned(), stopped());
             self.agents.spawn_blocking(move || simulator::run_dpus(dpus, &url, stopped));
+        }
+        if !self.external_fabric {
+            let (url, down, stopped) = (url.to_owned(), self.directory.join(files::IB_DOWN), stopped());
+            self.agents.spawn_blocking(move || simulator::run_fabric(&url, down, stopped));
         }
     }
 

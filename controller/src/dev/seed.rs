@@ -10,7 +10,7 @@ use proto::{
         InstanceAllocationRequest, InstanceConfig, InstanceInterfaceConfig, InstanceNetworkConfig, Metadata,
         TenantConfig, forge_client::ForgeClient, instance_interface_config::NetworkDetails,
     },
-    site::{CreateVpcRequest, DpuStatus, HostEvent, HostRef, site_client::SiteClient},
+    site::{CreateVpcRequest, DpuStatus, HostEvent, HostRef, HostSummary, site_client::SiteClient},
 };
 use tokio::time::sleep;
 use tonic::transport::Channel;
@@ -119,5 +119,6 @@ async fn has_settled(controller: &Channel, host: &Host, state: &str) -> bool {
             && dpu.applied_instance_network_config_version == dpu.desired_instance_network_config_version
             && dpu.alerts.iter().all(|alert| alert.probe != "PostConfigCheckWait")
     };
-    detail.dpus.iter().all(is_current) && detail.summary.is_some_and(|summary| summary.state == state)
+    let is_there = |host: HostSummary| host.state == state && !host.alerts.iter().any(|probe| probe == "IbPortUnread");
+    detail.dpus.iter().all(is_current) && detail.summary.is_some_and(is_there)
 }

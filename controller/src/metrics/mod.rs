@@ -6,6 +6,7 @@ mod cycles;
 mod drivers;
 mod firmware;
 mod first_release;
+mod infiniband;
 mod interlocks;
 mod management_dhcp;
 mod sensors;
@@ -70,8 +71,8 @@ pub(crate) struct Sources {
     pub(crate) boot: BootMetrics,
     pub(crate) drivers: DriverBoard,
     pub(crate) management: app::management::ManagementNetwork,
-    /// Hosts' firmware is compared with the catalogue.
-    pub(crate) checks_firmware: bool,
+    pub(crate) fabric: app::fabric::Exchange,
+    pub(crate) switches: rules::Site,
     /// `None` if sensors are not read.
     pub(crate) sensors: Option<Arc<Mutex<app::sensors::SensorFigures>>>,
     /// `None` if notifications are turned off.
@@ -136,8 +137,11 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     cycles::register(registry, counters);
     database(registry, store);
     management_dhcp::register(registry, &sources.management, now);
-    if let Some(site) = sources.store.cached_now().filter(|_| sources.checks_firmware) {
+    if let Some(site) = sources.store.cached_now().filter(|_| sources.switches.firmware_check) {
         firmware::register(registry, &app::firmware::overview(&site.all()));
+    }
+    if let Some(fabric) = sources.fabric.overview(&*store.cached().await?, &sources.switches, None) {
+        infiniband::register(registry, fabric);
     }
     if let Some(figures) = &sources.sensors {
         sensors::register(registry, &figures.lock().unwrap_or_else(PoisonError::into_inner));

@@ -155,6 +155,7 @@ mod tests {
                         | Permission::RunDpuAgent
                         | Permission::RunDiscovery
                         | Permission::ReportHostResults
+                        | Permission::RunFabricAgent
                 );
                 let is_bound = bindings.all.iter().any(|binding| binding.rpc == rpc);
                 assert_eq!(is_bound, !is_for_machines, "whether {} has `option (google.api.http)`", rpc.full_name());

@@ -28,6 +28,14 @@ pub enum ServeError {
     /// The site file's network settings conflict with what is in use.
     #[error(transparent)]
     Networks(#[from] AdoptError),
+    /// The site file has no pool of InfiniBand keys that holds this partition's.
+    #[error("the site file is refused: `infiniband.pkey_pool` must contain {pkey}, the key of the partition `{name}`")]
+    Partition {
+        /// Its name.
+        name: String,
+        /// Its key.
+        pkey: String,
+    },
     /// `--new-site` is missing for a new site, or was given for an existing one.
     #[error(transparent)]
     NewSite(#[from] NewSiteError),

@@ -17,7 +17,7 @@ use fleet::{
 };
 use store::{Author, Store};
 use tracing::{info, warn};
-use types::Timestamp;
+use types::{Timestamp, infiniband::FabricSettings};
 
 use super::{
     checked::Checked,
@@ -70,6 +70,9 @@ pub(super) async fn load_and_correct(
     management_dhcp::check_vpcs(config, store).await?;
     let mut settings = rule_settings(config);
     settings.switches.skus = Arc::new(file.map(|file| file.skus.clone()).unwrap_or_default());
+    let fabric = file.and_then(|file| file.infiniband.clone());
+    check_partitions(store, fabric.as_ref()).await?;
+    (settings.switches.fabric_agent, settings.switches.fabric) = (fabric.is_some(), fabric.map(Arc::new));
     let site = Site::open(store.clone(), network.cloned().map(Arc::new), settings).await?;
     let site = site.with_rollouts(config.rollout, Some(inspector::of(config)));
     let mut notes = match network {
@@ -91,6 +94,15 @@ pub(super) async fn load_and_correct(
         file.tolerate_ambiguities(store).await?;
     }
     Ok(Loaded { site: site.with_site_file(config.site_file.clone()), corrected, network: notes })
+}
+
+/// The agent leaves keys outside the pool alone, so their members would stay for the next tenant.
+async fn check_partitions(store: &Store, fabric: Option<&FabricSettings>) -> Result<(), ServeError> {
+    let partitions = store.cached().await?.partitions.all();
+    match partitions.iter().find(|one| fabric.is_none_or(|fabric| !fabric.pool.contains(one.pkey))) {
+        Some(one) => Err(ServeError::Partition { name: one.metadata.name.clone(), pkey: one.pkey.to_string() }),
+        None => Ok(()),
+    }
 }
 
 fn describe(started: Started) -> Vec<Checked> {

@@ -13,7 +13,10 @@ pub(super) fn warnings(rules: &RuleSet, site: &Site, is_served: impl Fn(&str) ->
         ("supernics", &site.supernics, "nics.use_tenant"),
         ("dpf", &site.dpf, "dpf.register"),
     ];
-    let is_served = |action: &str| is_served(action) || (action == "sku.find_match" && !site.skus.is_empty());
+    let is_own = |action: &str| {
+        (action == "sku.find_match" && !site.skus.is_empty()) || (action == "infiniband.attach" && site.fabric_agent)
+    };
+    let is_served = |action: &str| is_served(action) || is_own(action);
     // Of a site that sets nothing, these are all that the rules read.
     let read = rules.unset_switches(&Site::default());
     let missing = features.into_iter().filter(|(_, has, action)| has.known() == Some(&true) && !is_served(action));

@@ -93,8 +93,8 @@ async fn metrics_tell_hosts_calls_and_rules() {
             let absent =
                 ["hosts_above_sla", "hosts_above_sla_suppressed", "work_orders_open", "certificate_expires_in_seconds"];
             let short = name.trim_start_matches("site_controller_");
-            // This site has no management DHCP, and reads neither sensors nor firmware.
-            let unused = ["management_dhcp_", "sensors_", "hosts_with_hardware_fault", "firmware_"];
+            // This site has neither management DHCP nor InfiniBand, and reads neither sensors nor firmware.
+            let unused = ["management_dhcp_", "sensors_", "hosts_with_hardware_fault", "firmware_", "infiniband_"];
             let absent = absent.contains(&short) || unused.iter().any(|start| short.starts_with(start));
             assert!(absent || text.contains(&format!("# TYPE {name} ")), "{file}: no metric is called {name}");
         }

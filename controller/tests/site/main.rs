@@ -23,6 +23,7 @@ mod files;
 mod fuzz;
 mod hardware;
 mod http_api;
+mod infiniband;
 mod interlocks;
 mod labels;
 mod lists;

@@ -6,6 +6,7 @@
 mod clock;
 mod config_version;
 mod health;
+pub mod infiniband;
 pub mod installer;
 mod machine_id;
 mod nearest;

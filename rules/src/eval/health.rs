@@ -39,12 +39,12 @@ impl<'a> Contribution<'a> {
         }
     }
 
-    /// One of its alerts as people read it: one that the rules raise can name the host's faulty parts.
+    /// One of its alerts as people read it: one that the rules raise can name the host's faulty parts and ports.
     pub(crate) fn worded<'b>(&self, alert: &'b HealthAlert, env: &Env<'_>) -> Cow<'b, HealthAlert> {
-        if matches!(self.content, Content::Stored(_)) || !alert.message.contains("{sensors.") {
+        if matches!(self.content, Content::Stored(_)) || !alert.message.contains('{') {
             return Cow::Borrowed(alert);
         }
-        let (message, since) = env.host.sensors.named_in(&alert.message);
+        let (message, since) = env.host.sensors.named_in(&env.host.infiniband.named_in(&alert.message));
         Cow::Owned(HealthAlert { message, in_alert_since: since.map(Timestamp::from_micros), ..alert.clone() })
     }
 }

@@ -66,6 +66,21 @@ impl RuleSet {
         self.views.consoles.iter().any(|(allowed, guard)| *allowed == used && guard.holds(&env) == Ok(true))
     }
 
+    /// Whether the host is to be in its instance's InfiniBand partitions. `None` if the pack does not say, or if no line
+    /// holds and one cannot be evaluated.
+    #[must_use]
+    pub fn is_infiniband_member(&self, snapshot: &Snapshot) -> Option<bool> {
+        let env = self.env(snapshot);
+        let answers: Vec<_> = self.views.infiniband_members.iter().map(|guard| guard.holds(&env).ok()).collect();
+        if answers.contains(&Some(true)) { Some(true) } else { answers.into_iter().min().flatten() }
+    }
+
+    /// Whether the pack has an `infiniband_member` line.
+    #[must_use]
+    pub fn declares_infiniband_members(&self) -> bool {
+        !self.views.infiniband_members.is_empty()
+    }
+
     /// Whether the pack has a `boots` line.
     #[must_use]
     pub fn declares_boots(&self) -> bool {

@@ -42,8 +42,20 @@ impl Pack {
 
     fn shared_by_all_states(&self) -> impl PartialEq {
         let Self { reports, no_sla_while, views, probes, classifications, .. } = self;
-        let Views { tenant, boots, consoles, scout, prevents, judged_by } = views;
-        (reports, no_sla_while, tenant, boots, consoles, scout, prevents, judged_by, probes, classifications)
+        let Views { tenant, boots, consoles, infiniband_members, scout, prevents, judged_by } = views;
+        (
+            reports,
+            no_sla_while,
+            tenant,
+            boots,
+            consoles,
+            infiniband_members,
+            scout,
+            prevents,
+            judged_by,
+            probes,
+            classifications,
+        )
     }
 
     /// Arms without their places, and with names for the numbers of states and gates, which differ between packs.

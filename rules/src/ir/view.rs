@@ -204,6 +204,8 @@ pub(crate) struct Views {
     pub(crate) boots: Vec<BootView>,
     /// Any line whose guard holds allows its use.
     pub(crate) consoles: Vec<(ConsoleUse, Guard)>,
+    /// Any line whose guard holds makes a host a member.
+    pub(crate) infiniband_members: Vec<Guard>,
     pub(crate) prevents: Vec<(Prevented, Arc<str>)>,
     /// Number of the report whose alerts count for `prevents`.
     pub(crate) judged_by: Option<usize>,

@@ -4,7 +4,8 @@
 //! plays the [`scenario`]. The agents' commands come back to this program ([`hbn`]), which programs each DPU's namespace
 //! with the [`model`] of its configuration. `docs/lab.md` says what that shows, and what not.
 //!
-//! In the same network, [`boot`] takes a virtual machine through its whole lifecycle.
+//! In the same network, [`boot`] takes a virtual machine through its whole lifecycle. [`infiniband`] shares only the
+//! sandbox.
 
 mod boot;
 mod daemon;
@@ -12,6 +13,7 @@ mod fabric;
 mod frr;
 mod hbn;
 mod hosts;
+mod infiniband;
 mod model;
 mod netns;
 mod options;
@@ -78,6 +80,19 @@ enum Command {
         #[arg(long, value_name = "DIR")]
         files: Option<PathBuf>,
     },
+    /// Plays tenants and faults on the real OpenSM, and asks it who reaches whom
+    Infiniband {
+        #[command(flatten)]
+        plan: infiniband::Plan,
+        /// Where the logs and configurations are left [default: target/lab-files]
+        #[arg(long, value_name = "DIR")]
+        files: Option<PathBuf>,
+    },
+    #[command(hide = true)]
+    InsideInfiniband {
+        #[command(flatten)]
+        plan: infiniband::Plan,
+    },
     #[command(hide = true)]
     InsideRollouts,
     #[command(hide = true)]
@@ -111,7 +126,10 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> Result<ExitCode> {
-    let public = matches!(arguments.command, None | Some(Command::Boot { .. } | Command::Rollouts { .. }));
+    let public = matches!(
+        arguments.command,
+        None | Some(Command::Boot { .. } | Command::Rollouts { .. } | Command::Infiniband { .. })
+    );
     ensure!(public || sandbox::files().is_some(), "this command is for the lab's own use");
     let fine = match arguments.command {
         Some(Command::Boot { walk, files }) => {
@@ -125,6 +143,11 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         Some(Command::InsideRollouts) => {
             play::play(&Scenario::of_rollouts()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
         }
+        Some(Command::Infiniband { plan, files }) => {
+            let (programs, files) = directories(files)?;
+            sandbox::run(plan.in_sandbox(), &programs, &files)?
+        }
+        Some(Command::InsideInfiniband { plan }) => plan.run()?,
         Some(Command::InsideBoot { walk }) => walk.run()?,
         Some(Command::Hbn { dpu, program, words }) => return Hbn(Dpu::named(&dpu)?).serve(&program, &words),
         Some(Command::Inside { kind, options, slow }) => {

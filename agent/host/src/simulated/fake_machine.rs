@@ -33,7 +33,7 @@ pub enum Fault {
     CorruptDownload,
 }
 
-/// A server with two processors, eight GPUs, a DPU and two NVMe drives. Its clones are the same machine.
+/// A server with two processors, eight GPUs and InfiniBand adapters, a DPU and two NVMe drives. Its clones are the same machine.
 #[derive(Debug, Clone)]
 pub struct FakeMachine {
     root: PathBuf,

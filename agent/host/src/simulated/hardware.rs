@@ -21,12 +21,20 @@ pub(super) fn files(tag: &str, serial: &str, mac: &str) -> Vec<(String, String)>
         let topology = [("physical_package_id", socket.as_str()), ("thread_siblings_list", &core)];
         add(&format!("sys/devices/system/cpu/cpu{cpu}/topology"), &topology);
     }
-    add("usr/share/misc", &[("pci.ids", "10de  Simulated\n\t0001  DPU\n\t0002  GPU")]);
+    add("usr/share/misc", &[("pci.ids", "10de  Simulated\n\t0001  DPU\n\t0002  GPU\n\t0003  HCA")]);
     let nic = [("class", "0x020000"), ("vendor", "0x10de"), ("device", "0x0001"), ("net/eth0/address", mac)];
     add("sys/bus/pci/devices/0000:3b:00.0", &nic);
     for bus in 0x40..0x48 {
         let gpu = [("class", "0x030200"), ("vendor", "0x10de"), ("device", "0x0002")];
         add(&format!("sys/bus/pci/devices/0000:{bus:02x}:00.0"), &gpu);
+    }
+    let node = tag.bytes().fold(0_u32, |node, letter| node.wrapping_mul(31).wrapping_add(letter.into()));
+    for bus in 0x50..0x58 {
+        let adapter = format!("sys/bus/pci/devices/0000:{bus:02x}:00.0");
+        add(&adapter, &[("class", "0x0c0600"), ("vendor", "0x10de"), ("device", "0x0003")]);
+        let gid = format!("fe80:0000:0000:0000:0200:{:04x}:{:04x}:{bus:02x}01", node >> 16, node & 0xffff);
+        let port = [("gids/0", gid.as_str()), ("link_layer", "InfiniBand"), ("state", "4: ACTIVE")];
+        add(&format!("{adapter}/infiniband/hca{bus}/ports/1"), &port);
     }
     for (number, name) in DRIVES.iter().enumerate() {
         let (serial, sectors) = (format!("SIM{tag}D{number}"), (VOLUME_BYTES / 512).to_string());

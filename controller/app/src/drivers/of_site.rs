@@ -10,6 +10,7 @@ use super::{
     discovery::Discovery,
     driver::Driver,
     firmware::FirmwareReload,
+    infiniband::Infiniband,
 };
 use crate::{explore::Explorer, reconcile::Reconciler, rule_packs::DecisionLog, site::Site};
 
@@ -40,6 +41,9 @@ pub fn of_site(
     }
     if config.firmware.catalogue.is_some() {
         drivers.push(Box::new(FirmwareReload::new(config.firmware.clone(), reconciler.firmware())));
+    }
+    if let Some(infiniband) = Infiniband::of(site) {
+        drivers.push(Box::new(infiniband));
     }
     drivers
 }

@@ -62,7 +62,8 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
     }
 }
 
-/// A host's reason with what is wrong with its hardware: why its cleaning has failed, and how it differs from its SKU.
+/// A host's reason with what is wrong with its hardware: why its cleaning has failed, how it differs from its SKU, and why
+/// the fabric does not show what its instance needs.
 pub(crate) fn with_hardware_faults(record: &HostRecord, snapshot: &rules::Snapshot, reason: Arc<str>) -> Arc<str> {
     let hardware = &snapshot.hardware;
     let mut faults = Vec::new();
@@ -77,6 +78,12 @@ pub(crate) fn with_hardware_faults(record: &HostRecord, snapshot: &rules::Snapsh
     if hardware.skus_in_site_file && snapshot.state.path.as_str().starts_with(BOM_STATES) {
         let verdict = SkuVerdict::of(&snapshot.site.skus, &record.host, &HardwareSummary::cached(record));
         faults.extend(verdict.as_ref().and_then(SkuVerdict::fault));
+    }
+    let rules::Infiniband { pending, surplus, fault, .. } = &snapshot.infiniband;
+    if snapshot.instance.present && !(pending.is_empty() && surplus.is_empty()) {
+        let ports = pending.iter().chain(surplus).collect::<std::collections::BTreeSet<_>>().len();
+        let cause = if fault.is_empty() { String::new() } else { format!(", as {fault}") };
+        faults.push(format!("InfiniBand does not show {ports} ports as wanted{cause}"));
     }
     if faults.is_empty() { reason } else { format!("{reason}; {}", faults.join("; ")).into() }
 }

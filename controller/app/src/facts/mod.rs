@@ -19,7 +19,7 @@ mod updates;
 
 use std::{sync::Arc, time::Duration};
 
-use fleet::{FindingId, HostRecord};
+use fleet::{FindingId, HostRecord, infiniband::Standing};
 use types::Timestamp;
 
 use self::findings::Findings;
@@ -94,6 +94,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         hardware,
         sensors: sensors::sensors(record, site),
         updates: updates::updates(record, site),
+        infiniband: Standing::of(record, site).as_ref().map(Standing::facts).unwrap_or_default(),
         attestation: found.area(),
         firmware: machines::firmware(record, &found),
         decommission: decommission::decommission(record, &found),

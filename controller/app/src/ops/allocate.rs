@@ -161,7 +161,8 @@ impl Operations {
         accepted: Option<HostRecord>,
         now: Timestamp,
     ) -> Result<Allocated, OpError> {
-        let Allocation { host, id, instance_type, tenant, config, network, metadata, allow_unhealthy, spared } = wanted;
+        let Allocation { host, id, instance_type, tenant, mut config, network, metadata, allow_unhealthy, spared } =
+            wanted;
         let is_accepted = accepted.is_some();
         let record = match accepted {
             Some(record) => record,
@@ -190,6 +191,7 @@ impl Operations {
         }
         let id = id.unwrap_or_else(|| InstanceId::at(now));
         check_group(tx, &config, &tenant).await?;
+        self.admit_infiniband(tx, &mut config, &tenant, &record).await?;
         let services = wanted_services(tx, &config, &tenant, &record).await?;
         let vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
         let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;

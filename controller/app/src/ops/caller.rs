@@ -36,6 +36,8 @@ pub enum Role {
     Observer,
     /// A service that does work orders.
     Service(WorkScope),
+    /// The agent of the InfiniBand fabric.
+    FabricAgent,
 }
 
 /// What a service may do.
@@ -104,6 +106,8 @@ pub enum Permission {
     Read,
     /// Everything else.
     Operate,
+    /// Fetch what the InfiniBand fabric should have, and report what it has.
+    RunFabricAgent,
 }
 
 impl Role {
@@ -137,6 +141,7 @@ impl Role {
                 matches!(permission, ReadVersion | ReadHealth | ReadWork | FollowWork | ReadInstances | Read)
             }
             Self::Tenant => matches!(permission, ReadVersion | ReadInstances | ManageInstances),
+            Self::FabricAgent => matches!(permission, ReadVersion | RunFabricAgent),
             Self::Observer => matches!(permission, ReadVersion | ReportEvents | ReadHealth | ReportHealth),
             Self::Service(scope) => {
                 matches!(permission, ReadVersion | ReadWork | DoWork | FollowWork)
@@ -222,7 +227,7 @@ impl Caller {
             Role::Anybody | Role::Operator | Role::Viewer => true,
             Role::Service(scope) => scope.actions.contains(action),
             Role::Machine(own) => own == host && action.starts_with("scout."),
-            Role::Nobody | Role::Tenant | Role::Observer => false,
+            Role::Nobody | Role::Tenant | Role::Observer | Role::FabricAgent => false,
         }
     }
 
@@ -253,6 +258,7 @@ impl fmt::Display for Role {
             Self::Operator => f.write_str("an operator"),
             Self::Viewer => f.write_str("a viewer"),
             Self::Tenant => f.write_str("a tenants' service"),
+            Self::FabricAgent => f.write_str("the fabric's agent"),
             Self::Observer => f.write_str("an observer"),
             Self::Service(scope) => {
                 write!(f, "the service for {}", scope.actions.iter().copied().collect::<Vec<_>>().join(", "))

@@ -13,6 +13,7 @@ use super::{
 use crate::{
     boot::BootService,
     change::{self, ChangeContext},
+    fabric::Exchange,
     management::ManagementNetwork,
     rollout::{FleetConfig, Rollouts},
     rule_packs::RuleQueries,
@@ -36,6 +37,7 @@ pub struct Operations {
     management: ManagementNetwork,
     pub(super) interlocks: Arc<InterlockSettings>,
     pub(super) wipe: Arc<WipeSettings>,
+    pub(super) fabric: Exchange,
 }
 
 impl Operations {
@@ -57,6 +59,7 @@ impl Operations {
             management: ManagementNetwork::default(),
             interlocks: Arc::default(),
             wipe: Arc::default(),
+            fabric: Exchange::default(),
         }
     }
 
@@ -90,6 +93,10 @@ impl Operations {
 
     pub(crate) fn with_wipe(self, wipe: Arc<WipeSettings>) -> Self {
         Self { wipe, ..self }
+    }
+
+    pub(crate) fn with_fabric(self, fabric: Exchange) -> Self {
+        Self { fabric, ..self }
     }
 
     /// Leases of BMCs and DPUs, and the exploration of BMCs.

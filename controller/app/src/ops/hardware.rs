@@ -13,11 +13,12 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     hardware_report::{MAX_COMPONENTS, parse_inventory, parse_system},
+    infiniband::{parse_ports, store_ports},
 };
 use crate::facts;
 
 impl Operations {
-    /// Stores the inventory that a host's discovery image reports; other images report none. A disk that is new since
+    /// Stores the inventory that a host's discovery image reports; other images report only InfiniBand ports. A disk that is new since
     /// the first report makes a cleaning due.
     pub async fn report_hardware(&self, caller: &Caller, id: &MachineId, info: &DiscoveryInfo) -> Result<(), OpError> {
         caller.require(Permission::ReportHostResults)?;
@@ -26,9 +27,12 @@ impl Operations {
             return Err(invalid("machine_id", format_args!("`{id}` is a DPU, not a host")));
         }
         let (system, inventory) = (parse_system(info)?, info.inventory.as_ref().map(parse_inventory).transpose()?);
+        let ports = parse_ports(&info.infiniband_interfaces, Timestamp::now())?;
         let mut tx = self.begin_even_if_paused(caller).await?;
         let (record, now) = (tx.host_record(id).await?, Timestamp::now());
-        let Some(inventory) = inventory else { return tx.confirm().await };
+        if inventory.is_none() && ports.is_empty() {
+            return tx.confirm().await;
+        }
         // Whatever runs there is the tenant's.
         if record.instance.is_some() && !record.host.use_admin_network {
             let name = &record.host.name;
@@ -36,6 +40,8 @@ impl Operations {
                 "{name} is on a tenant's network: its inventory is not taken"
             )));
         }
+        store_ports(&mut tx, &record, ports).await?;
+        let Some(inventory) = inventory else { return tx.commit().await };
         let before = stored_hardware(&mut tx, &record).await?;
         let is_first = before.is_none();
         let mut hardware = before.unwrap_or_default();

@@ -83,7 +83,7 @@ fn requested(config: &forge::InstanceConfig) -> Vec<Feature> {
         os,
         network: _,
         network_security_group_id: _,
-        infiniband,
+        infiniband: _,
         dpu_extension_services: _,
         nvlink,
         spxconfig,
@@ -95,7 +95,6 @@ fn requested(config: &forge::InstanceConfig) -> Vec<Feature> {
             features.push(Feature { field, value, by });
         }
     };
-    add("infiniband.ib_interfaces", None, encoded(infiniband.as_ref()));
     add("nvlink.gpu_configs", None, encoded(nvlink.as_ref()));
     add("spxconfig.spx_attachments", None, encoded(spxconfig.as_ref()));
     add("power_profile", None, power_profile.clone().unwrap_or_default().into_bytes());

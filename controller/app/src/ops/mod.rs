@@ -43,6 +43,7 @@ mod history;
 mod host_claims;
 mod hosts;
 mod image_status;
+mod infiniband;
 mod install_setup;
 mod install_view;
 mod instance_config;

@@ -13,6 +13,7 @@ use super::{
     caller::{Caller, Permission, Role},
     context::Operations,
     error::OpError,
+    infiniband::has_ports_for,
 };
 use crate::rule_packs::Availability;
 
@@ -52,7 +53,9 @@ impl Operations {
             // DPUs must not wait for a long search.
             tokio::task::consume_budget().await;
             let id = &stored.host.id;
-            let Some(record) = fits(&stored, &request).then(|| site.current(id)).flatten() else { continue };
+            let fits =
+                fits(&stored, &request) && has_ports_for(&stored, self.queries.switches(), request.config.as_ref());
+            let Some(record) = fits.then(|| site.current(id)).flatten() else { continue };
             if has_image && !is_last && HardwareSummary::cached(&record).only_4k_sectors {
                 last.push_back(stored);
                 continue;

@@ -28,6 +28,10 @@ impl Operations {
         let cache = self.store.cached().await?;
         let source = optional_address("source", &request.source)?;
         let sender = host_of(&cache, "instance_id", &request.instance_id)?;
+        if request.protocol == "infiniband" {
+            return self
+                .reach_over_infiniband(&cache, [&sender, &*host_of(&cache, "destination", &request.destination)?]);
+        }
         let address = request.destination.parse::<types::Address>().ok().map(|address| address.0);
         let is_special =
             |to: IpAddr| to.is_loopback() || to.is_unspecified() || to.is_multicast() || to == Ipv4Addr::BROADCAST;
@@ -108,6 +112,6 @@ fn transport(request: &site::ReachRequest, ipv6: bool) -> Result<(Protocol, u16,
         ("tcp", Ok(port @ 1..)) => Ok((Protocol::TCP, CLIENT_PORT, port)),
         ("udp", Ok(port @ 1..)) => Ok((Protocol::UDP, CLIENT_PORT, port)),
         ("tcp" | "udp", _) => Err(invalid("port", "must be 1 to 65535")),
-        _ => Err(invalid("protocol", "must be tcp, udp or icmp")),
+        _ => Err(invalid("protocol", "must be tcp, udp or icmp, or infiniband")),
     }
 }

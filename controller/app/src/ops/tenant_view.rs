@@ -9,7 +9,7 @@ use rules::{Prevented, TenantState};
 use store::InstanceChange;
 use types::Timestamp;
 
-use super::{install_view::installation_details, interface_view::interface_statuses};
+use super::{infiniband::interface_status, install_view::installation_details, interface_view::interface_statuses};
 use crate::rule_packs::RuleQueries;
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied, and nothing while it
@@ -25,6 +25,11 @@ pub(super) fn tenant_view(
     let sync = |is_synced| if is_synced { forge::SyncState::Synced } else { forge::SyncState::Pending } as i32;
     let network_sync = sync(pending.is_none());
     let pending = pending.or_else(|| unconfirmed_service(&instance, record));
+    let infiniband = interface_status(&instance, record, queries.switches());
+    let is_unconfirmed = infiniband.as_ref().is_some_and(|status| status.configs_synced == sync(false));
+    let pending =
+        pending.or_else(|| is_unconfirmed.then(|| "InfiniBand has not confirmed the configuration yet".to_owned()));
+    let ib_config_version = infiniband.as_ref().map(|_| instance.config_version.to_string()).unwrap_or_default();
     let (interfaces, other_interfaces) = interface_statuses(&instance, record, vpcs, is_due);
     let (state, details) = tenant_state(record, queries, pending.as_deref());
     forge::Instance {
@@ -33,6 +38,7 @@ pub(super) fn tenant_view(
         status: Some(forge::InstanceStatus {
             tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
+            infiniband,
             configs_synced: sync(pending.is_none()),
             pending_updates: unapproved_updates(record, queries.switches())
                 .into_iter()
@@ -46,6 +52,7 @@ pub(super) fn tenant_view(
             }),
         }),
         network_config_version: instance.desired_instance_version.to_string(),
+        ib_config_version,
         config_version: instance.config_version.to_string(),
         dpu_extension_service_version: instance.extension_service_version().to_string(),
         metadata: Some(instance.metadata),

@@ -57,6 +57,10 @@ impl Operations {
         normalize_os(&mut config)?;
         self.check_fulfilled(&config, Some(&instance.config))?;
         check_group(&mut tx, &config, &tenant).await?;
+        if config.infiniband != instance.config.infiniband {
+            let record = tx.host_record(&instance.host).await?;
+            self.admit_infiniband(&mut tx, &mut config, &tenant, &record).await?;
+        }
         let mut prefixes = requested_prefixes(network);
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
         let vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
@@ -132,6 +136,7 @@ fn changed_fields(
         ("tenant", before.tenant != config.tenant),
         ("os", before.os != config.os),
         ("network", before.network != config.network),
+        ("infiniband", before.infiniband != config.infiniband),
         ("network_security_group_id", before.network_security_group_id != config.network_security_group_id),
         ("dpu_extension_services", before.dpu_extension_services != config.dpu_extension_services),
         ("metadata", instance.metadata != *metadata),

@@ -1,11 +1,13 @@
 //! Takes a rollout one step on: to its next stage, to its end, or back.
 
 use std::{
+    collections::HashSet,
     sync::{Arc, PoisonError, atomic::Ordering},
     time::Duration,
 };
 
 use fleet::{FindingId, HostRecord, SiteCache};
+use proto::MachineId;
 use store::{Author, StoreError, Tx};
 use tracing::{error, info};
 use types::Timestamp;
@@ -86,7 +88,7 @@ impl Rollouts {
             let (Some(record), rules) = (site.current(&stored.host.id), self.queries.rules().of(&stored)) else {
                 continue;
             };
-            for dpu in &record.dpus {
+            for dpu in record.dpus.iter().filter(|dpu| !before.0.unwatched.contains(dpu.id.as_str())) {
                 let reported_at = record.observations.get(&dpu.id).map(|seen| seen.observed_at).unwrap_or_default();
                 let seen = look(&record, dpu, &before, target, &rules);
                 watch.count(dpu, seen, reported_at, before.0.stage == stage, &self.settings);
@@ -118,8 +120,9 @@ impl Rollouts {
 
     /// Begins the next stage. If no host is left that could show anything, all others get the target, which is then active.
     async fn go_on(&self, turn: &mut Turn<'_>, target: &Arc<FleetConfig>, site: &SiteCache) -> Result<(), StoreError> {
-        let records = site.all();
-        let hosts = next_stage(self.candidates(&turn.view, target, site, &records), self.settings.first_hosts.into());
+        let (records, working) = (site.all(), working_dpus(site));
+        let candidates = self.candidates(&turn.view, target, site, &records, &working);
+        let hosts = next_stage(candidates, self.settings.first_hosts.into());
         let view = &mut turn.view;
         if let Some(rollout) = view.state.rollout.as_mut().filter(|_| !hosts.is_empty()) {
             rollout.stage += 1;
@@ -128,7 +131,7 @@ impl Rollouts {
             // A stage that breaks off is smaller, but never empty.
             for (at, some) in hosts.chunks(HOSTS_PER_COMMIT).enumerate() {
                 let mut tx = self.begin_change(Some(&author).filter(|_| at == 0)).await?;
-                self.reach(&mut tx, some, target, Some(stage)).await?;
+                self.reach(&mut tx, some, target, Some((stage, &working))).await?;
                 tx.describe(format!(
                     "began stage {stage} of rollout {} with {} of the hosts",
                     target.number,
@@ -159,30 +162,24 @@ impl Rollouts {
         target: &FleetConfig,
         site: &SiteCache,
         records: &'a [Arc<HostRecord>],
+        working: &HashSet<MachineId>,
     ) -> Vec<Candidate<'a, &'a HostRecord>> {
-        let reported_at = |record: &HostRecord| site.oldest_report(&record.host.id);
-        let newest = records.iter().filter_map(|record| reported_at(record)).max().unwrap_or_default();
         let mut comparison = Comparison::new(&view.active, target, site);
         let mut candidates = Vec::new();
         for record in records {
             let Some(primary) = record.dpus.first() else { continue };
             let stage = view.reached(record).map(|(reached, _)| reached.stage);
-            let works = |dpu: &fleet::Dpu| {
-                let seen = record.observations.get(&dpu.id);
-                seen.is_some_and(|seen| seen.network_error.is_none()) && record.numbers_of(&dpu.id).held.is_none()
-            };
-            let can_show =
-                reported_at(record).is_some_and(|at| newest.since(at) < SILENT_AFTER) && record.dpus.iter().all(works);
-            if stage.map_or_else(
-                || can_show && record.dpus.iter().any(|dpu| comparison.changes(record, dpu)),
-                |one| one.is_some(),
-            ) {
+            let shows = |dpu: &fleet::Dpu| working.contains(&dpu.id) && comparison.changes(record, dpu);
+            if stage.map_or_else(|| record.dpus.iter().any(shows), |one| one.is_some()) {
                 let rules = self.queries.rules().of(record);
                 candidates.push(Candidate {
                     host: record.as_ref(),
                     kind: kind_of(site, record, primary),
                     has_tenant: record.instance.is_some(),
-                    has_alerts: record.dpus.iter().any(|dpu| !grave_alerts(record, dpu, &rules).is_empty()),
+                    has_alerts: record
+                        .dpus
+                        .iter()
+                        .any(|dpu| !working.contains(&dpu.id) || !grave_alerts(record, dpu, &rules).is_empty()),
                     rack: record.host.rack.as_deref(),
                     is_reached: stage.is_some(),
                 });
@@ -192,21 +189,24 @@ impl Rollouts {
         candidates
     }
 
-    /// Gives hosts the target, under a new version.
+    /// Gives hosts the target, under a new version. In a stage, their working DPUs are watched.
     async fn reach(
         &self,
         tx: &mut Tx,
         hosts: &[&HostRecord],
         target: &FleetConfig,
-        stage: Option<u32>,
+        watched: Option<(u32, &HashSet<MachineId>)>,
     ) -> Result<(), StoreError> {
-        let now = Timestamp::now();
+        let (now, stage) = (Timestamp::now(), watched.map(|(stage, _)| stage));
         for record in hosts {
             let Some(version) = renew(tx, record, now).await? else { continue };
             let rules = self.queries.rules().of(record);
             let alerts =
                 record.dpus.iter().filter(|_| stage.is_some()).flat_map(|dpu| grave_alerts(record, dpu, &rules));
-            let reached = Reached { config: target.number, stage, version, alerts: alerts.collect() };
+            let unwatched =
+                record.dpus.iter().filter(|dpu| watched.is_some_and(|(_, working)| !working.contains(&dpu.id)));
+            let unwatched = unwatched.map(|dpu| dpu.id.to_string()).collect();
+            let reached = Reached { config: target.number, stage, version, alerts: alerts.collect(), unwatched };
             tx.put_finding(&record.host.id, &reached.finding(now)).await?;
         }
         Ok(())
@@ -243,6 +243,18 @@ impl Rollouts {
         info!(rollout = target.number, state = phase.name(), "the rollout is over");
         Ok(())
     }
+}
+
+/// The DPUs that can show what a change does: they report, without an error, and are not fenced.
+fn working_dpus(site: &SiteCache) -> HashSet<MachineId> {
+    let reports = site.last_reports();
+    let newest = reports.iter().map(|(_, at, _)| *at).max().unwrap_or_default();
+    let works = |(dpu, at, record): &(MachineId, Timestamp, Arc<HostRecord>)| {
+        newest.since(*at) < SILENT_AFTER
+            && record.observations.get(dpu).is_some_and(|seen| seen.network_error.is_none())
+            && record.numbers_of(dpu).held.is_none()
+    };
+    reports.into_iter().filter(works).map(|(dpu, ..)| dpu).collect()
 }
 
 /// Gives a host's network its next version, and returns its number; `None` if the host has been deleted.

@@ -17,6 +17,9 @@ pub(super) struct Reached {
     /// The alerts that its DPUs had.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) alerts: BTreeSet<String>,
+    /// Its DPUs that were silent or in error, so that they show nothing.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) unwatched: BTreeSet<String>,
 }
 
 impl Reached {

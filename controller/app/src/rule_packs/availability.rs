@@ -9,6 +9,8 @@ use crate::dpu_health::silence_classifications;
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
 
+const PREVENTS: &str = "PreventAllocations";
+
 /// The state in which hosts wait for tenants.
 pub(crate) const FREE_STATE: &str = "Ready";
 
@@ -107,6 +109,9 @@ pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
     if let Some((alert, classification)) = rules.prevented_by(Prevented::Allocation, snapshot) {
         return Some(format!("alert {} has {classification}", alert.id));
     }
+    if let Some(alert) = unclean_port(snapshot) {
+        return Some(alert.message);
+    }
     match by_decisions(rules, snapshot.clone(), false) {
         Availability::Free => None,
         Availability::Unallocatable(Blocker::Rules(reason)) | Availability::Busy(reason) => Some(reason),
@@ -129,7 +134,17 @@ fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unheal
     }
     let alert = if allow_unhealthy { None } else { rules.prevented_by(Prevented::Allocation, snapshot) };
     let alert = alert.map(|(alert, classification)| Blocker::Alert(Box::new(alert), classification.to_owned()));
+    let alert =
+        alert.or_else(|| unclean_port(snapshot).map(|alert| Blocker::Alert(Box::new(alert), PREVENTS.to_owned())));
     alert.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
+}
+
+/// An InfiniBand port that may be in a partition. This applies regardless of the rules, and of `allow_unhealthy`.
+fn unclean_port(snapshot: &Snapshot) -> Option<HealthAlert> {
+    let rules::Infiniband { surplus, unread, conflicts, .. } = &snapshot.infiniband;
+    let port = surplus.iter().chain(unread).chain(conflicts).next()?;
+    let message = format!("InfiniBand has not shown this port outside all partitions: {port}");
+    Some(HealthAlert { id: "IbCleanupPending".into(), message, ..HealthAlert::default() })
 }
 
 /// The decision for a host without an instance. An alert about silence can stay due for minutes after a start, and hides

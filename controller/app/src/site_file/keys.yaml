@@ -38,6 +38,7 @@ sections:
   - [hosts, list, "", "The site's [hosts](#hosts)."]
   - [bmc, mapping, "", "[Credentials](#bmc-credentials) for all BMCs that have neither a user nor a password of their own."]
   - [skus, list, "", "Up to 256 [SKUs](#skus)."]
+  - [infiniband, mapping, "", "The [InfiniBand fabric](#infiniband)."]
 - title: network
   at: [network]
   about: "[What the switches must provide](../switches.md) describes the other side of these settings."
@@ -191,6 +192,12 @@ sections:
   - [password_file, path, "", "A file with the password, relative to the site file."]
   - [password_env, text, "", "An environment variable with the password."]
   - [password_command, list, "", "A program and its arguments; it prints the password."]
+- title: infiniband
+  at: [infiniband]
+  about: With this, `fabric-agent` keeps [tenants' partitions](../infiniband.md).
+  keys:
+  - [pkey_pool, mapping, required, "`first` and `last` of the keys for tenants, within `0x1` and `0x7ffe`. It must contain those of all partitions."]
+  - [waive, list, "", "The [openings](../infiniband.md#an-open-fabric) that the site accepts."]
 - title: skus
   at: ["skus[]"]
   about: What [hosts should be built of](../hardware.md#check-hosts-against-skus). What a SKU leaves out is not compared.
@@ -202,6 +209,7 @@ sections:
   - [disks, "[components](#components)", "", "All disks."]
   - [nics, "[components](#components)", "", "All network ports."]
   - [gpus, "[components](#components)", "", "All GPUs."]
+  - [unused_ib_ports, list, "", "InfiniBand ports without a cable, as `0000:3b:00.0` or `0000:3b:00.0/2`. All others need one."]
 - title: Components
   at: ["skus[].processors[]", "skus[].disks[]", "skus[].nics[]", "skus[].gpus[]"]
   about: "A count such as `8`, a group such as `{count: 8, model: H100}`, or a list of groups."

@@ -7,6 +7,7 @@ mod firmware;
 mod group;
 mod host_spec;
 mod hosts;
+mod infiniband;
 mod intercept;
 mod network;
 mod new_addresses;
@@ -40,6 +41,8 @@ pub struct SiteFile {
     pub hosts: Vec<HostSpec>,
     /// What hosts should be built of.
     pub skus: Vec<types::Sku>,
+    /// The InfiniBand fabric, if `fabric-agent` keeps its partitions.
+    pub infiniband: Option<types::infiniband::FabricSettings>,
 }
 
 impl SiteFile {
@@ -89,7 +92,7 @@ impl SiteFile {
     /// All errors in it.
     pub fn parse_network(file: &str, text: &str) -> Result<Option<SiteNetwork>, SiteFileError> {
         let document = read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, _| {
-            root.only(&["network", "hosts", "bmc", "skus"]);
+            root.only(&["network", "hosts", "bmc", "skus", "infiniband"]);
             root.section("network").and_then(|section| network::read(&section))
         })?;
         document.ambiguities.map_or(Ok(document.content), Err)
@@ -97,7 +100,7 @@ impl SiteFile {
 
     fn document(file: &str, text: &str) -> Result<Document<Self>, SiteFileError> {
         read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, faults| {
-            root.only(&["network", "hosts", "bmc", "skus"]);
+            root.only(&["network", "hosts", "bmc", "skus", "infiniband"]);
             let network = root.section("network").and_then(|section| network::read(&section));
             let specs = hosts::read(root, directory(file));
             if let Err(wrong) = check_hosts(&specs, &StatePath::default()) {
@@ -108,7 +111,7 @@ impl SiteFile {
                     faults.add_at_field(&fault.field, fault.to_string());
                 }
             }
-            Self { network, hosts: specs, skus: skus::read(root) }
+            Self { network, hosts: specs, skus: skus::read(root), infiniband: infiniband::read(root) }
         })
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn read(root: &Section<'_>) -> Vec<Sku> {
 
 fn sku(section: &Section<'_>) -> Sku {
     let compared = ["model", "memory_gib", "processors", "disks", "nics", "gpus"];
-    section.only(&[&["name"], compared.as_slice()].concat());
+    section.only(&[&["name", "unused_ib_ports"], compared.as_slice()].concat());
     let name = section.required::<String>("name");
     if let Some(Err(error)) = name.as_deref().map(Labels::check_word) {
         section.fault("name", error);

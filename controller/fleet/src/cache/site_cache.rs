@@ -32,7 +32,7 @@ use super::{
 use crate::{
     ambiguous_name::AmbiguousName,
     ids::InstanceId,
-    records::{Address, AppliedReport, ExtensionService, HostRecord, MachineAddress, PoolId, PoolUsage},
+    records::{Address, AppliedReport, ExtensionService, HostRecord, IbPartition, MachineAddress, PoolId, PoolUsage},
     search::{KeyQuery, Query, Ranking},
 };
 
@@ -51,6 +51,8 @@ pub struct SiteCache {
     pub racks: Collection<AppliedReport>,
     /// The versions of extension services, by id.
     pub services: Collection<ExtensionService>,
+    /// InfiniBand partitions, by id.
+    pub partitions: Collection<IbPartition>,
     /// API tokens.
     pub api_tokens: ApiTokens,
     /// Encoded answers to polls.

@@ -378,8 +378,13 @@ impl Config {
             return Err(wrong("site.boot_without_dpus: is set by `boot.hosts_without_dpus`".to_owned()));
         }
         (config.site.boot_without_dpus, config.discovery.boots_without_dpus) = (boots_without_dpus, boots_without_dpus);
-        if config.site.sensors && !config.sensors.enabled {
-            return Err(wrong("site.sensors: is set by `sensors.enabled`".to_owned()));
+        let derived = [
+            ("sensors", config.site.sensors && !config.sensors.enabled, "`sensors.enabled`"),
+            ("consoles", config.site.consoles && !config.consoles.enabled, "`consoles.enabled`"),
+            ("fabric_agent", config.site.fabric_agent, "`infiniband` in the site file"),
+        ];
+        if let Some((name, _, by)) = derived.into_iter().find(|(_, is_set_by_hand, _)| *is_set_by_hand) {
+            return Err(wrong(format!("site.{name}: is set by {by}")));
         }
         (config.site.sensors, config.site.consoles) = (config.sensors.enabled, config.consoles.enabled);
         let checks = config.firmware_updates.check || config.firmware_updates.automatic;

@@ -205,6 +205,8 @@ pub struct Access {
     pub tenants: Vec<String>,
     /// Services that report events and health of hosts.
     pub observers: Vec<String>,
+    /// `fabric-agent`, which may only read what InfiniBand should have, and report what it has.
+    pub fabric_agents: Vec<String>,
     /// Services that take work orders: by the name in their certificate, the actions that each may do, e.g. `dpf.*`.
     pub services: BTreeMap<String, Vec<String>>,
     /// File of revoked certificates, one per line: a serial number in hexadecimal, a URI, `OU=NAME` or `CN=NAME`.
@@ -219,6 +221,7 @@ impl Default for Access {
             viewers: vec!["OU=viewers".to_owned()],
             tenants: vec!["OU=tenants".to_owned()],
             observers: vec!["OU=observers".to_owned()],
+            fabric_agents: vec!["OU=fabric-agents".to_owned()],
             services: BTreeMap::new(),
             refused: None,
         }

@@ -92,6 +92,8 @@ impl FindingId {
     pub const CONSOLE_USED: Self = Self("console.used");
     /// A controller has a session for a host's console at its BMC, or has ended without closing it.
     pub const CONSOLE_SESSION: Self = Self("console.session");
+    /// A host's InfiniBand ports, as JSON text.
+    pub const IB_PORTS: Self = Self("fabric.ports");
     /// Secure boot of a host.
     pub const SECURE_BOOT: Self = Self("observed.secure_boot");
     /// What a machine's BMC has shown of which machine it is.

@@ -24,6 +24,9 @@ pub(crate) struct ReachArgs {
     /// `tcp/PORT`, `udp/PORT` or `icmp`
     #[arg(long, value_name = "PROTOCOL/PORT", default_value = "icmp", value_parser = port)]
     port: (String, u16),
+    /// Asks about InfiniBand instead, between two instances
+    #[arg(long, conflicts_with_all = ["port", "ipv6", "source"])]
+    ib: bool,
     /// Uses the instances' IPv6 addresses
     #[arg(long)]
     ipv6: bool,
@@ -51,7 +54,7 @@ impl ReachArgs {
             Ok(address) => address.to_string(),
             Err(_) => find(controller, &self.to).await?.id.unwrap_or_default().value,
         };
-        let (protocol, port) = self.port;
+        let (protocol, port) = if self.ib { ("infiniband".to_owned(), 0) } else { self.port };
         let source = self.source.map(|source| source.to_string()).unwrap_or_default();
         let request = ReachRequest { instance_id, destination, protocol, port: port.into(), ipv6: self.ipv6, source };
         let failure = controller.failure();

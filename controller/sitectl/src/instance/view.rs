@@ -50,6 +50,17 @@ pub(crate) struct View {
     /// Updates that wait for the tenant's consent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pending_updates: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    infiniband: Option<InfinibandView>,
+    /// Why the quarantine of its host is not in effect yet.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    quarantine_waits_for: String,
+}
+
+#[derive(Serialize)]
+struct InfinibandView {
+    synced: bool,
+    guids: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -124,6 +135,11 @@ impl View {
                 size_bytes: disk.size_bytes,
             }),
             pending_updates: status.pending_updates.clone(),
+            infiniband: status.infiniband.as_ref().map(|status| InfinibandView {
+                synced: status.configs_synced() == SyncState::Synced,
+                guids: status.ib_interfaces.iter().map(|port| port.guid().to_owned()).collect(),
+            }),
+            quarantine_waits_for: host.map(|host| host.quarantine_waits_for.clone()).unwrap_or_default(),
             id: instance.id.unwrap_or_default().value,
             name: instance.metadata.unwrap_or_default().name,
             host: host.map(|host| host.name.clone()).unwrap_or_default(),
@@ -175,6 +191,18 @@ impl View {
         let synced = if self.network_synced { "acknowledged by its DPUs" } else { "not acknowledged yet" };
         let written =
             |disk: &SystemDiskView| format!("{}  {}  {}", disk.serial, disk.model, disk_size(disk.size_bytes));
+        let infiniband = |ports: &InfinibandView| {
+            format!(
+                "{} ports  {}",
+                ports.guids.len(),
+                if ports.synced { "confirmed by the fabric" } else { "not confirmed yet" }
+            )
+        };
+        let quarantine = match self.quarantine_waits_for.as_str() {
+            _ if !self.quarantined => String::new(),
+            "" => "all traffic of its host is blocked".to_owned(),
+            wait => format!("not in effect yet: it waits for {wait}"),
+        };
         let head = fields(&[
             ("instance", self.id.clone()),
             ("name", self.name.clone()),
@@ -185,8 +213,9 @@ impl View {
             ("state", self.state.to_owned()),
             ("details", self.state_details.clone()),
             ("host state", self.host_state.clone()),
-            ("quarantine", if self.quarantined { "all traffic of its host is blocked" } else { "" }.to_owned()),
+            ("quarantine", quarantine),
             ("network", format!("{}  {synced}", self.network_config_version)),
+            ("infiniband", self.infiniband.as_ref().map(infiniband).unwrap_or_default()),
             ("services", self.services.join(" ")),
             ("image", self.image.clone()),
             ("sha256", self.image_sha256.clone()),

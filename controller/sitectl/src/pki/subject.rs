@@ -31,7 +31,7 @@ pub(super) enum Subject {
     Service {
         /// Name of the service
         name: String,
-        /// Organisational unit: `tenants`, `observers`, or one of `[access.services]`
+        /// Organisational unit: `tenants`, `observers`, `fabric-agents`, or one of `[access.services]`
         #[arg(long)]
         unit: String,
     },

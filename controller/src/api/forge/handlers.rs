@@ -3,7 +3,7 @@
 use app::ops::{OpError, instance_id, machine_id};
 use prost::Message as _;
 use proto::{
-    MachineId, common,
+    MachineId, common, fabric,
     forge::{self, forge_server::Forge},
 };
 use tonic::{Request, Response, Status, async_trait, codegen::BoxStream};
@@ -152,6 +152,63 @@ impl Forge for ForgeService {
         let (caller, request) = split(request);
         let instances = self.ops.find_instances(&caller, &request.instance_ids).await;
         respond(instances.map(|instances| forge::InstanceList { instances }))
+    }
+
+    async fn create_ib_partition(
+        &self,
+        request: Request<forge::IbPartitionCreationRequest>,
+    ) -> ForgeResult<forge::IbPartition> {
+        let (caller, request) = split(request);
+        respond(self.ops.create_partition(&caller, request).await)
+    }
+
+    async fn update_ib_partition(
+        &self,
+        request: Request<forge::IbPartitionUpdateRequest>,
+    ) -> ForgeResult<forge::IbPartition> {
+        let (caller, request) = split(request);
+        respond(self.ops.update_partition(&caller, request).await)
+    }
+
+    async fn delete_ib_partition(
+        &self,
+        request: Request<forge::IbPartitionDeletionRequest>,
+    ) -> ForgeResult<forge::IbPartitionDeletionResult> {
+        let (caller, request) = split(request);
+        respond(
+            self.ops.delete_partition(&caller, request.id.as_ref()).await.map(|()| forge::IbPartitionDeletionResult {}),
+        )
+    }
+
+    async fn find_ib_partition_ids(
+        &self,
+        request: Request<forge::IbPartitionSearchFilter>,
+    ) -> ForgeResult<forge::IbPartitionIdList> {
+        let (caller, request) = split(request);
+        let ids = self.ops.find_partition_ids(&caller, &request).await;
+        respond(ids.map(|ib_partition_ids| forge::IbPartitionIdList { ib_partition_ids }))
+    }
+
+    async fn find_ib_partitions_by_ids(
+        &self,
+        request: Request<forge::IbPartitionsByIdsRequest>,
+    ) -> ForgeResult<forge::IbPartitionList> {
+        let (caller, request) = split(request);
+        let found = self.ops.find_partitions(&caller, &request.ib_partition_ids).await;
+        respond(found.map(|ib_partitions| forge::IbPartitionList { ib_partitions }))
+    }
+
+    async fn get_fabric_config(
+        &self,
+        request: Request<fabric::FabricConfigRequest>,
+    ) -> ForgeResult<fabric::FabricConfig> {
+        let (caller, request) = split(request);
+        respond(self.ops.fabric_config(&caller, &request.known_version))
+    }
+
+    async fn record_fabric_status(&self, request: Request<fabric::FabricStatus>) -> ForgeResult<()> {
+        let (caller, request) = split(request);
+        respond(self.ops.report_fabric(&caller, request))
     }
 
     async fn list_machine_health_reports(

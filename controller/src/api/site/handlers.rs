@@ -525,6 +525,11 @@ impl Site for SiteService {
         respond(self.address_page(request.get_ref()).await)
     }
 
+    async fn get_fabric(&self, request: Request<site::GetFabricRequest>) -> SiteResult<site::Fabric> {
+        let (caller, request) = split(request);
+        respond(self.ops.fabric_overview(&caller, &request.host).await)
+    }
+
     async fn list_firmware(&self, request: Request<site::ListFirmwareRequest>) -> SiteResult<site::FirmwareVersions> {
         let mut versions = self.ops.firmware_versions(&split(request).0).await.map_err(site_status)?;
         let drivers = super::drivers::list(&self.drivers).drivers.into_iter();

@@ -44,6 +44,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         dpus: u32::try_from(record.dpus.len()).unwrap_or(u32::MAX),
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
         quarantined: record.host.quarantine.is_some(),
+        quarantine_waits_for: app::fabric::quarantine_wait(record),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
         serial: record.host.serial().unwrap_or_default().to_owned(),

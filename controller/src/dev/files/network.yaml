@@ -19,3 +19,6 @@ network:
     asn_pool: {first: 4200000000, last: 4200009999}
     vrf_loopback_prefix: 10.180.64.0/20
     tenant_host_asn: 65100
+infiniband:
+  pkey_pool: {first: 0x100, last: 0x7ff}
+  waive: [WAIVED]

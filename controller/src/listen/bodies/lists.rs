@@ -16,6 +16,8 @@ const MAX_ENTRIES: usize = 100_000;
 
 /// About what a field takes in its struct, without its text or entries.
 const FIELD_BYTES: usize = 32;
+/// The most that a number in a list takes. On the wire it has at least one byte.
+const NUMBER_BYTES: usize = 8;
 
 /// A field that is a list or a map, or has one in it. No request contains its own type.
 struct Listed {
@@ -47,6 +49,10 @@ fn listed_in(message: &MessageDescriptor) -> Vec<Listed> {
     message.fields().filter_map(of_field).collect()
 }
 
+fn is_number(kind: &Kind) -> bool {
+    !matches!(kind, Kind::String | Kind::Bytes | Kind::Message(_))
+}
+
 fn is_repeated(field: &FieldDescriptor) -> bool {
     field.is_list() || field.is_map()
 }
@@ -76,6 +82,15 @@ fn spend(fields: &[Listed], mut message: &[u8], left: &mut usize) -> Result<(), 
     while !message.is_empty() {
         let (number, wire_type) = decode_key(&mut message).map_err(|_| malformed())?;
         let listed = fields.iter().find(|listed| listed.field.number() == number);
+        let too_many =
+            |listed: &Listed| Status::invalid_argument(format!("{}: has too many entries", listed.field.name()));
+        if let Some(listed) = listed.filter(|listed| is_number(&listed.field.kind())) {
+            // Numbers come one by one, or packed into one occurrence.
+            let before = message.len();
+            skip_field(wire_type, number, &mut message, DecodeContext::default()).map_err(|_| malformed())?;
+            *left = left.checked_sub((before - message.len()) * NUMBER_BYTES).ok_or_else(|| too_many(listed))?;
+            continue;
+        }
         let Some(listed) = listed.filter(|_| wire_type == WireType::LengthDelimited) else {
             skip_field(wire_type, number, &mut message, DecodeContext::default()).map_err(|_| malformed())?;
             continue;
@@ -83,9 +98,9 @@ fn spend(fields: &[Listed], mut message: &[u8], left: &mut usize) -> Result<(), 
         let length = decode_varint(&mut message).ok().and_then(|length| usize::try_from(length).ok());
         let (content, rest) = length.and_then(|length| message.split_at_checked(length)).ok_or_else(malformed)?;
         message = rest;
-        let too_many = || Status::invalid_argument(format!("{}: has too many entries", listed.field.name()));
         entries += 1;
-        *left = left.checked_sub(listed.entry_bytes).filter(|_| entries <= MAX_ENTRIES).ok_or_else(too_many)?;
+        *left =
+            left.checked_sub(listed.entry_bytes).filter(|_| entries <= MAX_ENTRIES).ok_or_else(|| too_many(listed))?;
         if !listed.inner.is_empty() {
             spend(&listed.inner, content, left)?;
         }
@@ -97,14 +112,13 @@ fn spend(fields: &[Listed], mut message: &[u8], left: &mut usize) -> Result<(), 
 mod tests {
     use super::*;
 
-    /// Numbers are packed into one occurrence of their field, which would count as one entry.
     #[test]
-    fn no_request_has_a_list_of_numbers() {
-        let mut open: Vec<_> = REQUESTS.as_ref().unwrap().values().flatten().collect();
-        while let Some(listed) = open.pop() {
-            let is_counted = matches!(listed.field.kind(), Kind::String | Kind::Bytes | Kind::Message(_));
-            assert!(is_counted, "{}", listed.field.full_name());
-            open.extend(&listed.inner);
-        }
+    fn each_of_the_numbers_that_are_packed_together_counts() {
+        let bytes = |count| {
+            let port = proto::fabric::PortReading { host_table: vec![1; count], ..Default::default() };
+            let status = proto::fabric::FabricStatus { ports: vec![port], ..Default::default() };
+            decoded_bytes("/forge.Forge/RecordFabricStatus", &prost::Message::encode_to_vec(&status)).unwrap()
+        };
+        assert_eq!(bytes(10_000) - bytes(1_000), 9_000 * NUMBER_BYTES);
     }
 }

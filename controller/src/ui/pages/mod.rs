@@ -9,6 +9,7 @@ mod firmware;
 mod fleet;
 mod host;
 mod hosts;
+mod infiniband;
 mod instance;
 mod instances;
 mod networks;
@@ -58,6 +59,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn
         ("certificates", "") => Box::new(certificates::load(sources, filters).await?),
         ("rollout", "") => Box::new(rollout::load(sources).await?),
         ("firmware", "") => Box::new(firmware::load(sources).await?),
+        ("infiniband", "") => Box::new(infiniband::load(sources, "").await?),
         ("drivers", "") => Box::new(drivers::load(sources).await?),
         _ => return Err(Status::not_found("There is no such page.")),
     };

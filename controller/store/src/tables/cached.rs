@@ -1,10 +1,10 @@
 //! The list of cached tables. What is listed is read at the start and after each change, and compared with the database.
 
-use super::{api_tokens::API_TOKENS, extension_services::SERVICES, racks::RACK_REPORTS};
+use super::{api_tokens::API_TOKENS, extension_services::SERVICES, infiniband::PARTITIONS, racks::RACK_REPORTS};
 use crate::writer::{AnyCachedTable, Tx};
 
 impl Tx {
-    pub(crate) const CACHED_TABLES: &[&dyn AnyCachedTable] = &[&API_TOKENS, &RACK_REPORTS, &SERVICES];
+    pub(crate) const CACHED_TABLES: &[&dyn AnyCachedTable] = &[&API_TOKENS, &PARTITIONS, &RACK_REPORTS, &SERVICES];
 }
 
 #[cfg(all(test, debug_assertions))]

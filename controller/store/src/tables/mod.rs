@@ -25,6 +25,7 @@ mod health;
 mod held;
 mod hosts;
 mod image_logs;
+mod infiniband;
 mod installations;
 mod instance_history;
 mod instance_users;

@@ -113,7 +113,18 @@ fn wishes(blue: &Vpc, green: &Vpc) -> Vec<(Vec<(&'static str, Value)>, Answer)> 
             Dpu("203.0.113.7/32"),
         ),
         one("config.network_security_group_id", json!("web"), Compared(&["has no security group `web`"])),
-        one("config.infiniband.ib_interfaces", json!([{}]), Refused),
+        one("config.infiniband.all_ports_partition_id", id(uuid), Refused),
+        (
+            vec![
+                ("config.infiniband.ib_interfaces.device", json!("CX-7")),
+                ("config.infiniband.ib_interfaces.vendor", json!("Mellanox")),
+                ("config.infiniband.ib_interfaces.device_instance", json!(1)),
+                ("config.infiniband.ib_interfaces.function_type", json!(1)),
+                ("config.infiniband.ib_interfaces.virtual_function_id", json!(1)),
+                ("config.infiniband.ib_interfaces.ib_partition_id", id(uuid)),
+            ],
+            Refused,
+        ),
         one("config.dpu_extension_services.service_configs.service_id", json!("dns"), Refused),
         (
             vec![
@@ -157,7 +168,7 @@ pub(super) fn set(message: &mut Value, path: &str, value: &Value) {
         }
         // The one name that is not as Rust writes it.
         place = &mut place[name.replace("tenantKeysetIds", "tenant_keyset_ids")];
-        let lists = ["labels", "interfaces", "allowed_anycast_prefixes", "service_configs"];
+        let lists = ["labels", "interfaces", "ib_interfaces", "allowed_anycast_prefixes", "service_configs"];
         if lists.contains(name) && depth + 1 < names.len() {
             if place.as_array().is_none_or(Vec::is_empty) {
                 *place = json!([{}]);
@@ -197,10 +208,10 @@ async fn outcome(site: &TestSite, n: usize, instance: &forge::Instance) -> (Stri
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_wish_is_lost() {
     let database = Database::sqlite();
-    let site = TestSite::with_hosts(&database.url, 48).await;
+    let site = TestSite::with_hosts(&database.url, 49).await;
     let blue = site.vpc("blue", &["192.0.2.0/24", "198.51.100.0/24", "2001:db8::/64"]).await;
     let green = site.vpc_of(Virtualization::Fnn, "green", &["10.20.0.0/24"]).await;
-    for n in 1..=45 {
+    for n in 1..=46 {
         site.acknowledge_all(n).await;
     }
     let forge = site.forge.clone().with_others(BTreeSet::new());

@@ -84,6 +84,24 @@ async fn a_dpu_that_was_unhealthy_or_silent_before_holds_nothing_up() {
 }
 
 #[tokio::test]
+async fn a_working_dpu_is_watched_although_each_host_has_one_in_error() {
+    let site = Rolling::start(3).await;
+    let fail = async |dpu: &proto::MachineId, config: &forge::ManagedHostNetworkConfigResponse| {
+        let network_config_error = Some("no session".into());
+        site.report(forge::DpuNetworkStatus { network_config_error, ..acknowledgement(dpu, config) }).await.unwrap();
+    };
+    for n in 1..=3 {
+        fail(&dpu(n, 0), &site.config(&dpu(n, 0)).await.unwrap()).await;
+    }
+    let before = site.config(&dpu(3, 1)).await.unwrap();
+    let begun = site.apply(request(LINKS)).await.unwrap();
+    assert_eq!((begun.state.as_str(), site.reached().await), ("running", vec![3]));
+    fail(&dpu(3, 1), &before).await;
+    let status = site.advance().await;
+    assert!(status.state == "rolled_back" && status.reason.starts_with("1 of 1 DPUs"), "{status:?}");
+}
+
+#[tokio::test]
 async fn operators_pause_resume_and_roll_back_and_a_quarantine_waits_for_none_of_it() {
     let site = Rolling::start(4).await;
     let revert = async || site.operators.revert_rollout(Request::new(site::RevertRolloutRequest::default())).await;

@@ -48,6 +48,7 @@ impl Serialize for CompactSnapshot<'_> {
             hardware => hardware.compact(),
             sensors => sensors.compact(),
             updates => updates.compact(),
+            infiniband => infiniband.compact(),
             health => health,
             site => site.compact(),
         }

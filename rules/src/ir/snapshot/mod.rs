@@ -15,6 +15,7 @@ mod field;
 mod hardware;
 mod health;
 mod host;
+mod infiniband;
 mod instance;
 pub(crate) mod predicate;
 mod reported;
@@ -39,6 +40,7 @@ pub use dpu::{DpfPhase, Dpu, InstallTask, SecureBoot, UpdatePhase};
 pub use hardware::Hardware;
 pub use health::{DpuHealth, HostHealth};
 pub use host::{Answer, Host};
+pub use infiniband::Infiniband;
 pub use instance::Instance;
 pub use reported::Reported;
 pub use requests::{Failure, HardwareHealth, MaintenanceOperation, Requests, Site};
@@ -86,6 +88,8 @@ pub struct Snapshot {
     pub sensors: Sensors,
     /// How its firmware compares with the catalogue.
     pub updates: Updates,
+    /// Its InfiniBand ports.
+    pub infiniband: Infiniband,
     /// Stored health reports.
     pub health: HostHealth,
     /// Settings of the site.
@@ -98,7 +102,7 @@ pub fn fact_dictionary() -> Vec<&'static Fact> {
     AREAS.iter().flat_map(|facts| facts.iter()).collect()
 }
 
-pub(crate) const AREAS: [&[Fact]; 16] = [
+pub(crate) const AREAS: [&[Fact]; 17] = [
     State::FACTS,
     Host::FACTS,
     Bmc::FACTS,
@@ -114,6 +118,7 @@ pub(crate) const AREAS: [&[Fact]; 16] = [
     Hardware::FACTS,
     Sensors::FACTS,
     Updates::FACTS,
+    Infiniband::FACTS,
     Site::FACTS,
 ];
 

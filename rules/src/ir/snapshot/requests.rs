@@ -93,7 +93,7 @@ area! {
             spdm: Reported<bool>,
             /// Hosts have ASTRA NICs, which are enabled before DPUs are discovered.
             astra: bool,
-            /// Hosts have InfiniBand.
+            /// Hosts have InfiniBand. Without `fabric_agent`, a service of the site attaches and detaches them.
             infiniband: Reported<bool>,
             /// Hosts have NVLink.
             nvlink: Reported<bool>,
@@ -127,6 +127,8 @@ area! {
             outdated_firmware_prevents_allocations: bool,
             /// The controller opens hosts' serial consoles, which `consoles.enabled` turns on.
             consoles: bool,
+            /// `fabric-agent` keeps InfiniBand partitions, which `infiniband` in the site file turns on.
+            fabric_agent: bool,
             /// What reports of hardware health monitors mean.
             hardware_health: Reported<HardwareHealth>,
         [Record]
@@ -140,6 +142,9 @@ area! {
         /// The SKUs of the site file. Rules read how each host compares with them.
         #[serde(skip)]
         skus: std::sync::Arc<Vec<types::Sku>>,
+        /// `infiniband` of the site file.
+        #[serde(skip)]
+        fabric: Option<std::sync::Arc<types::infiniband::FabricSettings>>,
         /// When the site's clocks showed 00:00 today, counted back from now with their present offset from UTC.
         midnight_at: Micros,
         /// When the site's clocks are next put forward or back.

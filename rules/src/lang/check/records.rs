@@ -53,9 +53,8 @@ fn target<'r>(arm: &Arm, rules: &'r Pack) -> Option<&'r DeclaredState> {
 fn never_written(rules: &Pack, diagnostics: &mut Diagnostics) {
     let of_arms = rules.arms.iter().flat_map(|arm| crate::ir::pack::arm_guards(arm, &rules.gates));
     let of_boots = rules.views.boots.iter().map(|view| &view.guard);
-    for guard in
-        of_arms.chain(of_boots).chain(rules.views.consoles.iter().map(|(_, guard)| guard)).chain(&rules.no_sla_while)
-    {
+    let of_views = of_boots.chain(rules.views.consoles.iter().map(|(_, guard)| guard));
+    for guard in of_arms.chain(of_views).chain(&rules.views.infiniband_members).chain(&rules.no_sla_while) {
         for (kind, name, _) in &guard.reads.records {
             let (says, hint) = match kind {
                 RecordKind::Counter if !rules.arms.iter().any(|arm| counts(arm, name)) => {

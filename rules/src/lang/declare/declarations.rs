@@ -179,6 +179,7 @@ pub(crate) struct Declarations {
     pub(crate) scout_tasks: Vec<Named<GuardDecl>>,
     pub(crate) boots: Vec<Named<GuardDecl>>,
     pub(crate) consoles: Vec<Named<GuardDecl>>,
+    pub(crate) infiniband_members: Vec<GuardDecl>,
     pub(crate) causes: Vec<Use>,
     pub(crate) actions: Vec<Named<Signature>>,
     pub(crate) impacts: BTreeMap<Arc<str>, Impact>,

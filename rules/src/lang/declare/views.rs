@@ -1,4 +1,4 @@
-//! Declares `tenant_sees`, `scout_task`, `boots`, `console`, `classification(…).prevents` and `judged_by`.
+//! Declares `tenant_sees`, `scout_task`, `boots`, `console`, `infiniband_member`, `classification(…).prevents` and `judged_by`.
 
 use rhai::{Engine, EvalAltResult, FnPtr, ImmutableString, NativeCallContext};
 
@@ -44,6 +44,11 @@ pub(super) fn register(collector: &Collector, engine: &mut Engine) {
     engine.register_fn("console", move |ctx: NativeCallContext, what: &str, closure: FnPtr| {
         let line = Named { name: what.into(), place: call_place(&ctx), value: guard(&ctx, closure) };
         to.lock().reserve()?.consoles.push(line);
+        Ok::<_, Box<EvalAltResult>>(())
+    });
+    let to = collector.clone();
+    engine.register_fn("infiniband_member", move |ctx: NativeCallContext, closure: FnPtr| {
+        to.lock().reserve()?.infiniband_members.push(guard(&ctx, closure));
         Ok::<_, Box<EvalAltResult>>(())
     });
     engine.register_type_with_name::<ClassificationChain>("classification");

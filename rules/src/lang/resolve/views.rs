@@ -1,4 +1,4 @@
-//! Resolves `tenant_sees`, `scout_task`, `boots`, `console`, and what alerts prevent.
+//! Resolves `tenant_sees`, `scout_task`, `boots`, `console`, `infiniband_member`, and what alerts prevent.
 
 use std::sync::Arc;
 
@@ -48,6 +48,11 @@ impl Resolver<'_> {
             scout,
             boots: self.boots(declarations),
             consoles,
+            infiniband_members: declarations
+                .infiniband_members
+                .iter()
+                .filter_map(|decl| self.host_guard(decl))
+                .collect(),
             prevents,
             judged_by: self.judged_by(declarations),
         }

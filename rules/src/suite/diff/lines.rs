@@ -48,7 +48,7 @@ impl fmt::Display for Line {
 type Describe = fn(&Pack) -> Declared;
 
 /// All kinds of declarations but states.
-pub(super) const OTHERS: [(&str, Describe); 20] = [
+pub(super) const OTHERS: [(&str, Describe); 21] = [
     ("rule for any state", |pack| {
         grouped(pack.arms.iter().filter_map(|one| Some((one.rule.as_ref()?, arm(one, pack)))))
     }),
@@ -76,6 +76,7 @@ pub(super) const OTHERS: [(&str, Describe); 20] = [
         }))
     }),
     ("console", |pack| grouped(pack.views.consoles.iter().map(|(used, guard)| (used.name(), when(&guard.text))))),
+    ("InfiniBand", |pack| grouped(pack.views.infiniband_members.iter().map(|guard| ("member", when(&guard.text))))),
     ("what alerts prevent:", |pack| {
         grouped(pack.views.prevents.iter().map(|(what, class)| (what.name(), Line::text(format!("by {class}")))))
     }),

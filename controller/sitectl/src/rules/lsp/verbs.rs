@@ -32,6 +32,7 @@ pub(super) const ALONE: Vocabulary = &[
     ("tenant_sees(\"Word\", |h| …)", "The status that a tenant sees, from the first line that holds."),
     ("scout_task(\"clean\", |h| …)", "The work of the discovery image, from the first line that holds."),
     ("console(\"recorded\", |h| …)", "When the serial console is recorded, or open to its `tenant`."),
+    ("infiniband_member(|h| …)", "When a host is in the InfiniBand partitions of its instance."),
     ("boots(\"discovery\", |h| …)", "What a host boots from the boot service, from the first line that holds."),
     ("seconds(30)", "A time."),
     ("minutes(30)", "A time."),

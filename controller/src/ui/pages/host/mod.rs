@@ -65,6 +65,8 @@ pub(super) struct HostPage {
     #[serde(skip_serializing_if = "Option::is_none")]
     parts: Option<faults::PartFaults>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    infiniband: Vec<proto::site::FabricPort>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     cycles: Vec<proto::site::Cycle>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     image_log: Vec<proto::site::ImageLogLine>,
@@ -121,6 +123,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         wipes,
         console: console_tail(sources, &record).await?,
         parts: sources.packs.switches().sensors.then(|| faults::PartFaults::of(&record)),
+        infiniband: super::infiniband::load(sources, record.host.id.as_str()).await?.ports,
         cycles,
         image_log,
         summary,
@@ -172,6 +175,7 @@ impl View for HostPage {
                 }
             }
             div { @if let Some(parts) = &self.parts { (parts.html(&self.summary.name, now)) } }
+            div { @if !self.infiniband.is_empty() { section { h2 { a href="/infiniband" { "InfiniBand" } } (super::infiniband::ports(&self.infiniband, "")) } } }
             div { @if !self.console.is_empty() { section id="console" { h2 { "Console" } pre { (self.console) } } } }
             section { h2 { "Rule evaluation" } (why::html(&self.explanation, &self.rule_texts)) }
             div.columns { @for dpu in &self.dpus { (dpu.html(now)) } }
@@ -203,7 +207,10 @@ impl HostPage {
                 }
                 @if let Some(cause) = &self.failure { dt { "Failure" } dd { (badge("bad", cause)) } }
                 @if host.quarantined {
-                    dt { "Quarantine" } dd { "All traffic is blocked. " (clipped(&detail.quarantine_reason, 500)) }
+                    dt { "Quarantine" } dd {
+                        @if host.quarantine_waits_for.is_empty() { "All traffic is blocked. " } @else { "Not in effect yet: it waits for " (host.quarantine_waits_for) ". " }
+                        (clipped(&detail.quarantine_reason, 500))
+                    }
                 }
                 @for request in &host.requests {
                     dt { "Requested" }

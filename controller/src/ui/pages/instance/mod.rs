@@ -39,6 +39,8 @@ pub(super) struct InstancePage {
     phoned_home_at: Option<String>,
     os: OperatingSystem,
     interfaces: Vec<Interface>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    infiniband: Vec<proto::site::FabricPort>,
     reach: Reachability,
     #[serde(skip)]
     filters: Filters,
@@ -63,6 +65,8 @@ pub(super) async fn load(sources: &PageSources, name: &str, filters: Filters) ->
     let interfaces = interfaces(instance, &cache.networks(), dpu);
     let seen = TenantView::of(&sources.forge, instance.id).await?;
     let reach = Reachability::of(sources, &cache, instance, &filters).await;
+    let mut infiniband = super::infiniband::load(sources, record.host.id.as_str()).await?.ports;
+    infiniband.retain(|port| !port.partition.is_empty());
     Ok(InstancePage {
         id: instance.id.to_string(),
         name: instance.metadata.name.clone(),
@@ -81,6 +85,7 @@ pub(super) async fn load(sources: &PageSources, name: &str, filters: Filters) ->
         phoned_home_at: instance.phone_home_at.map(|at| at.to_string()),
         os: OperatingSystem::of(&record, instance),
         interfaces,
+        infiniband,
         reach,
         filters,
     })
@@ -124,7 +129,7 @@ impl View for InstancePage {
                 "The tenant sees " strong { (self.seen.state) }
                 @if !self.seen.state_details.is_empty() { ": " (self.seen.state_details) }
             }
-            div { @if self.quarantined { p.notice.held { "Its host is quarantined: all traffic is blocked." } } }
+            div { @if self.quarantined { p.notice.held { "Its host is quarantined." } } }
             div.columns {
                 section { h2 { "Instance" } (self.facts(now)) }
                 section {
@@ -138,6 +143,7 @@ impl View for InstancePage {
                 h2 { "Interfaces" }
                 (table(&["Addresses", "DPU", "VPC", "Peers", "Security group"], self.interfaces.iter().map(row), "None."))
             }
+            div { @if !self.infiniband.is_empty() { section { h2 { "InfiniBand" } (super::infiniband::ports(&self.infiniband, "")) } } }
             section { h2 { "What it can reach" } (self.reach.html(&format!("/instances/{}", self.id), &self.filters)) }
         }
     }

@@ -100,6 +100,8 @@ impl Row for ListedVpc {
     }
 
     fn note(_: &List<Self>) -> Note {
-        Note::AtEnd(html! { p { a href="/security-groups" { "All security groups" } } })
+        Note::AtEnd(
+            html! { p { a href="/security-groups" { "All security groups" } ", " a href="/infiniband" { "InfiniBand" } } },
+        )
     }
 }

@@ -1,0 +1,222 @@
+//! The agent's passes: fetch, apply, read, report.
+
+use std::{
+    collections::BTreeSet,
+    pin::pin,
+    time::{Duration, Instant},
+};
+
+use proto::fabric::{FabricStatus, port_reading::Link};
+use types::infiniband::Opening;
+
+use super::{
+    ledger::Ledger,
+    manager::{FabricFault, Manager},
+    settings::{FabricSettings, Period},
+    wanted::Wanted,
+};
+use crate::controller::{FabricLink, Retry};
+
+/// Changes that keep coming are applied together, at the latest this long after the first.
+const LONGEST_BATCH: Duration = Duration::from_secs(3);
+/// How long the subnet manager gets for a change before a port that has not followed counts as drift.
+const SETTLING: Duration = Duration::from_secs(10);
+/// Ports that one pass reads, so that a change does not wait long.
+const PORTS_PER_PASS: usize = 64;
+/// A report is repeated this often.
+const HEARTBEAT: Duration = Duration::from_secs(10);
+/// The least time between two surveys.
+const SURVEY_GAP: Duration = Duration::from_secs(1);
+
+pub(super) struct Keeper<M> {
+    link: FabricLink,
+    manager: M,
+    period: Period,
+    ledger: Ledger,
+    /// The newest configuration that is not applied, and when the first of its batch came.
+    offered: Option<(Wanted, Instant)>,
+    applied: Option<Wanted>,
+    changed_at: Instant,
+    surveyed_at: Option<Instant>,
+    /// A port has not answered, so the last survey may be old.
+    is_survey_old: bool,
+    reads_all: bool,
+    openings: BTreeSet<Opening>,
+    applying: Retry<()>,
+    repairing: Retry<()>,
+    faults: Faults,
+    reported: Option<(FabricStatus, Instant)>,
+    /// What was last logged as wrong.
+    logged: String,
+}
+
+#[derive(Default)]
+struct Faults {
+    config: Option<FabricFault>,
+    restore: Option<FabricFault>,
+    apply: Option<FabricFault>,
+    read: Option<FabricFault>,
+}
+
+impl<M: Manager> Keeper<M> {
+    pub(super) fn new(settings: &FabricSettings, manager: M) -> Self {
+        let FabricSettings { controller, tls, rpc, period, .. } = settings.clone();
+        Self {
+            link: FabricLink::new(controller, tls, rpc, period.poll),
+            manager,
+            period,
+            ledger: Ledger::default(),
+            offered: None,
+            applied: None,
+            changed_at: Instant::now(),
+            surveyed_at: None,
+            is_survey_old: false,
+            reads_all: false,
+            openings: BTreeSet::new(),
+            applying: Retry::new(period.poll, period.survey),
+            repairing: Retry::new(SETTLING, Duration::from_secs(300)),
+            faults: Faults::default(),
+            reported: None,
+            logged: String::new(),
+        }
+    }
+
+    pub(super) async fn run(mut self, alive: impl Fn(), stop: impl Future<Output = ()>) {
+        let mut stop = pin!(stop);
+        loop {
+            let next = tokio::time::Instant::now() + self.period.poll;
+            let trouble = self.pass().await;
+            if trouble != self.logged {
+                match trouble.as_str() {
+                    "" => tracing::info!("the controller and the fabric answer"),
+                    trouble => tracing::warn!("{trouble}"),
+                }
+                self.logged = trouble;
+            }
+            alive();
+            tokio::select! {
+                biased;
+                () = &mut stop => return,
+                () = tokio::time::sleep_until(next) => {}
+            }
+        }
+    }
+
+    /// Returns what is wrong, for the log.
+    async fn pass(&mut self) -> String {
+        // A spoilt file joins all tenants, so it is put back also while the controller is away.
+        let restored = self.manager.restore().await;
+        if restored != Ok(false) && self.faults.restore.is_none() {
+            self.ledger.doubt_all();
+        }
+        if restored == Ok(true) {
+            self.changed_at = Instant::now();
+            self.ledger.doubt_all();
+        }
+        self.faults.restore = restored.err();
+        let known = self.offered.as_ref().map(|(wanted, _)| wanted).or(self.applied.as_ref());
+        let fetched = match self.link.fetch(known.map_or("", |wanted| &wanted.version)).await {
+            Ok(fetched) => fetched.map(Wanted::of).transpose(),
+            Err(fault) => {
+                self.reported = None;
+                return format!("the controller does not answer, so the fabric stays as it is: {fault}");
+            }
+        };
+        self.faults.config = fetched.as_ref().err().map(|error| FabricFault(error.to_string()));
+        if let Ok(fetched) = fetched {
+            self.apply(fetched).await;
+        }
+        if let Err(fault) = self.read().await {
+            self.ledger.forget_readings();
+            self.faults.read = Some(fault);
+        }
+        self.report().await
+    }
+
+    /// Applies the newest configuration once no newer one follows, or else repairs drift.
+    async fn apply(&mut self, fetched: Option<Wanted>) {
+        let (now, is_fresh) = (Instant::now(), fetched.is_some());
+        if let Some(wanted) = fetched {
+            self.offered = Some((wanted, self.offered.as_ref().map_or(now, |(_, since)| *since)));
+        }
+        let (wanted, insist) = match (&self.offered, &self.applied) {
+            (Some((_, since)), _) if is_fresh && since.elapsed() < LONGEST_BATCH => return,
+            (Some(_), _) if !self.applying.may_try(&(), now) => return,
+            (Some((wanted, _)), _) => (wanted, false),
+            (None, Some(wanted)) if self.ledger.has_drift(wanted) => {
+                if self.changed_at.elapsed() < SETTLING || !self.repairing.may_try(&(), now) {
+                    return;
+                }
+                tracing::warn!("ports have other keys than they should");
+                self.repairing.failed((), now);
+                (wanted, true)
+            }
+            (None, _) => {
+                self.faults.apply = None;
+                return self.repairing.reset();
+            }
+        };
+        self.faults.apply = self.manager.apply(wanted, insist).await.err();
+        if self.faults.apply.is_some() {
+            self.applying.failed((), now);
+            return;
+        }
+        self.applying.reset();
+        self.changed_at = Instant::now();
+        if let Some((wanted, _)) = self.offered.take() {
+            self.ledger.follow(&wanted);
+            self.applied = Some(wanted);
+        }
+    }
+
+    /// Surveys the fabric if that is due, and reads the due ports.
+    async fn read(&mut self) -> Result<(), FabricFault> {
+        let Some(wanted) = self.applied.as_ref() else { return Ok(()) };
+        let is_urgent = self.is_survey_old || self.faults.read.is_some() || self.ledger.needs_survey();
+        let pause = if is_urgent { SURVEY_GAP.min(self.period.survey) } else { self.period.survey };
+        if self.surveyed_at.is_none_or(|at| at.elapsed() >= pause) {
+            let survey = self.manager.survey().await;
+            self.surveyed_at = Some(Instant::now());
+            let survey = survey?;
+            (self.openings, self.reads_all, self.is_survey_old, self.faults.read) =
+                (survey.openings, survey.has_tables, false, None);
+            self.ledger.surveyed(
+                survey.ports,
+                wanted,
+                if self.reads_all { usize::MAX } else { self.period.ports_per_survey.get() },
+            );
+        }
+        let due = self.ledger.due(if self.reads_all { usize::MAX } else { PORTS_PER_PASS });
+        if due.is_empty() {
+            return Ok(());
+        }
+        let is_settling = self.changed_at.elapsed() < SETTLING;
+        for reading in self.manager.read(&due).await? {
+            self.is_survey_old |= is_settling && reading.link() != Link::Active;
+            self.ledger.record(reading, wanted, is_settling);
+        }
+        Ok(())
+    }
+
+    /// Reports if anything has changed, or the heartbeat is due.
+    async fn report(&mut self) -> String {
+        let Faults { config, restore, apply, read } = &self.faults;
+        let fault =
+            [read, config, apply, restore].into_iter().flatten().next().map(ToString::to_string).unwrap_or_default();
+        let status = FabricStatus {
+            version: self.applied.as_ref().map(|wanted| wanted.version.clone()).unwrap_or_default(),
+            fault: fault.clone(),
+            is_read: self.surveyed_at.is_some() && read.is_none(),
+            openings: self.openings.iter().map(|opening| opening.name().to_owned()).collect(),
+            ..self.ledger.status()
+        };
+        if self.reported.as_ref().is_some_and(|(last, at)| *last == status && at.elapsed() < HEARTBEAT) {
+            return fault;
+        }
+        match self.link.report(status.clone()).await {
+            Ok(()) => self.reported = Some((status, Instant::now())),
+            Err(failure) => return format!("the report does not reach the controller: {failure}"),
+        }
+        fault
+    }
+}

@@ -1,0 +1,67 @@
+//! `fabric-agent`: gives an InfiniBand fabric the partitions that the controller wants, and reports what it reads.
+//!
+//! ```text
+//! keeper                    one pass after the other
+//! opensm, ufm, simulated    the subnet managers
+//! partitions_file           renders OpenSM's file, and proves it
+//! ledger                    what was read of each port, and which is next
+//! manager                   what a subnet manager can do
+//! wanted                    what the controller wants
+//! settings                  the configuration file
+//! ```
+
+mod keeper;
+mod ledger;
+mod manager;
+mod opensm;
+mod partitions_file;
+mod settings;
+#[cfg(feature = "simulated")]
+mod simulated;
+mod ufm;
+mod wanted;
+
+use anyhow::Context as _;
+
+use self::{keeper::Keeper, opensm::OpenSm, ufm::Ufm};
+use crate::state::StateDirLock;
+
+pub use settings::FabricSettings;
+
+/// Runs passes until `stop` is ready. `alive` is called after each.
+///
+/// # Errors
+/// If it cannot start. Faults of the fabric are reported to the controller.
+pub async fn run(settings: FabricSettings, alive: impl Fn(), stop: impl Future<Output = ()>) -> anyhow::Result<()> {
+    settings.log.start()?;
+    let state_dir = settings.state_dir.display();
+    let lock = StateDirLock::take(&settings.state_dir)
+        .with_context(|| format!("cannot use the state directory {state_dir}"))?;
+    let _lock = lock.with_context(|| format!("another fabric-agent runs with the state directory {state_dir}"))?;
+    tracing::info!("fabric-agent {} for {}", env!("CARGO_PKG_VERSION"), settings.controller.join(", "));
+    match &settings.ufm {
+        Some(ufm) => Keeper::new(&settings, Ufm::new(ufm.clone())).run(alive, stop).await,
+        None => {
+            let opensm = OpenSm::open(settings.opensm.clone().unwrap_or_default(), &settings.state_dir)?;
+            Keeper::new(&settings, opensm).run(alive, stop).await;
+        }
+    }
+    Ok(())
+}
+
+/// Runs the agent on a fabric in memory, which has every port that the controller at this URL lists. A port is down while
+/// the directory `down` has a file with its GUID as the name.
+///
+/// # Errors
+/// If the URL is invalid.
+#[cfg(feature = "simulated")]
+pub async fn simulate(
+    controller: &str,
+    down: std::path::PathBuf,
+    stop: impl Future<Output = ()>,
+) -> anyhow::Result<()> {
+    let text = format!("controller = '{controller}'\nperiod = {{poll_secs = 0.1, survey_secs = 1}}\n[opensm]");
+    let settings = FabricSettings::parse(&text).map_err(anyhow::Error::msg)?;
+    Keeper::new(&settings, simulated::Simulated::new(down)).run(|| (), stop).await;
+    Ok(())
+}

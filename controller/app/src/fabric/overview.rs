@@ -1,0 +1,90 @@
+//! The fabric as operators see it.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use fleet::{
+    HostRecord, IbPartitionId, SiteCache,
+    infiniband::{HostPorts, Link, Port, PortState, Standing},
+};
+use proto::site::{Fabric, FabricPartition, FabricPort};
+use types::infiniband::{FULL, Opening, PKey};
+
+use super::exchange::Exchange;
+
+/// Ports in trouble that are listed.
+const MAX_LISTED: usize = 1_000;
+
+impl Exchange {
+    /// The fabric, with all ports of one host or the troubled ones of all; `None` on a site without a fabric agent.
+    #[must_use]
+    pub fn overview(&self, site: &SiteCache, switches: &rules::Site, host: Option<&HostRecord>) -> Option<Fabric> {
+        let (settings, state) = (switches.fabric.as_deref()?, self.state());
+        let mut partitions: BTreeMap<IbPartitionId, FabricPartition> = BTreeMap::new();
+        for one in site.partitions.all() {
+            let (id, name, tenant) = (one.id.to_string(), one.metadata.name.clone(), one.tenant.clone());
+            let (pkey, is_terminating) = (one.pkey.to_string(), one.is_terminating);
+            partitions.insert(one.id, FabricPartition { id, name, tenant, pkey, is_terminating, ..Default::default() });
+        }
+        let mut fabric = Fabric {
+            reported_at: self.report().map(|(_, at)| at.to_string()).unwrap_or_default(),
+            fault: state.fault,
+            openings: state.openings.difference(&settings.waived).copied().map(Opening::describe).collect(),
+            waived: state.openings.intersection(&settings.waived).copied().map(Opening::describe).collect(),
+            pool: settings.pool.to_string(),
+            port_counts: PortState::ALL.iter().map(|state| (state.name().to_owned(), 0)).collect(),
+            ..Default::default()
+        };
+        let with_ports = site.after("").filter(|record: &Arc<HostRecord>| HostPorts::stored(record).is_some());
+        for (standing, record) in with_ports.filter_map(|record| Some((Standing::of(&record, switches)?, record))) {
+            for port in &standing.stored.ports {
+                let state = standing.state(port);
+                *fabric.port_counts.entry(state.name().to_owned()).or_default() += 1;
+                let mut partition = standing.asked.get(&port.guid).and_then(|id| partitions.get_mut(id));
+                if let Some(partition) = &mut partition {
+                    partition.ports += 1;
+                    partition.confirmed_ports += u32::from(!standing.is_pending(port));
+                }
+                let is_fine = matches!(state, PortState::Member | PortState::Free | PortState::Unused);
+                if host.map_or(!is_fine && fabric.ports.len() < MAX_LISTED, |host| host.host.id == record.host.id) {
+                    let partition = partition.map(|partition| partition.name.clone()).unwrap_or_default();
+                    fabric.ports.push(FabricPort { host: record.host.name.clone(), partition, ..shown(port, state) });
+                }
+            }
+        }
+        fabric.partitions = partitions.into_values().collect();
+        fabric.partitions.sort_by(|one, other| (&one.tenant, &one.name).cmp(&(&other.tenant, &other.name)));
+        Some(fabric)
+    }
+}
+
+fn shown(port: &Port, state: PortState) -> FabricPort {
+    let other = |entry: &u16| {
+        Some(format!("{} {}", PKey::of_entry(*entry)?, if entry & FULL == 0 { "limited" } else { "full" }))
+    };
+    let surplus = Vec::from_iter(port.surplus.iter().map(ToString::to_string)).join(", ");
+    let details = [
+        port.taken_by.as_ref().map(|host| format!("{host} has this GUID")),
+        (!surplus.is_empty()).then(|| format!("not read without {surplus}")),
+        (!port.fault.is_empty()).then(|| port.fault.clone()),
+    ];
+    FabricPort {
+        guid: port.guid.to_string(),
+        slot: port.slot.clone(),
+        device: port.device.clone(),
+        state: state.name().to_owned(),
+        lid: if let Link::Active(lid) = port.link { lid.into() } else { 0 },
+        other_pkeys: port.other_entries.iter().filter_map(other).collect(),
+        detail: Vec::from_iter(details.into_iter().flatten()).join("; "),
+        ..Default::default()
+    }
+}
+
+/// Why a host's quarantine is not in effect on InfiniBand yet; empty if it is.
+#[must_use]
+pub fn quarantine_wait(record: &HostRecord) -> String {
+    let ports = record.host.quarantine.as_ref().map(|_| HostPorts::of(record).ports).unwrap_or_default();
+    match ports.iter().filter(|port| port.keys().next().is_some()).count() {
+        0 => String::new(),
+        count => format!("the fabric to show {count} InfiniBand ports outside their partitions"),
+    }
+}

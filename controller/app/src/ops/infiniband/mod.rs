@@ -1,0 +1,10 @@
+//! InfiniBand: partitions, instances' interfaces, hosts' ports, and the calls of the fabric's agent.
+
+mod agent;
+mod interfaces;
+mod inventory;
+mod partitions;
+mod reach;
+
+pub(super) use interfaces::{has_ports_for, interface_status};
+pub(super) use inventory::{parse_ports, store_ports};

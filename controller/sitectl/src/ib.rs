@@ -1,0 +1,130 @@
+//! `sitectl ib`.
+
+use fleet::AmbiguousName;
+use proto::{
+    common::IbPartitionId,
+    forge::{IbPartitionConfig, IbPartitionCreationRequest, IbPartitionDeletionRequest, InstanceInfinibandConfig},
+    site::{Fabric, FabricPartition, FabricPort, GetFabricRequest},
+};
+
+use crate::{
+    connect::Controller,
+    failure::Failure,
+    output::{Format, fields, table},
+};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum IbCommand {
+    /// Shows whether the fabric is read and closed, and the ports that are not as wanted
+    Status {
+        /// Shows all ports of this host instead
+        host: Option<String>,
+    },
+    /// Lists the partitions
+    List,
+    /// Creates a partition
+    Create {
+        /// Name of the partition, unique within its tenant
+        name: String,
+        /// Organization whose instances can use it
+        #[arg(long)]
+        tenant: String,
+        /// Its key, such as 0x100; by default the lowest free one of the pool
+        #[arg(long)]
+        pkey: Option<String>,
+    },
+    /// Deletes a partition that no instance uses
+    Delete {
+        /// Id or name
+        partition: String,
+    },
+}
+
+pub(crate) async fn run(command: IbCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
+    let failure = controller.failure();
+    match command {
+        IbCommand::Status { host } => format.answer(&fabric(&mut controller, host.unwrap_or_default()).await?, status),
+        IbCommand::List => format.answer(&fabric(&mut controller, String::new()).await?.partitions, |all| list(all)),
+        IbCommand::Create { name, tenant, pkey } => {
+            let config = Some(IbPartitionConfig { name: name.clone(), tenant_organization_id: tenant, pkey });
+            let request = IbPartitionCreationRequest { config, ..Default::default() };
+            let created = controller.forge.create_ib_partition(request).await.map_err(failure)?.into_inner();
+            let pkey = created.status.clone().and_then(|status| status.pkey).unwrap_or_default();
+            format.answer(&created, |_| format!("partition {name} has the key {pkey}"))
+        }
+        IbCommand::Delete { partition } => {
+            let id = Some(find(&mut controller, &partition, None).await?);
+            controller.forge.delete_ib_partition(IbPartitionDeletionRequest { id }).await.map_err(failure)?;
+            format.answer(&serde_json::json!({}), |_| {
+                format!("{partition} is deleted; its key is free once no port has it")
+            })
+        }
+    }
+}
+
+/// The config for `--ib`: all cabled ports in a partition of the tenant, or `none`.
+pub(crate) async fn resolve(
+    controller: &mut Controller,
+    given: &str,
+    tenant: &str,
+) -> Result<Option<InstanceInfinibandConfig>, Failure> {
+    if given == "none" {
+        return Ok(None);
+    }
+    let all_ports_partition_id = Some(find(controller, given, Some(tenant)).await?);
+    Ok(Some(InstanceInfinibandConfig { all_ports_partition_id, ib_interfaces: Vec::new() }))
+}
+
+async fn fabric(controller: &mut Controller, host: String) -> Result<Fabric, Failure> {
+    let failure = controller.failure();
+    Ok(controller.site.get_fabric(GetFabricRequest { host }).await.map_err(failure)?.into_inner())
+}
+
+async fn find(controller: &mut Controller, given: &str, tenant: Option<&str>) -> Result<IbPartitionId, Failure> {
+    if uuid::Uuid::try_parse(given).is_ok() {
+        return Ok(IbPartitionId { value: given.to_owned() });
+    }
+    let mut all = fabric(controller, String::new()).await?.partitions;
+    all.retain(|one| one.name == given && !one.is_terminating && tenant.is_none_or(|tenant| one.tenant == tenant));
+    let found = AmbiguousName::check(given, "partition", all, |one| (one.id.clone(), format!("of {}", one.tenant)));
+    let of = tenant.map(|tenant| format!(" of {tenant}")).unwrap_or_default();
+    let found = found.map_err(|error| Failure::Usage(error.to_string()))?;
+    found
+        .map(|one| IbPartitionId { value: one.id })
+        .ok_or_else(|| Failure::NotFound(format!("no partition `{given}`{of}")))
+}
+
+fn list(partitions: &[FabricPartition]) -> String {
+    let row = |one: &FabricPartition| {
+        let ports = if one.is_terminating {
+            "terminating".to_owned()
+        } else {
+            format!("{} of {}", one.confirmed_ports, one.ports)
+        };
+        [one.name.clone(), one.tenant.clone(), one.pkey.clone(), ports, one.id.clone()]
+    };
+    table(
+        ["PARTITION", "TENANT", "KEY", "CONFIRMED PORTS", "ID"],
+        partitions.iter().map(row).collect(),
+        "no partitions",
+    )
+}
+
+fn status(fabric: &Fabric) -> String {
+    let mut counts = Vec::from_iter(fabric.port_counts.iter().filter(|(_, count)| **count > 0));
+    counts.sort();
+    let head = fields(&[
+        ("last report", if fabric.reported_at.is_empty() { "none".to_owned() } else { fabric.reported_at.clone() }),
+        ("fault", fabric.fault.clone()),
+        ("open", fabric.openings.join(", ")),
+        ("waived", fabric.waived.join(", ")),
+        ("keys", fabric.pool.clone()),
+        ("ports", Vec::from_iter(counts.iter().map(|(state, count)| format!("{count} {state}"))).join(", ")),
+    ]);
+    let row = |port: &FabricPort| {
+        let FabricPort { host, slot, guid, state, partition, other_pkeys, detail, .. } = port.clone();
+        [host, slot, guid, state, partition, other_pkeys.join(", "), detail]
+    };
+    let heads = ["HOST", "SLOT", "GUID", "STATE", "PARTITION", "OTHER KEYS", "DETAIL"];
+    format!("{head}\n\n{}", table(heads, fabric.ports.iter().map(row).collect(), "")).trim_end().to_owned()
+}

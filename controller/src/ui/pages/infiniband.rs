@@ -1,0 +1,81 @@
+//! The InfiniBand fabric: its state, its partitions and its ports.
+
+use maud::{Markup, html};
+use proto::site::{Fabric, FabricPartition, FabricPort, GetFabricRequest, site_server::Site as _};
+use tonic::{Request, Status};
+use types::Timestamp;
+
+use crate::ui::{
+    parts::{ago, badge, clipped, host_link, table, tenant_link},
+    runbooks::runbook,
+    sources::PageSources,
+    view::View,
+};
+
+/// The fabric with the ports of a host, or the troubled ones of all. On a site without one it has no pool.
+pub(super) async fn load(sources: &PageSources, host: &str) -> Result<Fabric, Status> {
+    if !sources.packs.switches().fabric_agent {
+        return Ok(Fabric::default());
+    }
+    Ok(sources.site.get_fabric(Request::new(GetFabricRequest { host: host.to_owned() })).await?.into_inner())
+}
+
+/// A table of ports; `none` stands for an empty one.
+pub(super) fn ports(ports: &[FabricPort], none: &str) -> Markup {
+    let row = |port: &FabricPort| {
+        let tone = match port.state.as_str() {
+            "member" | "free" | "unused" => None,
+            "joining" | "leaving" | "unread" => Some("late"),
+            _ => Some("bad"),
+        };
+        html! {
+            td { (host_link(&port.host)) }
+            td { code { (port.slot) } }
+            td title=(port.device) { code { (port.guid) } }
+            td { @if let Some(tone) = tone { (badge(tone, &port.state)) } @else { (port.state) } }
+            td { (port.partition) }
+            td { (port.other_pkeys.join(", ")) }
+            td.text { (clipped(&port.detail, 300)) }
+        }
+    };
+    table(&["Host", "Slot", "GUID", "State", "Partition", "Other keys", "Detail"], ports.iter().map(row), none)
+}
+
+impl View for Fabric {
+    fn title(&self) -> String {
+        "InfiniBand".to_owned()
+    }
+
+    fn html(&self, now: Timestamp) -> Markup {
+        if self.pool.is_empty() {
+            return html! { p { "The site file has no " code { "infiniband" } "." } };
+        }
+        let row = |one: &FabricPartition| {
+            html! {
+                td { (one.name) @if one.is_terminating { " " (badge("late", "terminating")) } }
+                td { (tenant_link(&one.tenant)) }
+                td { code { (one.pkey) } }
+                td.number { (one.confirmed_ports) " of " (one.ports) }
+            }
+        };
+        let mut counts = Vec::from_iter(self.port_counts.iter().filter(|(_, count)| **count > 0));
+        counts.sort();
+        html! {
+            div { @if !self.fault.is_empty() { p.notice.bad { "Nothing is confirmed, as " (self.fault) ". " (runbook("InfinibandFault")) } } }
+            div { @for opening in &self.openings { p.notice.bad { "The fabric is open: " (opening) ". " (runbook("InfinibandOpen")) } } }
+            section {
+                dl {
+                    dt { "Agent" } dd { @if self.reported_at.is_empty() { "has not reported" } @else { "reported " (ago(&self.reported_at, now)) } }
+                    dt { "Keys" } dd { (self.pool) }
+                    dt { "Ports" } dd { (Vec::from_iter(counts.iter().map(|(state, count)| format!("{count} {state}"))).join(", ")) }
+                    @if !self.waived.is_empty() { dt { "Waived" } dd { (self.waived.join(", ")) } }
+                }
+            }
+            section {
+                h2 { "Partitions" }
+                (table(&["Partition", "Tenant", "Key", "Confirmed ports"], self.partitions.iter().map(row), "None."))
+            }
+            section { h2 { "Ports that are not as wanted" } (ports(&self.ports, "None.")) }
+        }
+    }
+}
