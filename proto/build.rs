@@ -42,7 +42,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("relay_boot", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
         .field_attribute("software", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("safeguards", "#[serde(skip_serializing_if = \"Option::is_none\")]")
-        .field_attribute("ssh_keys", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute(
+            "forge.InstanceOperatingSystemConfig.ssh_keys",
+            "#[serde(skip_serializing_if = \"Option::is_none\")]",
+        )
         .field_attribute("pending_updates", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("site.HostDetail.hardware", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("forge.DiskImage.sha512", "#[serde(skip_serializing_if = \"String::is_empty\")]")
@@ -53,6 +56,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("all_ports_partition_id", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("infiniband_interfaces", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("quarantine_waits_for", "#[serde(skip_serializing_if = \"String::is_empty\")]")
+        .field_attribute("site.ApiToken.tenant", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

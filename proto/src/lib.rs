@@ -34,6 +34,13 @@ pub mod fabric {
     include!(concat!(env!("OUT_DIR"), "/fabric.rs"));
 }
 
+/// Tenants, and what they rent by name.
+#[cfg(feature = "messages")]
+#[allow(missing_docs, clippy::all, unreachable_pub)]
+pub mod tenants {
+    include!(concat!(env!("OUT_DIR"), "/tenants.rs"));
+}
+
 /// Health reports.
 #[cfg(feature = "messages")]
 #[allow(missing_docs, clippy::all, unreachable_pub)]
@@ -83,6 +90,14 @@ pub const AUTHOR: &str = "author-bin";
 /// See [`AUTHOR`].
 #[cfg(feature = "messages")]
 pub const REASON: &str = "reason-bin";
+
+/// Metadata of a response: what its caller should know, although the call has succeeded. UTF-8.
+pub const WARNING: &str = "warning-bin";
+
+/// Metadata of a refusal: a word for its cause that stays the same, e.g. `quota_exceeded`.
+pub const ERROR_REASON: &str = "error-reason";
+/// Metadata of a refusal: the field of the request that has caused it.
+pub const ERROR_FIELD: &str = "error-field";
 
 /// In place of a machine id in `AllocateInstance`: the controller chooses a free host. The deployed protocol has no such
 /// value.

@@ -31,7 +31,7 @@ pub use cache::{
 };
 pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
-    NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, Timing, Tls, VirtualFunctions, has_password,
+    NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, TenantSettings, Timing, Tls, VirtualFunctions, has_password,
 };
 pub use config::{
     InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings, SensorSettings, WipeSettings,
@@ -48,7 +48,7 @@ pub use records::{
     Transition, TransitionRecord, UpdateSlot, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease,
     WorkOrder, WorkResult, addresses_of, addresses_of_host,
 };
-pub use records::{ApiToken, IbPartition, TokenRole};
+pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRole, Usage};
 pub use records::{ClientKind, Lease};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};

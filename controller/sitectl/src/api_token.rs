@@ -4,7 +4,10 @@ use std::time::{Duration, SystemTime};
 
 use clap::builder::PossibleValuesParser;
 use fleet::TokenRole;
-use proto::site::{ApiToken, ApiTokenRef, CreateApiTokenRequest, ListApiTokensRequest};
+use proto::{
+    site::{ApiToken, ApiTokenRef, CreateApiTokenRequest, ListApiTokensRequest},
+    tenants::TenantRef,
+};
 
 use crate::{
     connect::Controller,
@@ -22,10 +25,14 @@ pub(crate) enum TokenCommand {
         name: String,
         /// What its holder may do
         #[arg(long, value_parser = PossibleValuesParser::new(TokenRole::ALL.map(TokenRole::name)))]
-        role: String,
+        #[arg(required_unless_present = "tenant")]
+        role: Option<String>,
         /// For a service: an action whose work orders it may take, e.g. `dpf.*`; can be repeated
         #[arg(long = "action", value_name = "ACTION", required_if_eq("role", "service"))]
         actions: Vec<String>,
+        /// The only tenant that it acts for and sees; implies --role tenant
+        #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        tenant: Option<String>,
         /// How long it is valid, up to 365d; 30d by default
         #[arg(long = "for", value_name = "TIME", value_parser = duration)]
         valid: Option<Duration>,
@@ -42,9 +49,19 @@ pub(crate) enum TokenCommand {
 pub(crate) async fn run(command: TokenCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
     let failure = controller.failure();
     match command {
-        TokenCommand::Create { name, role, actions, valid } => {
-            let request =
-                CreateApiTokenRequest { name, role, actions, valid_seconds: valid.unwrap_or_default().as_secs() };
+        TokenCommand::Create { name, role, actions, tenant, valid } => {
+            let (role, tenant) = (role.unwrap_or_else(|| TokenRole::Tenant.to_string()), tenant.unwrap_or_default());
+            // An older controller would ignore the tenant, and create a token for all.
+            if !tenant.is_empty() {
+                controller.site.get_tenant(TenantRef { tenant: tenant.clone() }).await.map_err(&failure)?;
+            }
+            let request = CreateApiTokenRequest {
+                name,
+                role,
+                actions,
+                tenant,
+                valid_seconds: valid.unwrap_or_default().as_secs(),
+            };
             let answer = controller.site.create_api_token(request).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| {
                 // Standard output has only the secret, so that it can go to a file.
@@ -75,6 +92,7 @@ pub(crate) async fn run(command: TokenCommand, mut controller: Controller, forma
 
 fn row(token: &ApiToken) -> [String; 5] {
     let role = match token.actions.as_slice() {
+        [] if !token.tenant.is_empty() => format!("{} ({})", token.role, token.tenant),
         [] => token.role.clone(),
         actions => format!("{} ({})", token.role, actions.join(", ")),
     };

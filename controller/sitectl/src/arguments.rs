@@ -12,3 +12,11 @@ pub(super) fn pair(text: &str) -> Result<(String, String), String> {
 pub(super) fn address(text: &str) -> Result<std::net::IpAddr, types::ValueError> {
     text.parse::<types::Address>().map(|address| address.0)
 }
+
+/// The tenant that a command is for.
+#[derive(clap::Args)]
+pub(crate) struct OfTenant {
+    /// The tenant; not needed with credentials that are bound to one
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) tenant: String,
+}

@@ -4,8 +4,8 @@ use clap::{Parser, Subcommand};
 
 use crate::{
     address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
-    failure::Failure, firmware, health, host, ib, instance, interlock, lease, output::Format, pki, pool, rollout,
-    rules, security_group, segment, ui, vpc, work,
+    failure::Failure, firmware, health, host, ib, instance, interlock, lease, named_item, output::Format, pki, pool,
+    rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -54,6 +54,18 @@ pub(super) enum Command {
     /// DPUs, with their desired and applied versions
     #[command(subcommand)]
     Dpu(dpu::DpuCommand),
+    /// Tenants, their quotas and their address blocks
+    #[command(subcommand)]
+    Tenant(tenant::TenantCommand),
+    /// Instances by names, several at once
+    #[command(subcommand)]
+    Server(server::ServerCommand),
+    /// Images that servers are created with
+    #[command(subcommand)]
+    Image(named_item::ImageCommand),
+    /// Public keys that servers are created with
+    #[command(subcommand)]
+    SshKey(named_item::KeyCommand),
     /// InfiniBand partitions and ports
     #[command(subcommand)]
     Ib(ib::IbCommand),
@@ -129,9 +141,10 @@ impl Command {
         let (fits, told) = match format {
             Format::Table | Format::Wide | Format::Json | Format::Yaml => return Ok(()),
             Format::Csv if matches!(self, Self::Host(host::HostCommand::Wipes(_))) => return Ok(()),
+            Format::Csv if matches!(self, Self::Tenant(tenant::TenantCommand::Usage { .. })) => return Ok(()),
             Format::Csv | Format::Name => (
                 matches!(self, Self::Host(host::HostCommand::List(_))),
-                "csv and name are for `host list`, csv also for `host wipes`",
+                "csv and name are for `host list`, csv also for `host wipes` and `tenant usage`",
             ),
             Format::Dot | Format::Svg | Format::Mermaid => {
                 (matches!(self, Self::Rules(Graph(_))), "dot, svg and mermaid are for `rules graph`")

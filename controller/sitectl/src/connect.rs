@@ -242,6 +242,21 @@ impl Controller {
         }
     }
 
+    /// The same, or `None` for a caller who may not read hosts, as tenants may not.
+    pub(crate) async fn readable_host(&mut self, host: &str) -> Result<Option<HostSummary>, Failure> {
+        match self.site.get_host(HostRef { host: host.to_owned() }).await {
+            Ok(detail) => Ok(detail.into_inner().summary),
+            Err(status) if [tonic::Code::NotFound, tonic::Code::PermissionDenied].contains(&status.code()) => Ok(None),
+            Err(status) => Err(self.failure()(status)),
+        }
+    }
+
+    /// Whether the controller refuses to list hosts to this caller.
+    pub(crate) async fn is_for_tenants(&mut self) -> bool {
+        let one = self.site.list_hosts(ListHostsRequest { page_size: 1, ..Default::default() }).await;
+        one.is_err_and(|status| status.code() == tonic::Code::PermissionDenied)
+    }
+
     /// The DPUs of a host or of a DPU's host, or all if that is empty.
     pub(crate) async fn dpus(&mut self, machine: &str) -> Result<Vec<DpuStatus>, Failure> {
         let pages = all_pages(async |page_token| {
@@ -316,7 +331,9 @@ fn unexpired(pem: Vec<u8>) -> Result<Vec<u8>, Failure> {
 }
 
 /// Reads a list page by page: `read` takes a token, and returns the page and the next token.
-async fn all_pages<T>(mut read: impl AsyncFnMut(String) -> tonic::Result<(Vec<T>, String)>) -> tonic::Result<Vec<T>> {
+pub(crate) async fn all_pages<T>(
+    mut read: impl AsyncFnMut(String) -> tonic::Result<(Vec<T>, String)>,
+) -> tonic::Result<Vec<T>> {
     let (mut all, mut token) = read(String::new()).await?;
     while !token.is_empty() {
         let (page, next) = read(token).await?;
@@ -333,4 +350,12 @@ pub(crate) fn myself() -> String {
         Ok(machine) => format!("{user}@{}", machine.trim()),
         Err(_) => user,
     }
+}
+
+/// The message of a response, after its warning has been shown.
+pub(crate) fn heeded<T>(response: tonic::Response<T>) -> T {
+    if let Some(Ok(warning)) = response.metadata().get_bin(proto::WARNING).map(|value| value.to_bytes()) {
+        crate::terminal::warn(&String::from_utf8_lossy(&warning));
+    }
+    response.into_inner()
 }

@@ -19,6 +19,8 @@ mod sensors;
 mod watch;
 mod wipes;
 
+pub(crate) use csv_rows::csv;
+
 use std::time::SystemTime;
 
 use proto::site::{Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, LabelHostRequest};

@@ -3,12 +3,14 @@
 use fleet::AmbiguousName;
 use proto::{
     common::IbPartitionId,
-    forge::{IbPartitionConfig, IbPartitionCreationRequest, IbPartitionDeletionRequest, InstanceInfinibandConfig},
+    forge::{
+        self, IbPartitionConfig, IbPartitionCreationRequest, IbPartitionDeletionRequest, InstanceInfinibandConfig,
+    },
     site::{Fabric, FabricPartition, FabricPort, GetFabricRequest},
 };
 
 use crate::{
-    connect::Controller,
+    connect::{Controller, heeded},
     failure::Failure,
     output::{Format, fields, table},
 };
@@ -26,8 +28,8 @@ pub(crate) enum IbCommand {
     Create {
         /// Name of the partition, unique within its tenant
         name: String,
-        /// Organization whose instances can use it
-        #[arg(long)]
+        /// Organization whose instances can use it; not needed with credentials that are bound to one
+        #[arg(long, default_value = "", hide_default_value = true)]
         tenant: String,
         /// Its key, such as 0x100; by default the lowest free one of the pool
         #[arg(long)]
@@ -44,11 +46,11 @@ pub(crate) async fn run(command: IbCommand, mut controller: Controller, format: 
     let failure = controller.failure();
     match command {
         IbCommand::Status { host } => format.answer(&fabric(&mut controller, host.unwrap_or_default()).await?, status),
-        IbCommand::List => format.answer(&fabric(&mut controller, String::new()).await?.partitions, |all| list(all)),
+        IbCommand::List => format.answer(&partitions(&mut controller).await?, |all| list(all)),
         IbCommand::Create { name, tenant, pkey } => {
             let config = Some(IbPartitionConfig { name: name.clone(), tenant_organization_id: tenant, pkey });
             let request = IbPartitionCreationRequest { config, ..Default::default() };
-            let created = controller.forge.create_ib_partition(request).await.map_err(failure)?.into_inner();
+            let created = controller.forge.create_ib_partition(request).await.map(heeded).map_err(failure)?;
             let pkey = created.status.clone().and_then(|status| status.pkey).unwrap_or_default();
             format.answer(&created, |_| format!("partition {name} has the key {pkey}"))
         }
@@ -80,11 +82,32 @@ async fn fabric(controller: &mut Controller, host: String) -> Result<Fabric, Fai
     Ok(controller.site.get_fabric(GetFabricRequest { host }).await.map_err(failure)?.into_inner())
 }
 
+/// The partitions that the caller sees. Tenants may not read the fabric, and get them without their ports.
+async fn partitions(controller: &mut Controller) -> Result<Vec<FabricPartition>, Failure> {
+    let failure = controller.failure();
+    match controller.site.get_fabric(GetFabricRequest::default()).await {
+        Err(status) if status.code() == tonic::Code::PermissionDenied => {}
+        answer => return Ok(answer.map_err(failure)?.into_inner().partitions),
+    }
+    let ids =
+        controller.forge.find_ib_partition_ids(forge::IbPartitionSearchFilter::default()).await.map_err(&failure)?;
+    let request =
+        forge::IbPartitionsByIdsRequest { ib_partition_ids: ids.into_inner().ib_partition_ids, ..Default::default() };
+    let all = controller.forge.find_ib_partitions_by_ids(request).await.map_err(failure)?.into_inner().ib_partitions;
+    let view = |one: forge::IbPartition| {
+        let IbPartitionConfig { name, tenant_organization_id: tenant, pkey } = one.config.unwrap_or_default();
+        let is_terminating = one.status.is_some_and(|status| status.state() == forge::TenantState::Terminating);
+        let (id, pkey) = (one.id.unwrap_or_default().value, pkey.unwrap_or_default());
+        FabricPartition { id, name, tenant, pkey, is_terminating, ..Default::default() }
+    };
+    Ok(all.into_iter().map(view).collect())
+}
+
 async fn find(controller: &mut Controller, given: &str, tenant: Option<&str>) -> Result<IbPartitionId, Failure> {
     if uuid::Uuid::try_parse(given).is_ok() {
         return Ok(IbPartitionId { value: given.to_owned() });
     }
-    let mut all = fabric(controller, String::new()).await?.partitions;
+    let mut all = partitions(controller).await?;
     all.retain(|one| one.name == given && !one.is_terminating && tenant.is_none_or(|tenant| one.tenant == tenant));
     let found = AmbiguousName::check(given, "partition", all, |one| (one.id.clone(), format!("of {}", one.tenant)));
     let of = tenant.map(|tenant| format!(" of {tenant}")).unwrap_or_default();
@@ -98,6 +121,8 @@ fn list(partitions: &[FabricPartition]) -> String {
     let row = |one: &FabricPartition| {
         let ports = if one.is_terminating {
             "terminating".to_owned()
+        } else if one.ports == 0 {
+            String::new()
         } else {
             format!("{} of {}", one.confirmed_ports, one.ports)
         };

@@ -28,7 +28,7 @@ use self::{
     view::View,
 };
 use crate::{
-    connect::Controller,
+    connect::{Controller, heeded},
     events::seconds,
     extension_service,
     failure::Failure,
@@ -36,8 +36,10 @@ use crate::{
     terminal::LiveLine,
 };
 
+pub(crate) use checksum::Sum;
 pub(crate) use consent::{Consent, Target, ask};
 pub(crate) use lookup::names_of;
+pub(crate) use os::{checksum, keys_of, read_user_data};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum InstanceCommand {
@@ -295,7 +297,7 @@ pub(crate) async fn run(
         }
         InstanceCommand::List => {
             let instances = all(&mut controller).await?;
-            let hosts = controller.hosts("").await?;
+            let hosts = if controller.is_for_tenants().await { Vec::new() } else { controller.hosts("").await? };
             let hosts: HashMap<_, _> = hosts.iter().map(|host| (&host.machine_id, host)).collect();
             let view = |instance: forge::Instance| {
                 let host = instance.machine_id.as_ref().and_then(|host| hosts.get(&host.id));
@@ -339,7 +341,7 @@ impl Create {
             ..Default::default()
         };
         let failure = controller.failure();
-        Ok(controller.forge.allocate_instance(request).await.map_err(failure)?.into_inner())
+        Ok(controller.forge.allocate_instance(request).await.map(heeded).map_err(failure)?)
     }
 }
 
@@ -464,7 +466,7 @@ async fn until(
 }
 
 async fn view(controller: &mut Controller, instance: forge::Instance) -> Result<View, Failure> {
-    let host = controller.host(&instance.machine_id.clone().unwrap_or_default().id).await?;
+    let host = controller.readable_host(&instance.machine_id.clone().unwrap_or_default().id).await?;
     Ok(View::new(instance, host.as_ref()))
 }
 

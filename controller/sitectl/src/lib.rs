@@ -27,6 +27,7 @@ mod instance;
 mod interlock;
 mod lease;
 mod manual;
+mod named_item;
 mod output;
 mod pki;
 mod pool;
@@ -34,7 +35,9 @@ mod rollout;
 mod rules;
 mod security_group;
 mod segment;
+mod server;
 mod sheet;
+mod tenant;
 mod terminal;
 mod token;
 mod top;
@@ -86,6 +89,10 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Instance(command) => instance::run(command, connect().await?, format).await,
         Command::Vpc(command) => vpc::run(command, connect().await?, format).await,
         Command::Segment(command) => segment::run(command, connect().await?, format).await,
+        Command::Tenant(command) => tenant::run(command, connect().await?, format).await,
+        Command::Server(command) => server::run(command, connect().await?, format).await,
+        Command::Image(command) => named_item::image(command, connect().await?, format).await,
+        Command::SshKey(command) => named_item::key(command, connect().await?, format).await,
         Command::Ib(command) => ib::run(command, connect().await?, format).await,
         Command::SecurityGroup(command) => security_group::run(command, connect().await?, format).await,
         Command::ExtensionService(command) => extension_service::run(command, connect().await?, format).await,

@@ -48,7 +48,7 @@ pub(crate) enum Format {
     Json,
     /// The same document as YAML.
     Yaml,
-    /// Comma-separated values, for `host list` and `host wipes`.
+    /// Comma-separated values, for `host list`, `host wipes` and `tenant usage`.
     Csv,
     /// One name per line, for `host list`.
     Name,

@@ -7,7 +7,7 @@ use proto::site::{
 };
 
 use crate::{
-    connect::Controller,
+    connect::{Controller, heeded},
     failure::Failure,
     output::{Format, table},
 };
@@ -18,8 +18,8 @@ pub(crate) enum SecurityGroupCommand {
     Put {
         /// Name of the group
         name: String,
-        /// Organization that owns it
-        #[arg(long)]
+        /// Organization that owns it; not needed with credentials that are bound to one
+        #[arg(long, default_value = "", hide_default_value = true)]
         tenant: String,
         /// YAML file: `stateful_egress`, and `rules` with direction, action, protocol, and optionally priority, ipv6,
         /// source, destination, source_ports, destination_ports, id
@@ -61,7 +61,7 @@ pub(crate) async fn run(
         SecurityGroupCommand::Put { name, tenant, file } => {
             let group = app::read_security_group(&file).map_err(|error| Failure::Usage(error.to_string()))?;
             let group = SecurityGroup { name, tenant_organization_id: tenant, ..group };
-            let group = site.put_security_group(group).await.map_err(failure)?.into_inner();
+            let group = site.put_security_group(group).await.map(heeded).map_err(failure)?;
             format.answer(&group, |group| list(std::slice::from_ref(group)))
         }
         SecurityGroupCommand::List => {

@@ -5,7 +5,7 @@ use proto::site::{
 };
 
 use crate::{
-    connect::Controller,
+    connect::{Controller, heeded},
     failure::Failure,
     output::{Format, table},
 };
@@ -16,11 +16,12 @@ pub(crate) enum VpcCommand {
     Create {
         /// Name of the VPC
         name: String,
-        /// Organization that owns it
-        #[arg(long)]
+        /// Organization that owns it; not needed with credentials that are bound to one
+        #[arg(long, default_value = "", hide_default_value = true)]
         tenant: String,
-        /// Prefix in CIDR notation; may be repeated; an IPv6 prefix right after an IPv4 prefix shares its segment
-        #[arg(long = "prefix", value_name = "CIDR", required = true)]
+        /// Prefix in CIDR notation; may be repeated; an IPv6 prefix right after an IPv4 prefix shares its segment.
+        /// Without one, it gets a /24 from the tenant's blocks
+        #[arg(long = "prefix", value_name = "CIDR")]
         prefixes: Vec<String>,
         /// How its traffic is separated: `etv` or `fnn`
         #[arg(long, default_value = "")]
@@ -72,7 +73,7 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
                 routing_profile,
                 no_source_check,
             };
-            let vpc = site.create_vpc(request).await.map_err(failure)?.into_inner();
+            let vpc = site.create_vpc(request).await.map(heeded).map_err(failure)?;
             format.answer(&vpc, |vpc| list(std::slice::from_ref(vpc)))
         }
         VpcCommand::List => {

@@ -18,13 +18,40 @@ pub struct AccessFault {
 }
 
 const MACHINE_ID: &str = "{machine_id}";
+const TENANT: &str = "{tenant}";
 
 /// Patterns that map certificates to roles.
 #[derive(Debug, Clone)]
 pub(crate) struct Clients {
-    /// The parts of the URI before and after the machine's id.
-    machines: Vec<(String, String)>,
+    machines: Vec<Template>,
+    bound_tenants: Vec<Template>,
     others: Vec<(Role, Pattern)>,
+}
+
+/// The parts of a URI before and after a machine's id or a tenant's name.
+#[derive(Debug, Clone)]
+struct Template(String, String);
+
+impl Template {
+    fn read_all(list: &'static str, patterns: &[String], variable: &str) -> Result<Vec<Self>, AccessFault> {
+        let read = |pattern: &String| {
+            let fault = |fault: String| AccessFault::new(list, pattern, fault);
+            let (before, after) =
+                pattern.split_once(variable).ok_or_else(|| fault(format!("does not say where {variable} stands")))?;
+            if !before.contains("://") || after.contains(['{', '*']) {
+                return Err(fault(format!("is not a URI with one {variable}")));
+            }
+            Ok(Self(before.to_owned(), after.to_owned()))
+        };
+        patterns.iter().map(read).collect()
+    }
+
+    /// What stands for the variable in each URI of a certificate that fits one of these.
+    fn values<'a>(all: &[Self], names: &'a Names) -> Vec<&'a str> {
+        let value =
+            |uri: &'a String| all.iter().find_map(|Self(before, after)| uri.strip_prefix(before)?.strip_suffix(after));
+        names.uris.iter().filter_map(value).collect()
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,16 +67,8 @@ impl Clients {
     /// # Errors
     /// The first invalid pattern.
     pub(crate) fn new(access: &Access) -> Result<Self, AccessFault> {
-        let mut machines = Vec::new();
-        for pattern in &access.machines {
-            let fault = |fault: &'static str| AccessFault::new("machines", pattern, fault);
-            let (before, after) =
-                pattern.split_once(MACHINE_ID).ok_or_else(|| fault("does not say where {machine_id} stands"))?;
-            if !before.contains("://") || after.contains(['{', '*']) {
-                return Err(fault("is not a URI with one {machine_id}"));
-            }
-            machines.push((before.to_owned(), after.to_owned()));
-        }
+        let machines = Template::read_all("machines", &access.machines, MACHINE_ID)?;
+        let bound_tenants = Template::read_all("bound_tenants", &access.bound_tenants, TENANT)?;
         let mut others = Vec::new();
         for (list, patterns, caller) in [
             ("operators", &access.operators, Role::Operator),
@@ -71,32 +90,27 @@ impl Clients {
             let owner = Pattern::read(pattern).map_err(|fault| AccessFault::new("viewers", pattern, fault))?;
             others.push((Role::Viewer, owner));
         }
-        Ok(Self { machines, others })
+        Ok(Self { machines, bound_tenants, others })
     }
 
     /// The URI that identifies a machine in its certificate; `None` without a pattern for machines.
     pub(super) fn uri(&self, machine: &MachineId) -> Option<String> {
-        self.machines.first().map(|(before, after)| format!("{before}{machine}{after}"))
+        self.machines.first().map(|Template(before, after)| format!("{before}{machine}{after}"))
     }
 
-    /// The owner of a certificate with these names. A machine's certificate gives no other role, whatever other names
-    /// it has.
+    /// The owner of a certificate with these names. A machine's or a tenant's certificate gives no other role, whatever
+    /// other names it has.
     pub(super) fn role(&self, names: &Names) -> Result<Role, UnknownClient> {
         let unknown = || UnknownClient(names.shown());
         if names.unreadable {
             return Err(unknown());
         }
-        let id_of = |uri: &String| {
-            let parts = self.machines.iter();
-            let mut ids =
-                parts.filter_map(|(before, after)| uri.strip_prefix(before.as_str())?.strip_suffix(after.as_str()));
-            ids.next().map(str::to_owned)
-        };
-        let mut machines = names.uris.iter().filter_map(id_of);
-        if let Some(id) = machines.next() {
-            // A certificate that names two machines identifies neither.
-            let alone = machines.next().is_none();
-            return id.parse().ok().filter(|_| alone).map(Role::Machine).ok_or_else(unknown);
+        // A certificate that names two machines, or two tenants, identifies neither.
+        match (&Template::values(&self.machines, names)[..], &Template::values(&self.bound_tenants, names)[..]) {
+            ([], []) => {}
+            ([id], _) => return id.parse().map(Role::Machine).map_err(|_| unknown()),
+            ([], [tenant]) if !tenant.is_empty() => return Ok(Role::OfTenant((*tenant).into())),
+            _ => return Err(unknown()),
         }
         let mut roles = self.others.iter().filter(|(_, pattern)| pattern.fits(names)).map(|(caller, _)| caller);
         let first = roles.next().ok_or_else(unknown)?.clone();
@@ -165,6 +179,7 @@ mod tests {
     fn certificates_make_their_owners_what_the_configuration_says() {
         let access = Access {
             tenants: vec!["spiffe://forge.local/tenants/*".into()],
+            bound_tenants: vec!["spiffe://forge.local/tenant/{tenant}".into()],
             services: [("OU=dpf".to_owned(), vec!["dpf.*".to_owned(), "script.start".to_owned()])].into(),
             ..Access::default()
         };
@@ -187,6 +202,9 @@ mod tests {
             (names(&[], &["Operators"]), None),
             (names(&["spiffe://forge.local/tenants/acme"], &[]), Some(Role::Tenant)),
             (names(&["spiffe://forge.local/tenantsx"], &["tenants"]), None),
+            (names(&["spiffe://forge.local/tenant/acme"], &["operators"]), Some(Role::OfTenant("acme".into()))),
+            (names(&["spiffe://forge.local/tenant/acme", "spiffe://forge.local/tenant/globex"], &[]), None),
+            (names(&["spiffe://forge.local/tenant/"], &["operators"]), None),
             (names(&[], &["observers"]), Some(Role::Observer)),
             (names(&[], &["viewers"]), Some(Role::Viewer)),
             (names(&[], &["viewers", "operators"]), Some(Role::Operator)),

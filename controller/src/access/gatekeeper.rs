@@ -1,9 +1,9 @@
 //! Authenticates a client by its certificate or API token, and refuses calls that its role does not permit.
 
-use std::{fmt, sync::Arc};
+use std::{fmt, sync::Arc, time::Instant};
 
 use app::ops::{OpError, Operations, Permission, Role};
-use fleet::ApiToken;
+use fleet::{ApiToken, TenantSettings};
 use tonic::{Status, codegen::http};
 use tracing::info;
 use types::Timestamp;
@@ -14,6 +14,7 @@ use super::{
     credentials::Credentials,
     issuer::IMAGE_UNIT,
     methods::{is_for_machines, permission_for},
+    rate::Rates,
     refused::RefusedCertificates,
     share::Shares,
 };
@@ -29,6 +30,7 @@ pub(crate) struct Gatekeeper {
     clients: Option<Arc<Clients>>,
     refused: Option<Arc<RefusedCertificates>>,
     pub(super) shares: Shares,
+    rates: Rates,
     refusals: Arc<Rated>,
     pub(super) requires_reasons: bool,
     has_tls: bool,
@@ -52,6 +54,7 @@ impl Gatekeeper {
             clients: clients.map(Arc::new),
             refused,
             shares: Shares::default(),
+            rates: Rates::new(TenantSettings::default().calls_per_second),
             refusals: Arc::default(),
             requires_reasons: false,
             has_tls: false,
@@ -62,6 +65,11 @@ impl Gatekeeper {
     /// Whether operators have to give a reason for each change.
     pub(crate) fn requiring_reasons(self, requires_reasons: bool) -> Self {
         Self { requires_reasons, ..self }
+    }
+
+    /// Limits the calls of each tenant as these settings say.
+    pub(crate) fn limiting(self, tenants: &TenantSettings) -> Self {
+        Self { rates: Rates::new(tenants.calls_per_second), ..self }
     }
 
     /// Whether connections are encrypted. Otherwise only clients on this machine may send tokens.
@@ -86,6 +94,10 @@ impl Gatekeeper {
             (None, Some(clients)) => self.identify(clients, peer)?,
             (None, None) => return Ok((Role::Anybody, None)),
         };
+        if let Role::OfTenant(name) = &role {
+            let too_many = |rate| Status::resource_exhausted(format!("{role} may make {rate} calls a second: wait"));
+            self.rates.take(name, Instant::now()).map_err(too_many)?;
+        }
         if role.has(permission_for(path)) {
             Ok((role, token))
         } else {

@@ -51,7 +51,8 @@ fn author_of<Q>(role: &Role, credentials: Option<&Credentials>, request: &http::
         |id: &&str| (1..=64).contains(&id.len()) && id.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-');
     let given = metadata.get(proto::REQUEST_ID).and_then(|id| id.to_str().ok()).filter(is_id);
     let request = given.map_or_else(|| Uuid::new_v4().to_string(), str::to_owned);
-    Some(Author { name, call, reason: text(proto::REASON).unwrap_or_default(), needs_reason: false, request })
+    let tenant = if let Role::OfTenant(name) = role { name.to_string() } else { String::new() };
+    Some(Author { name, call, reason: text(proto::REASON).unwrap_or_default(), needs_reason: false, request, tenant })
 }
 
 /// What the log lines and the response of an author's call have: the id of the request.
@@ -121,7 +122,7 @@ where
             Ok((role, token, permit)) => {
                 let credentials = token.clone().map(Credentials::Token).or(peer.map(Credentials::Connection));
                 let is_host = matches!(&role, Role::Machine(id) if id.kind() != MachineKind::Dpu);
-                let needs_reason = self.gatekeeper.requires_reasons && !matches!(role, Role::Tenant | Role::Viewer);
+                let needs_reason = self.gatekeeper.requires_reasons && !role.is_for_tenants() && role != Role::Viewer;
                 let author = author_of(&role, credentials.as_ref(), &request).map(|one| Author { needs_reason, ..one });
                 // Machines have only one stream, and make most calls.
                 if !matches!(role, Role::Machine(_)) || request.uri().path() == WATCH_CONFIG {

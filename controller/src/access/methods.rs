@@ -45,6 +45,38 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         "/forge.Forge/FindInstanceIds" | "/forge.Forge/FindInstancesByIds" | "/site.Site/ListInstances" => {
             Permission::ReadInstances
         }
+        "/site.Site/GetServer" | "/site.Site/ListServers" => Permission::ReadInstances,
+        "/site.Site/CreateServers" | "/site.Site/DeleteServer" | "/site.Site/UpdateServer" => {
+            Permission::ManageInstances
+        }
+        "/forge.Forge/FindIBPartitionIds"
+        | "/forge.Forge/FindIBPartitionsByIds"
+        | "/site.Site/GetCaller"
+        | "/site.Site/GetInstanceHistory"
+        | "/site.Site/GetSecurityGroup"
+        | "/site.Site/GetVpc"
+        | "/site.Site/ListSecurityGroups"
+        | "/site.Site/ListVpcs"
+        | "/site.Site/GetTenant"
+        | "/site.Site/ListImages"
+        | "/site.Site/ListInstanceTypes"
+        | "/site.Site/ListSshKeys"
+        | "/site.Site/ListTenants"
+        | "/site.Site/ListUsage" => Permission::ReadBelongings,
+        "/forge.Forge/CreateIBPartition"
+        | "/forge.Forge/DeleteIBPartition"
+        | "/forge.Forge/UpdateIBPartition"
+        | "/site.Site/AttachSecurityGroup"
+        | "/site.Site/CreateVpc"
+        | "/site.Site/DeleteImage"
+        | "/site.Site/DeleteSecurityGroup"
+        | "/site.Site/DeleteSshKey"
+        | "/site.Site/DeleteVpc"
+        | "/site.Site/PeerVpcs"
+        | "/site.Site/PutImage"
+        | "/site.Site/PutSecurityGroup"
+        | "/site.Site/PutSshKey" => Permission::ManageBelongings,
+        "/site.Site/ListActs" | "/site.Site/ListWipes" => Permission::ReadRecords,
         "/site.Site/ReportHostEvent" => Permission::ReportEvents,
         "/forge.Forge/ListMachineHealthReports" | "/site.Site/ListRackReports" => Permission::ReadHealth,
         "/forge.Forge/InsertMachineHealthReport"
@@ -55,13 +87,10 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         "/site.Site/TakeWork" | "/site.Site/ReportWork" => Permission::DoWork,
         "/site.Site/FollowWork" => Permission::FollowWork,
         "/forge.Forge/GetAllManagedHostNetworkStatus"
-        | "/forge.Forge/FindIBPartitionIds"
-        | "/forge.Forge/FindIBPartitionsByIds"
         | "/forge.Forge/GetManagedHostQuarantineState"
         | "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"
         | "/site.Site/ExplainHost"
         | "/site.Site/ExplainReach"
-        | "/site.Site/GetCaller"
         | "/site.Site/GetCanary"
         | "/site.Site/GetDpu"
         | "/site.Site/GetExtensionService"
@@ -75,11 +104,7 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/GetHostHistory"
         | "/site.Site/GetHostSnapshot"
         | "/site.Site/GetImageLog"
-        | "/site.Site/GetInstanceHistory"
         | "/site.Site/GetRulePack"
-        | "/site.Site/GetSecurityGroup"
-        | "/site.Site/GetVpc"
-        | "/site.Site/ListActs"
         | "/site.Site/ListAddressPage"
         | "/site.Site/ListAddresses"
         | "/site.Site/ListApiTokens"
@@ -100,9 +125,6 @@ pub(crate) fn permission_for(path: &str) -> Permission {
         | "/site.Site/ListReportExpiries"
         | "/site.Site/ListRulePackActivations"
         | "/site.Site/ListRulePacks"
-        | "/site.Site/ListSecurityGroups"
-        | "/site.Site/ListVpcs"
-        | "/site.Site/ListWipes"
         | "/site.Site/LoginToPage"
         | "/site.Site/SearchHosts"
         | "/site.Site/WatchHosts" => Permission::Read,

@@ -17,6 +17,7 @@ mod issuer;
 mod layer;
 mod methods;
 mod page_logins;
+mod rate;
 mod refusal;
 mod refused;
 mod share;

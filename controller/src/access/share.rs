@@ -33,6 +33,8 @@ enum Client {
     Service(Option<u64>),
     /// The same by the hash of its token.
     Token(String),
+    /// All credentials that are bound to it.
+    Tenant(Arc<str>),
     Address(Option<IpAddr>),
 }
 
@@ -58,6 +60,7 @@ impl Shares {
             Role::Viewer | Role::Tenant | Role::Observer | Role::Service(_) | Role::FabricAgent => {
                 (Client::Service(certificate), MAX_PER_SERVICE)
             }
+            Role::OfTenant(name) => (Client::Tenant(Arc::clone(name)), MAX_PER_SERVICE),
             Role::Nobody => (Client::Address(address), MAX_PER_MACHINE),
             Role::Anybody => (Client::Address(address), MAX_PER_ADDRESS),
         };
@@ -67,7 +70,7 @@ impl Shares {
     /// The same for a call with a token, which has the limit of a certificate with its role.
     pub(super) fn take_for_token(&self, caller: &Role, token: &ApiToken) -> Result<InFlight, usize> {
         match caller {
-            Role::Operator => self.take(caller, None),
+            Role::Operator | Role::OfTenant(_) => self.take(caller, None),
             _ => self.count(Client::Token(token.hash.clone()), MAX_PER_SERVICE),
         }
     }
@@ -91,7 +94,7 @@ impl InFlight {
             Role::Anybody if is_for_machines(path) => Clientele::Machines,
             Role::Operator | Role::Anybody => Clientele::Operators,
             Role::Tenant | Role::Observer | Role::Service(_) | Role::FabricAgent => Clientele::Services,
-            Role::Viewer | Role::Nobody => Clientele::Others,
+            Role::Viewer | Role::OfTenant(_) | Role::Nobody => Clientele::Others,
         };
         let client = self.client.as_ref().map(|client| BuildHasherDefault::<DefaultHasher>::new().hash_one(client));
         self.shares.1.open(clientele, client)
@@ -134,6 +137,7 @@ mod tests {
             hash: hash.into(),
             role: fleet::TokenRole::Viewer,
             actions: Vec::new(),
+            tenant: None,
             created_by: "ada".into(),
             parent: None,
             created_at: types::Timestamp::default(),

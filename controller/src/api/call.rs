@@ -1,17 +1,69 @@
 //! The two ends of a gRPC call: who calls, and how an [`OpError`] becomes a status.
 
-use app::ops::{Caller, OpError, Role};
+use app::ops::{Caller, OpError, Permission, Role};
 use store::StoreError;
-use tonic::{Code, Request, Status};
+use tonic::{Code, Request, Response, Status, metadata::MetadataValue};
 
-/// The caller of a request; anybody if the request has not passed a gatekeeper.
-pub(super) fn caller_of<T>(request: &Request<T>) -> Caller {
-    request.extensions().get().cloned().unwrap_or_else(|| Caller::new(Role::Anybody, None))
+/// A service, whose requests have callers.
+pub(super) trait Callers {
+    /// The role for a request that has passed no gatekeeper. In a running controller it permits nothing.
+    fn unnamed(&self) -> &Role;
+
+    /// The caller of a request.
+    fn caller_of<T>(&self, request: &Request<T>) -> Caller {
+        request.extensions().get().cloned().unwrap_or_else(|| Caller::new(self.unnamed().clone(), None))
+    }
+
+    /// The caller and the message of a request.
+    fn split<T>(&self, mut request: Request<T>) -> (Caller, T) {
+        let caller = request.extensions_mut().remove();
+        (caller.unwrap_or_else(|| Caller::new(self.unnamed().clone(), None)), request.into_inner())
+    }
+
+    /// The message of a request for a view of the whole site, if its caller may see that.
+    fn for_reader<T>(&self, request: Request<T>) -> Result<T, Status> {
+        let (caller, message) = self.split(request);
+        caller.require(Permission::Read).map(|()| message).map_err(site_status)
+    }
 }
 
-/// The caller and the message of a request.
-pub(super) fn split<T>(mut request: Request<T>) -> (Caller, T) {
-    (request.extensions_mut().remove().unwrap_or_else(|| Caller::new(Role::Anybody, None)), request.into_inner())
+/// A request of a page. Whoever has logged in there may read the whole site, and gets no tenant's secrets.
+pub(crate) fn as_viewer<T>(message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    request.extensions_mut().insert(Caller::new(Role::Viewer, None));
+    request
+}
+
+/// Adds a warning to a response.
+pub(super) fn warned<T>(warning: Option<String>, answer: Result<Response<T>, Status>) -> Result<Response<T>, Status> {
+    let mut response = answer?;
+    if let Some(warning) = warning {
+        response.metadata_mut().insert_bin(proto::WARNING, MetadataValue::from_bytes(warning.as_bytes()));
+    }
+    Ok(response)
+}
+
+/// The status for a call on tenants or servers, with its reason, and its field if the message begins with one.
+pub(super) fn reasoned_status(error: OpError) -> Status {
+    let (message, code) = (error.to_string(), code(&error, Code::NotFound));
+    let reason = match (error, code) {
+        (OpError::Because { reason, .. }, _) => reason,
+        (_, Code::InvalidArgument) => "invalid",
+        (_, Code::NotFound) => "not_found",
+        (_, Code::PermissionDenied) => "forbidden",
+        (_, Code::ResourceExhausted) => "limit_reached",
+        (_, Code::Aborted | Code::Unavailable) => "try_again",
+        (_, Code::Internal) => "internal",
+        _ => "refused",
+    };
+    let is_field = |text: &&str| text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
+    let field = message.split_once(": ").map(|(field, _)| field).filter(is_field).and_then(|field| field.parse().ok());
+    let mut status = Status::new(code, message);
+    status.metadata_mut().insert(proto::ERROR_REASON, MetadataValue::from_static(reason));
+    if let Some(field) = field {
+        status.metadata_mut().insert(proto::ERROR_FIELD, field);
+    }
+    status
 }
 
 /// The status for agents and tenants. A row that the store misses is never `NOT_FOUND`: a DPU that gets it isolates its
@@ -40,7 +92,7 @@ fn code(error: &OpError, missing: Code) -> Code {
         OpError::Conflict(_) => Code::Aborted,
         OpError::Unavailable(_) => Code::Unavailable,
         OpError::Internal(_) => Code::Internal,
-        OpError::InBatch { error, .. } => code(error, missing),
+        OpError::InBatch { error, .. } | OpError::Because { error, .. } => code(error, missing),
         OpError::Store(error) => match error {
             StoreError::Missing { .. } => missing,
             StoreError::Conflict { .. } => Code::Aborted,

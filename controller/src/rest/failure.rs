@@ -1,7 +1,7 @@
 //! The one form of all errors of the HTTP API.
 
 use hyper::StatusCode;
-use serde_json::json;
+use serde_json::Value;
 use tonic::{Code, Status};
 
 use crate::listen::shortened;
@@ -12,12 +12,14 @@ pub(super) struct Failure {
     pub(super) status: StatusCode,
     pub(super) code: Code,
     pub(super) message: String,
+    /// The reason and the field, for the calls that give them.
+    details: Vec<(&'static str, String)>,
 }
 
 impl Failure {
     /// A failure with the usual HTTP status of its code.
     pub(super) fn new(code: Code, message: impl AsRef<str>) -> Self {
-        Self { status: meaning(code).1, code, message: shortened(message.as_ref()) }
+        Self { status: meaning(code).1, code, message: shortened(message.as_ref()), details: Vec::new() }
     }
 
     pub(super) fn invalid(message: impl AsRef<str>) -> Self {
@@ -36,13 +38,16 @@ impl Failure {
     }
 
     pub(super) fn json(&self) -> String {
-        json!({ "code": meaning(self.code).0, "message": self.message }).to_string()
+        let all = [("code", meaning(self.code).0), ("message", &self.message)].into_iter();
+        Value::from_iter(all.chain(self.details.iter().map(|(name, text)| (*name, text.as_str())))).to_string()
     }
 }
 
 impl From<Status> for Failure {
     fn from(status: Status) -> Self {
-        Self::new(status.code(), status.message())
+        let detail = |(name, key)| Some((name, status.metadata().get(key)?.to_str().ok()?.to_owned()));
+        let details = [("reason", proto::ERROR_REASON), ("field", proto::ERROR_FIELD)].into_iter().filter_map(detail);
+        Self { details: details.collect(), ..Self::new(status.code(), status.message()) }
     }
 }
 

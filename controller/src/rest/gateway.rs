@@ -18,7 +18,7 @@ use super::{
     bindings::{Binding, Bindings},
     cross_site,
     failure::Failure,
-    headers::grpc_headers,
+    headers::{grpc_headers, warning_of},
     json, openapi, request,
     response::{error_response, json_response, transcode, without_body},
 };
@@ -142,6 +142,7 @@ impl Gateway {
             return error_response(&Failure::new(Code::DeadlineExceeded, "the call has taken too long"));
         };
         let id = grpc.headers().get(proto::REQUEST_ID).cloned();
+        let warning = warning_of(grpc.headers());
         let answer = match invalid {
             Some(failure) => Err(failure),
             None => transcode(binding, uri, grpc).await,
@@ -154,6 +155,7 @@ impl Gateway {
             _ => error_response(&failure),
         });
         response.headers_mut().extend(id.map(|id| (HeaderName::from_static(proto::REQUEST_ID), id)));
+        response.headers_mut().extend(warning);
         response
     }
 }

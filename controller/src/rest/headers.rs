@@ -27,3 +27,10 @@ pub(super) fn grpc_headers(given: &HeaderMap) -> HeaderMap {
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     headers
 }
+
+/// The header `X-Warning` for the warning of a gRPC response, if that has one.
+pub(super) fn warning_of(grpc: &HeaderMap) -> Option<(HeaderName, HeaderValue)> {
+    grpc.get(proto::WARNING)?;
+    let text = MetadataMap::from_headers(grpc.clone()).get_bin(proto::WARNING)?.to_bytes().ok()?;
+    Some((HeaderName::from_static("x-warning"), HeaderValue::from_bytes(&text).ok()?))
+}

@@ -1,11 +1,11 @@
-//! Turns the path, query and body of a request into the message of its call.
+//! Turns the path, query, body and `If-Match` of a request into the message of its call.
 
 use std::collections::BTreeSet;
 
-use hyper::{StatusCode, header, http::request::Parts};
+use hyper::{Method, StatusCode, header, http::request::Parts};
 use percent_encoding::percent_decode_str;
 
-use super::{bindings::Binding, failure::Failure, json::Message};
+use super::{bindings::Binding, failure::Failure, fields::FieldPath, json::Message};
 
 /// `variables` are those of the binding's path, still percent-encoded.
 pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], body: &[u8]) -> Result<Message, Failure> {
@@ -22,6 +22,14 @@ pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], bod
     for ((name, field), text) in binding.variables.iter().zip(variables) {
         let text = percent_decode_str(text).decode_utf8();
         field.set(&mut message.fields, &text.map_err(|_| Failure::invalid(format!("{name}: expected UTF-8")))?)?;
+    }
+    if let Some(version) =
+        head.headers.get(header::IF_MATCH).and_then(|value| value.to_str().ok()).filter(|it| *it != "*")
+        && let Some(field) =
+            ["if_version_match", "version"].iter().find_map(|name| FieldPath::named(&binding.rpc.input(), name))
+        && [Method::PUT, Method::PATCH].contains(&binding.method)
+    {
+        field.set(&mut message.fields, version.trim_matches('"'))?;
     }
     let mut seen = BTreeSet::new();
     for (name, text) in form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()) {

@@ -18,7 +18,8 @@ pub(super) fn open(config: &Config) -> Result<(Gatekeeper, Option<Arc<Issuer>>),
     super::web_page::check(config)?;
     let (issuer, refused) = (issuer(config, clients.as_ref())?, refused_certificates(config)?.map(Arc::new));
     let issuer = issuer.map(|issuer| Arc::new(issuer.refusing(refused.clone())));
-    let gatekeeper = Gatekeeper::new(clients, refused).requiring_reasons(config.require_reason);
+    let gatekeeper =
+        Gatekeeper::new(clients, refused).requiring_reasons(config.require_reason).limiting(&config.tenants);
     Ok((gatekeeper.behind_tls(config.tls.is_some()), issuer))
 }
 

@@ -178,12 +178,14 @@ pub(crate) async fn serve_as(
     let admission = gatekeeper.clone();
     let incoming = accept(listener, tls.clone(), Arc::new(move |peer| admission.is_operator(peer)));
     let forge = ForgeService::of(&site)
+        .guarded(&config.tenants)
         .signing(issuer)
         .notifying(notifier.clone())
         .with_nico_agent(config.nico_agent.clone())
         .with_others(config.instances.fulfilled_by_others.clone())
         .with_virtual_functions(virtual_functions);
     let operator = SiteService::of(&site)
+        .guarded(&config.tenants, forge.ops().clone())
         .asking(bmc_query)
         .with_consoles(consoles.clone())
         .reading_sensors(SensorQuery::new(&site, Arc::new(redfish.clone())))

@@ -12,11 +12,11 @@ use fleet::HostRecord;
 use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
 use serde::Serialize;
 use tokio::sync::Mutex;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
 use super::{pacing::pause_after, parts::clipped, tenant_view::TenantView, urgency::Urgency};
-use crate::api::{forge::ForgeService, site::SiteService};
+use crate::api::{as_viewer, forge::ForgeService, site::SiteService};
 
 /// Hosts that are listed with one call.
 const PAGE_SIZE: u32 = 1_000;
@@ -96,7 +96,7 @@ impl Census {
         let (mut census, mut page_token) = (Census { at: Timestamp::now(), ..Census::default() }, String::new());
         loop {
             let request = ListHostsRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };
-            let page = site.list_hosts(Request::new(request)).await?.into_inner();
+            let page = site.list_hosts(as_viewer(request)).await?.into_inner();
             for host in page.hosts {
                 let Some(record) = host.machine_id.parse().ok().and_then(|id| cache.host(&id)) else { continue };
                 let mut affected = None;

@@ -4,10 +4,10 @@ use fleet::InstanceId;
 use maud::{Markup, html};
 use proto::forge::{InstancesByIdsRequest, forge_server::Forge as _};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 
 use super::parts::{badge, clipped};
-use crate::api::forge::ForgeService;
+use crate::api::{as_viewer, forge::ForgeService};
 
 /// An instance's status, without its config, which can have the tenant's secrets.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -19,7 +19,7 @@ pub(super) struct TenantView {
 
 impl TenantView {
     pub(super) async fn of(forge: &ForgeService, instance: InstanceId) -> Result<Self, Status> {
-        let request = Request::new(InstancesByIdsRequest { instance_ids: vec![instance.into()] });
+        let request = as_viewer(InstancesByIdsRequest { instance_ids: vec![instance.into()] });
         let found = forge.find_instances_by_ids(request).await?.into_inner().instances.pop();
         let Some(status) = found.and_then(|found| found.status?.tenant) else { return Ok(Self::default()) };
         Ok(Self {

@@ -41,4 +41,5 @@ mod secrets;
 mod sitectl;
 mod standby;
 mod store;
+mod tenants;
 mod ui;

@@ -23,6 +23,6 @@ pub use security::{
     SecurityGroupError, attach_security_group, check_security_group, delete_security_group, put_security_group,
 };
 pub use segments::{create_segment, delete_segment};
-pub(crate) use vpc::OPERATOR;
+pub(crate) use vpc::{OPERATOR, free_prefix};
 pub use vpc::{create_vpc, delete_vpc, peer_vpcs, set_source_check};
 pub use vpc_error::VpcError;

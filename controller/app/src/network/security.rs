@@ -52,6 +52,7 @@ pub async fn put_security_group(
     now: Timestamp,
 ) -> Result<SecurityGroup, SecurityGroupError> {
     let Some(known) = tx.security_group(&group.name).await? else {
+        tx.ensure_tenant(&group.tenant, now).await?;
         tx.add_security_group(&group).await?;
         return Ok(group);
     };

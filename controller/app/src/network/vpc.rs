@@ -68,8 +68,31 @@ pub async fn create_vpc(
         peers: Vec::new(),
         created_at: now,
     };
+    tx.ensure_tenant(tenant, now).await?;
     tx.add_vpc(&vpc).await?;
     Ok(vpc)
+}
+
+/// The first free /24 in the IPv4 ones of these blocks, or a whole block that is smaller.
+pub(crate) async fn free_prefix(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    virtualization: Virtualization,
+    blocks: &[IpNet],
+    is_usable: impl Fn(IpNet) -> bool,
+) -> Result<Option<IpNet>, VpcError> {
+    /// Each takes statements of the writer.
+    const MAX_TRIES: usize = 1_024;
+    let parts = |block: &IpNet| block.subnets(block.prefix_len().max(24)).into_iter().flatten();
+    let prefixes = Vec::from_iter(blocks.iter().filter(|block| block.addr().is_ipv4()).flat_map(parts).take(MAX_TRIES));
+    for prefix in prefixes {
+        match check_free(tx, site, virtualization, &[prefix]).await {
+            Ok(()) if is_usable(prefix) => return Ok(Some(prefix)),
+            Ok(()) | Err(VpcError::Overlap { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(None)
 }
 
 /// Peers two VPCs, so that their hosts can reach each other, or ends that. The networks of the instances in both get

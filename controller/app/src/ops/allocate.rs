@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use fleet::{
-    Finding, FindingId, HostRecord, Instance, InstanceId, Vpc,
+    Finding, FindingId, HostRecord, Instance, InstanceId, Used, Vpc,
     network::{SiteNetwork, requested_addresses, requested_prefixes},
 };
 use proto::{ConfigVersion, MachineId, MachineKind, forge};
@@ -12,11 +12,11 @@ use store::{StoreError, Tx};
 use types::Timestamp;
 
 use super::{
-    caller::{Caller, Permission, Role},
+    caller::{Caller, Permission},
     context::Operations,
     error::{OpError, invalid},
     fields::{instance_id, machine_id, short_text},
-    instance_config::{check_config, check_group, check_metadata},
+    instance_config::{check_config, check_group, check_metadata, scope_config},
     instance_features::check_interfaces_serve,
     instance_os::normalize_os,
     instance_services::{change_services, wanted_services},
@@ -29,7 +29,14 @@ use crate::{
 };
 
 /// Instances that can be allocated together: nobody else can write meanwhile.
-const MAX_BATCH_SIZE: usize = 256;
+pub(super) const MAX_BATCH_SIZE: usize = 256;
+
+/// Whether new instances may have the names of others of their tenant.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum InstanceNames {
+    Any,
+    Unique,
+}
 
 /// A request whose fields are valid by themselves.
 #[derive(Clone)]
@@ -66,7 +73,17 @@ impl Operations {
         request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, OpError> {
         caller.require(Permission::ManageInstances)?;
-        let (wanted, site) = (self.allocation(request)?, &*self.active_network()?);
+        caller.leave_to_operators("machine_id", true, "choosing a host")?;
+        self.allocate_chosen(caller, request).await
+    }
+
+    /// The same for a host that the caller may not have chosen itself.
+    pub(super) async fn allocate_chosen(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceAllocationRequest,
+    ) -> Result<forge::Instance, OpError> {
+        let (wanted, site) = (self.allocation(caller, request)?, &*self.active_network()?);
         let mut repeated = false;
         loop {
             let (wanted, rules, accepted) = (wanted.clone(), self.queries.rules_hash(), self.accepted_host(&wanted));
@@ -75,6 +92,7 @@ impl Operations {
                 .filter(|(stored, _)| tx.is_current(stored) && self.queries.rules_hash() == rules)
                 .map(|(_, record)| record);
             let allocated = self.allocate_in(&mut tx, caller, site, wanted, accepted, Timestamp::now()).await?;
+            self.check_quotas(&mut tx, caller, std::iter::once(&allocated.instance)).await?;
             tx.describe(format!("allocated instance {}", allocated.instance.id));
             match tx.commit().await {
                 // Somebody has changed the database directly. What is in memory has been read again since.
@@ -94,12 +112,23 @@ impl Operations {
         requests: Vec<forge::InstanceAllocationRequest>,
     ) -> Result<Vec<forge::Instance>, OpError> {
         caller.require(Permission::ManageInstances)?;
+        caller.leave_to_operators("instance_requests", true, "choosing hosts")?;
+        self.allocate_together(caller, requests, InstanceNames::Any).await
+    }
+
+    /// The same for hosts that the caller may not have chosen itself.
+    pub(super) async fn allocate_together(
+        &self,
+        caller: &Caller,
+        requests: Vec<forge::InstanceAllocationRequest>,
+        names: InstanceNames,
+    ) -> Result<Vec<forge::Instance>, OpError> {
         if requests.len() > MAX_BATCH_SIZE {
             return Err(invalid("instance_requests", format_args!("more than {MAX_BATCH_SIZE} instances")));
         }
         let at = |index: usize, error: OpError| OpError::InBatch { index, error: Box::new(error) };
         let wanted = requests.into_iter().enumerate();
-        let wanted = wanted.map(|(index, one)| self.allocation(one).map_err(|refusal| at(index, refusal)));
+        let wanted = wanted.map(|(index, one)| self.allocation(caller, one).map_err(|refusal| at(index, refusal)));
         let wanted = wanted.collect::<Result<Vec<_>, _>>()?;
         let spared: Arc<[IpAddr]> = wanted.iter().flat_map(|one| requested_addresses(&one.network)).collect();
         let (site, now) = (&*self.active_network()?, Timestamp::now());
@@ -110,17 +139,23 @@ impl Operations {
             let one = self.allocate_in(&mut tx, caller, site, one, None, now).await;
             allocated.push(one.map_err(|refusal| at(index, refusal))?);
         }
+        let added = Vec::from_iter(allocated.iter().map(|one| &one.instance));
+        if names == InstanceNames::Unique {
+            check_unique(&mut tx, &added).await?;
+        }
+        self.check_quotas(&mut tx, caller, added.into_iter()).await?;
         tx.describe(format!("allocated {} instances", allocated.len()));
         tx.commit().await?;
         Ok(allocated.into_iter().map(|one| self.view_allocated(one)).collect())
     }
 
-    fn allocation(&self, request: forge::InstanceAllocationRequest) -> Result<Allocation, OpError> {
+    fn allocation(&self, caller: &Caller, request: forge::InstanceAllocationRequest) -> Result<Allocation, OpError> {
         let host = machine_id("machine_id", request.machine_id.as_ref())?;
         if host.kind() != MachineKind::Host {
             return Err(invalid("machine_id", format_args!("`{host}` is not a host")));
         }
         let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        scope_config(caller, &mut config, None)?;
         let tenant = check_config(&config)?;
         normalize_os(&mut config)?;
         self.check_fulfilled(&config, None)?;
@@ -190,10 +225,11 @@ impl Operations {
             return Err(OpError::AlreadyExists(format!("instance_id: {id} holds address {} already", held.address)));
         }
         let id = id.unwrap_or_else(|| InstanceId::at(now));
-        check_group(tx, &config, &tenant).await?;
+        check_group(tx, &mut config, &tenant).await?;
         self.admit_infiniband(tx, &mut config, &tenant, &record).await?;
         let services = wanted_services(tx, &config, &tenant, &record).await?;
-        let vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
+        let mut vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
+        vpcs.retain(|vpc| caller.sees(&vpc.tenant));
         let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
         let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
         let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await?;
@@ -244,10 +280,21 @@ impl Operations {
 
     /// Why a host is refused, in words for the caller: a tenants' service does not read the operators'.
     pub(super) fn refusal_for(&self, caller: &Caller, record: &HostRecord, what: Prevented, refusal: String) -> String {
-        if !matches!(caller.role(), Role::Tenant) {
+        if !caller.role().is_for_tenants() {
             return refusal;
         }
         let message = self.queries.tenant_message(what, record).filter(|message| !message.is_empty());
         message.unwrap_or_else(|| "its state or its health prevents that now".to_owned())
     }
+}
+
+/// Refuses instances of one tenant that `tx` has added, if another that is not being released has one of their names.
+async fn check_unique(tx: &mut Tx, added: &[&Instance]) -> Result<(), OpError> {
+    let Some(first) = added.first() else { return Ok(()) };
+    let mut others = tx.instances_using(Used::Tenant(&first.tenant)).await?;
+    others.retain(|other| other.deletion_requested_at.is_none() && added.iter().all(|one| one.id != other.id));
+    let is_taken =
+        |one: &&&Instance| others.iter().any(|other| other.metadata.name.eq_ignore_ascii_case(&one.metadata.name));
+    let Some(one) = added.iter().find(is_taken) else { return Ok(()) };
+    Err(OpError::Conflict(format!("name: `{}` was taken meanwhile: repeat the request", one.metadata.name)))
 }

@@ -11,6 +11,7 @@ use super::{
     caller::{Caller, Permission, WorkScope},
     context::Operations,
     error::{OpError, invalid},
+    tenants::stored_tenant,
 };
 
 const DEFAULT_VALIDITY: Duration = Duration::from_secs(30 * 86_400);
@@ -33,12 +34,17 @@ impl Operations {
         check_token_name(&request.name)?;
         let role: TokenRole = request.role.parse().map_err(|error: String| invalid("role", error))?;
         check_actions(role, &request.actions)?;
+        let tenant = Some(request.tenant).filter(|tenant| !tenant.is_empty());
+        if tenant.is_some() && role != TokenRole::Tenant {
+            return Err(invalid("tenant", "is only for the role `tenant`"));
+        }
         let (now, secret, parent) = (Timestamp::now(), TokenSecret::random(), caller.token());
         let token = ApiToken {
             name: request.name,
             hash: secret.hash(),
             role,
             actions: request.actions,
+            tenant,
             created_by: caller.name(),
             parent: parent.map(|parent| parent.hash.clone()),
             created_at: now,
@@ -46,6 +52,9 @@ impl Operations {
             last_used_at: None,
         };
         let mut tx = self.begin_even_if_paused(caller).await?;
+        if let Some(tenant) = &token.tenant {
+            stored_tenant(&mut tx, tenant).await?;
+        }
         let (outdated, kept): (Vec<_>, Vec<_>) = tx.api_tokens().await?.into_iter().partition(|stored| {
             stored.has_expired(if stored.name == token.name { now } else { now.before(LISTED_AFTER_EXPIRY) })
         });
@@ -63,6 +72,7 @@ impl Operations {
             tx.delete_api_token(stored).await?;
         }
         tx.add_api_token(&token).await?;
+        let role = token.tenant.as_ref().map_or_else(|| role.to_string(), |tenant| format!("{role} for {tenant}"));
         tx.describe(format!("created API token {} with the role {role}, valid until {}", token.name, token.expires_at));
         tx.commit().await?;
         Ok((token, secret))

@@ -38,6 +38,8 @@ pub enum Role {
     Service(WorkScope),
     /// The agent of the InfiniBand fabric.
     FabricAgent,
+    /// Acts for the tenant with this name, and sees nothing of others.
+    OfTenant(Arc<str>),
 }
 
 /// What a service may do.
@@ -108,6 +110,12 @@ pub enum Permission {
     Operate,
     /// Fetch what the InfiniBand fabric should have, and report what it has.
     RunFabricAgent,
+    /// Read what else tenants have: VPCs, groups, partitions, images, keys, quotas, and the types of hosts.
+    ReadBelongings,
+    /// Create, change and delete VPCs, groups, partitions, images and keys.
+    ManageBelongings,
+    /// Read audit events and wipe records.
+    ReadRecords,
 }
 
 impl Role {
@@ -117,7 +125,7 @@ impl Role {
         match token.role {
             TokenRole::Viewer => Self::Viewer,
             TokenRole::Operator => Self::Operator,
-            TokenRole::Tenant => Self::Tenant,
+            TokenRole::Tenant => token.tenant.as_deref().map_or(Self::Tenant, |name| Self::OfTenant(name.into())),
             TokenRole::Observer => Self::Observer,
             TokenRole::Service => Self::Service(WorkScope::matching(&token.actions)),
         }
@@ -139,8 +147,10 @@ impl Role {
             }
             Self::Viewer => {
                 matches!(permission, ReadVersion | ReadHealth | ReadWork | FollowWork | ReadInstances | Read)
+                    || matches!(permission, ReadBelongings | ReadRecords)
             }
-            Self::Tenant => matches!(permission, ReadVersion | ReadInstances | ManageInstances),
+            Self::Tenant => matches!(permission, ReadVersion | ReadInstances | ManageInstances | ReadBelongings),
+            Self::OfTenant(_) => Self::Tenant.has(permission) || matches!(permission, ManageBelongings | ReadRecords),
             Self::FabricAgent => matches!(permission, ReadVersion | RunFabricAgent),
             Self::Observer => matches!(permission, ReadVersion | ReportEvents | ReadHealth | ReportHealth),
             Self::Service(scope) => {
@@ -155,11 +165,15 @@ impl Role {
     #[must_use]
     pub fn is_audited(&self, permission: Permission) -> bool {
         use Permission::*;
-        matches!(self, Self::Anybody | Self::Operator | Self::Viewer | Self::Tenant)
-            && matches!(
-                permission,
-                ReportEvents | ReadHealth | ReportHealth | ReadInstances | ManageInstances | Read | Operate
-            )
+        let is_of_site = matches!(permission, ReportEvents | ReadHealth | ReportHealth | Read | Operate | ReadRecords);
+        (self.is_for_tenants() || matches!(self, Self::Anybody | Self::Operator | Self::Viewer))
+            && (is_of_site || matches!(permission, ReadInstances | ManageInstances | ReadBelongings | ManageBelongings))
+    }
+
+    /// Whether it acts for one tenant or for all, and so is told nothing about hosts.
+    #[must_use]
+    pub fn is_for_tenants(&self) -> bool {
+        matches!(self, Self::Tenant | Self::OfTenant(_))
     }
 
     /// Combines two roles of a client. Services can also be observers, and several services add up; otherwise the first
@@ -212,7 +226,7 @@ impl Caller {
     }
 
     /// Refuses a caller whose role lacks a permission. Each operation begins with this.
-    pub(crate) fn require(&self, permission: Permission) -> Result<(), OpError> {
+    pub fn require(&self, permission: Permission) -> Result<(), OpError> {
         if self.role.has(permission) {
             Ok(())
         } else {
@@ -227,7 +241,7 @@ impl Caller {
             Role::Anybody | Role::Operator | Role::Viewer => true,
             Role::Service(scope) => scope.actions.contains(action),
             Role::Machine(own) => own == host && action.starts_with("scout."),
-            Role::Nobody | Role::Tenant | Role::Observer | Role::FabricAgent => false,
+            Role::Nobody | Role::Tenant | Role::OfTenant(_) | Role::Observer | Role::FabricAgent => false,
         }
     }
 
@@ -258,6 +272,7 @@ impl fmt::Display for Role {
             Self::Operator => f.write_str("an operator"),
             Self::Viewer => f.write_str("a viewer"),
             Self::Tenant => f.write_str("a tenants' service"),
+            Self::OfTenant(name) => write!(f, "tenant `{name}`"),
             Self::FabricAgent => f.write_str("the fabric's agent"),
             Self::Observer => f.write_str("an observer"),
             Self::Service(scope) => {

@@ -32,7 +32,9 @@ impl Operations {
         let (id, site): (InstanceId, _) =
             (id.parse().map_err(|_| invalid("instance_id", "is no UUID"))?, self.cached().await?);
         let record = site.host_of_instance(id).and_then(|host| site.current(&host));
-        let record = record.filter(|record| record.instance.as_ref().is_some_and(|instance| instance.id == id));
+        let record = record.filter(|record| {
+            record.instance.as_ref().is_some_and(|instance| instance.id == id && caller.sees(&instance.tenant))
+        });
         Ok((record.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))?, id))
     }
 

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use fleet::{InterlockSettings, OthersFulfil, SiteCache, VirtualFunctions, WipeSettings, network::SiteNetwork};
 use store::{Author, DirtyHosts, Store};
+use tokio::sync::Mutex;
 
 use super::{
     caller::{Caller, Role},
@@ -18,6 +19,9 @@ use crate::{
     rollout::{FleetConfig, Rollouts},
     rule_packs::RuleQueries,
 };
+
+/// Until when a count of free hosts is used, and the count.
+type LastCount = (std::time::Instant, Vec<proto::tenants::InstanceType>);
 
 /// The operations of a site. Clones share their state.
 #[derive(Clone)]
@@ -38,6 +42,10 @@ pub struct Operations {
     pub(super) interlocks: Arc<InterlockSettings>,
     pub(super) wipe: Arc<WipeSettings>,
     pub(super) fabric: Exchange,
+    pub(super) tenants_must_exist: bool,
+    /// Held while hosts are chosen for servers.
+    pub(super) placing: Arc<Mutex<()>>,
+    pub(super) capacity: Arc<Mutex<Option<LastCount>>>,
 }
 
 impl Operations {
@@ -60,6 +68,9 @@ impl Operations {
             interlocks: Arc::default(),
             wipe: Arc::default(),
             fabric: Exchange::default(),
+            tenants_must_exist: false,
+            placing: Arc::default(),
+            capacity: Arc::default(),
         }
     }
 
@@ -73,6 +84,12 @@ impl Operations {
     #[must_use]
     pub fn with_virtual_functions(self, virtual_functions: VirtualFunctions) -> Self {
         Self { virtual_functions, ..self }
+    }
+
+    /// Whether a request that names an unknown tenant is refused. Otherwise it creates that.
+    #[must_use]
+    pub fn requiring_known_tenants(self, tenants_must_exist: bool) -> Self {
+        Self { tenants_must_exist, ..self }
     }
 
     pub(crate) fn with_site_file(self, site_file: Option<PathBuf>) -> Self {

@@ -78,6 +78,14 @@ pub enum OpError {
         /// Why.
         error: Box<OpError>,
     },
+    /// A refusal that clients tell from others of its kind.
+    #[error("{error}")]
+    Because {
+        /// A word that stays the same, e.g. `quota_exceeded`.
+        reason: &'static str,
+        /// The refusal.
+        error: Box<OpError>,
+    },
     /// The store refused or failed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -91,6 +99,12 @@ pub fn invalid(field: &(impl Display + ?Sized), error: impl Display) -> OpError 
 /// One error for several invalid fields, each of which names itself.
 pub(super) fn invalid_fields(errors: &[impl Display]) -> OpError {
     OpError::InvalidArgument(errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
+}
+
+impl OpError {
+    pub(super) fn because(self, reason: &'static str) -> Self {
+        Self::Because { reason, error: Box::new(self) }
+    }
 }
 
 impl From<fleet::UnknownHost> for OpError {

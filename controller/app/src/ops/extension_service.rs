@@ -34,6 +34,7 @@ impl Operations {
         }
         let now = Timestamp::now().micros();
         let mut tx = self.begin(caller).await?;
+        self.admit_tenant(&mut tx, caller, &tenant).await?;
         let (id, version) = match tx.extension_service(&name).await?.pop() {
             Some(newest) if newest.tenant != tenant => {
                 return Err(OpError::Store(StoreError::taken("service name", name)));

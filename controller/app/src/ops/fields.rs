@@ -39,6 +39,12 @@ pub fn optional_version(field: &str, text: Option<&str>) -> Result<Option<Config
     text.filter(|text| !text.is_empty()).map(|text| text.parse().map_err(|error| invalid(field, error))).transpose()
 }
 
+/// Refuses a request whose field `version` is given, and is not the current one.
+pub(super) fn check_version(sent: &str, current: ConfigVersion) -> Result<(), OpError> {
+    let Some(sent) = optional_version("version", Some(sent))?.filter(|sent| *sent != current) else { return Ok(()) };
+    Err(OpError::Conflict(format!("version: it is {current} now, not {sent}: read it again")).because("stale_version"))
+}
+
 /// A short text without control characters.
 pub(super) fn short_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, OpError> {
     check_length(field, text, MAX_NAME_BYTES)?;

@@ -42,7 +42,8 @@ impl Operations {
         caller: &Caller,
         request: &site::ListActsRequest,
     ) -> Result<(Vec<AuditEvent>, String), OpError> {
-        caller.require(Permission::Read)?;
+        caller.require(Permission::ReadRecords)?;
+        caller.leave_to_operators("host", !request.host.is_empty(), "naming a host")?;
         let since = match request.since_seconds {
             0 => Timestamp::default(),
             seconds => Timestamp::now().before(Duration::from_secs(seconds)),
@@ -55,9 +56,13 @@ impl Operations {
         if before.is_some_and(|(_, id)| id.contains('\0')) {
             return Err(invalid_page_token());
         }
-        let filter = AuditFilter { host: &request.host, author: &request.author, kind: &request.kind, since, before };
+        let (tenant, site::ListActsRequest { host, author, kind, .. }) = (caller.tenant().unwrap_or_default(), request);
+        let filter = AuditFilter { host, author, tenant, kind, since, before };
         let mut events = self.store.read_for_list().await?.audit_events(&filter, page.rows()).await?;
         let next = page.end(&mut events, |event| (event.at, event.request_id.clone()));
+        if caller.tenant().is_some() {
+            events.iter_mut().for_each(|event| event.host.clear());
+        }
         Ok((events, next))
     }
 

@@ -5,8 +5,10 @@ use proto::forge;
 use store::Tx;
 
 use super::{
+    caller::Caller,
     error::{OpError, invalid},
     fields::{check_description, required_text, short_text},
+    security_group::group_of,
 };
 use crate::network::{SecurityGroupError, check_security_group};
 
@@ -52,8 +54,32 @@ pub(super) fn check_metadata(metadata: forge::Metadata) -> Result<forge::Metadat
     Ok(metadata)
 }
 
-/// Refuses a config that names a security group which its tenant does not have.
-pub(super) async fn check_group(tx: &mut Tx, config: &forge::InstanceConfig, tenant: &str) -> Result<(), OpError> {
+/// Fills in the tenant of a caller that is bound to one, and refuses what it may not choose, unless it has that `before`.
+pub(super) fn scope_config(
+    caller: &Caller,
+    config: &mut forge::InstanceConfig,
+    before: Option<&forge::InstanceConfig>,
+) -> Result<(), OpError> {
+    if caller.tenant().is_none() {
+        return Ok(());
+    }
+    let named = &mut config.tenant.get_or_insert_default().tenant_organization_id;
+    *named = caller.tenant_for("config.tenant.tenant_organization_id", named)?;
+    let had = before.and_then(|before| before.network.as_ref());
+    let Some(network) = config.network.as_ref().filter(|network| Some(*network) != had) else { return Ok(()) };
+    caller.leave_to_operators("config.network.auto", network.auto, "the site's own network")?;
+    let has_profile = network.interfaces.iter().any(|interface| interface.routing_profile.is_some());
+    caller.leave_to_operators("config.network.interfaces", has_profile, "choosing a routing profile")
+}
+
+/// Refuses a config that names a security group which its tenant does not have, and gives that its stored name.
+pub(super) async fn check_group(tx: &mut Tx, config: &mut forge::InstanceConfig, tenant: &str) -> Result<(), OpError> {
+    if let Some(name) = config.network_security_group_id.as_mut().filter(|name| !name.is_empty())
+        && let Some(group) = group_of(tx, tenant, name).await?
+    {
+        *name = group.name;
+        return Ok(());
+    }
     check_security_group(tx, config.network_security_group_id.as_deref(), tenant).await.map_err(|error| match error {
         SecurityGroupError::Unknown { .. } => invalid("config.network_security_group_id", error),
         error => error.into(),

@@ -36,7 +36,7 @@ pub(super) const NO_RELAY: &str = "the host's DPU does not relay boot requests: 
 pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpError> {
     let Some(os) = &mut config.os else { return Ok(()) };
     if let Some(Variant::Image(image)) = &mut os.variant {
-        normalize_image(image)?;
+        normalize_image(image, "config.os.image.")?;
     }
     if let Some(keys) = &mut os.ssh_keys {
         if keys.items.len() > MAX_KEYS {
@@ -50,23 +50,30 @@ pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpE
     Ok(())
 }
 
-fn normalize_image(image: &mut forge::DiskImage) -> Result<(), OpError> {
-    let url = ImageUrl::parse(&image.url).map_err(|error| invalid("config.os.image.url", error))?;
+/// `parent` is the beginning of the fields' names in errors.
+pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Result<(), OpError> {
+    let at = |field: &str| format!("{parent}{field}");
+    let url = ImageUrl::parse(&image.url).map_err(|error| invalid(&at("url"), error))?;
     url.expose().clone_into(&mut image.url);
     let (field, sum, digits) = match (image.sha256.as_str(), image.sha512.as_str()) {
-        (_, "") => ("config.os.image.sha256", &mut image.sha256, 64),
-        ("", _) => ("config.os.image.sha512", &mut image.sha512, 128),
-        _ => return Err(invalid("config.os.image", "has both `sha256` and `sha512`: give one")),
+        (_, "") => (at("sha256"), &mut image.sha256, 64),
+        ("", _) => (at("sha512"), &mut image.sha512, 128),
+        _ => {
+            return Err(invalid(
+                parent.strip_suffix('.').unwrap_or("image"),
+                "has both `sha256` and `sha512`: give one",
+            ));
+        }
     };
     if sum.len() != digits || !sum.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-        return Err(invalid(field, format_args!("must be {digits} hex digits")));
+        return Err(invalid(&field, format_args!("must be {digits} hex digits")));
     }
     sum.make_ascii_lowercase();
     if !image.ca_pem.is_empty() {
-        image.ca_pem = ca_certificates(&image.ca_pem).map_err(|error| invalid("config.os.image.ca_pem", error))?;
+        image.ca_pem = ca_certificates(&image.ca_pem).map_err(|error| invalid(&at("ca_pem"), error))?;
     }
     if !image.disk.is_empty() {
-        let choice = image.disk.parse::<DiskChoice>().map_err(|error| invalid("config.os.image.disk", error))?;
+        let choice = image.disk.parse::<DiskChoice>().map_err(|error| invalid(&at("disk"), error))?;
         image.disk = choice.to_string();
     }
     Ok(())

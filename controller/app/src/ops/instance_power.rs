@@ -25,7 +25,7 @@ impl Operations {
         }
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
-        let instance = named_instance(&mut tx, &request).await?;
+        let instance = named_instance(&mut tx, caller, &request).await?;
         let record = tx.host_record(&instance.host).await?;
         let refuse = |why: &str| Err(OpError::FailedPrecondition(format!("instance {} {why}", instance.id)));
         let state = &record.life.state;
@@ -79,12 +79,17 @@ impl Operations {
 }
 
 /// The instance that a request names by its id, its host, or both.
-async fn named_instance(tx: &mut Tx, request: &forge::InstancePowerRequest) -> Result<Instance, OpError> {
+async fn named_instance(
+    tx: &mut Tx,
+    caller: &Caller,
+    request: &forge::InstancePowerRequest,
+) -> Result<Instance, OpError> {
     let host = request.machine_id.as_ref().map(|host| machine_id("machine_id", Some(host))).transpose()?;
     if let (None, Some(host)) = (&request.instance_id, &host) {
-        return tx.instance_on(host).await?.ok_or_else(|| OpError::NotFound(format!("there is no instance on {host}")));
+        let found = tx.instance_on(host).await?.filter(|instance| caller.sees(&instance.tenant));
+        return found.ok_or_else(|| OpError::NotFound(format!("there is no instance on {host}")));
     }
-    let instance = known_instance(tx, instance_id("instance_id", request.instance_id.as_ref())?).await?;
+    let instance = known_instance(tx, caller, instance_id("instance_id", request.instance_id.as_ref())?).await?;
     if host.is_some_and(|host| host != instance.host) {
         return Err(invalid("machine_id", format_args!("is not the host of instance {}", instance.id)));
     }

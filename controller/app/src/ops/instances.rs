@@ -1,19 +1,21 @@
 //! Finds instances and their history, and records that one has booted.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, sync::Arc};
 
-use fleet::{Instance, InstanceId, SiteCache, Vpc, VpcId};
+use fleet::{HostRecord, Instance, InstanceId, SiteCache, Vpc, VpcId};
 use proto::{MachineId, common, forge, site};
 use store::{InstanceChange, StoreError, Tx};
 use types::Timestamp;
 
 use super::{
     caller::{Caller, Permission, Role},
+    capacity::rented_hosts,
     context::Operations,
     error::{OpError, invalid},
     fields::instance_id,
     paging::{Page, PageSize, time_and_id},
     tenant_view::{mask_secrets, tenant_view, terminated},
+    vpc::cached_vpc,
 };
 
 /// Limit for instances in one request.
@@ -24,8 +26,8 @@ const PAGE: PageSize = PageSize { default: 100, max: MAX_INSTANCES };
 const VISIBLE_AFTER_RELEASE: u64 = 10 * 60 * 1_000_000;
 
 /// An instance that a request names.
-pub(super) async fn known_instance(tx: &mut Tx, id: InstanceId) -> Result<Instance, OpError> {
-    let found = tx.instance(id).await?;
+pub(super) async fn known_instance(tx: &mut Tx, caller: &Caller, id: InstanceId) -> Result<Instance, OpError> {
+    let found = tx.instance(id).await?.filter(|instance| caller.sees(&instance.tenant));
     found.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))
 }
 
@@ -39,7 +41,8 @@ impl Operations {
         caller.require(Permission::ReadInstances)?;
         let vpc: Option<VpcId> =
             filter.vpc_id.as_deref().map(|text| text.parse().map_err(|error| invalid("vpc_id", error))).transpose()?;
-        let found = positions(&*self.store.cached().await?, |instance| matches(filter, vpc, instance));
+        let hosts = rented_hosts(&*self.store.cached().await?, caller, filter.tenant_org_id.as_deref());
+        let found = positions(&hosts, |instance| matches(filter, vpc, instance));
         Ok(found.into_iter().map(|(_, id)| id).collect())
     }
 
@@ -55,11 +58,11 @@ impl Operations {
         let cache = self.store.cached().await?;
         let missing = || StoreError::missing("VPC", request.vpc.escape_default());
         let vpc = (!request.vpc.is_empty())
-            .then(|| cache.networks().find_vpc(&request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
+            .then(|| cached_vpc(&cache.networks(), caller, &request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
         let (vpc, name) = (vpc.transpose()?, request.name.to_lowercase());
         let tenant_org_id = Some(request.tenant.clone()).filter(|tenant| !tenant.is_empty());
         let filter = forge::InstanceSearchFilter { tenant_org_id, ..forge::InstanceSearchFilter::default() };
-        let mut found = positions(&cache, |instance| {
+        let mut found = positions(&rented_hosts(&cache, caller, filter.tenant_org_id.as_deref()), |instance| {
             Some((instance.created_at, instance.id)) > after
                 && matches(&filter, vpc, instance)
                 && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
@@ -81,13 +84,15 @@ impl Operations {
             return Err(invalid("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
         }
         let cache = self.store.cached().await?;
+        let is_seen =
+            |instance: &forge::Instance| instance.config.as_ref().is_some_and(|it| caller.sees(tenant_in(it)));
         let (mut instances, mut gone, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
         for (index, id) in ids.iter().enumerate() {
             let id = instance_id(&format!("instance_ids[{index}]"), Some(id))?;
             if !seen.insert(id) {
                 continue;
             }
-            match cache.host_of_instance(id).and_then(|host| self.instance_on(&cache, &host)) {
+            match cache.host_of_instance(id).and_then(|host| self.instance_on(&cache, &host)).filter(is_seen) {
                 Some(instance) => instances.push(instance),
                 None => gone.push(id),
             }
@@ -96,7 +101,7 @@ impl Operations {
             let since = Timestamp::from_micros(Timestamp::now().micros().saturating_sub(VISIBLE_AFTER_RELEASE));
             let mut tx = self.store.read().await?;
             let released = tx.released_instances(&gone, since).await?;
-            instances.extend(released.into_iter().map(terminated));
+            instances.extend(released.into_iter().map(terminated).filter(is_seen));
         }
         if *caller.role() == Role::Viewer {
             instances.iter_mut().filter_map(|instance| instance.config.as_mut()).for_each(mask_secrets);
@@ -117,8 +122,13 @@ impl Operations {
 
     /// The history of an instance, which may be gone, newest first.
     pub async fn instance_history(&self, caller: &Caller, id: InstanceId) -> Result<Vec<InstanceChange>, OpError> {
-        caller.require(Permission::Read)?;
-        let history = self.store.read_for_list().await?.instance_history(id).await?;
+        caller.require(Permission::ReadBelongings)?;
+        let mut history = self.store.read_for_list().await?.instance_history(id).await?;
+        history.retain(|change| caller.sees(tenant_in(&change.config)));
+        if caller.role().is_for_tenants() {
+            // Some are the site's operators.
+            history.iter_mut().for_each(|change| change.author.clear());
+        }
         if history.is_empty() {
             return Err(OpError::NotFound(format!("nothing is known of an instance {id}")));
         }
@@ -144,7 +154,7 @@ impl Operations {
         Ok(now)
     }
 
-    fn instance_on(&self, cache: &SiteCache, machine: &MachineId) -> Option<forge::Instance> {
+    pub(super) fn instance_on(&self, cache: &SiteCache, machine: &MachineId) -> Option<forge::Instance> {
         let networks = cache.networks();
         let record = cache.current(machine)?;
         let instance = record.instance.clone()?;
@@ -154,9 +164,12 @@ impl Operations {
     }
 }
 
+fn tenant_in(config: &forge::InstanceConfig) -> &str {
+    config.tenant.as_ref().map_or("", |tenant| &tenant.tenant_organization_id)
+}
+
 /// When the wanted instances were created, and their ids, oldest first.
-fn positions(cache: &SiteCache, is_wanted: impl Fn(&Instance) -> bool) -> Vec<(Timestamp, InstanceId)> {
-    let hosts = cache.all();
+fn positions(hosts: &[Arc<HostRecord>], is_wanted: impl Fn(&Instance) -> bool) -> Vec<(Timestamp, InstanceId)> {
     let instances = hosts.iter().filter_map(|record| record.instance.as_ref()).filter(|instance| is_wanted(instance));
     let mut found: Vec<_> = instances.map(|instance| (instance.created_at, instance.id)).collect();
     found.sort_unstable();

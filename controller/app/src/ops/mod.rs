@@ -1,7 +1,8 @@
 //! The use cases of a site, one method of [`Operations`] each, one topic a file. Every interface calls these, so
 //! admission, versions and permissions are decided here and nowhere else.
 //!
-//! An operation takes its [`Caller`], requires a [`Permission`] of it, and returns an [`OpError`]. One that changes the
+//! An operation takes its [`Caller`], requires a [`Permission`] of it, and returns an [`OpError`]. One that a
+//! tenant may call keeps to what `scope` lets it see. One that changes the
 //! site does so between `Operations::begin`, in `context`, and `Change::commit`: these respect the pause after a
 //! restore, record the audit event, and hand the changed hosts to the reconciler. Operations never move a host to
 //! another state; the rules do.
@@ -18,6 +19,7 @@ mod boot;
 mod boot_relay;
 mod boot_without_dpus;
 mod caller;
+mod capacity;
 mod config_watch;
 mod console;
 mod context;
@@ -55,6 +57,7 @@ mod instances;
 mod interface_view;
 mod interlocks;
 mod limits;
+mod named_items;
 mod names;
 mod packs;
 mod paging;
@@ -68,10 +71,14 @@ mod request_refusal;
 mod results;
 mod resume;
 mod rollout;
+mod scope;
 mod search;
 mod security_group;
+mod servers;
 mod tenant_view;
+mod tenants;
 mod update;
+mod usage;
 mod vpc;
 mod waiver;
 mod wipes;

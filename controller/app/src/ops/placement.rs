@@ -10,7 +10,8 @@ use proto::forge::{self, instance_operating_system_config::Variant};
 use store::Author;
 
 use super::{
-    caller::{Caller, Permission, Role},
+    caller::{Caller, Permission},
+    capacity::host_type,
     context::Operations,
     error::OpError,
     infiniband::has_ports_for,
@@ -39,6 +40,12 @@ impl Operations {
         request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, OpError> {
         caller.require(Permission::ManageInstances)?;
+        caller.leave_to_operators(
+            "allow_unhealthy_machine",
+            request.allow_unhealthy_machine,
+            "taking an unhealthy host",
+        )?;
+        caller.leave_to_operators("instance_id", request.instance_id.is_some(), "choosing an id")?;
         // These would be the refusals of each host.
         self.store.check_pause()?;
         caller.author().into_iter().try_for_each(Author::check_reason)?;
@@ -46,15 +53,16 @@ impl Operations {
         let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
         let os = request.config.as_ref().and_then(|config| config.os.as_ref());
         let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
-        let (mut by_name, mut last) = (site.after(""), VecDeque::new());
+        let (mut by_name, mut last, mut full) = (site.after(""), VecDeque::new(), BTreeMap::new());
         while let Some((stored, is_last)) =
             by_name.next().map(|one| (one, false)).or_else(|| Some((last.pop_front()?, true)))
         {
             // DPUs must not wait for a long search.
             tokio::task::consume_budget().await;
             let id = &stored.host.id;
-            let fits =
-                fits(&stored, &request) && has_ports_for(&stored, self.queries.switches(), request.config.as_ref());
+            let fits = fits(&stored, &request)
+                && !full.contains_key(host_type(&stored))
+                && has_ports_for(&stored, self.queries.switches(), request.config.as_ref());
             let Some(record) = fits.then(|| site.current(id)).flatten() else { continue };
             if has_image && !is_last && HardwareSummary::cached(&record).only_4k_sectors {
                 last.push_back(stored);
@@ -66,14 +74,24 @@ impl Operations {
                 Availability::Free => {
                     let Some(_claim) = self.claims.claim(id) else { continue };
                     let named = forge::InstanceAllocationRequest { machine_id: Some(id.into()), ..request.clone() };
-                    let refusal = match self.allocate_instance(caller, named).await {
+                    let refusal = match self.allocate_chosen(caller, named).await {
                         Err(OpError::HostTaken { .. }) => continue,
                         Err(refusal @ (OpError::Unallocatable { .. } | OpError::FailedPrecondition(_))) => refusal,
+                        // The tenant may have room for a host of another type.
+                        Err(refusal @ OpError::Because { reason: "quota_exceeded", .. }) => {
+                            full.insert(host_type(&stored).to_owned(), refusal);
+                            continue;
+                        }
                         done => return done,
                     };
                     refusals += 1;
                     if refusals == MAX_REFUSALS {
-                        return Err(refusal);
+                        return Err(match refusal {
+                            OpError::Unallocatable { reason, .. } if caller.tenant().is_some() => {
+                                OpError::FailedPrecondition(reason)
+                            }
+                            refusal => refusal,
+                        });
                     }
                     match refusal {
                         OpError::Unallocatable { reason, .. } => format!("the host cannot be allocated: {reason}"),
@@ -84,8 +102,11 @@ impl Operations {
             skipped.states.insert(record.life.state.to_string());
             *skipped.causes.entry(cause).or_default() += 1;
         }
+        if let Some(refusal) = full.into_values().next() {
+            return Err(refusal);
+        }
         // States and numbers of hosts are the operators'.
-        let skipped = if *caller.role() == Role::Tenant { SkippedHosts::default() } else { skipped };
+        let skipped = if caller.role().is_for_tenants() { SkippedHosts::default() } else { skipped };
         Err(OpError::FailedPrecondition(skipped.describe(&request)))
     }
 }

@@ -38,7 +38,7 @@ impl Operations {
         let now = Timestamp::now();
         let cache = self.store.cached().await?;
         let mut tx = self.begin_even_if_paused(caller).await?;
-        let mut instance = known_instance(&mut tx, id).await?;
+        let mut instance = known_instance(&mut tx, caller, id).await?;
         let record = tx.host_record(&instance.host).await?;
         if instance.deletion_requested_at.is_none() {
             if let Some(refusal) = self.queries.release_refusal(&record) {
@@ -62,7 +62,10 @@ impl Operations {
         }
         if let Some(issue) = request.issue.filter(|issue| *issue != Default::default()) {
             let rules = self.queries.rules().of(&record);
-            let classes = rules.classifications_preventing(Prevented::Allocation).take(1).map(str::to_owned).collect();
+            // Otherwise one tenant could take every host of the site out of service.
+            let count = usize::from(caller.tenant().is_none());
+            let classes =
+                rules.classifications_preventing(Prevented::Allocation).take(count).map(str::to_owned).collect();
             let category =
                 forge::IssueCategory::try_from(issue.category).unwrap_or_default().as_str_name().to_lowercase();
             let heading = format!("{} reported an issue ({category}) with instance {id}", instance.tenant);

@@ -12,7 +12,7 @@ use super::{
     context::Operations,
     error::{OpError, invalid},
     fields::{instance_id, optional_version},
-    instance_config::{check_config, check_group, check_metadata},
+    instance_config::{check_config, check_group, check_metadata, scope_config},
     instance_features::check_interfaces_serve,
     instance_os::{follow_update, keep_unsent_os, normalize_os},
     instance_services::{change_services, wanted_services},
@@ -36,13 +36,19 @@ impl Operations {
         let id = instance_id("instance_id", request.instance_id.as_ref())?;
         let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
         let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        if let Some(own) = caller.tenant() {
+            let site = self.store.cached().await?;
+            let record = site.host_of_instance(id).and_then(|host| site.host(&host));
+            let present = record.as_ref().and_then(|record| record.instance.as_ref()).filter(|one| one.tenant == own);
+            scope_config(caller, &mut config, present.map(|instance| &instance.config))?;
+        }
         let tenant = check_config(&config)?;
         let network = &config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
         let metadata = request.metadata.map(check_metadata).transpose()?;
         let site = &*self.active_network()?;
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
-        let mut instance = known_instance(&mut tx, id).await?;
+        let mut instance = known_instance(&mut tx, caller, id).await?;
         let refuse = |error: String| Err(OpError::FailedPrecondition(error));
         if let Some(wanted) = wanted_version.filter(|wanted| *wanted != instance.config_version) {
             return refuse(format!("instance {id} is at config version {}, not {wanted}", instance.config_version));
@@ -56,14 +62,15 @@ impl Operations {
         keep_unsent_os(&mut config, &instance);
         normalize_os(&mut config)?;
         self.check_fulfilled(&config, Some(&instance.config))?;
-        check_group(&mut tx, &config, &tenant).await?;
+        check_group(&mut tx, &mut config, &tenant).await?;
         if config.infiniband != instance.config.infiniband {
             let record = tx.host_record(&instance.host).await?;
             self.admit_infiniband(&mut tx, &mut config, &tenant, &record).await?;
         }
         let mut prefixes = requested_prefixes(network);
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
-        let vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
+        let mut vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
+        vpcs.retain(|vpc| caller.sees(&vpc.tenant));
         let before = instance.clone();
         let (mut replaces_update, mut is_deferred) = (false, false);
         if instance.config.network.as_ref() != Some(network) {

@@ -83,7 +83,8 @@ impl Operations {
         caller: &Caller,
         request: &site::ListWipesRequest,
     ) -> Result<(Vec<WipeRecord>, String), OpError> {
-        caller.require(Permission::Read)?;
+        caller.require(Permission::ReadRecords)?;
+        caller.leave_to_operators("host", !request.host.is_empty(), "naming a host")?;
         let given = |field: &str, text: &str| {
             short_text(field, text.trim()).map(|text| Some(text).filter(|text| !text.is_empty()))
         };
@@ -92,8 +93,17 @@ impl Operations {
             serial: given("serial", &request.serial)?,
             instance: given("instance_id", &request.instance_id)?.map(|id| id.to_lowercase()),
             before: page.after_or_plain(|token| token.parse().ok())?,
+            tenant: caller.tenant().map(str::to_owned),
             ..WipeFilter::default()
         };
+        if let Some(tenant) = caller.tenant() {
+            // A page's token has a record's number, which tells how many the site has.
+            caller.leave_to_operators("page_token", filter.before.is_some(), "a further page")?;
+            let since = self.store.cached().await?.tenants.get(tenant).pop().map(|tenant| tenant.created_at);
+            let records = self.store.read_for_list().await?.wipe_records(&filter, PAGE.of(request.page_size)).await?;
+            let own = records.into_iter().filter(|record| since.is_some_and(|since| record.at >= since));
+            return Ok((own.map(for_tenant).collect(), String::new()));
+        }
         let mut tx = self.store.read_for_list().await?;
         if let Some(host) = given("host", &request.host)? {
             match tx.find_host(&host).await {
@@ -133,6 +143,13 @@ impl Operations {
         tx.describe(format!("forgot {}", disk_name(&disk)));
         tx.commit().await
     }
+}
+
+/// A record without the host's name, and without what operators and the host have written.
+fn for_tenant(mut record: WipeRecord) -> WipeRecord {
+    record.host_name.clear();
+    record.outcome.detail.clear();
+    record
 }
 
 /// Who has decided about a disk, and why, for its record.

@@ -1,4 +1,4 @@
-//! An index of the instances that use a VPC, a security group or an extension service.
+//! An index of the instances of a tenant, and of those that use a VPC, a security group or an extension service.
 
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
@@ -19,6 +19,8 @@ pub enum Used<'a> {
     Group(&'a str),
     /// In any version, unless they have removed it.
     Service(ExtensionServiceId),
+    /// Its quota.
+    Tenant(&'a str),
 }
 
 /// All that an instance uses.
@@ -26,7 +28,7 @@ pub fn used_by(instance: &Instance) -> impl Iterator<Item = Used<'_>> {
     let vpcs = instance.all_interfaces().map(|interface| Used::Vpc(interface.vpc));
     let group = instance.own_group();
     let services = instance.services.iter().flat_map(|all| &all.wanted).map(|service| Used::Service(service.id));
-    vpcs.chain(group.map(Used::Group)).chain(services)
+    vpcs.chain(group.map(Used::Group)).chain(services).chain([Used::Tenant(&instance.tenant)])
 }
 
 /// Hosts by the hash of what their instances use.

@@ -32,7 +32,10 @@ use super::{
 use crate::{
     ambiguous_name::AmbiguousName,
     ids::InstanceId,
-    records::{Address, AppliedReport, ExtensionService, HostRecord, IbPartition, MachineAddress, PoolId, PoolUsage},
+    records::{
+        Address, AppliedReport, ExtensionService, HostRecord, IbPartition, MachineAddress, NamedItem, PoolId,
+        PoolUsage, Tenant,
+    },
     search::{KeyQuery, Query, Ranking},
 };
 
@@ -53,6 +56,10 @@ pub struct SiteCache {
     pub services: Collection<ExtensionService>,
     /// InfiniBand partitions, by id.
     pub partitions: Collection<IbPartition>,
+    /// Tenants, by name.
+    pub tenants: Collection<Tenant>,
+    /// Images and SSH keys, by tenant.
+    pub items: Collection<NamedItem>,
     /// API tokens.
     pub api_tokens: ApiTokens,
     /// Encoded answers to polls.

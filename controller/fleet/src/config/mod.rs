@@ -45,8 +45,8 @@ pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
 pub use rollout::RolloutSettings;
 pub use sections::{
-    Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, Timing, Tls,
-    VirtualFunctions,
+    Access, BmcAccess, Firmware, Instances, IssuerFiles, Log, LogFormat, NicoAgent, OthersFulfil, TenantSettings,
+    Timing, Tls, VirtualFunctions,
 };
 pub use sensors::SensorSettings;
 pub use wipe::WipeSettings;
@@ -170,6 +170,9 @@ pub struct Config {
     /// Instances.
     #[serde(default)]
     pub instances: Instances,
+    /// Tenants.
+    #[serde(default)]
+    pub tenants: TenantSettings,
     /// Switches of the site, which rules see; `sitectl rules facts site` lists them.
     #[serde(default)]
     pub site: rules::Site,
@@ -228,6 +231,7 @@ impl Default for Config {
             wipe: WipeSettings::default(),
             replay: ReplayLimits::default(),
             instances: Instances::default(),
+            tenants: TenantSettings::default(),
             site: rules::Site::default(),
             superseded_agents: BTreeMap::new(),
             rule_timeouts: BTreeMap::new(),

@@ -203,6 +203,8 @@ pub struct Access {
     pub viewers: Vec<String>,
     /// Services that act for tenants.
     pub tenants: Vec<String>,
+    /// Credentials of one tenant each: URIs in which `{tenant}` stands for its name.
+    pub bound_tenants: Vec<String>,
     /// Services that report events and health of hosts.
     pub observers: Vec<String>,
     /// `fabric-agent`, which may only read what InfiniBand should have, and report what it has.
@@ -220,11 +222,29 @@ impl Default for Access {
             operators: vec!["OU=operators".to_owned()],
             viewers: vec!["OU=viewers".to_owned()],
             tenants: vec!["OU=tenants".to_owned()],
+            bound_tenants: Vec::new(),
             observers: vec!["OU=observers".to_owned()],
             fabric_agents: vec!["OU=fabric-agents".to_owned()],
             services: BTreeMap::new(),
             refused: None,
         }
+    }
+}
+
+/// Tenants.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct TenantSettings {
+    /// Refuses a request that names an unknown tenant, instead of creating that.
+    pub must_exist: bool,
+    /// Calls that the credentials bound to one tenant may make together; those of ten seconds may come at once.
+    pub calls_per_second: std::num::NonZeroU32,
+}
+
+impl Default for TenantSettings {
+    fn default() -> Self {
+        Self { must_exist: false, calls_per_second: std::num::NonZeroU32::MIN.saturating_add(49) }
     }
 }
 

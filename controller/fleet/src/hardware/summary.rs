@@ -74,6 +74,12 @@ impl HardwareSummary {
         text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
     }
 
+    /// The GPUs in a host's inventory, if it has one.
+    #[must_use]
+    pub fn gpus_of(record: &HostRecord) -> Option<u32> {
+        Self::cached(record).bill?.gpus.iter().map(|gpus| gpus.count).sum::<u64>().try_into().ok()
+    }
+
     /// Whether the host reports serials, and the listed one is none of them. A Dell's board serial contains the
     /// system's, between dots.
     #[must_use]

@@ -15,6 +15,8 @@ pub struct ApiToken {
     pub role: TokenRole,
     /// For a service: the actions whose work it may do. A `*` at the end stands for any text.
     pub actions: Vec<String>,
+    /// For the role `tenant`: the only tenant that it acts for.
+    pub tenant: Option<String>,
     /// The author who created it.
     pub created_by: String,
     /// The hash of the token that it was created with, if any. It is revoked with that one.

@@ -27,7 +27,9 @@ mod result;
 mod security_group;
 mod shared;
 mod system_disk;
+mod tenant;
 mod update_slot;
+mod usage;
 mod vpc;
 mod work_order;
 
@@ -60,6 +62,8 @@ pub use result::{ActionResult, NamedOrigin, Origin, Origins};
 pub use security_group::{SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, TrafficProtocol};
 pub use shared::Shared;
 pub use system_disk::disk_label_choice;
+pub use tenant::{ItemContent, NamedItem, Tenant};
 pub use update_slot::UpdateSlot;
+pub use usage::Usage;
 pub use vpc::{Virtualization, Vpc, VpcPrefix};
 pub use work_order::{StateVisit, WorkEnd, WorkLease, WorkOrder, WorkResult};

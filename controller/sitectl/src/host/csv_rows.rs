@@ -13,7 +13,7 @@ pub(super) fn csv_row(host: &HostSummary, columns: &[Column]) -> Vec<String> {
     columns.iter().map(|column| column.value(host)).collect()
 }
 
-pub(super) fn csv(rows: impl IntoIterator<Item = Vec<String>>) -> Result<String, Failure> {
+pub(crate) fn csv(rows: impl IntoIterator<Item = Vec<String>>) -> Result<String, Failure> {
     // A spreadsheet would run what looks like a formula.
     let harmless = |cell: &String| {
         let quote = if cell.starts_with(['=', '+', '-', '@']) { "'" } else { "" };

@@ -2,7 +2,7 @@
 
 /// A kind of checksum.
 #[derive(Clone, Copy)]
-pub(super) enum Sum {
+pub(crate) enum Sum {
     Sha256,
     Sha512,
 }

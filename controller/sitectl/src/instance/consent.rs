@@ -72,8 +72,7 @@ pub(super) async fn confirm_instance(
     effect: &str,
 ) -> Result<(), Failure> {
     let (id, machine) = (instance.id.clone().unwrap_or_default(), instance.machine_id.clone().unwrap_or_default().id);
-    // Tenants may not read hosts.
-    let host = controller.host(&machine).await.ok().flatten();
+    let host = controller.readable_host(&machine).await?;
     let host = host.unwrap_or_else(|| HostSummary { name: machine, ..Default::default() });
     let host = HostSummary { instance_id: id.value.clone(), tenant: tenant_of(instance).to_owned(), ..host };
     let target = Target { host, instance_name: name_of(instance).to_owned() };

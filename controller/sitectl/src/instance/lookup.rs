@@ -89,7 +89,7 @@ pub(super) async fn find(controller: &mut Controller, name: &str) -> Result<forg
     if uuid::Uuid::try_parse(name).is_ok() {
         return by_id(controller, &common::InstanceId { value: name.to_owned() }).await?.ok_or_else(missing);
     }
-    let on_host = controller.host(name).await?.map(|host| host.instance_id).filter(|id| !id.is_empty());
+    let on_host = controller.readable_host(name).await?.map(|host| host.instance_id).filter(|id| !id.is_empty());
     let mut fitting = named(controller, name).await?;
     if let Some(id) = &on_host {
         fitting.retain(|instance| id_of(instance) != id);
@@ -113,7 +113,7 @@ async fn only(
     let mut placed = Vec::new();
     for instance in fitting {
         let machine = instance.machine_id.clone().unwrap_or_default().id;
-        placed.push((instance, controller.host(&machine).await?.map_or(machine, |host| host.name)));
+        placed.push((instance, controller.readable_host(&machine).await?.map_or(machine, |host| host.name)));
     }
     let found = AmbiguousName::check(name, "instance", placed, |(instance, host)| {
         (id_of(instance).to_owned(), format!("`{}` of {} on {host}", name_of(instance), tenant_of(instance)))

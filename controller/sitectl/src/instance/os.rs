@@ -107,8 +107,7 @@ impl OsArgs {
             os.variant = Some(Variant::Image(self.disk_image(os.variant.as_ref())?));
         }
         if let Some(path) = &self.user_data {
-            // cloud-init tells the format by the first characters.
-            os.user_data = Some(read("--user-data", path)?.trim_start_matches('\n').to_owned());
+            os.user_data = Some(read_user_data(path)?);
         }
         if !self.ssh_keys.is_empty() {
             let mut items = Vec::new();
@@ -156,8 +155,13 @@ impl OsArgs {
     }
 }
 
+pub(crate) fn read_user_data(path: &str) -> Result<String, String> {
+    // cloud-init tells the format by the first characters.
+    Ok(read("--user-data", path)?.trim_start_matches('\n').to_owned())
+}
+
 /// The checksum of the file at `url`, from an option's value or the file that it names.
-fn checksum(sum: Sum, given: &str, url: &str) -> Result<String, String> {
+pub(crate) fn checksum(sum: Sum, given: &str, url: &str) -> Result<String, String> {
     let option = format!("--{}", sum.name());
     // A checksum in any form is longer, so a short text was meant as a file.
     let is_file =
@@ -168,7 +172,7 @@ fn checksum(sum: Sum, given: &str, url: &str) -> Result<String, String> {
 }
 
 /// The keys in a file, or in the option's value itself, as with `"$(cat FILE)"`.
-fn keys_of(given: &str) -> Result<Vec<String>, String> {
+pub(crate) fn keys_of(given: &str) -> Result<Vec<String>, String> {
     if !Path::new(given).exists() && (given.contains('\n') || given.contains(" AAAA") || given.starts_with("---")) {
         return read_keys(given).map_err(|error| format!("--ssh-key: the value {error}"));
     }

@@ -15,7 +15,7 @@ use super::{
     service::ForgeService,
 };
 use crate::api::{
-    call::{caller_of, forge_status, split},
+    call::{Callers as _, forge_status, warned},
     health_reports::reports_to_proto,
 };
 
@@ -32,10 +32,12 @@ fn parse_machine(field: &str, id: Option<&common::MachineId>) -> Result<MachineI
 #[async_trait]
 impl Forge for ForgeService {
     async fn version(&self, request: Request<forge::VersionRequest>) -> ForgeResult<forge::BuildInfo> {
+        // It has the prefixes of the site.
+        let shows_config = request.get_ref().display_config && self.caller_of(&request).tenant().is_none();
         Ok(Response::new(forge::BuildInfo {
             build_version: env!("CARGO_PKG_VERSION").to_owned(),
             rust_version: env!("CARGO_PKG_RUST_VERSION").to_owned(),
-            runtime_config: request.get_ref().display_config.then(|| self.runtime_config()),
+            runtime_config: shows_config.then(|| self.runtime_config()),
             reads_os_images: true,
             reads_image_options: true,
             ..Default::default()
@@ -46,7 +48,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ManagedHostNetworkConfigRequest>,
     ) -> ForgeResult<forge::ManagedHostNetworkConfigResponse> {
-        let answer = self.network_config(&caller_of(&request), request.get_ref(), request.metadata()).await?;
+        let answer = self.network_config(&self.caller_of(&request), request.get_ref(), request.metadata()).await?;
         let (metadata, encoded, extensions) = answer.into_parts();
         let config = forge::ManagedHostNetworkConfigResponse::decode(encoded);
         Ok(Response::from_parts(metadata, config.map_err(|error| Status::internal(error.to_string()))?, extensions))
@@ -61,7 +63,7 @@ impl Forge for ForgeService {
     }
 
     async fn record_dpu_network_status(&self, request: Request<forge::DpuNetworkStatus>) -> ForgeResult<()> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let (observation, health) = parse_status(&caller, request).map_err(forge_status)?;
         respond(self.ops.report_dpu_status(&caller, observation, health).await)
     }
@@ -70,25 +72,27 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ManagedHostNetworkStatusRequest>,
     ) -> ForgeResult<forge::ManagedHostNetworkStatusResponse> {
-        respond(self.statuses(request.get_ref()).await)
+        respond(self.statuses(&self.for_reader(request)?).await)
     }
 
     async fn allocate_instance(
         &self,
         request: Request<forge::InstanceAllocationRequest>,
     ) -> ForgeResult<forge::Instance> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
+        let tenant = request.config.as_ref().and_then(|config| config.tenant.as_ref());
+        let warning = tenant.and_then(|tenant| self.ops.new_tenant_warning(&caller, &tenant.tenant_organization_id));
         if request.machine_id.as_ref().is_some_and(|host| host.id == proto::ANY_HOST) {
-            return respond(Box::pin(self.ops.allocate_any_host(&caller, request)).await);
+            return warned(warning, respond(Box::pin(self.ops.allocate_any_host(&caller, request)).await));
         }
-        respond(self.ops.allocate_instance(&caller, request).await)
+        warned(warning, respond(self.ops.allocate_instance(&caller, request).await))
     }
 
     async fn allocate_instances(
         &self,
         request: Request<forge::BatchInstanceAllocationRequest>,
     ) -> ForgeResult<forge::BatchInstanceAllocationResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let instances = self.ops.allocate_instances(&caller, request.instance_requests).await;
         respond(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances }))
     }
@@ -97,7 +101,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::InstanceReleaseRequest>,
     ) -> ForgeResult<forge::InstanceReleaseResult> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(self.ops.release_instance(&caller, request).await.map(|()| forge::InstanceReleaseResult {}))
     }
 
@@ -105,7 +109,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::InstanceConfigUpdateRequest>,
     ) -> ForgeResult<forge::Instance> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(self.ops.update_instance(&caller, request).await)
     }
 
@@ -113,7 +117,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::InstancePowerRequest>,
     ) -> ForgeResult<forge::InstancePowerResult> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(self.ops.restart_instance(&caller, request).await.map(|()| forge::InstancePowerResult {}))
     }
 
@@ -121,7 +125,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::AgentBuildPartRequest>,
     ) -> ForgeResult<forge::AgentBuildPartResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(
             self.ops.agent_build_part(&caller, &request).await.map(|content| forge::AgentBuildPartResponse { content }),
         )
@@ -131,7 +135,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::RelayedBootRequest>,
     ) -> ForgeResult<forge::RelayedBootResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let content = self.ops.relay_boot_request(&caller, request).await;
         respond(content.map(|content| forge::RelayedBootResponse { content }))
     }
@@ -140,7 +144,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::InstanceSearchFilter>,
     ) -> ForgeResult<forge::InstanceIdList> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let ids = self.ops.find_instance_ids(&caller, &request).await;
         respond(ids.map(|ids| forge::InstanceIdList { instance_ids: ids.into_iter().map(Into::into).collect() }))
     }
@@ -149,7 +153,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::InstancesByIdsRequest>,
     ) -> ForgeResult<forge::InstanceList> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let instances = self.ops.find_instances(&caller, &request.instance_ids).await;
         respond(instances.map(|instances| forge::InstanceList { instances }))
     }
@@ -158,15 +162,17 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::IbPartitionCreationRequest>,
     ) -> ForgeResult<forge::IbPartition> {
-        let (caller, request) = split(request);
-        respond(self.ops.create_partition(&caller, request).await)
+        let (caller, request) = self.split(request);
+        let warning =
+            request.config.as_ref().and_then(|it| self.ops.new_tenant_warning(&caller, &it.tenant_organization_id));
+        warned(warning, respond(self.ops.create_partition(&caller, request).await))
     }
 
     async fn update_ib_partition(
         &self,
         request: Request<forge::IbPartitionUpdateRequest>,
     ) -> ForgeResult<forge::IbPartition> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(self.ops.update_partition(&caller, request).await)
     }
 
@@ -174,7 +180,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::IbPartitionDeletionRequest>,
     ) -> ForgeResult<forge::IbPartitionDeletionResult> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(
             self.ops.delete_partition(&caller, request.id.as_ref()).await.map(|()| forge::IbPartitionDeletionResult {}),
         )
@@ -184,7 +190,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::IbPartitionSearchFilter>,
     ) -> ForgeResult<forge::IbPartitionIdList> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let ids = self.ops.find_partition_ids(&caller, &request).await;
         respond(ids.map(|ib_partition_ids| forge::IbPartitionIdList { ib_partition_ids }))
     }
@@ -193,7 +199,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::IbPartitionsByIdsRequest>,
     ) -> ForgeResult<forge::IbPartitionList> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let found = self.ops.find_partitions(&caller, &request.ib_partition_ids).await;
         respond(found.map(|ib_partitions| forge::IbPartitionList { ib_partitions }))
     }
@@ -202,12 +208,12 @@ impl Forge for ForgeService {
         &self,
         request: Request<fabric::FabricConfigRequest>,
     ) -> ForgeResult<fabric::FabricConfig> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(self.ops.fabric_config(&caller, &request.known_version))
     }
 
     async fn record_fabric_status(&self, request: Request<fabric::FabricStatus>) -> ForgeResult<()> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(self.ops.report_fabric(&caller, request))
     }
 
@@ -215,7 +221,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<common::MachineId>,
     ) -> ForgeResult<forge::ListHealthReportResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let machine = parse_machine("id", Some(&request))?;
         respond(self.ops.machine_reports(&caller, &machine).await.map(reports_to_proto))
     }
@@ -224,7 +230,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::InsertMachineHealthReportRequest>,
     ) -> ForgeResult<()> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let machine = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(self.ops.insert_machine_report(&caller, &machine, request.health_report_entry).await)
     }
@@ -233,7 +239,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::RemoveMachineHealthReportRequest>,
     ) -> ForgeResult<()> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let machine = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(self.ops.remove_machine_report(&caller, &machine, &request.source).await)
     }
@@ -242,7 +248,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::GetManagedHostQuarantineStateRequest>,
     ) -> ForgeResult<forge::GetManagedHostQuarantineStateResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let host = parse_host(request.machine_id.as_ref()).map_err(forge_status)?;
         let state = self.ops.quarantine(&caller, &host).await.map(quarantine_to_proto);
         respond(state.map(|quarantine_state| forge::GetManagedHostQuarantineStateResponse { quarantine_state }))
@@ -252,7 +258,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::SetManagedHostQuarantineStateRequest>,
     ) -> ForgeResult<forge::SetManagedHostQuarantineStateResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let (host, reason) = parse_quarantine(&request).map_err(forge_status)?;
         let prior = self.ops.set_quarantine(&caller, &host, reason).await.map(quarantine_to_proto);
         respond(prior.map(|prior| forge::SetManagedHostQuarantineStateResponse { prior_quarantine_state: prior }))
@@ -262,7 +268,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ClearManagedHostQuarantineStateRequest>,
     ) -> ForgeResult<forge::ClearManagedHostQuarantineStateResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let host = parse_host(request.machine_id.as_ref()).map_err(forge_status)?;
         let prior = self.ops.clear_quarantine(&caller, &host).await.map(quarantine_to_proto);
         respond(prior.map(|prior| forge::ClearManagedHostQuarantineStateResponse { prior_quarantine_state: prior }))
@@ -272,7 +278,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::InstancePhoneHomeLastContactRequest>,
     ) -> ForgeResult<forge::InstancePhoneHomeLastContactResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = instance_id("instance_id", request.instance_id.as_ref()).map_err(forge_status)?;
         let at = self.ops.phone_home(&caller, id).await;
         respond(at.map(|at| forge::InstancePhoneHomeLastContactResponse { timestamp: Some(at.into()) }))
@@ -282,7 +288,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::MachineCertificateRenewRequest>,
     ) -> ForgeResult<forge::MachineCertificateResult> {
-        let caller = caller_of(&request);
+        let caller = self.caller_of(&request);
         if request.metadata().contains_key(proto::ENROLMENT_TOKEN) {
             return respond(self.enrol(&caller, request.extensions().get(), request.metadata()).await);
         }
@@ -293,7 +299,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ForgeAgentControlRequest>,
     ) -> ForgeResult<forge::ForgeAgentControlResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(self.ops.take_image_task(&caller, &id).await.map(|work| task_to_proto(work, || self.ops.wipe_order())))
     }
@@ -302,7 +308,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::MachineDiscoveryCompletedRequest>,
     ) -> ForgeResult<forge::MachineDiscoveryCompletedResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(self.ops.image_discovered(&caller, &id).await.map(|()| forge::MachineDiscoveryCompletedResponse {}))
     }
@@ -311,7 +317,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::MachineCleanupInfo>,
     ) -> ForgeResult<forge::MachineCleanupResult> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(self.ops.image_cleaned(&caller, &id, &request).await.map(|()| forge::MachineCleanupResult {}))
     }
@@ -320,7 +326,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::MachineRebootCompletedRequest>,
     ) -> ForgeResult<forge::MachineRebootCompletedResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(self.ops.image_rebooted(&caller, &id).await.map(|()| forge::MachineRebootCompletedResponse {}))
     }
@@ -329,7 +335,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::MachineValidationCompletedRequest>,
     ) -> ForgeResult<forge::MachineValidationCompletedResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         let (validation, error) = (request.validation_id.as_ref(), request.machine_validation_error.as_deref());
         let done = self.ops.image_validated(&caller, &id, validation, error).await;
@@ -340,7 +346,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ForgeScoutErrorReport>,
     ) -> ForgeResult<forge::ForgeScoutErrorReportResult> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(
             self.ops.image_failed(&caller, &id, &request.error).await.map(|()| forge::ForgeScoutErrorReportResult {}),
@@ -351,7 +357,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ImageStatusRequest>,
     ) -> ForgeResult<forge::ImageStatusResponse> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let (id, status) =
             (parse_machine("machine_id", request.machine_id.as_ref())?, request.status.unwrap_or_default());
         respond(self.ops.report_image_status(&caller, &id, &status).await.map(|()| forge::ImageStatusResponse {}))
@@ -361,14 +367,14 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::MachineDiscoveryInfo>,
     ) -> ForgeResult<forge::MachineDiscoveryResult> {
-        respond(self.register(&caller_of(&request), request.extensions().get(), request.get_ref()).await)
+        respond(self.register(&self.caller_of(&request), request.extensions().get(), request.get_ref()).await)
     }
 
     async fn find_interfaces(
         &self,
         request: Request<forge::InterfaceSearchQuery>,
     ) -> ForgeResult<forge::InterfaceList> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         respond(self.interfaces(&caller, &request).await)
     }
 
@@ -383,7 +389,7 @@ impl Forge for ForgeService {
         &self,
         request: Request<common::MachineId>,
     ) -> ForgeResult<forge::InstanceList> {
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let instance = self.ops.instance_of_machine(&caller, &parse_machine("id", Some(&request))?).await;
         respond(instance.map(|instance| forge::InstanceList { instances: instance.into_iter().collect() }))
     }

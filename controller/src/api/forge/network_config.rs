@@ -13,7 +13,7 @@ use tonic::{
 use super::{notify::NotificationStream, service::ForgeService};
 use crate::{
     access::Admission,
-    api::call::{forge_status, split},
+    api::call::{Callers as _, forge_status},
 };
 
 impl ForgeService {
@@ -51,7 +51,7 @@ impl ForgeService {
         request: Request<forge::NetworkConfigWatchRequest>,
     ) -> Result<NotificationStream, Status> {
         let admission = Admission::of(&request);
-        let (caller, request) = split(request);
+        let (caller, request) = self.split(request);
         let id = dpu_id("dpu_machine_id", request.dpu_machine_id.as_ref()).map_err(forge_status)?;
         self.ops.authorize_config_watch(&caller, &id).map_err(forge_status)?;
         let notifier = self.notifier.as_ref().ok_or_else(|| Status::unimplemented("notifications are turned off"))?;

@@ -23,7 +23,7 @@ use tonic_prost::{ProstDecoder, ProstEncoder};
 use tower::Service;
 
 use super::service::ForgeService;
-use crate::{access::WATCH_CONFIG, api::call::caller_of};
+use crate::{access::WATCH_CONFIG, api::call::Callers as _};
 
 const POLL: &str = "/forge.Forge/GetManagedHostNetworkConfig";
 
@@ -82,7 +82,7 @@ impl Service<http::Request<Body>> for ForgeWire {
         Box::pin(async move {
             let service = &*service;
             let poll = tower::service_fn(|request: Request<ManagedHostNetworkConfigRequest>| async move {
-                service.network_config(&caller_of(&request), request.get_ref(), request.metadata()).await
+                service.network_config(&service.caller_of(&request), request.get_ref(), request.metadata()).await
             });
             Ok(Grpc::new(AsEncoded).max_decoding_message_size(MAX_MESSAGE_BYTES).unary(poll, request).await)
         })

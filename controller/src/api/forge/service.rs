@@ -2,12 +2,15 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use app::{ops::Operations, rule_packs::RuleQueries};
-use fleet::{NicoAgent, OthersFulfil, network::SiteNetwork};
+use app::{
+    ops::{Operations, Role},
+    rule_packs::RuleQueries,
+};
+use fleet::{NicoAgent, OthersFulfil, TenantSettings, network::SiteNetwork};
 use store::{DirtyHosts, Store};
 
 use super::notify::Notifier;
-use crate::{access::Issuer, listen::Rated};
+use crate::{access::Issuer, api::call::Callers, listen::Rated};
 
 /// The site protocol's server.
 #[derive(Clone)]
@@ -18,6 +21,7 @@ pub struct ForgeService {
     /// Limits log lines about DPUs that got no certificate.
     pub(super) refusals: Arc<Rated>,
     pub(super) notifier: Option<Notifier>,
+    unnamed: Role,
 }
 
 impl ForgeService {
@@ -34,7 +38,24 @@ impl ForgeService {
     }
 
     fn calling(ops: Operations) -> Self {
-        Self { ops, issuer: None, nico_agent: Arc::default(), refusals: Arc::default(), notifier: None }
+        Self {
+            ops,
+            issuer: None,
+            nico_agent: Arc::default(),
+            refusals: Arc::default(),
+            notifier: None,
+            unnamed: Role::Anybody,
+        }
+    }
+
+    /// For a running controller: a request without a caller is refused, and tenants are treated as the settings say.
+    pub(crate) fn guarded(self, tenants: &TenantSettings) -> Self {
+        Self { ops: self.ops.requiring_known_tenants(tenants.must_exist), unnamed: Role::Nobody, ..self }
+    }
+
+    /// The operations that it serves, which know what instances can have.
+    pub(crate) fn ops(&self) -> &Operations {
+        &self.ops
     }
 
     /// Also signs machines' certificates, if there is an issuer.
@@ -65,5 +86,11 @@ impl ForgeService {
     #[must_use]
     pub fn with_virtual_functions(self, count: fleet::VirtualFunctions) -> Self {
         Self { ops: self.ops.with_virtual_functions(count), ..self }
+    }
+}
+
+impl Callers for ForgeService {
+    fn unnamed(&self) -> &Role {
+        &self.unnamed
     }
 }

@@ -15,6 +15,7 @@ pub(super) fn token_to_proto(token: ApiToken) -> site::ApiToken {
         last_used_at: time_text(token.last_used_at),
         name: token.name,
         actions: token.actions,
+        tenant: token.tenant.unwrap_or_default(),
         created_by: token.created_by,
     }
 }

@@ -1,31 +1,8 @@
-//! Lists security groups.
+//! Security groups on the wire.
 
-use app::ops::{OpError, Page};
 use fleet::{SecurityGroup, SecurityRule};
 use proto::site;
 use serde::Serialize;
-use store::StoreError;
-
-use super::service::SiteService;
-
-impl SiteService {
-    pub(super) async fn group(&self, name: &str) -> Result<site::SecurityGroup, OpError> {
-        let group = self.ops.cached().await?.networks().group(name).cloned().map(group_to_proto);
-        group.ok_or_else(|| StoreError::missing("security group", name.escape_default()).into())
-    }
-
-    pub(super) async fn groups(
-        &self,
-        request: &site::ListSecurityGroupsRequest,
-    ) -> Result<site::ListSecurityGroupsResponse, OpError> {
-        let site = self.ops.cached().await?;
-        let networks = site.networks();
-        let page = Page::new("security-groups", &request.page_token, request.page_size);
-        let (groups, next_page_token) = page.select(networks.groups(), |group| group.name.clone())?;
-        let groups = groups.into_iter().cloned().map(group_to_proto).collect();
-        Ok(site::ListSecurityGroupsResponse { groups, next_page_token })
-    }
-}
 
 fn enum_name<T: Serialize>(word: T) -> String {
     serde_json::to_value(word).ok().and_then(|word| word.as_str().map(str::to_owned)).unwrap_or_default()

@@ -6,16 +6,16 @@ use app::{
     RulePacks,
     drivers::DriverBoard,
     explore::Explorer,
-    ops::Operations,
+    ops::{Operations, Role},
     reconcile::BmcQuery,
     rule_packs::{DecisionLog, RuleQueries},
     sensors::SensorQuery,
 };
-use fleet::network::SiteNetwork;
+use fleet::{TenantSettings, network::SiteNetwork};
 use store::{DirtyHosts, Store};
 use tokio::sync::{Semaphore, watch};
 
-use crate::{access::PageLogins, listen::Rated};
+use crate::{access::PageLogins, api::call::Callers, listen::Rated};
 
 /// Limits for open streams of work orders and of hosts.
 pub(super) const MAX_FOLLOWERS: usize = 384;
@@ -34,6 +34,9 @@ pub(crate) struct PageEntrance {
 #[derive(Clone)]
 pub struct SiteService {
     pub(super) ops: Operations,
+    /// The same for servers: they know what instances can have.
+    pub(super) renting: Operations,
+    unnamed: Role,
     pub(super) packs: Arc<RulePacks>,
     /// Limits log lines about late events.
     pub(super) ignored: Arc<Rated>,
@@ -86,6 +89,8 @@ impl SiteService {
         let watchers = Arc::new(Semaphore::new(MAX_WATCHERS));
         let (_, stop) = watch::channel(false);
         Self {
+            renting: ops.clone(),
+            unnamed: Role::Anybody,
             ops,
             packs,
             ignored: Arc::default(),
@@ -102,6 +107,12 @@ impl SiteService {
             drivers: DriverBoard::default(),
             stop,
         }
+    }
+
+    /// For a running controller: a request without a caller is refused, and tenants are treated as the settings say.
+    /// `renting` are the operations that allocate instances.
+    pub(crate) fn guarded(self, tenants: &TenantSettings, renting: Operations) -> Self {
+        Self { ops: self.ops.requiring_known_tenants(tenants.must_exist), renting, unnamed: Role::Nobody, ..self }
     }
 
     /// Also reads from BMCs when operators request it.
@@ -173,5 +184,11 @@ impl SiteService {
     /// The operations that it serves, for the web page.
     pub(crate) fn ops(&self) -> &Operations {
         &self.ops
+    }
+}
+
+impl Callers for SiteService {
+    fn unnamed(&self) -> &Role {
+        &self.unnamed
     }
 }

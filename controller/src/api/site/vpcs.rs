@@ -1,32 +1,15 @@
-//! Lists VPCs with their segments.
+//! VPCs and their segments on the wire.
 
-use app::ops::{OpError, Page};
 use fleet::{Networks, Vpc, VpcPrefix};
 use proto::site;
-use store::StoreError;
-
-use super::service::SiteService;
-
-impl SiteService {
-    pub(super) async fn vpc(&self, id_or_name: &str) -> Result<site::Vpc, OpError> {
-        let site = self.ops.cached().await?;
-        let networks = site.networks();
-        let vpc = networks.find_vpc(id_or_name).map(|vpc| vpc_to_proto(vpc.clone(), &networks));
-        vpc.ok_or_else(|| StoreError::missing("VPC", id_or_name.escape_default()).into())
-    }
-
-    pub(super) async fn vpcs(&self, request: &site::ListVpcsRequest) -> Result<site::ListVpcsResponse, OpError> {
-        let site = self.ops.cached().await?;
-        let networks = site.networks();
-        let page = Page::new("vpcs", &request.page_token, request.page_size);
-        let (vpcs, next_page_token) = page.select(networks.vpcs(), |vpc| vpc.name.clone())?;
-        let vpcs = vpcs.into_iter().map(|vpc| vpc_to_proto(vpc.clone(), &networks)).collect();
-        Ok(site::ListVpcsResponse { vpcs, next_page_token })
-    }
-}
 
 pub(crate) fn vpc_to_proto(vpc: Vpc, all: &Networks) -> site::Vpc {
-    let mut peers: Vec<_> = vpc.peers.iter().filter_map(|peer| Some(all.vpc(*peer)?.name.clone())).collect();
+    let peers = vpc.peers.iter().filter_map(|peer| Some(all.vpc(*peer)?.name.clone())).collect();
+    peered_vpc_to_proto((vpc, peers))
+}
+
+/// A VPC with the names of its peers.
+pub(super) fn peered_vpc_to_proto((vpc, mut peers): (Vpc, Vec<String>)) -> site::Vpc {
     peers.sort();
     site::Vpc {
         id: vpc.id.to_string(),

@@ -21,7 +21,7 @@ pub(crate) enum Clientele {
     Operators,
     Machines,
     Services,
-    /// Viewers, and clients without credentials.
+    /// Viewers, single tenants, and clients without credentials.
     Others,
 }
 

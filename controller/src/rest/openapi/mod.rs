@@ -160,6 +160,8 @@ fn error_schema() -> Value {
         "properties": {
             "code": { "type": "string", "description": "The name of a gRPC status code, e.g. `NOT_FOUND`." },
             "message": { "type": "string", "description": "The cause, for people." },
+            "reason": { "type": "string", "description": "For tenants and servers: a word that stays, e.g. `no_capacity`." },
+            "field": { "type": "string", "description": "With `reason`: the field that has caused it, if one has." },
         },
         "additionalProperties": false,
     })

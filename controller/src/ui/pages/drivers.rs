@@ -2,18 +2,21 @@
 
 use maud::{Markup, html};
 use proto::site::{Driver, ListDriversRequest, ListDriversResponse, site_server::Site as _};
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    parts::{ago, badge, seconds, table},
-    runbooks::runbook,
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        parts::{ago, badge, seconds, table},
+        runbooks::runbook,
+        sources::PageSources,
+        view::View,
+    },
 };
 
 pub(super) async fn load(sources: &PageSources) -> Result<ListDriversResponse, Status> {
-    Ok(sources.site.list_drivers(Request::new(ListDriversRequest::default())).await?.into_inner())
+    Ok(sources.site.list_drivers(as_viewer(ListDriversRequest::default())).await?.into_inner())
 }
 
 impl View for ListDriversResponse {

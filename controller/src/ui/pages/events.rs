@@ -3,15 +3,18 @@
 use maud::{Markup, html};
 use proto::site::{Act, ListActsRequest, site_server::Site as _};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    command::Command,
-    parts::{ROWS, ago, clipped, clock, filter_form, host_link, table},
-    route::Filters,
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        command::Command,
+        parts::{ROWS, ago, clipped, clock, filter_form, host_link, table},
+        route::Filters,
+        sources::PageSources,
+        view::View,
+    },
 };
 
 #[derive(Serialize)]
@@ -29,7 +32,7 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Even
         ..Default::default()
     };
     let since_seconds = (filters.number("hours")? as u64).saturating_mul(3_600);
-    let acts = sources.site.list_acts(Request::new(ListActsRequest { since_seconds, ..request })).await?;
+    let acts = sources.site.list_acts(as_viewer(ListActsRequest { since_seconds, ..request })).await?;
     Ok(Events { acts: acts.into_inner().acts, filters })
 }
 

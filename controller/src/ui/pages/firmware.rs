@@ -4,11 +4,14 @@ use maud::{Markup, html};
 use proto::site::{FirmwareVersion, FirmwareVersions};
 use types::Timestamp;
 
-use crate::ui::{
-    parts::{badge, clipped, table},
-    runbooks::runbook,
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        parts::{badge, clipped, table},
+        runbooks::runbook,
+        sources::PageSources,
+        view::View,
+    },
 };
 
 pub(super) async fn load(sources: &PageSources) -> Result<FirmwareVersions, tonic::Status> {
@@ -16,7 +19,7 @@ pub(super) async fn load(sources: &PageSources) -> Result<FirmwareVersions, toni
     if !sources.packs.switches().firmware_check {
         return Ok(FirmwareVersions::default());
     }
-    Ok(sources.site.list_firmware(tonic::Request::new(Default::default())).await?.into_inner())
+    Ok(sources.site.list_firmware(as_viewer(Default::default())).await?.into_inner())
 }
 
 impl View for FirmwareVersions {

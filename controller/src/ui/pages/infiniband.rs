@@ -2,14 +2,17 @@
 
 use maud::{Markup, html};
 use proto::site::{Fabric, FabricPartition, FabricPort, GetFabricRequest, site_server::Site as _};
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    parts::{ago, badge, clipped, host_link, table, tenant_link},
-    runbooks::runbook,
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        parts::{ago, badge, clipped, host_link, table, tenant_link},
+        runbooks::runbook,
+        sources::PageSources,
+        view::View,
+    },
 };
 
 /// The fabric with the ports of a host, or the troubled ones of all. On a site without one it has no pool.
@@ -17,7 +20,7 @@ pub(super) async fn load(sources: &PageSources, host: &str) -> Result<Fabric, St
     if !sources.packs.switches().fabric_agent {
         return Ok(Fabric::default());
     }
-    Ok(sources.site.get_fabric(Request::new(GetFabricRequest { host: host.to_owned() })).await?.into_inner())
+    Ok(sources.site.get_fabric(as_viewer(GetFabricRequest { host: host.to_owned() })).await?.into_inner())
 }
 
 /// A table of ports; `none` stands for an empty one.

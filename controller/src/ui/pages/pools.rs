@@ -3,15 +3,18 @@
 use maud::{Markup, html};
 use proto::site::{ListPoolsRequest, Pool, site_server::Site as _};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    command::Command,
-    parts::{ROWS, bar, filter_form, next_page, next_row, table, vpc_link},
-    route::Filters,
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        command::Command,
+        parts::{ROWS, bar, filter_form, next_page, next_row, table, vpc_link},
+        route::Filters,
+        sources::PageSources,
+        view::View,
+    },
 };
 
 #[derive(Serialize)]
@@ -25,7 +28,7 @@ pub(super) struct Pools {
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Pools, Status> {
     let from = filters.number("from")?;
-    let mut pools = sources.site.list_pools(Request::new(ListPoolsRequest::default())).await?.into_inner().pools;
+    let mut pools = sources.site.list_pools(as_viewer(ListPoolsRequest::default())).await?.into_inner().pools;
     pools.retain(|pool| {
         pool.pool.starts_with(filters.get("pool")) && ["", pool.vpc.as_str()].contains(&filters.get("vpc"))
     });

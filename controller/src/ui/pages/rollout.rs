@@ -2,18 +2,21 @@
 
 use maud::{Markup, html};
 use proto::site::{FleetConfig, GetRolloutRequest, Rollout, site_server::Site as _};
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    command::Command,
-    parts::{ago, badge, bar, clipped, table},
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        command::Command,
+        parts::{ago, badge, bar, clipped, table},
+        sources::PageSources,
+        view::View,
+    },
 };
 
 pub(super) async fn load(sources: &PageSources) -> Result<Rollout, Status> {
-    Ok(sources.site.get_rollout(Request::new(GetRolloutRequest {})).await?.into_inner())
+    Ok(sources.site.get_rollout(as_viewer(GetRolloutRequest {})).await?.into_inner())
 }
 
 impl View for Rollout {

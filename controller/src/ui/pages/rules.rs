@@ -7,14 +7,17 @@ use proto::site::{
 };
 use rules::{Change, ChangeKind};
 use serde::Serialize;
-use tonic::{Code, Request, Status};
+use tonic::{Code, Status};
 use types::Timestamp;
 
-use crate::ui::{
-    command::Command,
-    parts::{ROWS, ago, badge, bar, clipped, clock, host_link, hosts, pack_link, seconds, state_link, table},
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        command::Command,
+        parts::{ROWS, ago, badge, bar, clipped, clock, host_link, hosts, pack_link, seconds, state_link, table},
+        sources::PageSources,
+        view::View,
+    },
 };
 
 /// Entries of the history, of a diff and of a list of faults that are shown.
@@ -54,9 +57,9 @@ struct Offer {
 }
 
 pub(super) async fn load(sources: &PageSources) -> Result<Rules, Status> {
-    let mut packs = sources.site.list_rule_packs(Request::new(ListRulePacksRequest {})).await?.into_inner().packs;
+    let mut packs = sources.site.list_rule_packs(as_viewer(ListRulePacksRequest {})).await?.into_inner().packs;
     packs.truncate(MAX_LISTED);
-    let mut canary = match sources.site.get_canary(Request::new(CanaryRequest {})).await {
+    let mut canary = match sources.site.get_canary(as_viewer(CanaryRequest {})).await {
         Err(none) if none.code() == Code::NotFound => None,
         canary => Some(canary?.into_inner()),
     };

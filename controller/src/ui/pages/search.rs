@@ -3,13 +3,16 @@
 use maud::{Markup, html};
 use proto::site::{HostMatch, SearchHostsRequest, SearchHostsResponse, site_server::Site as _};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    parts::{clipped, host_link, state_link, table, tenant_link},
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        parts::{clipped, host_link, state_link, table, tenant_link},
+        sources::PageSources,
+        view::View,
+    },
 };
 
 /// Hosts that are listed.
@@ -26,7 +29,7 @@ pub(super) async fn load(sources: &PageSources, query: &str) -> Result<SearchPag
     let mut found = SearchHostsResponse::default();
     if !query.is_empty() {
         let request = SearchHostsRequest { query: query.to_owned(), limit: MAX_MATCHES };
-        found = sources.site.search_hosts(Request::new(request)).await?.into_inner();
+        found = sources.site.search_hosts(as_viewer(request)).await?.into_inner();
     }
     Ok(SearchPage { query: query.to_owned(), found })
 }

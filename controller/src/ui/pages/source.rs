@@ -3,15 +3,18 @@
 use maud::{Markup, html};
 use proto::site::{GetRulePackRequest, site_server::Site as _};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
-use crate::ui::{
-    command::Command,
-    parts::clipped,
-    route::{Filters, link},
-    sources::PageSources,
-    view::View,
+use crate::{
+    api::as_viewer,
+    ui::{
+        command::Command,
+        parts::clipped,
+        route::{Filters, link},
+        sources::PageSources,
+        view::View,
+    },
 };
 
 /// Lines of a file that are shown, and their characters in all.
@@ -28,7 +31,7 @@ pub(super) struct Source {
 
 pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Source, Status> {
     let (request, file) = (GetRulePackRequest { hash: filters.get("hash").to_owned() }, filters.get("file").to_owned());
-    let pack = sources.site.get_rule_pack(Request::new(request)).await?.into_inner();
+    let pack = sources.site.get_rule_pack(as_viewer(request)).await?.into_inner();
     let text = match pack.files.iter().find(|known| known.path == file) {
         Some(found) => clipped(&found.text, MAX_CHARS),
         None if file.is_empty() => String::new(),

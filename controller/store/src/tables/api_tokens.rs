@@ -64,8 +64,8 @@ impl Tx {
     /// Stores a token that has not been used, under a name that is free.
     pub async fn add_api_token(&mut self, token: &ApiToken) -> Result<()> {
         sqlx::query(
-            "INSERT INTO api_tokens (name, hash, role, actions, created_by, parent, created_at, expires_at) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+            "INSERT INTO api_tokens (name, hash, role, actions, created_by, parent, created_at, expires_at, tenant) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
         )
         .bind(token.name.clone())
         .bind(token.hash.clone())
@@ -75,6 +75,7 @@ impl Tx {
         .bind(token.parent.clone())
         .bind(micros(token.created_at))
         .bind(micros(token.expires_at))
+        .bind(token.tenant.clone())
         .execute(API_TOKENS.changing(self, &token.hash))
         .await
         .map_err(failed("storing an API token"))?;
@@ -115,6 +116,7 @@ fn read_token(row: &Row<'_>) -> Result<ApiToken> {
         hash: row.text("hash")?,
         role: row.parsed("role")?,
         actions: row.list("actions")?,
+        tenant: row.text_if_any("tenant")?,
         created_by: row.text("created_by")?,
         parent: row.text_if_any("parent")?,
         created_at: row.timestamp("created_at")?,

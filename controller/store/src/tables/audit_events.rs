@@ -41,6 +41,8 @@ pub struct AuditFilter<'a> {
     pub host: &'a str,
     /// Their author.
     pub author: &'a str,
+    /// The tenant that their author is bound to.
+    pub tenant: &'a str,
     /// A part of their description, in any case.
     pub kind: &'a str,
     /// The earliest time.
@@ -53,7 +55,7 @@ pub struct AuditFilter<'a> {
 const MAX_MACHINES: usize = 3_000;
 
 static ADD: BatchStatement = BatchStatement {
-    text: "INSERT INTO acts (id, at, host, author, what, reason, method) SELECT * FROM $rows",
+    text: "INSERT INTO acts (id, at, host, author, what, reason, method, tenant) SELECT * FROM $rows",
     doing: "recording who changed something",
     refusal: None,
 };
@@ -92,7 +94,8 @@ impl Tx {
         let id = if author.request.is_empty() { Uuid::new_v4().to_string() } else { author.request };
         let at = micros(Timestamp::now());
         let row = |host| {
-            ADD.row(&id).int(at).text(host).text(&author.name).text(&what).text(&author.reason).text(&author.call)
+            let row = ADD.row(&id).int(at).text(host).text(&author.name).text(&what);
+            row.text(&author.reason).text(&author.call).text(&author.tenant)
         };
         match <[_; 1]>::try_from(Vec::from_iter(hosts.into_iter().map(row))) {
             // It can wait for the rows of other writers.
@@ -129,12 +132,12 @@ impl Tx {
         since: Timestamp,
         limit: u32,
     ) -> Result<Vec<AuditEvent>> {
-        self.audit_events(&AuditFilter { host, author, kind, since, before: None }, limit).await
+        self.audit_events(&AuditFilter { host, author, kind, since, ..AuditFilter::default() }, limit).await
     }
 
     /// The recorded changes that match a filter, newest first.
     pub async fn audit_events(&mut self, filter: &AuditFilter<'_>, limit: u32) -> Result<Vec<AuditEvent>> {
-        let AuditFilter { host, author, kind, since, before } = *filter;
+        let AuditFilter { host, author, tenant, kind, since, before } = *filter;
         let (end, id_at_end) = before.map_or((i64::MAX, ""), |(at, id)| (micros(at), id));
         macro_rules! select {
             ($of_host:literal) => {
@@ -147,8 +150,13 @@ impl Tx {
                 )
             };
         }
-        // Two statements, or the index of hosts would not be used.
-        let rows = sqlx::query(if host.is_empty() { select!("$1 = ''") } else { select!("host = $1") })
+        // One statement for each index.
+        let text = match (host, tenant) {
+            ("", "") => select!("$1 = '' AND $8 = ''"),
+            ("", _) => select!("$1 = '' AND tenant = $8"),
+            _ => select!("host = $1 AND ($8 = '' OR tenant = $8)"),
+        };
+        let rows = sqlx::query(text)
             .bind(host)
             .bind(author)
             .bind(micros(since))
@@ -156,6 +164,7 @@ impl Tx {
             .bind(kind.to_ascii_lowercase())
             .bind(end)
             .bind(id_at_end)
+            .bind(tenant)
             .fetch_all(&mut *self.inner)
             .await
             .map_err(failed("reading who changed something"))?;

@@ -1,10 +1,17 @@
 //! The list of cached tables. What is listed is read at the start and after each change, and compared with the database.
 
-use super::{api_tokens::API_TOKENS, extension_services::SERVICES, infiniband::PARTITIONS, racks::RACK_REPORTS};
+use super::{
+    api_tokens::API_TOKENS,
+    extension_services::SERVICES,
+    infiniband::PARTITIONS,
+    racks::RACK_REPORTS,
+    tenants::{ITEMS, TENANTS},
+};
 use crate::writer::{AnyCachedTable, Tx};
 
 impl Tx {
-    pub(crate) const CACHED_TABLES: &[&dyn AnyCachedTable] = &[&API_TOKENS, &PARTITIONS, &RACK_REPORTS, &SERVICES];
+    pub(crate) const CACHED_TABLES: &[&dyn AnyCachedTable] =
+        &[&API_TOKENS, &ITEMS, &PARTITIONS, &RACK_REPORTS, &SERVICES, &TENANTS];
 }
 
 #[cfg(all(test, debug_assertions))]

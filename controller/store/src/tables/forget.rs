@@ -83,6 +83,7 @@ impl Tx {
         if let Some(instance) = instance {
             self.hold_of(&instance.id.to_string()).await?;
             self.note_instance(&instance, DELETED, "an operator", Timestamp::now()).await?;
+            self.end_usage(&instance, Timestamp::now()).await?;
         }
         for dpu in self.dpus_of(id).await? {
             self.forget_dpu(&dpu.id).await?;

@@ -168,6 +168,7 @@ impl Tx {
             self.remove_finding(&instance.host, of_system).await?;
         }
         self.remove_console_log(&instance.host, id).await?;
+        self.end_usage(&instance, Timestamp::now()).await?;
         // The tenant's requests end with the instance.
         sqlx::query(
             "DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot') \

@@ -51,6 +51,8 @@ mod requests;
 mod results;
 mod security_groups;
 mod site_notes;
+mod tenants;
+mod usage;
 mod vpc_prefixes;
 mod vpcs;
 mod wipe_records;

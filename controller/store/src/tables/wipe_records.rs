@@ -26,6 +26,8 @@ pub struct WipeFilter {
     pub serial: Option<String>,
     /// Those that followed this instance.
     pub instance: Option<String>,
+    /// Those that followed an instance of this tenant.
+    pub tenant: Option<String>,
     /// Those with a lower number.
     pub before: Option<u64>,
 }
@@ -67,6 +69,7 @@ impl Tx {
             ("host_name", filter.host_name.clone()),
             ("serial", filter.serial.as_deref().map(str::to_uppercase)),
             ("instance_id", filter.instance.clone()),
+            ("tenant", filter.tenant.clone()),
         ];
         let given: Vec<_> = given.into_iter().filter_map(|(column, value)| Some((column, value?))).collect();
         let conditions: Vec<_> =

@@ -15,6 +15,8 @@ pub struct Author {
     pub reason: String,
     /// Its changes are refused without a reason.
     pub needs_reason: bool,
+    /// The tenant that its credentials are bound to, who can read the audit event; empty if there is none.
+    pub tenant: String,
 }
 
 impl Author {

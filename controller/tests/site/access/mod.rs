@@ -7,5 +7,5 @@ mod renewal;
 mod revocation;
 mod roles;
 mod services;
-mod tokens;
+pub(crate) mod tokens;
 mod viewer;

@@ -22,14 +22,14 @@ pub(super) async fn site_with(more: &str) -> Guarded {
     Guarded { ca, daemon: start(dir.path(), config_of(dir.path(), 2, &settings)).await, _dir: dir }
 }
 
-pub(super) fn authorized<T>(secret: &str, message: T) -> Request<T> {
+pub(crate) fn authorized<T>(secret: &str, message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.metadata_mut().insert("authorization", format!("Bearer {secret}").parse().unwrap());
     request
 }
 
 fn wanted(name: &str, role: &str, valid_seconds: u64) -> site::CreateApiTokenRequest {
-    site::CreateApiTokenRequest { name: name.into(), role: role.into(), actions: Vec::new(), valid_seconds }
+    site::CreateApiTokenRequest { name: name.into(), role: role.into(), valid_seconds, ..Default::default() }
 }
 
 fn operator(site: &Guarded) -> SiteClient<Channel> {
@@ -53,7 +53,7 @@ async fn lists_hosts(channel: Channel, secret: &str) -> Code {
     code(SiteClient::new(channel).list_hosts(authorized(secret, site::ListHostsRequest::default())).await)
 }
 
-pub(super) fn browser(site: &Guarded, pair: Option<&Pair>) -> reqwest::Client {
+pub(crate) fn browser(site: &Guarded, pair: Option<&Pair>) -> reqwest::Client {
     let _ = rustls::crypto::ring::default_provider().install_default();
     let ca = reqwest::Certificate::from_pem(site.ca.pem.as_bytes()).unwrap();
     let mut builder =
@@ -79,7 +79,7 @@ pub(super) async fn page_session(site: &Guarded, secret: &str) -> (String, Strin
 }
 
 /// Exit code, standard output and standard error of `sitectl` in a directory.
-async fn sitectl(dir: &Path, variables: &[(&str, &str)], line: &str) -> (i32, String, String) {
+pub(crate) async fn sitectl(dir: &Path, variables: &[(&str, &str)], line: &str) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
     command.current_dir(dir).args(line.split(' ')).envs(variables.iter().copied());
     let done = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();

@@ -1,80 +1,23 @@
 //! A viewer reads what operators read, changes nothing, and sees no secrets: shown for every rpc of the descriptors.
 
-use std::time::Duration;
-
-use prost::{
-    Message as _,
-    bytes::{Buf as _, BufMut as _},
-};
+use prost::Message as _;
 use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor};
 use proto::{
     forge::{self, forge_client::ForgeClient, instance_operating_system_config::Variant},
     site::{self, site_client::SiteClient},
 };
 use serde_json::{Value, json};
-use tonic::{
-    Code, Request, Status,
-    client::Grpc,
-    codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
-    transport::Channel,
-};
+use tonic::{Code, Request, Status, transport::Channel};
 
 use super::tokens::{authorized, browser, create, page_session, site_with};
 use crate::support::{
     DPUS, Guarded, SITE_FILE_PASSWORD, TENANT, acknowledgement, allocation, dpu, eventually, host, instance_config,
+    raw_call,
 };
 
 /// Each secret of the tenant contains this.
 const SECRET: &str = "tenant-secret";
 const SECRETS: [&str; 3] = [SECRET, SITE_FILE_PASSWORD, "canary-Zq7-leaf"];
-
-/// Passes messages on as they are encoded.
-struct Raw;
-
-impl Codec for Raw {
-    type Encode = Vec<u8>;
-    type Decode = Vec<u8>;
-    type Encoder = Self;
-    type Decoder = Self;
-
-    fn encoder(&mut self) -> Self {
-        Self
-    }
-
-    fn decoder(&mut self) -> Self {
-        Self
-    }
-}
-
-impl Encoder for Raw {
-    type Item = Vec<u8>;
-    type Error = Status;
-
-    fn encode(&mut self, message: Vec<u8>, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        buffer.put_slice(&message);
-        Ok(())
-    }
-}
-
-impl Decoder for Raw {
-    type Item = Vec<u8>;
-    type Error = Status;
-
-    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Vec<u8>>, Status> {
-        Ok(Some(buffer.copy_to_bytes(buffer.remaining()).to_vec()))
-    }
-}
-
-/// The first message of the response, as text. A stream may have none.
-async fn call(channel: &Channel, rpc: &MethodDescriptor, request: Request<Vec<u8>>) -> Result<String, Status> {
-    let path = format!("/{}/{}", rpc.parent_service().full_name(), rpc.name());
-    let mut grpc = Grpc::new(channel.clone());
-    grpc.ready().await.unwrap();
-    let mut messages = grpc.server_streaming(request, path.parse().unwrap(), Raw).await?.into_inner();
-    let limit = Duration::from_secs(if rpc.is_server_streaming() { 1 } else { 100 });
-    let first = tokio::time::timeout(limit, messages.message()).await.unwrap_or(Ok(None))?;
-    Ok(String::from_utf8_lossy(&first.unwrap_or_default()).into_owned())
-}
 
 /// Whether the HTTP API has it as GET, which must change nothing.
 fn is_get(rpc: &MethodDescriptor) -> bool {
@@ -114,6 +57,8 @@ async fn rent_hosts(operator: &Channel) -> Vec<String> {
         ..forge::DiskImage::default()
     };
     let script = forge::InlineIpxe { ipxe_script: format!("#!ipxe\necho {SECRET}") };
+    let (url, sha256) = (image.url.clone(), image.sha256.clone());
+    site.put_image(proto::tenants::Image { name: "os".into(), url, sha256, ..Default::default() }).await.unwrap();
     let mut ids = Vec::new();
     for (n, variant) in [(1, Variant::Ipxe(script)), (2, Variant::Image(image))] {
         let mut config = instance_config(vec![serde_json::from_value(interface.clone()).unwrap()]);
@@ -157,8 +102,8 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
     for rpc in &rpcs {
         let name = rpc.name();
         let as_viewers = async |message: &Vec<u8>| {
-            let by_token = call(&anonymous, rpc, authorized(&token, message.clone())).await;
-            [by_token, call(&certified, rpc, Request::new(message.clone())).await]
+            let by_token = raw_call(&anonymous, rpc, authorized(&token, message.clone())).await;
+            [by_token, raw_call(&certified, rpc, Request::new(message.clone())).await]
         };
         // A login is kept in memory only.
         if !is_get(rpc) && name != "LoginToPage" {
@@ -181,10 +126,10 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
                 "rack": "r1", "order": if name == "GetWork" { "3fa2b1c0" } else { "name" }, "with_snapshots": true, "display_config": true,
                 "instance_id": instance, "instance_ids": [{ "value": instance }],
                 "dpu": dpu(n, 0).to_string(), "vpc": "blue", "service": "vpn", "name": if name == "GetSecurityGroup" { "web" } else { "" },
-                "destination": "192.0.2.200", "protocol": "tcp", "port": 22,
+                "server": instance, "tenant": TENANT, "destination": "192.0.2.200", "protocol": "tcp", "port": 22,
             });
             let message = request_of(rpc, &values);
-            let of_operator = call(&operator, rpc, Request::new(message.clone())).await;
+            let of_operator = raw_call(&operator, rpc, Request::new(message.clone())).await;
             // The site has no work order, no canary, no management DHCP, no BMCs, no catalogue and no fabric.
             let is_absent =
                 ["GetWork", "GetCanary", "ListLeases", "GetHostSensors", "GetHostBmcLog", "ListFirmware", "GetFabric"]
@@ -206,7 +151,7 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
     assert!(read > 35 && rpcs.len() > read + 60, "{read} of {}", rpcs.len());
     assert_eq!(
         with_secrets,
-        [["FindInstancesByIds"; 2], ["ListInstances"; 2]].concat(),
+        [["FindInstancesByIds"; 2], ["ListImages"; 2], ["ListInstances"; 2]].concat(),
         "what operators get secrets from"
     );
     assert_eq!(auditor.list_acts(site::ListActsRequest::default()).await.unwrap().into_inner(), events);

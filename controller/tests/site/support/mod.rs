@@ -9,6 +9,7 @@ mod guarded;
 mod managed;
 mod messages;
 mod nico_agent;
+mod raw;
 mod vendors;
 
 use std::{
@@ -39,6 +40,7 @@ pub(crate) use messages::{
     interface_at,
 };
 pub(crate) use nico_agent::{Metadata, NicoAgent};
+pub(crate) use raw::raw_call;
 pub(crate) use testbed::{UEFI_PASSWORD, dpu_id as dpu, host_id as host};
 pub(crate) use vendors::{DiscoveryImage, MachineBmcs};
 

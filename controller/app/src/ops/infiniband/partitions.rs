@@ -18,6 +18,8 @@ const TENANT: &str = "config.tenantOrganizationId";
 const PKEY: &str = "config.pkey";
 /// Limit for partitions in one request.
 const MAX_IDS: usize = 1_000;
+/// Limit for the partitions that a tenant creates itself: all share one pool of keys.
+const MAX_OF_TENANT: usize = 16;
 
 impl Operations {
     /// Creates a partition. Its key is one that no partition has, and that the agent has read on no port.
@@ -26,10 +28,11 @@ impl Operations {
         caller: &Caller,
         request: forge::IbPartitionCreationRequest,
     ) -> Result<forge::IbPartition, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::ManageBelongings)?;
         let pool = self.fabric_settings()?.pool;
         let config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
-        let (tenant, metadata) = (config.tenant_organization_id.clone(), named(request.metadata, &config.name)?);
+        let (tenant, metadata) =
+            (caller.tenant_for(TENANT, &config.tenant_organization_id)?, named(request.metadata, &config.name)?);
         check_name(TENANT, &tenant)?;
         let id = request
             .id
@@ -38,11 +41,15 @@ impl Operations {
             .transpose()?
             .unwrap_or_else(IbPartitionId::random);
         let asked = wanted_key(&config)?;
+        caller.leave_to_operators("id", request.id.is_some(), "choosing an id")?;
+        caller.leave_to_operators(PKEY, asked.is_some(), "choosing a key")?;
         if let Some(key) = asked.filter(|key| !pool.contains(*key)) {
             return Err(invalid(PKEY, format_args!("{key} is outside the site's pool, {pool}")));
         }
         let mut tx = self.begin(caller).await?;
+        self.admit_tenant(&mut tx, caller, &tenant).await?;
         let all = tx.partitions().await?;
+        caller.check_room(all.iter().filter(|one| one.tenant == tenant).count(), MAX_OF_TENANT, "partitions")?;
         if all.iter().any(|other| other.id == id) {
             return Err(OpError::AlreadyExists(format!("id: there is a partition {id} already")));
         }
@@ -73,11 +80,15 @@ impl Operations {
         caller: &Caller,
         request: forge::IbPartitionUpdateRequest,
     ) -> Result<forge::IbPartition, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::ManageBelongings)?;
         let (id, config) = (partition_id("id", request.id.as_ref())?, request.config.unwrap_or_default());
         let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
         let mut tx = self.begin(caller).await?;
-        let mut partition = tx.partition(id).await?.filter(|one| !one.is_terminating).ok_or_else(|| unknown(id))?;
+        let mut partition = tx
+            .partition(id)
+            .await?
+            .filter(|one| !one.is_terminating && caller.sees(&one.tenant))
+            .ok_or_else(|| unknown(id))?;
         if let Some(wanted) = wanted_version.filter(|wanted| *wanted != partition.version) {
             return Err(OpError::FailedPrecondition(format!(
                 "partition {id} is at version {}, not {wanted}",
@@ -101,12 +112,13 @@ impl Operations {
 
     /// Deletes a partition that no instance names. The driver `infiniband` frees its key.
     pub async fn delete_partition(&self, caller: &Caller, id: Option<&common::IbPartitionId>) -> Result<(), OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::ManageBelongings)?;
         let id = partition_id("id", id)?;
         self.store.check_pause()?;
         let (tx, site) = self.changes(caller)?.begin_alone().await?;
         let mut tx = tx.with_error::<OpError>();
-        let mut partition = tx.partition(id).await?.ok_or_else(|| unknown(id))?;
+        let mut partition =
+            tx.partition(id).await?.filter(|one| caller.sees(&one.tenant)).ok_or_else(|| unknown(id))?;
         let names_it = |instance: &&Instance| {
             let mut interfaces = instance.config.infiniband.iter().flat_map(|all| &all.ib_interfaces);
             interfaces.any(|one| partition_id("", one.ib_partition_id.as_ref()).is_ok_and(|named| named == id))
@@ -127,10 +139,11 @@ impl Operations {
         caller: &Caller,
         filter: &forge::IbPartitionSearchFilter,
     ) -> Result<Vec<common::IbPartitionId>, OpError> {
-        caller.require(Permission::Read)?;
+        caller.require(Permission::ReadBelongings)?;
         let mut all = self.store.cached().await?.partitions.all();
         all.retain(|one| {
-            filter.tenant_org_id.as_ref().is_none_or(|tenant| *tenant == one.tenant)
+            caller.sees(&one.tenant)
+                && filter.tenant_org_id.as_ref().is_none_or(|tenant| *tenant == one.tenant)
                 && filter.name.as_ref().is_none_or(|name| *name == one.metadata.name)
         });
         all.sort_by_key(|one| one.pkey);
@@ -143,14 +156,16 @@ impl Operations {
         caller: &Caller,
         ids: &[common::IbPartitionId],
     ) -> Result<Vec<forge::IbPartition>, OpError> {
-        caller.require(Permission::Read)?;
+        caller.require(Permission::ReadBelongings)?;
         if ids.len() > MAX_IDS {
             return Err(invalid("ib_partition_ids", format_args!("more than {MAX_IDS} ids")));
         }
         let (site, mut found) = (self.store.cached().await?, Vec::new());
         for (index, id) in ids.iter().enumerate() {
             let id = partition_id(&format!("ib_partition_ids[{index}]"), Some(id))?;
-            found.extend(site.partitions.get(&id.to_string()).iter().map(|one| view(one)));
+            found.extend(
+                site.partitions.get(&id.to_string()).iter().filter(|one| caller.sees(&one.tenant)).map(|one| view(one)),
+            );
         }
         Ok(found)
     }

@@ -16,11 +16,11 @@ use proto::site::{
     site_server::Site as _,
 };
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 use types::Timestamp;
 
 use crate::{
-    api::site_status,
+    api::{as_viewer, site_status},
     ui::{
         parts::{
             ago, badge, clipped, instance_link, pack_link, rack_link, seconds, state_link, table, tenant_link,
@@ -87,18 +87,17 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         }
     };
     let (rules, host) = (sources.packs.rules().of(&record), record.host.id.to_string());
-    let mut detail = sources.site.get_host(Request::new(HostRef { host: host.clone() })).await?.into_inner();
-    let explanation = sources.site.explain_host(Request::new(HostRef { host: host.clone() })).await?.into_inner();
+    let mut detail = sources.site.get_host(as_viewer(HostRef { host: host.clone() })).await?.into_inner();
+    let explanation = sources.site.explain_host(as_viewer(HostRef { host: host.clone() })).await?.into_inner();
     let mut wipes = Vec::new();
     if detail.hardware.is_some() {
         let request = ListWipesRequest { host: host.clone(), page_size: hardware::MAX_WIPES, ..Default::default() };
-        wipes = sources.site.list_wipes(Request::new(request)).await?.into_inner().wipes;
+        wipes = sources.site.list_wipes(as_viewer(request)).await?.into_inner().wipes;
     }
-    let mut image_log =
-        sources.site.get_image_log(Request::new(HostRef { host: host.clone() })).await?.into_inner().lines;
+    let mut image_log = sources.site.get_image_log(as_viewer(HostRef { host: host.clone() })).await?.into_inner().lines;
     image_log.drain(..image_log.len().saturating_sub(boots::MAX_LINES));
     let mut history =
-        sources.site.get_host_history(Request::new(HostHistoryRequest { host, ..Default::default() })).await?;
+        sources.site.get_host_history(as_viewer(HostHistoryRequest { host, ..Default::default() })).await?;
     let cycles = std::mem::take(&mut history.get_mut().cycles);
     let (summary, now) = (detail.summary.take().unwrap_or_default(), Timestamp::now());
     let actions = std::mem::take(&mut detail.actions);
@@ -273,7 +272,7 @@ async fn console_tail(sources: &PageSources, record: &fleet::HostRecord) -> Resu
     if !sources.packs.switches().consoles {
         return Ok(String::new());
     }
-    let request = tonic::Request::new(proto::site::HostRef { host: record.host.id.to_string() });
+    let request = as_viewer(proto::site::HostRef { host: record.host.id.to_string() });
     let text = sources.site.get_host_console_log(request).await?.into_inner().text;
     let lines: Vec<String> =
         text.lines().rev().take(LINES).map(|line| line.chars().take(LINE_LENGTH).collect()).collect();

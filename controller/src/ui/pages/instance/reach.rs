@@ -6,9 +6,10 @@ use fleet::{Instance, InstanceId, SiteCache, Used};
 use maud::{Markup, html};
 use proto::site::{Reach, ReachRequest, site_server::Site as _};
 use serde::Serialize;
-use tonic::{Request, Status};
+use tonic::Status;
 
 use super::lookup::find;
+use crate::api::as_viewer;
 use crate::ui::{
     order::natural_key,
     parts::{badge, clipped, filter_form, instance_link, table},
@@ -121,7 +122,7 @@ impl Reachability {
                 ipv6: ipv6 && to.instance_id.is_some(),
                 source: String::new(),
             };
-            match sources.site.explain_reach(Request::new(request)).await {
+            match sources.site.explain_reach(as_viewer(request)).await {
                 Ok(reach) => to.reach = Some(reach.into_inner()),
                 Err(error) => to.error = Some(error.message().to_owned()),
             }

@@ -1,0 +1,74 @@
+//! For how long a tenant has had a host.
+
+use std::time::Duration;
+
+use types::Timestamp;
+
+use super::{Instance, Tenant};
+use crate::ids::InstanceId;
+
+/// An instance's time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Usage {
+    /// The instance. A later one can have the same id.
+    pub id: InstanceId,
+    /// Its last name.
+    pub name: String,
+    /// Its tenant.
+    pub tenant: String,
+    /// The type of its host.
+    pub instance_type: String,
+    /// The GPUs in its host's inventory.
+    pub gpus: u32,
+    /// When it was allocated.
+    pub created_at: Timestamp,
+    /// When its release was requested. What the site takes to end it does not count.
+    pub released_at: Option<Timestamp>,
+}
+
+impl Usage {
+    /// That of an instance of which nothing else is known yet.
+    #[must_use]
+    pub fn new(id: InstanceId, created_at: Timestamp) -> Self {
+        let (name, tenant, instance_type) = Default::default();
+        Self { id, name, tenant, instance_type, gpus: 0, created_at, released_at: None }
+    }
+
+    /// That of an instance so far.
+    #[must_use]
+    pub fn of(instance: &Instance, gpus: u32) -> Self {
+        Self {
+            id: instance.id,
+            name: instance.metadata.name.clone(),
+            tenant: instance.tenant.clone(),
+            instance_type: instance.instance_type_id.as_deref().unwrap_or(Tenant::UNTYPED).to_owned(),
+            gpus,
+            created_at: instance.created_at,
+            released_at: instance.deletion_requested_at,
+        }
+    }
+
+    /// Its part between two times.
+    #[must_use]
+    pub fn between(&self, from: Timestamp, to: Timestamp) -> Duration {
+        let end = self.released_at.map_or(to, |released| released.min(to));
+        Duration::from_micros(end.micros().saturating_sub(self.created_at.max(from).micros()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_time_within_the_period_counts() {
+        let at = |second: u64| Timestamp::from_micros(second * 1_000_000);
+        for (released, from, to, seconds) in
+            [(None, 0, 50, 40), (Some(30), 0, 50, 20), (Some(30), 20, 25, 5), (Some(30), 40, 50, 0), (None, 0, 5, 0)]
+        {
+            let usage = Usage { released_at: released.map(at), ..Usage::new(InstanceId::at(at(10)), at(10)) };
+            assert_eq!(usage.between(at(from), at(to)).as_secs(), seconds, "{released:?} {from} {to}");
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! `sitectl tenant`.
+
+use std::collections::{BTreeMap, HashMap};
+
+use proto::tenants::{
+    CreateTenantRequest, ListTenantsRequest, ListUsageRequest, Tenant, TenantRef, UpdateTenantRequest, UsageRecord,
+};
+
+use crate::{
+    arguments::OfTenant,
+    connect::{Controller, all_pages},
+    failure::Failure,
+    host::csv,
+    output::{Format, clock, table},
+    terminal::warn,
+};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum TenantCommand {
+    /// Creates a tenant
+    #[command(after_help = "Example:\n  sitectl tenant create globex --quota gpu-8=4 --block 10.64.0.0/20")]
+    Create {
+        /// Its name
+        name: String,
+        #[command(flatten)]
+        grants: Grants,
+    },
+    /// Changes a tenant's quota or blocks; it keeps the hosts and VPCs that it has
+    Update {
+        /// Its name
+        name: String,
+        #[command(flatten)]
+        grants: Grants,
+        /// Removes its quota, before any --quota is set
+        #[arg(long)]
+        clear_quota: bool,
+        /// Takes a block from it; may be repeated
+        #[arg(long = "remove-block", value_name = "CIDR")]
+        remove_blocks: Vec<String>,
+    },
+    /// Lists the tenants with their hosts, GPUs, quotas and blocks
+    List,
+    /// Lists for how long tenants have had each host; also as CSV
+    Usage {
+        /// A date in UTC, e.g. 2026-11-01, or a time in RFC 3339; the site's beginning by default
+        #[arg(long)]
+        from: Option<String>,
+        /// The end, which is not included; now by default
+        #[arg(long)]
+        to: Option<String>,
+        #[command(flatten)]
+        of: OfTenant,
+    },
+    /// Deletes a tenant that has nothing left but images and keys, with those
+    Delete {
+        /// Its name
+        name: String,
+    },
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Grants {
+    /// How many hosts of a type it may have; may be repeated. With any quota, other types are refused
+    #[arg(long, value_name = "TYPE=COUNT", value_parser = quota)]
+    quota: Vec<(String, u32)>,
+    /// A prefix from which its VPCs get theirs; may be repeated
+    #[arg(long = "block", value_name = "CIDR")]
+    blocks: Vec<String>,
+}
+
+fn quota(text: &str) -> Result<(String, u32), &'static str> {
+    let parsed =
+        text.rsplit_once('=').and_then(|(name, count)| Some((name.trim().to_owned(), count.trim().parse().ok()?)));
+    parsed.ok_or("expected TYPE=COUNT, e.g. gpu-8=4")
+}
+
+pub(crate) async fn run(command: TenantCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
+    let (failure, site) = (controller.failure(), &mut controller.site);
+    let changed = match command {
+        TenantCommand::Create { name, grants: Grants { quota, blocks } } => {
+            site.create_tenant(CreateTenantRequest { name, quota: HashMap::from_iter(quota), blocks }).await
+        }
+        TenantCommand::Update { name, grants: Grants { quota, blocks }, clear_quota, remove_blocks } => {
+            let (quota, version) = (HashMap::from_iter(quota), String::new());
+            let request =
+                UpdateTenantRequest { tenant: name, version, quota, clear_quota, add_blocks: blocks, remove_blocks };
+            site.update_tenant(request).await
+        }
+        TenantCommand::List => {
+            let answer = site.list_tenants(ListTenantsRequest::default()).await.map_err(failure)?.into_inner();
+            return format.answer(&answer, |answer| list(&answer.tenants));
+        }
+        TenantCommand::Usage { from, to, of } => {
+            let [from, to] = [from, to].map(Option::unwrap_or_default);
+            let period = ListUsageRequest { from, to, tenant: of.tenant, ..Default::default() };
+            let pages = all_pages(async |page_token| {
+                let page = site.list_usage(ListUsageRequest { page_token, ..period.clone() }).await?.into_inner();
+                Ok((page.records, page.next_page_token))
+            });
+            return usage(&pages.await.map_err(failure)?, format);
+        }
+        TenantCommand::Delete { name } => {
+            site.delete_tenant(TenantRef { tenant: name.clone() }).await.map_err(failure)?;
+            return format.answer(&serde_json::json!({}), |_| format!("{name} is deleted"));
+        }
+    };
+    let tenant = changed.map_err(&failure)?.into_inner();
+    let types = site.list_instance_types(TenantRef::default()).await.map_err(failure)?.into_inner().types;
+    for name in tenant.quota.keys().filter(|name| types.iter().all(|one| one.name != **name)) {
+        warn(&format!("no host has the type `{name}`; see `sitectl server types`"));
+    }
+    format.answer(&tenant, |tenant| list(std::slice::from_ref(tenant)))
+}
+
+fn list(tenants: &[Tenant]) -> String {
+    let counts = |all: &HashMap<String, u32>, none: &str| {
+        let counts = Vec::from_iter(BTreeMap::from_iter(all).iter().map(|(name, count)| format!("{name}={count}")));
+        if counts.is_empty() { none.to_owned() } else { counts.join(" ") }
+    };
+    let row = |one: &Tenant| {
+        [
+            one.name.clone(),
+            counts(&one.hosts, "0"),
+            one.gpus.to_string(),
+            counts(&one.quota, "unlimited"),
+            one.blocks.join(" "),
+        ]
+    };
+    table(["TENANT", "HOSTS", "GPUS", "QUOTA", "BLOCKS"], tenants.iter().map(row).collect(), "no tenants")
+}
+
+fn usage(records: &[UsageRecord], format: Format) -> Result<String, Failure> {
+    let row = |one: &UsageRecord, time: fn(&str) -> String, length: String| {
+        let [from, to] =
+            [&one.created_at, &one.released_at].map(|at| if at.is_empty() { String::new() } else { time(at) });
+        [
+            one.tenant.clone(),
+            one.name.clone(),
+            one.r#type.clone(),
+            one.gpus.to_string(),
+            from,
+            to,
+            length,
+            one.instance_id.clone(),
+        ]
+    };
+    if format == Format::Csv {
+        let header = ["tenant", "name", "type", "gpus", "created_at", "released_at", "seconds", "instance_id"];
+        let rows = records.iter().map(|one| row(one, str::to_owned, one.seconds.to_string()));
+        return csv(std::iter::once(header.map(str::to_owned)).chain(rows).map(Vec::from));
+    }
+    let hours =
+        |one: &UsageRecord| format!("{:.2}", std::time::Duration::from_secs(one.seconds).as_secs_f64() / 3_600.0);
+    let (headers, rows) = (["TENANT", "NAME", "TYPE", "GPUS", "CREATED", "RELEASED", "HOURS", "ID"], records.iter());
+    format.answer(&records, |_| table(headers, rows.map(|one| row(one, clock, hours(one))).collect(), "no usage"))
+}
