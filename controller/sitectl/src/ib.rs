@@ -39,6 +39,9 @@ pub(crate) enum IbCommand {
     Delete {
         /// Id or name
         partition: String,
+        /// Its tenant, if several have that name
+        #[arg(long)]
+        tenant: Option<String>,
     },
 }
 
@@ -54,8 +57,8 @@ pub(crate) async fn run(command: IbCommand, mut controller: Controller, format: 
             let pkey = created.status.clone().and_then(|status| status.pkey).unwrap_or_default();
             format.answer(&created, |_| format!("partition {name} has the key {pkey}"))
         }
-        IbCommand::Delete { partition } => {
-            let id = Some(find(&mut controller, &partition, None).await?);
+        IbCommand::Delete { partition, tenant } => {
+            let id = Some(find(&mut controller, &partition, tenant.as_deref()).await?);
             controller.forge.delete_ib_partition(IbPartitionDeletionRequest { id }).await.map_err(failure)?;
             format.answer(&serde_json::json!({}), |_| {
                 format!("{partition} is deleted; its key is free once no port has it")

@@ -341,7 +341,7 @@ impl Create {
             ..Default::default()
         };
         let failure = controller.failure();
-        Ok(controller.forge.allocate_instance(request).await.map(heeded).map_err(failure)?)
+        controller.forge.allocate_instance(request).await.map(heeded).map_err(failure)
     }
 }
 

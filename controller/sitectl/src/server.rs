@@ -175,7 +175,7 @@ impl Create {
         let user_data = self.user_data.as_deref().map(read_user_data).transpose().map_err(Failure::Usage)?;
         Ok(CreateServersRequest {
             name: self.name,
-            count: self.count,
+            count: Some(self.count),
             r#type: self.instance_type.unwrap_or_default(),
             same: self.same.unwrap_or_default(),
             vpc: self.vpc.unwrap_or_default(),

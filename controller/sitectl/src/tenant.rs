@@ -8,7 +8,7 @@ use proto::tenants::{
 
 use crate::{
     arguments::OfTenant,
-    connect::{Controller, all_pages},
+    connect::{Controller, all_pages, heeded},
     failure::Failure,
     host::csv,
     output::{Format, clock, table},
@@ -18,7 +18,7 @@ use crate::{
 #[derive(clap::Subcommand)]
 pub(crate) enum TenantCommand {
     /// Creates a tenant
-    #[command(after_help = "Example:\n  sitectl tenant create globex --quota gpu-8=4 --block 10.64.0.0/20")]
+    #[command(after_help = "Example:\n  sitectl tenant create globex --quota gpu-8=4 --block 10.22.0.0/20")]
     Create {
         /// Its name
         name: String,
@@ -104,10 +104,10 @@ pub(crate) async fn run(command: TenantCommand, mut controller: Controller, form
             return format.answer(&serde_json::json!({}), |_| format!("{name} is deleted"));
         }
     };
-    let tenant = changed.map_err(&failure)?.into_inner();
+    let tenant = changed.map(heeded).map_err(&failure)?;
     let types = site.list_instance_types(TenantRef::default()).await.map_err(failure)?.into_inner().types;
     for name in tenant.quota.keys().filter(|name| types.iter().all(|one| one.name != **name)) {
-        warn(&format!("no host has the type `{name}`; see `sitectl server types`"));
+        warn(&format!("the quota is set, but no host has the type `{name}`; see `sitectl server types`"));
     }
     format.answer(&tenant, |tenant| list(std::slice::from_ref(tenant)))
 }

@@ -29,8 +29,8 @@ impl Operations {
     ) -> Result<tenants::Tenant, OpError> {
         caller.require(Permission::Operate)?;
         check_name("name", &request.name)?;
-        if request.name.trim() != request.name {
-            return Err(invalid("name", "begins or ends with a space"));
+        if request.name.trim() != request.name || request.name.contains('@') {
+            return Err(invalid("name", "must have no `@`, and no space at an end"));
         }
         let (site, mut tenant) = (self.store.cached().await?, Tenant::new(request.name, Timestamp::now()));
         let mut tx = self.begin(caller).await?;
@@ -123,6 +123,15 @@ impl Operations {
         is_new.then(|| format!("`{}` is a new tenant, without a quota", name.escape_default()))
     }
 
+    /// The warning for blocks in which the site's usual kind of VPC would be refused.
+    #[must_use]
+    pub fn block_warning(&self, blocks: &[String]) -> Option<String> {
+        let (site, mut blocks) =
+            (self.active_network().ok()?, blocks.iter().filter_map(|text| parse_block("", text).ok()));
+        let block = blocks.find(|block| site.exposes(site.virtualization, *block))?;
+        Some(format!("VPCs in {block} are refused until `network.site_fabric_prefixes` in the site file contains it"))
+    }
+
     /// The tenant that something new is for. An unknown one is created, unless the site forbids that.
     pub(super) async fn admit_tenant(&self, tx: &mut Tx, caller: &Caller, name: &str) -> Result<Tenant, OpError> {
         if let Some(known) = tx.tenant(name).await? {
@@ -198,6 +207,12 @@ pub(super) async fn stored_tenant(tx: &mut Tx, name: &str) -> Result<Tenant, OpE
     required_text("tenant", name)?;
     let Some(tenant) = tx.tenant(name).await? else { return Err(missing(name)) };
     Ok(tenant)
+}
+
+/// Refuses a name in a request that is no tenant's. For a caller that is bound to a tenant, others have nothing anyway.
+pub(super) fn check_known(site: &SiteCache, caller: &Caller, name: &str) -> Result<(), OpError> {
+    let is_unknown = !name.is_empty() && caller.tenant().is_none() && site.tenants.get(name).is_empty();
+    if is_unknown { Err(missing(name).because("unknown_tenant")) } else { Ok(()) }
 }
 
 fn missing(name: &str) -> OpError {

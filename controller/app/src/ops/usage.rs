@@ -11,6 +11,7 @@ use super::{
     error::{OpError, invalid},
     fields::short_text,
     paging::{Page, PageSize},
+    tenants::check_known,
 };
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
@@ -48,6 +49,10 @@ impl Operations {
         );
         let mut all = self.store.read_for_list().await?.ended_usage(&tenant, (from, to), after, page.rows()).await?;
         all.extend(present);
+        // A deleted tenant keeps its usage.
+        if all.is_empty() {
+            check_known(&site, caller, &tenant)?;
+        }
         all.sort_by_key(|one| (one.created_at, one.id));
         all.dedup_by_key(|one| (one.created_at, one.id));
         let next_page_token = page.end(&mut all, |last| (last.created_at, last.id));

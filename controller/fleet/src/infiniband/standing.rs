@@ -148,7 +148,7 @@ impl<'a> Standing<'a> {
             Link::Absent if self.is_cabled(port) && !port.is_down_for_host => PortState::Unseen,
             Link::Absent | Link::Down if self.is_cabled(port) => PortState::Down,
             _ if self.is_surplus(port) => PortState::Leaving,
-            _ if self.is_pending(port) => PortState::Joining,
+            _ if self.is_pending(port) && !self.is_cut_off => PortState::Joining,
             _ if port.wanted.is_some() => PortState::Member,
             _ if self.is_cabled(port) => PortState::Free,
             _ => PortState::Unused,

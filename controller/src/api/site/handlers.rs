@@ -365,7 +365,7 @@ impl Site for SiteService {
 
     async fn create_tenant(&self, request: Request<tenants::CreateTenantRequest>) -> SiteResult<tenants::Tenant> {
         let (caller, request) = self.split(request);
-        reasoned(self.ops.create_tenant(&caller, request).await)
+        warned(self.ops.block_warning(&request.blocks), reasoned(self.ops.create_tenant(&caller, request).await))
     }
 
     async fn list_tenants(&self, request: Request<tenants::ListTenantsRequest>) -> SiteResult<tenants::Tenants> {
@@ -380,7 +380,7 @@ impl Site for SiteService {
 
     async fn update_tenant(&self, request: Request<tenants::UpdateTenantRequest>) -> SiteResult<tenants::Tenant> {
         let (caller, request) = self.split(request);
-        reasoned(self.ops.update_tenant(&caller, request).await)
+        warned(self.ops.block_warning(&request.add_blocks), reasoned(self.ops.update_tenant(&caller, request).await))
     }
 
     async fn delete_tenant(&self, request: Request<tenants::TenantRef>) -> SiteResult<()> {

@@ -68,6 +68,8 @@ async fn a_block_is_one_tenants_and_gives_its_vpcs_their_prefixes() {
         assert_eq!(got, status, "{line} {body}: {answer}");
     }
     assert_eq!(operator.get("tenants/acme").await["blocks"], json!(["10.64.0.0/22"]));
+    let exposed = operator.send("PATCH tenants/acme", json!({ "add_blocks": ["172.16.0.0/20"] }), &[]).await;
+    assert!(exposed.headers()["x-warning"].to_str().unwrap().starts_with("VPCs in 172.16.0.0/20 are refused"));
     assert_eq!(each(&globex.get("vpcs").await["vpcs"], "name"), "blue green red");
     site.daemon.stop().await;
 }

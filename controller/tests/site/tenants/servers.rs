@@ -16,7 +16,7 @@ fn wish(name: &str, count: u32) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn servers_get_the_smallest_rack_that_fits_all_or_none() {
-    let Market { site, acme, globex, .. } = Market::start().await;
+    let Market { site, acme, globex, operator } = Market::start().await;
     let types = acme.get("instance-types").await["types"].clone();
     assert_eq!((each(&types, "name"), each(&types, "largest_in_rack")), ("cpu gpu-8".into(), "1 4".into()));
     assert_eq!(acme.refusal("POST servers", wish("big", 5)).await, "409 no_capacity count");
@@ -27,6 +27,12 @@ async fn servers_get_the_smallest_rack_that_fits_all_or_none() {
         placed.push(format!("{} in {}", each(servers, "name"), each(servers, "rack")));
     }
     assert_eq!(placed, ["train-1 train-2 in r2 r2", "train in r3", "big-1 big-2 big-3 big-4 in r1 r1 r1 r1"]);
+    // It is one server of globex, and two of acme.
+    assert_eq!(operator.refusal("DELETE servers/train", Value::Null).await, "400 invalid server");
+    assert_eq!(acme.refusal("GET servers?name=trian&wait_for=ready", Value::Null).await, "404 not_found wait_for");
+    for path in ["servers", "usage"] {
+        assert_eq!(operator.refusal(&format!("GET {path}?tenant=acm"), Value::Null).await, "404 unknown_tenant");
+    }
     let instance = acme.get("instances?name=train-2").await;
     assert_eq!(instance["instances"][0]["config"]["tenant"]["hostname"], "train-2");
     site.daemon.stop().await;
@@ -58,7 +64,8 @@ async fn a_wrong_request_is_refused_with_its_field_and_allocates_nothing() {
         ("count", json!(257), "400 invalid count"),
         ("type", json!("gpu8"), "400 unknown_name type"),
         ("type", json!(""), "400 unknown_name type"),
-        ("same", json!("pod"), "409 no_capacity count"),
+        ("count", json!(0), "400 invalid count"),
+        ("same", json!("pod"), "400 unknown_name same"),
         ("vpc", json!("blue@globex"), "400 unknown_name vpc"),
         ("security_group", json!("ssh"), "400 unknown_name security_group"),
         ("partition", json!("fast"), "400 unknown_name partition"),
@@ -102,6 +109,7 @@ async fn names_stand_for_the_tenants_own_and_a_patch_changes_only_what_it_names(
     let before = acme.get("servers/db").await;
     let after = acme.must("PATCH servers/db", json!({ "labels": { "job": "7" }, "version": before["version"] })).await;
     assert_eq!([&after["security_group"], &after["image"], &after["vpc"]], ["ssh", "debian", "blue"]);
+    assert_eq!(after["addresses"], json!(["10.64.0.2"]));
     assert_eq!(after["labels"], json!({ "job": "7" }));
     let stale = json!({ "security_group": "", "version": before["version"] });
     assert_eq!(acme.refusal("PATCH servers/db", stale).await, "409 stale_version version");

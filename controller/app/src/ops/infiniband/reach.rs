@@ -46,6 +46,13 @@ impl Operations {
             (_, _, Some((host, _))) => (false, "quarantine", format!("{} is cut off", host.host.name)),
             (None, None, None) => (false, "partitions", "they share no partition".to_owned()),
         };
+        let is_changing = |one: &Standing<'_>| {
+            one.stored.ports.iter().any(|port| one.is_surplus(port) || (one.is_pending(port) && !one.is_cut_off))
+        };
+        let reason = match hosts.iter().zip([from, to]).find(|(_, standing)| is_changing(standing)) {
+            Some((host, _)) => format!("{reason}, but the fabric has not confirmed that for {}", host.host.name),
+            None => reason,
+        };
         Ok(site::Reach {
             permitted,
             layer: layer.to_owned(),

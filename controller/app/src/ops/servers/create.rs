@@ -21,7 +21,7 @@ use crate::ops::{
     context::Operations,
     error::OpError,
     fields::{required_text, short_text},
-    tenants::check_quota,
+    tenants::{check_known, check_quota},
 };
 
 /// Hosts that look free and may refuse a request before it fails: each try takes the writer.
@@ -40,6 +40,7 @@ impl Operations {
         short_text("same", &request.same)?;
         let placing = self.placing.lock().await;
         let site = self.store.cached().await?;
+        check_known(&site, caller, &tenant)?;
         let ids = match earlier(&site, &tenant, &names, request)? {
             Some(ids) => ids,
             None => Box::pin(self.allocate_servers(&site, caller, &tenant, &names, request)).await?,

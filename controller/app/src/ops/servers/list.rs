@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use fleet::{HostRecord, Instance, InstanceId, SiteCache};
+use fleet::{HostRecord, Instance, InstanceId, InstanceInterface, SiteCache};
 use proto::{
     MachineId,
     forge::TenantState,
@@ -18,6 +18,7 @@ use crate::ops::{
     error::{OpError, invalid},
     named_items::unknown,
     paging::{Page, PageSize},
+    tenants::check_known,
 };
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
@@ -42,10 +43,14 @@ impl Operations {
             seconds @ ..=MAX_WAIT_SECONDS => seconds,
             _ => return Err(invalid("wait_seconds", format_args!("is more than {MAX_WAIT_SECONDS}"))),
         };
+        check_known(&*self.store.cached().await?, caller, &request.tenant)?;
         let end = Instant::now() + Duration::from_secs(seconds.into());
         loop {
             let began = Instant::now();
             let page = self.server_page(caller, request).await?;
+            if page.servers.is_empty() && !["", "terminated"].contains(&request.wait_for.as_str()) {
+                return Err(OpError::NotFound("wait_for: no server matches the request".to_owned()));
+            }
             let has_failed = request.wait_for != "terminated" && page.servers.iter().any(|one| one.state == "failed");
             let is_reached = page.servers.iter().all(|one| one.state == request.wait_for);
             if request.wait_for.is_empty() || is_reached || has_failed || Instant::now() >= end {
@@ -105,11 +110,11 @@ impl Operations {
             details: state.state_details,
             r#type: type_of(instance).to_owned(),
             rack: record.host.rack.clone().unwrap_or_default(),
-            addresses: status
-                .network
-                .into_iter()
-                .flat_map(|all| all.interfaces)
-                .flat_map(|one| one.addresses)
+            addresses: instance
+                .interfaces
+                .iter()
+                .flat_map(InstanceInterface::addresses)
+                .map(|one| one.to_string())
                 .collect(),
             vpc: caller.shown(&vpc.unwrap_or_default()).to_owned(),
             security_group: caller.shown(instance.own_group().unwrap_or_default()).to_owned(),
@@ -139,6 +144,14 @@ pub(super) fn find(site: &SiteCache, caller: &Caller, tenant: &str, id_or_name: 
     let is_meant =
         |one: &&Instance| id.map_or(!id_or_name.is_empty() && one.metadata.name == id_or_name, |id| id == one.id);
     let mut fitting = Vec::from_iter(hosts.iter().filter_map(|record| record.instance.as_ref()).filter(is_meant));
+    // A list takes the name with which several were created too, so it must not stand for another tenant's server here.
+    let is_ordered = |one: &&Instance| id.is_none() && label(one, ORDER) == Some(id_or_name) && !is_meant(one);
+    let ordered = Vec::from_iter(hosts.iter().filter_map(|record| record.instance.as_ref()).filter(is_ordered));
+    if let Some(one) = ordered.iter().find(|one| fitting.iter().all(|named| named.tenant != one.tenant)) {
+        let why =
+            format!("{} has several servers `{id_or_name}`: name one, such as `{}`", one.tenant, one.metadata.name);
+        return Err(invalid("server", why));
+    }
     let is_of_one_tenant = fitting.iter().all(|one| fitting.first().is_some_and(|first| first.tenant == one.tenant));
     if is_of_one_tenant && fitting.iter().any(|one| one.deletion_requested_at.is_none()) {
         fitting.retain(|one| one.deletion_requested_at.is_none());

@@ -11,7 +11,7 @@ use proto::{MachineId, forge};
 use crate::ops::{
     capacity::{host_type, is_vacant},
     context::Operations,
-    error::OpError,
+    error::{OpError, invalid},
     infiniband::has_ports_for,
 };
 
@@ -30,6 +30,7 @@ impl Operations {
     /// Free hosts by name, from the group with the fewest vacant ones that has enough. That keeps large groups whole.
     pub(super) async fn place(&self, site: &SiteCache, demand: &Demand<'_>) -> Result<Vec<MachineId>, OpError> {
         let mut groups = BTreeMap::<String, Vec<Arc<HostRecord>>>::new();
+        let mut is_key_known = demand.same.is_empty();
         for record in site.after("") {
             tokio::task::consume_budget().await;
             let fits = is_vacant(&record)
@@ -40,9 +41,14 @@ impl Operations {
                 "rack" => record.host.rack.as_deref(),
                 key => record.host.all_labels().get(key).copied(),
             };
+            is_key_known |= group.is_some();
             if let Some(group) = group.filter(|_| fits).map(str::to_owned) {
                 groups.entry(group).or_default().push(record);
             }
+        }
+        if !is_key_known {
+            let why = format_args!("no host has a `{}`", demand.same.escape_default());
+            return Err(invalid("same", why).because("unknown_name"));
         }
         let mut groups = Vec::from_iter(groups.into_values().filter(|group| group.len() >= demand.count));
         groups.sort_by_key(Vec::len);

@@ -34,10 +34,10 @@ pub(super) fn names(request: &CreateServersRequest) -> Result<Vec<String>, OpErr
         let rule = format!("must have 1 to {MAX_NAME_BYTES} lower-case letters, digits or `-`, with no `-` at an end");
         return Err(invalid("name", rule));
     }
-    match request.count as usize {
-        0 | 1 => Ok(vec![name.clone()]),
-        count @ ..=MAX_BATCH_SIZE => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
-        _ => Err(invalid("count", format_args!("is more than {MAX_BATCH_SIZE}"))),
+    match request.count.unwrap_or(1) as usize {
+        1 => Ok(vec![name.clone()]),
+        count @ 2..=MAX_BATCH_SIZE => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
+        _ => Err(invalid("count", format_args!("must be 1 to {MAX_BATCH_SIZE}"))),
     }
 }
 
@@ -58,8 +58,18 @@ pub(super) fn digest(request: &CreateServersRequest) -> String {
         tenant: _,
     } = request;
     let (labels, keys) = (BTreeMap::from_iter(labels), BTreeSet::from_iter(ssh_keys));
-    let all =
-        serde_json::json!([name, count.max(&1), r#type, same, vpc, security_group, partition, image, keys, labels]);
+    let all = serde_json::json!([
+        name,
+        count.unwrap_or(1),
+        r#type,
+        same,
+        vpc,
+        security_group,
+        partition,
+        image,
+        keys,
+        labels
+    ]);
     HEXLOWER.encode(&Sha256::digest(all.to_string())[..16])
 }
 
