@@ -82,9 +82,13 @@ pub(super) async fn measure() -> Result<()> {
         began.elapsed().as_secs_f64()
     );
     // Hosts that are being set up would share the processors.
-    site.until("the hosts to settle", |site| {
-        Ok(site.dev.must("instance list")?.matches(" ready").count() >= HOSTS - 1)
-    })?;
+    let settled = async || {
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        let busy = site.dev.must("instance list")?.matches(" provisioning").count();
+        anyhow::ensure!(busy <= HOSTS / 20, "{busy} instances are provisioning");
+        Ok(Some(()))
+    };
+    testbed::until("the hosts to settle", 400.0, settled).await?;
     let mut times = Vec::new();
     for instance in all.iter().take(MOVES) {
         change(&site, instance, &partitions[1]).await?;
