@@ -34,7 +34,7 @@ pub(super) trait Manager {
 
     async fn survey(&mut self) -> Result<Survey, FabricFault>;
 
-    /// A reading of each of these ports of the last survey, without a version.
+    /// Readings of these ports of the last survey, without a version. Slow ones leave the rest for a later pass.
     async fn read(&mut self, ports: &[Guid]) -> Result<Vec<PortReading>, FabricFault>;
 }
 

@@ -5,7 +5,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     sync::Arc,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use anyhow::Context as _;
@@ -34,6 +34,8 @@ const COMMAND_LIMIT: Duration = Duration::from_secs(10);
 const DISCOVERY_LIMIT: Duration = Duration::from_secs(60);
 /// Ports that are read at a time.
 const READERS: usize = 4;
+/// No further port is begun after this long. Without a subnet manager each takes seconds, which would hold the pass up.
+const READING_LIMIT: Duration = Duration::from_secs(3);
 
 pub(super) struct OpenSm {
     settings: OpenSmSettings,
@@ -207,10 +209,13 @@ impl Manager for OpenSm {
     }
 
     async fn read(&mut self, ports: &[Guid]) -> Result<Vec<PortReading>, FabricFault> {
-        let (mut readers, mut readings) = (JoinSet::new(), Vec::new());
+        let (mut readers, mut readings, began) = (JoinSet::new(), Vec::new(), Instant::now());
         for cable in ports.iter().filter_map(|guid| self.cables.get(guid).copied()) {
             if readers.len() == READERS {
                 readings.extend(readers.join_next().await.and_then(Result::ok));
+            }
+            if began.elapsed() > READING_LIMIT {
+                break;
             }
             let diags = Arc::clone(&self.diags);
             let unread = move |why: String| PortReading {

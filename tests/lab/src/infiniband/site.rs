@@ -50,9 +50,7 @@ impl Site {
         let agent = Process::new("fabric-agent", command, files.0.join("agent.log"));
         let mut site = Self { dev, subnet, agent, channel, guids };
         let reload = ["sh", "-c", "test ! -e deaf && pkill -HUP --exact opensm"];
-        // The agent would wait for up to a minute for a program that `ibsim` does not answer.
-        let (files, prefix) =
-            (&site.subnet.files, [&["timeout".to_owned(), "15".to_owned()], &site.subnet.prefix[..]].concat());
+        let (files, prefix) = (&site.subnet.files, &site.subnet.prefix);
         let opensm = json!({ "partitions_file": files.partitions(), "config_file": files.config(), "reload": reload, "diags_prefix": prefix });
         site.configure(settings, json!({ "opensm": opensm }))?;
         site.until("all ports to be read", |site| Ok(site.json("ib status")?["port_counts"]["unread"] == 0))?;
