@@ -17,7 +17,11 @@ pub(crate) fn clean(machine: &Machine) {
             machine.logged("remove BootNext", remove_boot_next(machine));
         }
         let current = listing.lines().find_map(|line| line.strip_prefix("BootCurrent:")).unwrap_or_default().trim();
-        for entry in entries(&listing, "Boot").filter(|entry| entry.number != current && entry.is_for_disk()) {
+        let own_server =
+            entries(&listing, "Boot").find(|entry| entry.number == current).and_then(|entry| entry.server());
+        let is_left =
+            |entry: &Entry| entry.is_for_disk() || entry.server().is_some_and(|server| Some(server) != own_server);
+        for entry in entries(&listing, "Boot").filter(|entry| entry.number != current && is_left(entry)) {
             remove(machine, &[], &entry);
         }
     }
@@ -59,7 +63,13 @@ struct Entry<'a> {
     path: &'a str,
 }
 
-impl Entry<'_> {
+impl<'a> Entry<'a> {
+    /// The URL or storage target that it boots from. An entry without one goes where the site's DHCP says.
+    fn server(&self) -> Option<&'a str> {
+        let (path, nodes) = (self.path, ["Uri(", "iSCSI(", "NVMEoF("]);
+        nodes.iter().find_map(|node| path.split_once(node)?.1.split(')').next()).filter(|server| !server.is_empty())
+    }
+
     /// Whether it names a partition of a disk that is wiped, or a file on any disk. The firmware's entries for whole
     /// drives name neither.
     fn is_for_disk(&self) -> bool {
@@ -94,7 +104,10 @@ mod tests {
         Boot0007* PXE\tPciRoot(0x0)/Pci(0x2,0x0)/MAC(02005e000002,1)\n\
         Boot000A  PXE\tMAC(1)\tPciRoot(0x0)/Pci(0x3,0x0)/Sata(0,65535,0)/HD(1,GPT,77aa,0x800,0x800)/\\a.efi\n\
         Boot000B* Rackgate instance\n\
-        Boot000C* any disk\tFile(\\EFI\\evil.efi)\n";
+        Boot000C* any disk\tFile(\\EFI\\evil.efi)\n\
+        Boot000D* UEFI HTTPv4\tPciRoot(0x0)/Pci(0x1,0x0)/MAC(02005e000001,1)/IPv4(0.0.0.0)/Uri(http://192.0.2.9/a.efi)\n\
+        Boot000E* SAN\tPciRoot(0x0)/Pci(0x1,0x0)/MAC(02005e000001,1)/IPv4(192.0.2.9)/iSCSI(iqn.2026-01.example:a,1)\n\
+        Boot000F* UEFI HTTPv4\tPciRoot(0x0)/Pci(0x2,0x0)/MAC(02005e000002,1)/IPv4(0.0.0.0)/Uri()\n";
 
     #[test]
     fn what_a_tenant_has_left_goes_and_the_firmwares_entries_stay() {
@@ -110,7 +123,10 @@ mod tests {
         });
         clean(&machine);
         let removed = host.ran("--delete-bootnum").join(",").replace("efibootmgr ", "").replace("--bootnum ", "");
-        assert_eq!(removed.replace(" --delete-bootnum", ""), "0003,000A,000B,000C,--driver 0000,--sysprep 0001");
+        assert_eq!(
+            removed.replace(" --delete-bootnum", ""),
+            "0003,000A,000B,000C,000D,000E,--driver 0000,--sysprep 0001"
+        );
         assert!(!host.path(BOOT_NEXT).exists());
         assert_eq!(host.ran("hwclock"), ["hwclock -w -u"]);
         let log = machine.unsent_log.oldest(usize::MAX).0.join("\n");

@@ -22,6 +22,8 @@ pub(crate) struct Identity {
     pub(crate) unallocated_bytes: u64,
     /// SANICAP.
     sanitize: u8,
+    /// ONCS.
+    optional_commands: u8,
     /// FNA.
     format: u8,
     /// NWPC.
@@ -45,6 +47,7 @@ impl Identity {
             total_bytes: u64::from_le_bytes(*data.get(280..)?.first_chunk()?),
             unallocated_bytes: u64::from_le_bytes(*data.get(296..)?.first_chunk()?),
             sanitize: *data.get(328)?,
+            optional_commands: *data.get(520)?,
             format: *data.get(524)?,
             write_protection: *data.get(531)?,
         })
@@ -61,6 +64,10 @@ impl Identity {
     /// QEMU says so, but only lists and attaches them, and reports no capacity.
     pub(crate) fn manages_namespaces(self) -> bool {
         self.commands & 0b1000 != 0
+    }
+
+    pub(crate) fn has_reservations(self) -> bool {
+        self.optional_commands & 0b10_0000 != 0
     }
 
     pub(crate) fn can_protect_from_writes(self) -> bool {

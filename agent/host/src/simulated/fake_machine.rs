@@ -122,6 +122,7 @@ impl System for FakeMachine {
                 // TNVMCAP, and SANICAP with cryptographic erase.
                 return Ok(prints([&[0; 280][..], &DRIVE_BYTES.to_le_bytes(), &[0; 40], &[1], &[0; 3767]].concat()));
             }
+            ("nvme", ["security-recv", ..]) => return Ok(fails(1, "Invalid Command Opcode")),
             ("nvme", ["list-ns", ..]) => return Ok(prints(r#"{"nsid_list": [{"nsid": 1}]}"#)),
             // One LBA format, of 2^9 bytes.
             ("nvme", ["id-ns", ..]) => return Ok(prints([&[0; 130][..], &[9, 0]].concat())),

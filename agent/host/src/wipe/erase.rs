@@ -6,7 +6,7 @@ use super::{
     ata,
     job::{Job, Stalled},
     method::{Method, names},
-    nvme, nvme_format,
+    nvme, nvme_format, opal,
     scsi::{self, NotOffered},
 };
 use crate::{
@@ -21,7 +21,11 @@ const MAX_FAILURE_BYTES: usize = 150;
 /// Leaves the result in the job's record.
 pub(super) fn wipe(job: &Job) {
     job.record.describe(job.disk.describe(&job.machine));
-    match try_methods(job) {
+    let wiped = opal::check(job).and_then(|locking| match locking {
+        Some(locking) => try_methods(job).context(locking),
+        None => try_methods(job),
+    });
+    match wiped {
         Ok(verified_samples) => job.record.succeed(verified_samples),
         Err(error) => job.fail(&format!("{error:#}")),
     }

@@ -10,6 +10,7 @@ mod method;
 mod namespaces;
 mod nvme;
 mod nvme_format;
+mod opal;
 mod order;
 mod record;
 mod scsi;

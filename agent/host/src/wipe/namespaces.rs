@@ -28,6 +28,9 @@ pub(super) fn restore(job: &Job, identity: Identity) -> Result<Option<String>> {
         ids = Ids::read(job, identity)?;
         job.rescan()?;
     }
+    for volume in job.volumes().iter().filter(|_| identity.has_reservations()) {
+        job.tolerate(format_args!("clear the reservations of {}", volume.name), clear_reservations(job, &volume.name))?;
+    }
     if identity.can_protect_from_writes() {
         ids.attached.iter().try_for_each(|id| unprotect(job, *id))?;
     }
@@ -104,6 +107,17 @@ fn read(job: &Job, id: u32) -> Result<Namespace> {
 
 fn attach(job: &Job, identity: Identity, id: u32) -> Result<()> {
     command(job, "attach-ns", id, &[&format!("--controllers={}", identity.controller_id)]).map(drop)
+}
+
+/// A reservation can outlast a power cycle, and makes the drive refuse writes and erases. Only a registrant may clear it.
+fn clear_reservations(job: &Job, volume: &str) -> Result<()> {
+    let device = job.machine.device(volume);
+    let run = |name: &str, options: &[&str]| job.run("nvme", &[&[name, &device][..], options].concat());
+    // Registering fails if this host has a key already, which can be replaced without knowing it.
+    if run("resv-register", &["--rrega=0", "--nrkey=1"]).is_err() {
+        run("resv-register", &["--rrega=2", "--iekey", "--nrkey=1"])?;
+    }
+    run("resv-release", &["--rrela=1", "--crkey=1"]).map(drop)
 }
 
 /// One protected namespace makes the drive refuse a sanitize.

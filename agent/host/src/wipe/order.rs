@@ -13,12 +13,14 @@ pub(super) struct Order {
     accepted: Vec<String>,
     /// A disk fails after so long without progress.
     pub(super) stall_secs: u64,
+    /// A drive whose TCG locking is turned on fails.
+    pub(super) refuses_locking: bool,
 }
 
 impl From<WipeOrder> for Order {
-    fn from(WipeOrder { accepted_methods, stall_secs }: WipeOrder) -> Self {
+    fn from(WipeOrder { accepted_methods, stall_secs, refuses_locking }: WipeOrder) -> Self {
         let stall_secs = if stall_secs == 0 { DEFAULT_STALL_SECS } else { stall_secs.into() };
-        Self { accepted: accepted_methods, stall_secs }
+        Self { accepted: accepted_methods, stall_secs, refuses_locking }
     }
 }
 
@@ -50,7 +52,7 @@ mod tests {
     #[test]
     fn an_entry_names_a_method_or_its_family() {
         let accepts = |entry: &str, method| {
-            Order::from(WipeOrder { accepted_methods: vec![entry.to_owned()], stall_secs: 0 }).accepts(method)
+            Order::from(WipeOrder { accepted_methods: vec![entry.to_owned()], ..Default::default() }).accepts(method)
         };
         for (entry, is_accepted) in
             [("nvme", true), ("nvme-sanitize", true), ("nvme-sanitize-overwrite", true), ("nvme-san", false)]

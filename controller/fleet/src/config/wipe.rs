@@ -31,11 +31,13 @@ pub struct WipeSettings {
     /// How long the wipe of a disk may make no progress before it fails, in seconds.
     #[serde(deserialize_with = "types::Seconds::number")]
     pub stall_secs: f64,
+    /// Fails a drive whose TCG Opal locking is turned on, although it is unlocked now: it can lock under the next tenant.
+    pub refuse_locking: bool,
 }
 
 impl Default for WipeSettings {
     fn default() -> Self {
-        Self { accepted_methods: None, stall_secs: 1_800.0 }
+        Self { accepted_methods: None, stall_secs: 1_800.0, refuse_locking: false }
     }
 }
 
@@ -57,6 +59,7 @@ impl WipeSettings {
         WipeOrder {
             accepted_methods: self.accepted_methods.clone().unwrap_or_default(),
             stall_secs: stall.as_secs().try_into().unwrap_or(u32::MAX),
+            refuses_locking: self.refuse_locking,
         }
     }
 

@@ -43,6 +43,7 @@ fn a_drive_is_erased_by_the_strongest_method_that_it_allows() {
             "-N" if hidden => prints(" max sectors   = 2049/4096, HPA is enabled"),
             "-N" if frozen => prints(" max sectors   = 0/1, HPA is enabled"),
             "-N" => prints(" max sectors   = 2049/2049, HPA is disabled"),
+            "--binary" => fails(9, "Invalid command operation code"),
             "--sanitize-status" => {
                 prints("State:    SD0 Sanitize Idle\n    Last Sanitize Operation Completed Without Error")
             }
@@ -66,6 +67,7 @@ fn hidden_sectors_are_given_back_and_overwritten() {
             "hdparm -I /dev/sda" => identify("Device Configuration Overlay feature set", false, true, false),
             "hdparm -N /dev/sda" => prints(format!(" max sectors   = 1024/{native}, HPA is enabled")),
             "hdparm --dco-identify /dev/sda" => prints("\tReal max sectors: 2049\n"),
+            _ if line.starts_with("sg_raw") => fails(9, "Invalid command operation code"),
             _ if line.contains(command) => {
                 drive.write("sys/block/sda/size", "2049");
                 prints("")

@@ -3,6 +3,7 @@
 mod ata;
 mod nvme;
 mod nvme_drive;
+mod opal;
 mod scsi;
 
 use std::{fs::File, os::unix::fs::FileExt, time::Duration};
@@ -17,7 +18,7 @@ use crate::{
 };
 
 fn accepting(methods: &[&str]) -> WipeOrder {
-    WipeOrder { accepted_methods: methods.iter().map(|method| (*method).to_owned()).collect(), stall_secs: 0 }
+    WipeOrder { accepted_methods: methods.iter().map(|method| (*method).to_owned()).collect(), ..Default::default() }
 }
 
 /// Wipes all disks, and checks what holds for each result.

@@ -161,6 +161,14 @@ fn write_protection_is_removed_or_named() {
 }
 
 #[test]
+fn a_reservation_is_cleared_whoever_holds_it() {
+    for is_of_this_host in [false, true] {
+        let (_, result) = wipe(Drive { reservation: Some(is_of_this_host), ..Drive::default() });
+        assert_eq!((outcome(&result), result.refused.len()), (CRYPTO, 0));
+    }
+}
+
+#[test]
 fn an_earlier_sanitize_is_awaited_and_its_failure_is_left() {
     // It takes longer than the limit on time without progress.
     let running = (0..2000).map(|progress| (2, progress));

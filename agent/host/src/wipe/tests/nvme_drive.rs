@@ -23,6 +23,15 @@ pub(super) struct Namespace {
 
 pub(super) const PLAIN: Namespace = Namespace { bytes: DISK_BYTES, format: 0, is_attached: true, is_protected: false };
 
+/// Level 0 Discovery with the features TPer and Locking, as the TCG Storage Core Specification lays it out.
+pub(super) fn discovery(locking: u8) -> Vec<u8> {
+    let mut data = vec![0; 2048];
+    data[3] = 76;
+    data[48..53].copy_from_slice(&[0, 1, 0x10, 12, 0x11]);
+    data[64..69].copy_from_slice(&[0, 2, 0x10, 12, locking]);
+    data
+}
+
 #[derive(Clone)]
 pub(super) struct Drive {
     pub(super) oacs: u8,
@@ -36,6 +45,10 @@ pub(super) struct Drive {
     pub(super) namespaces: BTreeMap<u32, Namespace>,
     /// Command lines that contain one of these fail.
     pub(super) refuses: Vec<&'static str>,
+    /// A host holds a reservation; whether that is this one, with another key than 1.
+    pub(super) reservation: Option<bool>,
+    /// The flags of TCG's Locking feature, if it has that.
+    pub(super) locking: Option<u8>,
     /// Its erases change nothing.
     pub(super) lies: bool,
     /// The next values of SSTAT and SPROG. The last one stays.
@@ -55,6 +68,8 @@ impl Default for Drive {
             formats: vec![(512, 0), (4096, 0)],
             namespaces: [(1, PLAIN)].into(),
             refuses: Vec::new(),
+            reservation: None,
+            locking: None,
             lies: false,
             sanitize_log: [(0, 0xffff)].into(),
             sanitize_course: vec![(2, 0), (2, 0x8000), (1, 0xffff)],
@@ -118,13 +133,15 @@ impl Drive {
             3 => ["format", "delete-ns", "create-ns"].contains(&words[1]),
             _ => false,
         };
-        if is_blocked || self.refuses.iter().any(|part| line.contains(part)) {
+        let is_reserved = self.reservation.is_some() && ["sanitize", "format", "delete-ns"].contains(&words[1]);
+        if is_blocked || is_reserved || self.refuses.iter().any(|part| line.contains(part)) {
             return fails(1, "NVMe status: Access Denied(0x4286)");
         }
         let mut data = vec![0_u8; 4096];
         match words[1] {
             "id-ctrl" => {
                 (data[78], data[256], data[328], data[524], data[531]) = (7, self.oacs, self.sanicap, self.fna, 1);
+                data[520] = u8::from(self.reservation.is_some()) << 5;
                 data[280..288].copy_from_slice(&self.tnvmcap.to_le_bytes());
                 data[296..304].copy_from_slice(&self.unallocated().to_le_bytes());
             }
@@ -174,6 +191,17 @@ impl Drive {
                 self.namespaces.get_mut(&id).unwrap().is_attached = true
             }
             "set-feature" => self.namespaces.get_mut(&id).unwrap().is_protected = false,
+            "resv-register" if self.reservation == Some(line.contains("--rrega=2 --iekey")) => {
+                self.reservation = Some(false)
+            }
+            "resv-release" if self.reservation == Some(false) && line.ends_with("--rrela=1 --crkey=1") => {
+                self.reservation = None
+            }
+            "resv-register" | "resv-release" => return fails(1, "NVMe status: Reservation Conflict(0x4083)"),
+            "security-recv" => match self.locking {
+                Some(flags) => data = [&b"NVME Security Receive Command Success\n"[..], &discovery(flags)].concat(),
+                None => return fails(1, "NVMe status: Invalid Command Opcode(0x4001)"),
+            },
             "ns-rescan" => self.show(host),
             _ => panic!("unexpected: {line}"),
         }
