@@ -1,5 +1,5 @@
 //! Compiles the .proto files with a compiler written in Rust, so that no protoc has to be installed.
-use std::{env, error::Error, fs, path::PathBuf};
+use std::{env, error::Error, fmt::Write as _, fs, path::PathBuf};
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=.");
@@ -12,6 +12,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
     // Unlike `file_descriptor_set`, this keeps the HTTP bindings, which are extensions.
     fs::write(out.join("descriptors.bin"), compiler.encode_file_descriptor_set())?;
+    fs::write(out.join("permissions.rs"), permissions(&compiler)?)?;
     tonic_prost_build::configure()
         .build_client(enabled("CLIENT"))
         .build_server(enabled("SERVER"))
@@ -64,4 +65,24 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("health.HealthProbeAlert.in_alert_since", "#[serde(skip)]")
         .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
+}
+
+/// A macro that gives the permission of each rpc, so that the controller needs no descriptors to admit a call.
+fn permissions(compiler: &protox::Compiler) -> Result<String, Box<dyn Error>> {
+    let pool = compiler.descriptor_pool();
+    let option = pool.get_extension_by_name("options.permission").ok_or("options.permission is not defined")?;
+    let mut arms = String::new();
+    for service in pool.services() {
+        for rpc in service.methods() {
+            let options = rpc.options();
+            let declared = options.get_extension(&option);
+            let name = declared.as_str().filter(|name| !name.is_empty());
+            let name = name.ok_or_else(|| format!("{} needs `option (options.permission)`", rpc.full_name()))?;
+            writeln!(arms, "\"/{}/{}\" => Some($permission::{name}),", service.full_name(), rpc.name())?;
+        }
+    }
+    Ok(format!(
+        "/// The variant of the enum `$permission` that the rpc at a path declares, if there is such an rpc.\n\
+         #[macro_export]\nmacro_rules! permission_of {{ ($path:expr, $permission:ident) => {{ match $path {{\n{arms}_ => None }} }} }}"
+    ))
 }

@@ -69,6 +69,9 @@ pub mod site {
     include!(concat!(env!("OUT_DIR"), "/site.rs"));
 }
 
+#[cfg(feature = "server")]
+include!(concat!(env!("OUT_DIR"), "/permissions.rs"));
+
 /// Metadata of [`forge::MachineCertificateRenewRequest`] on a connection without a client certificate: the caller's
 /// expired certificate, DER. The deployed protocol has no such key, and a server that does not know it refuses the
 /// call.
@@ -98,6 +101,9 @@ pub const WARNING: &str = "warning-bin";
 pub const ERROR_REASON: &str = "error-reason";
 /// Metadata of a refusal: the field of the request that has caused it.
 pub const ERROR_FIELD: &str = "error-field";
+
+/// Metadata of `AllocateInstance`: a request with the same text and tenant returns the instance that this one has created.
+pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
 /// In place of a machine id in `AllocateInstance`: the controller chooses a free host. The deployed protocol has no such
 /// value.

@@ -85,8 +85,12 @@ state("Assigned/WaitingForRebootToReady")
 // The time limit is for the operating system's call home. `no_sla_while` suspends it once nobody waits for that.
 state("Assigned/Ready")
     .sla(|h| timeout("failure_retry_time"))
+    // The DPUs of a host that is off cannot acknowledge an update, so it waits for the host's start.
+    .go("Assigned/Ready")
+        .when(|h| h.instance.network_update_pending && h.instance.deletion_requested && is_turned_off(h))
+        .does("redfish.power_on")
     .go("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
-        .when(|h| h.instance.network_update_pending)
+        .when(|h| h.instance.network_update_pending && !is_turned_off(h))
     .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| h.instance.deletion_requested)
     .steps("tenant_power")
     .go("Assigned/Ready").when(|h| h.instance.reboot_requested)
@@ -98,6 +102,10 @@ state("Assigned/Ready")
     .steps("update_slot").unless(|h| h.instance.custom_ipxe_requested)
     .go("Assigned/HostPlatformConfiguration/UnlockHost/DisableLockdown")
         .when(|h| h.instance.custom_ipxe_requested || reprovisioning_approved(h))
+    .wait("The host is off").when(|h| is_turned_off(h) && h.bmc.power == "off" && h.bmc.power_is_fresh)
+    // Somebody has turned it on by hand.
+    .go("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
+        .when(|h| h.instance.network_update_pending && h.bmc.power == "on" && h.state.elapsed >= minutes(2))
     .wait("The installation has failed: the tenant can reinstall or release the instance")
         .when(|h| h.instance.install_failed)
     .steps("installation").when(|h| h.instance.installing)
@@ -206,9 +214,13 @@ steps("lock_for_tenant")
         .does("redfish.force_restart").count("locks")
     .wait("Waiting for the BMC to confirm the lockdown");
 
-// A host that an operator has turned off stays off.
+fn is_turned_off(h) {
+    h.bmc.last_power_request == "off"
+}
+
+// A host that somebody has turned off stays off.
 fn installer_is_silent(h) {
-    h.bmc.last_power_request != "off"
+    !is_turned_off(h)
         && h.instance.installer_age.or(0) >= timeout("installer_silence")
         && h.bmc.power_request_age.or(0) >= timeout("installer_silence")
 }

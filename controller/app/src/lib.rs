@@ -52,6 +52,7 @@ pub mod management_dhcp;
 pub mod network;
 pub mod ops;
 pub mod pending;
+mod power;
 pub mod reconcile;
 pub mod rollout;
 pub mod rule_packs;

@@ -1,6 +1,7 @@
 //! DPUs' agents as the controller sees them: each fetches its configuration and reports what it runs.
 
 use std::{
+    collections::BTreeMap,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -11,7 +12,7 @@ use proto::{
     forge::{self, forge_client::ForgeClient},
     health,
 };
-use tokio::{sync::Mutex, task::JoinSet};
+use tokio::{sync::Semaphore, task::JoinSet};
 use tonic::{
     Request, Response, Status,
     metadata::AsciiMetadataValue,
@@ -37,6 +38,16 @@ struct Agent {
 }
 
 impl Agent {
+    /// A request that names the configuration that it has.
+    fn poll(&self) -> Request<forge::ManagedHostNetworkConfigRequest> {
+        let mut request =
+            Request::new(forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&self.dpu).into()) });
+        if let Some(tag) = &self.tag {
+            request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
+        }
+        request
+    }
+
     /// Runs a configuration, unless the answer says that it has it.
     fn take(&mut self, config: &Response<forge::ManagedHostNetworkConfigResponse>) {
         let tag = config.metadata().get(proto::CONFIG_TAG);
@@ -215,34 +226,29 @@ impl Fleet {
         .await
     }
 
-    /// One such round, in which a DPU that is told something new confirms it. Returns the polls, and the fleet after it.
-    pub(crate) async fn follow(&self, every: Duration) -> Result<(Latencies, Self)> {
+    /// One such round, in which a DPU that is told something new confirms it. No poll waits for another DPU's report.
+    /// Returns the polls, the reports, and the fleet after it.
+    pub(crate) async fn follow(&self, every: Duration) -> Result<([Latencies; 2], Self)> {
         let (began, step) = (Instant::now(), every.div_f64(self.agents.len() as f64));
-        let agents = Arc::new(Mutex::new(Vec::clone(&self.agents)));
-        let polls = self.in_parallel(MAX_CALLS, |fleet, caller, callers| {
-            let agents = Arc::clone(&agents);
-            async move {
-                let mut polls = Latencies::default();
-                for (index, agent) in fleet.agents.iter().enumerate().skip(caller).step_by(callers) {
-                    let (due, mut agent) = (began + step.mul_f64(index as f64), agent.clone());
-                    tokio::time::sleep_until(due.into()).await;
-                    let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
-                    let mut request = Request::new(request);
-                    agent
-                        .tag
-                        .iter()
-                        .for_each(|tag| drop(request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone())));
-                    let answer = client(&fleet.channels, index).get_managed_host_network_config(request).await;
-                    polls.note(due, answer.map(|config| agent.take(&config)));
-                    polls.failed += usize::from(fleet.call(Call::Report, index, &agent).await.is_err());
-                    agents.lock().await[index] = agent;
-                }
-                polls
-            }
-        });
-        let polls = polls.await?;
-        let agents = Arc::new(std::mem::take(&mut *agents.lock().await));
-        Ok((polls, Self { agents, ..self.clone() }))
+        let (mut passes, permits) = (JoinSet::new(), Arc::new([(); 2].map(|()| Semaphore::new(MAX_CALLS / 2))));
+        for (index, agent) in self.agents.iter().enumerate() {
+            let (due, mut agent) = (began + step.mul_f64(index as f64), agent.clone());
+            let (fleet, permits) = (self.clone(), Arc::clone(&permits));
+            tokio::time::sleep_until(due.into()).await;
+            passes.spawn(async move {
+                let (mut poll, mut report) = (Latencies::default(), Latencies::default());
+                let permit = permits[0].acquire().await;
+                let answer = client(&fleet.channels, index).get_managed_host_network_config(agent.poll()).await;
+                poll.note(due, answer.map(|config| agent.take(&config)));
+                drop(permit);
+                let (polled, _permit) = (Instant::now(), permits[1].acquire().await);
+                report.note(polled, fleet.call(Call::Report, index, &agent).await);
+                (index, (agent, (poll, report)))
+            });
+        }
+        let done = BTreeMap::from_iter(passes.join_all().await);
+        let (agents, (polls, reports)): (Vec<_>, (Vec<_>, Vec<_>)) = done.into_values().unzip();
+        Ok(([polls, reports].map(Latencies::new), Self { agents: Arc::new(agents), ..self.clone() }))
     }
 
     async fn in_parallel<W>(&self, callers: usize, work: impl Fn(Self, usize, usize) -> W) -> Result<Latencies>
@@ -265,10 +271,9 @@ impl Fleet {
         match call {
             Call::Empty => client.version(forge::VersionRequest::default()).await.map(drop),
             Call::Poll | Call::FullPoll | Call::UncachedPoll => {
-                let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&agent.dpu).into()) };
-                let mut request = Request::new(request);
-                if let (Call::Poll, Some(tag)) = (call, &agent.tag) {
-                    request.metadata_mut().insert(proto::CONFIG_TAG, tag.clone());
+                let mut request = agent.poll();
+                if call != Call::Poll {
+                    request.metadata_mut().remove(proto::CONFIG_TAG);
                 }
                 if call == Call::UncachedPoll {
                     request.metadata_mut().insert(proto::READS_WALLS, AsciiMetadataValue::from_static("1"));

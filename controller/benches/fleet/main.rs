@@ -12,12 +12,14 @@ mod operators;
 mod rollout;
 mod search;
 mod sensors;
+mod servers;
 mod site;
 mod stored_facts;
 mod table;
 mod tenants;
 
 use std::{
+    num::NonZeroUsize,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
@@ -107,6 +109,9 @@ struct Arguments {
     /// Measure only the plan of a rollout, and polls before and during it.
     #[arg(long, conflicts_with_all = ["brief", "downloads", "connected"])]
     rollout: bool,
+    /// Measure only the placement and the lists of servers, with one tenant for so many hosts.
+    #[arg(long, value_name = "HOSTS", conflicts_with_all = ["brief", "downloads", "connected", "rollout"])]
+    hosts_per_tenant: Option<NonZeroUsize>,
     /// Measure only the discovery of 200 BMCs in a /22 on loopback, each of whose responses takes so many seconds.
     #[arg(long, value_name = "SECONDS")]
     discovery: Option<f64>,
@@ -161,7 +166,7 @@ async fn main() -> Result<()> {
         run.fleet.confirm(100).await?;
         run.daemon.quiet().await?;
     }
-    if arguments.downloads.is_none() && !arguments.rollout {
+    if arguments.downloads.is_none() && !arguments.rollout && arguments.hosts_per_tenant.is_none() {
         single_calls(&arguments, &mut runs).await?;
     }
     if arguments.brief {
@@ -314,6 +319,8 @@ impl Run<'_> {
         } else if self.arguments.rollout {
             let every = Duration::from_secs_f64(self.arguments.every);
             rollout::measure(&self.daemon, &self.fleet, every, &mut self.figures).await?;
+        } else if let Some(hosts) = self.arguments.hosts_per_tenant {
+            servers::measure(&self.daemon, (self.hosts / hosts).max(1), &mut self.figures).await?;
         } else if !self.arguments.brief {
             self.the_rest().await?;
         }

@@ -16,6 +16,7 @@ pub(crate) const DPUS: usize = 2;
 pub(crate) const TENANT: &str = "tenant";
 /// The security group of all VPCs.
 pub(crate) const GROUP: &str = "all";
+const RACK_SIZE: usize = 72;
 /// Hosts that are added in one transaction, with their instances.
 const BATCH_SIZE: usize = 1_000;
 
@@ -83,8 +84,8 @@ impl Plan {
         for host in 1..=self.hosts {
             let state = if self.has_instance(host) { "Assigned/Ready" } else { "Ready" };
             let (name, id, first) = (testbed::host_name(host), host_id(host), host * (DPUS + 1));
-            let own = ports("mac", first + DPUS);
-            write!(text, "- {{name: {name}, machine_id: {id}, initial_state: {state}, {own}, dpus: [")?;
+            let (own, rack) = (ports("mac", first + DPUS), host / RACK_SIZE);
+            write!(text, "- {{name: {name}, machine_id: {id}, rack: r{rack}, initial_state: {state}, {own}, dpus: [")?;
             for index in 0..DPUS {
                 write!(text, "{{machine_id: {}, {}}}, ", dpu_id(host, index), ports("oob_mac", first + index))?;
             }

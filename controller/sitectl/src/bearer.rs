@@ -1,4 +1,4 @@
-//! The API token that `sitectl` itself calls with. It is never an argument, which other users could see.
+//! The token that `sitectl` itself calls with. It is never an argument, which other users could see.
 
 use std::{env, net::IpAddr, path::Path};
 
@@ -7,7 +7,7 @@ use tonic::{metadata::AsciiMetadataValue, transport::Uri};
 use crate::failure::Failure;
 
 const VARIABLE: &str = "SITECTL_TOKEN";
-const MAX_FILE_BYTES: u64 = 4 << 10;
+const MAX_FILE_BYTES: u64 = 16 << 10;
 
 /// The value of the header `authorization` for a controller: with the token of the file, or else of the environment.
 pub(crate) fn authorization(file: Option<&Path>, controller: &Uri) -> Result<Option<AsciiMetadataValue>, Failure> {

@@ -52,7 +52,7 @@ pub(crate) struct ControllerArgs {
     /// Key (PEM) of this operator
     #[arg(long, env = "SITECTL_KEY", global = true, value_name = "FILE", requires = "cert")]
     pub(crate) key: Option<PathBuf>,
-    /// File with an API token, to call with its role instead of a certificate; or set SITECTL_TOKEN to the token
+    /// File with an API token or an OIDC token, to call with its role instead of a certificate; or set SITECTL_TOKEN to the token
     #[arg(long, env = "SITECTL_TOKEN_FILE", hide_env_values = true, global = true, value_name = "FILE")]
     pub(crate) token_file: Option<PathBuf>,
     /// Reason for the change, recorded in the audit log (`sitectl events`)

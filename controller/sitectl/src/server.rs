@@ -61,17 +61,32 @@ pub(crate) enum ServerCommand {
         #[command(flatten)]
         of: OfTenant,
     },
-    /// Releases servers, and wipes their disks
-    Delete {
-        /// The name of a server, or the one with which several were created
-        name: String,
+    /// Cuts the power of servers, without shutting their systems down; they keep their hosts and disks
+    Stop {
         #[command(flatten)]
-        of: OfTenant,
-        #[command(flatten)]
-        wait: Wait,
+        named: Named,
         #[command(flatten)]
         consent: Consent,
     },
+    /// Powers servers on
+    Start(Named),
+    /// Releases servers, and wipes their disks
+    Delete {
+        #[command(flatten)]
+        named: Named,
+        #[command(flatten)]
+        consent: Consent,
+    },
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Named {
+    /// The name of a server, or the one with which several were created
+    name: String,
+    #[command(flatten)]
+    of: OfTenant,
+    #[command(flatten)]
+    wait: Wait,
 }
 
 #[derive(clap::Args)]
@@ -155,8 +170,32 @@ pub(crate) async fn run(command: ServerCommand, mut controller: Controller, form
             let server = controller.site.update_server(request).await.map_err(failure)?;
             format.answer(server.get_ref(), |server| list(std::slice::from_ref(server)))
         }
-        ServerCommand::Delete { name, of, wait, consent } => {
-            let servers = delete(&mut controller, name, of.tenant, consent).await?;
+        ServerCommand::Stop { named, consent } => {
+            let mut servers = named.find(&mut controller).await?;
+            named.confirm(&mut controller, &servers, consent, "cuts the power of", "").await?;
+            for server in &mut servers {
+                *server =
+                    controller.site.stop_server(reference(server)).await.map_err(controller.failure())?.into_inner();
+            }
+            format.answer(&named.wait.until(&mut controller, servers, "stopped").await?, |servers| list(servers))
+        }
+        ServerCommand::Start(named) => {
+            let mut servers = named.find(&mut controller).await?;
+            for server in &mut servers {
+                *server =
+                    controller.site.start_server(reference(server)).await.map_err(controller.failure())?.into_inner();
+            }
+            format.answer(&named.wait.until(&mut controller, servers, "ready").await?, |servers| list(servers))
+        }
+        ServerCommand::Delete { named, consent } => {
+            let (servers, wait) = (named.find(&mut controller).await?, named.wait);
+            named.confirm(&mut controller, &servers, consent, "deletes", ", and wipes their disks").await?;
+            for server in &servers {
+                match controller.site.delete_server(reference(server)).await.map_err(controller.failure()) {
+                    Ok(_) | Err(Failure::NotFound(_)) => {}
+                    Err(failure) => return Err(failure),
+                }
+            }
             wait.until(&mut controller, servers.clone(), "terminated").await?;
             let said = if wait.wait { "is deleted" } else { "is being deleted" };
             format
@@ -190,41 +229,49 @@ impl Create {
     }
 }
 
-/// Releases the servers with a name, if they are one tenant's, and returns them.
-async fn delete(
-    controller: &mut Controller,
-    name: String,
-    tenant: String,
-    consent: Consent,
-) -> Result<Vec<Server>, Failure> {
-    let filter = ListServersRequest { name, tenant, ..Default::default() };
-    // An empty name, as from an unset variable, would fit all.
-    let servers = if filter.name.is_empty() { Vec::new() } else { matching(controller, &filter).await? };
-    let (name, names) = (&filter.name, Vec::from_iter(servers.iter().map(|one| one.name.as_str())));
-    let first = servers.first().ok_or_else(|| Failure::NotFound(format!("there is no server `{name}`")))?;
-    if let Some(other) = servers.iter().find(|one| one.tenant != first.tenant) {
-        return Err(Failure::Usage(format!(
-            "{} and {} have servers `{name}`: give --tenant",
-            first.tenant, other.tenant
-        )));
-    }
-    // Instances can share a name.
-    let mut live = servers.iter().filter(|one| one.state != "terminating" && one.name == *name);
-    if live.nth(1).is_some() {
-        return Err(Failure::Usage(format!("several instances are named `{name}`: use `sitectl instance delete ID`")));
-    }
-    if consent.is_needed() {
-        let warning = format!("this deletes {} of tenant {}, and wipes their disks", names.join(", "), first.tenant);
-        ask(controller, types::one_line(&warning), name).await?;
-    }
-    for server in &servers {
-        let request = ServerRef { server: server.id.clone(), tenant: server.tenant.clone() };
-        match controller.site.delete_server(request).await.map_err(controller.failure()) {
-            Ok(_) | Err(Failure::NotFound(_)) => {}
-            Err(failure) => return Err(failure),
+impl Named {
+    /// The servers with the name, if they are one tenant's.
+    async fn find(&self, controller: &mut Controller) -> Result<Vec<Server>, Failure> {
+        let filter =
+            ListServersRequest { name: self.name.clone(), tenant: self.of.tenant.clone(), ..Default::default() };
+        // An empty name, as from an unset variable, would fit all.
+        let servers = if filter.name.is_empty() { Vec::new() } else { matching(controller, &filter).await? };
+        let name = &filter.name;
+        let first = servers.first().ok_or_else(|| Failure::NotFound(format!("there is no server `{name}`")))?;
+        if let Some(other) = servers.iter().find(|one| one.tenant != first.tenant) {
+            return Err(Failure::Usage(format!(
+                "{} and {} have servers `{name}`: give --tenant",
+                first.tenant, other.tenant
+            )));
         }
+        // Instances can share a name.
+        let mut live = servers.iter().filter(|one| one.state != "terminating" && one.name == *name);
+        if live.nth(1).is_some() {
+            return Err(Failure::Usage(format!(
+                "several instances are named `{name}`: use `sitectl instance` with an id"
+            )));
+        }
+        Ok(servers)
     }
-    Ok(servers)
+
+    /// Asks on a terminal, with what is done before and after the servers' names.
+    async fn confirm(
+        &self,
+        controller: &mut Controller,
+        servers: &[Server],
+        consent: Consent,
+        does: &str,
+        and: &str,
+    ) -> Result<(), Failure> {
+        let Some(first) = servers.first().filter(|_| consent.is_needed()) else { return Ok(()) };
+        let names = Vec::from_iter(servers.iter().map(|one| one.name.as_str())).join(", ");
+        ask(controller, types::one_line(&format!("this {does} {names} of tenant {}{and}", first.tenant)), &self.name)
+            .await
+    }
+}
+
+fn reference(server: &Server) -> ServerRef {
+    ServerRef { server: server.id.clone(), tenant: server.tenant.clone() }
 }
 
 async fn matching(controller: &mut Controller, filter: &ListServersRequest) -> Result<Vec<Server>, Failure> {
@@ -255,7 +302,8 @@ impl Wait {
                 let gone = || Server { state: "terminated".to_owned(), details: String::new(), ..one.clone() };
                 present.iter().find(|other| other.id == one.id).cloned().unwrap_or_else(gone)
             }));
-            let is_lost = |one: &&Server| state == "ready" && ["failed", "terminated"].contains(&one.state.as_str());
+            let is_lost =
+                |one: &&Server| state != "terminated" && ["failed", "terminated"].contains(&one.state.as_str());
             let Some(late) = now.iter().find(is_lost).or_else(|| now.iter().find(|one| one.state != state)) else {
                 return Ok(now);
             };
@@ -283,9 +331,9 @@ fn list(servers: &[Server]) -> String {
         let labels =
             Vec::from_iter(BTreeMap::from_iter(&one.labels).iter().map(|(key, value)| format!("{key}={value}")));
         let (addresses, labels) = (one.addresses.join(" "), labels.join(","));
-        [&one.name, &one.tenant, &one.state, &one.r#type, &one.rack, &addresses, &labels, &one.details]
+        [&one.name, &one.tenant, &one.state, &one.power, &one.r#type, &one.rack, &addresses, &labels, &one.details]
             .map(Clone::clone)
     };
-    let headers = ["SERVER", "TENANT", "STATE", "TYPE", "RACK", "ADDRESSES", "LABELS", "DETAILS"];
+    let headers = ["SERVER", "TENANT", "STATE", "POWER", "TYPE", "RACK", "ADDRESSES", "LABELS", "DETAILS"];
     table(headers, servers.iter().map(row).collect(), "no servers")
 }

@@ -1,4 +1,4 @@
-//! Reads the API token of a request from its header `authorization` (RFC 6750, section 2.1). No error repeats any of it.
+//! Reads the token of a request from its header `authorization` (RFC 6750, section 2.1). No error repeats any of it.
 
 use store::TokenSecret;
 use tonic::{
@@ -9,11 +9,11 @@ use tonic::{
 use crate::listen::{PeerInfo, is_of_this_machine};
 
 /// The token that a request has, if it has the header.
-pub(super) fn bearer_token(
-    headers: &HeaderMap,
+pub(super) fn bearer_token<'a>(
+    headers: &'a HeaderMap,
     peer: Option<&PeerInfo>,
     has_tls: bool,
-) -> Result<Option<TokenSecret>, Status> {
+) -> Result<Option<&'a str>, Status> {
     let mut values = headers.get_all(AUTHORIZATION).into_iter();
     let Some(value) = values.next() else { return Ok(None) };
     if !has_tls && !peer.is_some_and(is_of_this_machine) {
@@ -22,9 +22,7 @@ pub(super) fn bearer_token(
         ));
     }
     match (value.to_str().ok().and_then(|value| value.split_once(' ')), values.next()) {
-        (Some((scheme, token)), None) if scheme.eq_ignore_ascii_case("bearer") => {
-            Ok(Some(TokenSecret::sent(token.trim())))
-        }
+        (Some((scheme, token)), None) if scheme.eq_ignore_ascii_case("bearer") => Ok(Some(token.trim())),
         _ => Err(Status::unauthenticated("the request needs exactly one header `Authorization: Bearer TOKEN`")),
     }
 }
@@ -56,7 +54,7 @@ mod tests {
         ] {
             let headers: HeaderMap = values.iter().map(|value| (AUTHORIZATION, value.parse().unwrap())).collect();
             let peer = PeerInfo { address: address.parse().unwrap(), names: None };
-            let found = bearer_token(&headers, Some(&peer), has_tls).map(|token| token.map(TokenSecret::reveal));
+            let found = bearer_token(&headers, Some(&peer), has_tls).map(|token| token.map(str::to_owned));
             assert!(found.as_ref().err().is_none_or(|status| !status.message().contains("secret")));
             assert_eq!(&found.map_err(|status| status.code()), expected, "{values:?} from {address}");
         }

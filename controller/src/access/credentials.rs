@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use fleet::ApiToken;
 
+use super::oidc::SignIn;
 use crate::listen::PeerInfo;
 
 /// The credentials that gave a client its role. What outlasts a call keeps them, to find out that they are no longer
@@ -13,6 +14,7 @@ pub(crate) enum Credentials {
     /// Those of its connection: a certificate, or none.
     Connection(PeerInfo),
     Token(Arc<ApiToken>),
+    SignIn(Arc<SignIn>),
 }
 
 impl Credentials {
@@ -21,6 +23,12 @@ impl Credentials {
         match self {
             Self::Connection(peer) => peer.names.as_ref().map(|names| names.owner()),
             Self::Token(token) => Some(token.author()),
+            Self::SignIn(sign_in) => Some(sign_in.name.clone()),
         }
+    }
+
+    /// The API token, if they are one.
+    pub(super) fn token(&self) -> Option<Arc<ApiToken>> {
+        if let Self::Token(token) = self { Some(Arc::clone(token)) } else { None }
     }
 }

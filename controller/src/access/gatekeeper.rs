@@ -4,6 +4,7 @@ use std::{fmt, sync::Arc, time::Instant};
 
 use app::ops::{OpError, Operations, Permission, Role};
 use fleet::{ApiToken, TenantSettings};
+use store::TokenSecret;
 use tonic::{Status, codegen::http};
 use tracing::info;
 use types::Timestamp;
@@ -14,6 +15,7 @@ use super::{
     credentials::Credentials,
     issuer::IMAGE_UNIT,
     methods::{is_for_machines, permission_for},
+    oidc::Verifier,
     rate::Rates,
     refused::RefusedCertificates,
     share::Shares,
@@ -31,6 +33,7 @@ pub(crate) struct Gatekeeper {
     refused: Option<Arc<RefusedCertificates>>,
     pub(super) shares: Shares,
     rates: Rates,
+    oidc: Option<Arc<Verifier>>,
     refusals: Arc<Rated>,
     pub(super) requires_reasons: bool,
     has_tls: bool,
@@ -55,6 +58,7 @@ impl Gatekeeper {
             refused,
             shares: Shares::default(),
             rates: Rates::new(TenantSettings::default().calls_per_second),
+            oidc: None,
             refusals: Arc::default(),
             requires_reasons: false,
             has_tls: false,
@@ -72,6 +76,11 @@ impl Gatekeeper {
         Self { rates: Rates::new(tenants.calls_per_second), ..self }
     }
 
+    /// Also admits the tokens of an OIDC issuer.
+    pub(crate) fn signing_in(self, oidc: Option<Arc<Verifier>>) -> Self {
+        Self { oidc, ..self }
+    }
+
     /// Whether connections are encrypted. Otherwise only clients on this machine may send tokens.
     pub(crate) fn behind_tls(self, has_tls: bool) -> Self {
         Self { has_tls, ..self }
@@ -83,15 +92,14 @@ impl Gatekeeper {
     }
 
     /// The role of a request's client, with the token that gives it, unless the role does not permit the call.
-    pub(super) fn admit<Q>(&self, request: &http::Request<Q>) -> Result<(Role, Option<Arc<ApiToken>>), Status> {
+    pub(super) fn admit<Q>(&self, request: &http::Request<Q>) -> Result<(Role, Option<Credentials>), Status> {
         let (path, peer) = (request.uri().path(), request.extensions().get::<PeerInfo>());
         if path.starts_with(HEALTH_SERVICE) {
             return Ok((Role::Anybody, None));
         }
-        let token = self.token_of(request)?;
-        let role = match (&token, &self.clients) {
-            (Some(token), _) => Role::of_token(token),
-            (None, Some(clients)) => self.identify(clients, peer)?,
+        let (role, token) = match (self.token_of(request)?, &self.clients) {
+            (Some(token), _) => self.redeem(token).map(|(role, token)| (role, Some(token)))?,
+            (None, Some(clients)) => (self.identify(clients, peer)?, None),
             (None, None) => return Ok((Role::Anybody, None)),
         };
         if let Role::OfTenant(name) = &role {
@@ -105,8 +113,22 @@ impl Gatekeeper {
         }
     }
 
-    /// The token of a request, which has to be valid if there is one.
-    fn token_of<Q>(&self, request: &http::Request<Q>) -> Result<Option<Arc<ApiToken>>, Status> {
+    /// The wait for the issuer's keys, if a request's token is signed with one that may be new.
+    pub(super) fn wait_for_keys<Q>(&self, request: &http::Request<Q>) -> Option<impl Future<Output = ()> + use<Q>> {
+        self.oidc.as_ref()?.reading_for(self.token_of(request).ok()??)
+    }
+
+    /// The role that an API token or an OIDC token gives.
+    fn redeem(&self, token: &str) -> Result<(Role, Credentials), Status> {
+        if let Some(oidc) = self.oidc.as_ref().filter(|_| Verifier::is_for(token)) {
+            return oidc.verify(token).map(|sign_in| (sign_in.role.clone(), Credentials::SignIn(Arc::new(sign_in))));
+        }
+        self.use_token(&TokenSecret::sent(token).hash())
+            .map(|token| (Role::of_token(&token), Credentials::Token(token)))
+    }
+
+    /// The token of a request, if one counts.
+    fn token_of<'a, Q>(&self, request: &'a http::Request<Q>) -> Result<Option<&'a str>, Status> {
         let (headers, peer) = (request.headers(), request.extensions().get::<PeerInfo>());
         if !headers.contains_key(http::header::AUTHORIZATION) {
             return Ok(None);
@@ -117,7 +139,7 @@ impl Gatekeeper {
         if is_machine || (is_for_machines(request.uri().path()) && !has_api_token(headers)) {
             return Ok(None);
         }
-        bearer_token(headers, peer, self.has_tls)?.map(|secret| self.use_token(&secret.hash())).transpose()
+        bearer_token(headers, peer, self.has_tls)
     }
 
     /// The valid token with this hash. Its use is recorded in memory.
@@ -137,6 +159,9 @@ impl Gatekeeper {
     fn role_of(&self, credentials: &Credentials) -> Result<Role, Status> {
         match (credentials, &self.clients) {
             (Credentials::Token(token), _) => self.use_token(&token.hash).map(|token| Role::of_token(&token)),
+            (Credentials::SignIn(sign_in), _) => {
+                self.oidc.iter().try_for_each(|oidc| oidc.check(sign_in)).map(|()| sign_in.role.clone())
+            }
             (Credentials::Connection(peer), Some(clients)) => self.identify(clients, Some(peer)),
             (Credentials::Connection(_), None) => Ok(Role::Anybody),
         }

@@ -93,7 +93,7 @@ pub(crate) struct Guarded<S> {
 
 impl<S, Q, A> Service<http::Request<Q>> for Guarded<S>
 where
-    S: Service<http::Request<Body>, Response = http::Response<A>>,
+    S: Service<http::Request<Body>, Response = http::Response<A>> + Clone + Send + 'static,
     Q: hyper::body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
     S::Future: Send + 'static,
     S::Error: Send + 'static,
@@ -101,26 +101,47 @@ where
 {
     type Response = S::Response;
     type Error = S::Error;
-    type Future = Pin<Box<dyn Future<Output = Result<S::Response, S::Error>> + Send>>;
+    type Future = Answer<A, S::Error>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, mut request: http::Request<Q>) -> Self::Future {
+    fn call(&mut self, request: http::Request<Q>) -> Self::Future {
+        let Some(keys) = self.gatekeeper.wait_for_keys(&request) else { return self.guard(request) };
+        let mut later = self.clone();
+        Box::pin(async move {
+            keys.await;
+            std::future::poll_fn(|context| later.inner.poll_ready(context)).await?;
+            later.guard(request).await
+        })
+    }
+}
+
+type Answer<A, E> = Pin<Box<dyn Future<Output = Result<http::Response<A>, E>> + Send>>;
+
+impl<S> Guarded<S> {
+    fn guard<Q, A>(&mut self, mut request: http::Request<Q>) -> Answer<A, S::Error>
+    where
+        S: Service<http::Request<Body>, Response = http::Response<A>, Future: Send + 'static, Error: Send + 'static>,
+        Q: hyper::body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
+        A: Default + Send + 'static,
+    {
         let peer = request.extensions().get::<PeerInfo>().cloned();
         let admitted = self.gatekeeper.admit(&request).and_then(|(role, token)| {
             let too_many =
                 |max| Status::resource_exhausted(format!("{role} has {max} calls in flight: wait for their answers"));
             let permit = match &token {
-                Some(token) => self.gatekeeper.shares.take_for_token(&role, token),
-                None => self.gatekeeper.shares.take(&role, peer.as_ref()),
+                Some(Credentials::Token(token)) => self.gatekeeper.shares.take_for_token(&role, &token.hash),
+                Some(Credentials::SignIn(sign_in)) => self.gatekeeper.shares.take_for_token(&role, &sign_in.name),
+                Some(Credentials::Connection(_)) | None => self.gatekeeper.shares.take(&role, peer.as_ref()),
             };
             permit.map_err(too_many).map(|permit| (role, token, permit))
         });
         match admitted {
             Ok((role, token, permit)) => {
-                let credentials = token.clone().map(Credentials::Token).or(peer.map(Credentials::Connection));
+                let credentials = token.or(peer.map(Credentials::Connection));
+                let token = credentials.as_ref().and_then(Credentials::token);
                 let is_host = matches!(&role, Role::Machine(id) if id.kind() != MachineKind::Dpu);
                 let needs_reason = self.gatekeeper.requires_reasons && !role.is_for_tenants() && role != Role::Viewer;
                 let author = author_of(&role, credentials.as_ref(), &request).map(|one| Author { needs_reason, ..one });

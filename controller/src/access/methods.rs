@@ -2,134 +2,18 @@
 
 use app::ops::Permission;
 
-use super::refusal::UPGRADE_CHECK;
-
 /// The only stream of machines.
 pub(crate) const WATCH_CONFIG: &str = "/forge.Forge/WatchNetworkConfig";
 
-/// The permission for a method, given by its path. One that is not listed is for operators only.
+const REFLECTION: &str = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+
+/// The permission that the method at a path declares in its .proto file. An unknown path is for operators only.
 pub(crate) fn permission_for(path: &str) -> Permission {
-    match path {
-        "/forge.Forge/GetManagedHostNetworkConfig"
-        | "/forge.Forge/RecordDpuNetworkStatus"
-        | "/forge.Forge/UpdateInstancePhoneHomeLastContact"
-        | "/forge.Forge/RelayBootRequest"
-        | "/forge.Forge/GetAgentBuildPart"
-        | WATCH_CONFIG
-        | UPGRADE_CHECK
-        | "/forge.Forge/FindInterfaces"
-        | "/forge.Forge/FindInstanceByMachineID"
-        | "/forge.Forge/SignMachineIdentity"
-        | "/forge.Forge/UpdateAgentReportedInventory"
-        | "/forge.Forge/GetNextRemediationForMachine"
-        | "/forge.Forge/RemediationApplied" => Permission::RunDpuAgent,
-        "/forge.Forge/GetFabricConfig" | "/forge.Forge/RecordFabricStatus" => Permission::RunFabricAgent,
-        "/forge.Forge/Version" => Permission::ReadVersion,
-        "/forge.Forge/RenewMachineCertificate" => Permission::GetCertificate,
-        "/forge.Forge/DiscoverMachine" => Permission::DescribeMachine,
-        "/forge.Forge/ForgeAgentControl"
-        | "/forge.Forge/DiscoveryCompleted"
-        | "/forge.Forge/RebootCompleted"
-        | "/forge.Forge/ReportForgeScoutError" => Permission::RunDiscovery,
-        "/forge.Forge/CleanupMachineCompleted"
-        | "/forge.Forge/MachineValidationCompleted"
-        | "/forge.Forge/ReportImageStatus" => Permission::ReportHostResults,
-        "/forge.Forge/AllocateInstance"
-        | "/forge.Forge/AllocateInstances"
-        | "/forge.Forge/ReleaseInstance"
-        | "/forge.Forge/UpdateInstanceConfig"
-        | "/site.Site/OpenInstanceConsole"
-        | "/site.Site/ReadInstanceConsoleLog"
-        | "/site.Site/WriteConsole"
-        | "/forge.Forge/InvokeInstancePower" => Permission::ManageInstances,
-        "/forge.Forge/FindInstanceIds" | "/forge.Forge/FindInstancesByIds" | "/site.Site/ListInstances" => {
-            Permission::ReadInstances
-        }
-        "/site.Site/GetServer" | "/site.Site/ListServers" => Permission::ReadInstances,
-        "/site.Site/CreateServers" | "/site.Site/DeleteServer" | "/site.Site/UpdateServer" => {
-            Permission::ManageInstances
-        }
-        "/forge.Forge/FindIBPartitionIds"
-        | "/forge.Forge/FindIBPartitionsByIds"
-        | "/site.Site/GetCaller"
-        | "/site.Site/GetInstanceHistory"
-        | "/site.Site/GetSecurityGroup"
-        | "/site.Site/GetVpc"
-        | "/site.Site/ListSecurityGroups"
-        | "/site.Site/ListVpcs"
-        | "/site.Site/GetTenant"
-        | "/site.Site/ListImages"
-        | "/site.Site/ListInstanceTypes"
-        | "/site.Site/ListSshKeys"
-        | "/site.Site/ListTenants"
-        | "/site.Site/ListUsage" => Permission::ReadBelongings,
-        "/forge.Forge/CreateIBPartition"
-        | "/forge.Forge/DeleteIBPartition"
-        | "/forge.Forge/UpdateIBPartition"
-        | "/site.Site/AttachSecurityGroup"
-        | "/site.Site/CreateVpc"
-        | "/site.Site/DeleteImage"
-        | "/site.Site/DeleteSecurityGroup"
-        | "/site.Site/DeleteSshKey"
-        | "/site.Site/DeleteVpc"
-        | "/site.Site/PeerVpcs"
-        | "/site.Site/PutImage"
-        | "/site.Site/PutSecurityGroup"
-        | "/site.Site/PutSshKey" => Permission::ManageBelongings,
-        "/site.Site/ListActs" | "/site.Site/ListWipes" => Permission::ReadRecords,
-        "/site.Site/ReportHostEvent" => Permission::ReportEvents,
-        "/forge.Forge/ListMachineHealthReports" | "/site.Site/ListRackReports" => Permission::ReadHealth,
-        "/forge.Forge/InsertMachineHealthReport"
-        | "/forge.Forge/RemoveMachineHealthReport"
-        | "/site.Site/InsertRackReport"
-        | "/site.Site/RemoveRackReport" => Permission::ReportHealth,
-        "/site.Site/ListWork" | "/site.Site/GetWork" => Permission::ReadWork,
-        "/site.Site/TakeWork" | "/site.Site/ReportWork" => Permission::DoWork,
-        "/site.Site/FollowWork" => Permission::FollowWork,
-        "/forge.Forge/GetAllManagedHostNetworkStatus"
-        | "/forge.Forge/GetManagedHostQuarantineState"
-        | "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"
-        | "/site.Site/ExplainHost"
-        | "/site.Site/ExplainReach"
-        | "/site.Site/GetCanary"
-        | "/site.Site/GetDpu"
-        | "/site.Site/GetExtensionService"
-        | "/site.Site/GetFabric"
-        | "/site.Site/GetHost"
-        | "/site.Site/GetHostBmcLog"
-        | "/site.Site/GetHostBmcs"
-        | "/site.Site/GetHostConsoleLog"
-        | "/site.Site/GetHostSensors"
-        | "/site.Site/GetRollout"
-        | "/site.Site/GetHostHistory"
-        | "/site.Site/GetHostSnapshot"
-        | "/site.Site/GetImageLog"
-        | "/site.Site/GetRulePack"
-        | "/site.Site/ListAddressPage"
-        | "/site.Site/ListAddresses"
-        | "/site.Site/ListApiTokens"
-        | "/site.Site/ListBmcKeys"
-        | "/site.Site/ListCanaries"
-        | "/site.Site/ListDeletedHostPage"
-        | "/site.Site/ListDeletedHosts"
-        | "/site.Site/ListDpus"
-        | "/site.Site/ListExpectedHosts"
-        | "/site.Site/ListDrivers"
-        | "/site.Site/ListFirmware"
-        | "/site.Site/ListInterlocks"
-        | "/site.Site/ListExtensionServices"
-        | "/site.Site/ListFacts"
-        | "/site.Site/ListHosts"
-        | "/site.Site/ListLeases"
-        | "/site.Site/ListPools"
-        | "/site.Site/ListReportExpiries"
-        | "/site.Site/ListRulePackActivations"
-        | "/site.Site/ListRulePacks"
-        | "/site.Site/LoginToPage"
-        | "/site.Site/SearchHosts"
-        | "/site.Site/WatchHosts" => Permission::Read,
-        _ => Permission::Operate,
-    }
+    proto::permission_of!(path, Permission).unwrap_or(if path == REFLECTION {
+        Permission::Read
+    } else {
+        Permission::Operate
+    })
 }
 
 /// Whether a method is one that machines call, and people do not.

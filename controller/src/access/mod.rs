@@ -1,7 +1,7 @@
 //! Authentication and authorisation of gRPC clients.
 //!
 //! The names in a client's certificate determine its role: a machine of the site, an operator, a viewer, a tenants'
-//! service, an observer or another service. A call with an API token has that token's role instead. A layer around all
+//! service, an observer or another service. A call with an API token or an OIDC token has that token's role instead. A layer around all
 //! services refuses calls that the role does not permit; operations check that again, and refuse machines that call on
 //! behalf of another one. A refusal is never NOT_FOUND, which makes a DPU isolate its host.
 //!
@@ -16,6 +16,7 @@ mod gatekeeper;
 mod issuer;
 mod layer;
 mod methods;
+mod oidc;
 mod page_logins;
 mod rate;
 mod refusal;
@@ -32,6 +33,7 @@ pub(crate) use issuer::{Issued, Issuer, RenewalRefusal};
 pub(crate) use methods::WATCH_CONFIG;
 #[cfg(test)]
 pub(crate) use methods::permission_for;
+pub(crate) use oidc::{KeyReader, Verifier};
 pub(crate) use page_logins::PageLogins;
 pub(crate) use refusal::refuse;
 pub(crate) use refused::RefusedCertificates;

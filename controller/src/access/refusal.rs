@@ -3,7 +3,7 @@
 use tonic::{Status, codegen::http};
 
 /// NICo's agent reinstalls itself if this call fails with any status but INTERNAL.
-pub(super) const UPGRADE_CHECK: &str = "/forge.Forge/DpuAgentUpgradeCheck";
+const UPGRADE_CHECK: &str = "/forge.Forge/DpuAgentUpgradeCheck";
 
 /// The response to a refused call, given the path of its method. No refusal makes the agents of a site reinstall
 /// themselves, e.g. that of a standby.

@@ -8,7 +8,6 @@ use std::{
 };
 
 use app::ops::Role;
-use fleet::ApiToken;
 use proto::MachineId;
 
 use super::methods::is_for_machines;
@@ -31,7 +30,7 @@ enum Client {
     Machine(MachineId),
     /// A service or viewer, by the hash of its certificate.
     Service(Option<u64>),
-    /// The same by the hash of its token.
+    /// The same by the hash of its API token, or by the name that it has signed in with.
     Token(String),
     /// All credentials that are bound to it.
     Tenant(Arc<str>),
@@ -68,10 +67,10 @@ impl Shares {
     }
 
     /// The same for a call with a token, which has the limit of a certificate with its role.
-    pub(super) fn take_for_token(&self, caller: &Role, token: &ApiToken) -> Result<InFlight, usize> {
+    pub(super) fn take_for_token(&self, caller: &Role, id: &str) -> Result<InFlight, usize> {
         match caller {
             Role::Operator | Role::OfTenant(_) => self.take(caller, None),
-            _ => self.count(Client::Token(token.hash.clone()), MAX_PER_SERVICE),
+            _ => self.count(Client::Token(id.to_owned()), MAX_PER_SERVICE),
         }
     }
 
@@ -132,21 +131,9 @@ mod tests {
         held.extend((0..64).map(|_| shares.take(&Role::Observer, Some(&service(1))).unwrap()));
         assert_eq!(shares.take(&Role::Observer, Some(&service(1))).err(), Some(64));
         shares.take(&Role::Observer, Some(&service(2))).unwrap();
-        let token = |hash: &str| ApiToken {
-            name: "script".into(),
-            hash: hash.into(),
-            role: fleet::TokenRole::Viewer,
-            actions: Vec::new(),
-            tenant: None,
-            created_by: "ada".into(),
-            parent: None,
-            created_at: types::Timestamp::default(),
-            expires_at: types::Timestamp::default(),
-            last_used_at: None,
-        };
-        held.extend((0..64).map(|_| shares.take_for_token(&Role::Viewer, &token("a")).unwrap()));
-        assert_eq!(shares.take_for_token(&Role::Viewer, &token("a")).err(), Some(64));
-        shares.take_for_token(&Role::Viewer, &token("b")).unwrap();
+        held.extend((0..64).map(|_| shares.take_for_token(&Role::Viewer, "a").unwrap()));
+        assert_eq!(shares.take_for_token(&Role::Viewer, "a").err(), Some(64));
+        shares.take_for_token(&Role::Viewer, "b").unwrap();
         held.extend((0..256).map(|_| shares.take(&Role::Anybody, address).unwrap()));
         assert_eq!(shares.take(&Role::Anybody, address).err(), Some(256));
         held.extend((0..1000).map(|_| shares.take(&Role::Operator, address).unwrap()));

@@ -1,6 +1,9 @@
 //! The two ends of a gRPC call: who calls, and how an [`OpError`] becomes a status.
 
-use app::ops::{Caller, OpError, Permission, Role};
+use std::sync::Arc;
+
+use app::ops::{Caller, OpError, Operations, Role};
+use fleet::SiteCache;
 use store::StoreError;
 use tonic::{Code, Request, Response, Status, metadata::MetadataValue};
 
@@ -20,17 +23,25 @@ pub(super) trait Callers {
         (caller.unwrap_or_else(|| Caller::new(self.unnamed().clone(), None)), request.into_inner())
     }
 
-    /// The message of a request for a view of the whole site, if its caller may see that.
-    fn for_reader<T>(&self, request: Request<T>) -> Result<T, Status> {
+    /// The operations that it serves.
+    fn operations(&self) -> &Operations;
+
+    /// The whole site and the message of a request, if its caller may see that.
+    async fn for_reader<T>(&self, request: Request<T>) -> Result<(Arc<SiteCache>, T), Status> {
         let (caller, message) = self.split(request);
-        caller.require(Permission::Read).map(|()| message).map_err(site_status)
+        Ok((self.operations().view(&caller).await.map_err(site_status)?, message))
     }
 }
 
-/// A request of a page. Whoever has logged in there may read the whole site, and gets no tenant's secrets.
+/// The caller of pages and metrics. It may read the whole site, and gets no tenant's secrets.
+pub(crate) fn viewer() -> Caller {
+    Caller::new(Role::Viewer, None)
+}
+
+/// A request of a page.
 pub(crate) fn as_viewer<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
-    request.extensions_mut().insert(Caller::new(Role::Viewer, None));
+    request.extensions_mut().insert(viewer());
     request
 }
 

@@ -7,4 +7,4 @@ mod health_reports;
 mod issuer;
 pub(crate) mod site;
 
-pub(crate) use call::{as_viewer, site_status};
+pub(crate) use call::{as_viewer, site_status, viewer};

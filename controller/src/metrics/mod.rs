@@ -2,6 +2,7 @@
 
 mod boot;
 mod calls;
+mod capacity;
 mod cycles;
 mod drivers;
 mod firmware;
@@ -34,6 +35,7 @@ use crate::api::forge::Notifier;
 
 pub(crate) use boot::BootMetrics;
 pub(crate) use calls::Calls;
+pub(crate) use capacity::Capacity;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct InState {
@@ -68,6 +70,7 @@ pub(crate) struct Sources {
     pub(crate) rules: Arc<ActiveRules>,
     pub(crate) counters: Arc<ReconcileCounters>,
     pub(crate) calls: Calls,
+    pub(crate) capacity: Capacity,
     pub(crate) boot: BootMetrics,
     pub(crate) drivers: DriverBoard,
     pub(crate) management: app::management::ManagementNetwork,
@@ -146,6 +149,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     if let Some(figures) = &sources.sensors {
         sensors::register(registry, &figures.lock().unwrap_or_else(PoisonError::into_inner));
     }
+    sources.capacity.register(registry).await;
     calls.register(registry);
     sources.boot.register(registry);
     if let Some(notifier) = &sources.notifier {

@@ -66,6 +66,11 @@ impl Binding {
         }
     }
 
+    /// The field that `If-Match` sets.
+    pub(super) fn version_field(&self) -> Option<FieldPath> {
+        ["if_version_match", "version"].iter().find_map(|name| FieldPath::named(&self.rpc.input(), name))
+    }
+
     /// A PUT replaces a resource, so a forgotten body must not count as `{}`.
     pub(super) fn needs_body(&self) -> bool {
         self.has_body && self.method == Method::PUT

@@ -19,7 +19,7 @@ pub(super) fn grpc_headers(given: &HeaderMap) -> HeaderMap {
         }
     }
     let mut headers = metadata.into_headers();
-    for name in [header::AUTHORIZATION, HeaderName::from_static(proto::REQUEST_ID)] {
+    for name in ["authorization", proto::REQUEST_ID, proto::IDEMPOTENCY_KEY].map(HeaderName::from_static) {
         for value in given.get_all(&name) {
             headers.append(name.clone(), value.clone());
         }

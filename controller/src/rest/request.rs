@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hyper::{Method, StatusCode, header, http::request::Parts};
 use percent_encoding::percent_decode_str;
 
-use super::{bindings::Binding, failure::Failure, fields::FieldPath, json::Message};
+use super::{bindings::Binding, failure::Failure, json::Message, loose};
 
 /// `variables` are those of the binding's path, still percent-encoded.
 pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], body: &[u8]) -> Result<Message, Failure> {
@@ -17,7 +17,12 @@ pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], bod
             let failure = Failure::invalid("the body needs the header `Content-Type: application/json`");
             return Err(failure.with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
         }
-        json => Message::from_json(binding.rpc.input(), json)?,
+        json => {
+            Message::from_json(binding.rpc.input(), json).or_else(|refusal| match loose::strictly(binding, json) {
+                Some(strict) => Message::from_json(binding.rpc.input(), &strict),
+                None => Err(refusal),
+            })?
+        }
     };
     for ((name, field), text) in binding.variables.iter().zip(variables) {
         let text = percent_decode_str(text).decode_utf8();
@@ -25,8 +30,7 @@ pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], bod
     }
     if let Some(version) =
         head.headers.get(header::IF_MATCH).and_then(|value| value.to_str().ok()).filter(|it| *it != "*")
-        && let Some(field) =
-            ["if_version_match", "version"].iter().find_map(|name| FieldPath::named(&binding.rpc.input(), name))
+        && let Some(field) = binding.version_field()
         && [Method::PUT, Method::PATCH].contains(&binding.method)
     {
         field.set(&mut message.fields, version.trim_matches('"'))?;

@@ -8,7 +8,7 @@ use tracing::warn;
 
 use super::error::ServeError;
 use crate::{
-    access::{Clients, Gatekeeper, Issuer, RefusedCertificates},
+    access::{Clients, Gatekeeper, Issuer, KeyReader, RefusedCertificates, Verifier},
     listen::TlsFiles,
 };
 
@@ -21,6 +21,16 @@ pub(super) fn open(config: &Config) -> Result<(Gatekeeper, Option<Arc<Issuer>>),
     let gatekeeper =
         Gatekeeper::new(clients, refused).requiring_reasons(config.require_reason).limiting(&config.tenants);
     Ok((gatekeeper.behind_tls(config.tls.is_some()), issuer))
+}
+
+/// The verifier of OIDC tokens and the driver that reads its keys, if the site has an issuer.
+pub(super) fn oidc(config: &Config) -> Result<(Option<Arc<Verifier>>, Option<KeyReader>), ServeError> {
+    let Some(settings) = &config.oidc else { return Ok((None, None)) };
+    let verifier = Arc::new(Verifier::new(settings.clone()));
+    let path = settings.ca.as_ref().map_or("the system's CAs".to_owned(), |path| path.display().to_string());
+    let reader = KeyReader::new(Arc::clone(&verifier))
+        .map_err(|error| ServeError::File { path, fault: format!("{error:#}") })?;
+    Ok((Some(verifier), Some(reader)))
 }
 
 /// The files of `[tls]`, which also watch the ends of the site's other CAs.

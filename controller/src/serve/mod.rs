@@ -57,7 +57,7 @@ use crate::{
         site::SiteService,
     },
     listen::{TlsFiles, accept, serve_grpc},
-    metrics::{BootMetrics, Calls, Sources},
+    metrics::{BootMetrics, Calls, Capacity, Sources},
     rest::gateway,
     ui::PageSources,
 };
@@ -93,6 +93,7 @@ pub(crate) async fn serve_as(
     development: Option<Development>,
 ) -> Result<(), ServeError> {
     let (gatekeeper, issuer) = identities::open(&config)?;
+    let (verifier, key_reader) = identities::oidc(&config)?;
     boot_service::check_files(&config)?;
     let tls = identities::tls_files(&config)?.map(Arc::new);
     // Hosts are moved all the same, and a new certificate is taken without a restart.
@@ -134,7 +135,7 @@ pub(crate) async fn serve_as(
     let address = local(&listener, config.listen)?;
     let (boot, boot_metrics) = (BootServer::listen(&config, &site, address.port()).await?, BootMetrics::default());
     let site = site.with_boot(boot.as_ref().map(|boot| Arc::clone(&boot.service)));
-    let gatekeeper = gatekeeper.guarding(site.operations());
+    let gatekeeper = gatekeeper.guarding(site.operations()).signing_in(verifier);
     let page = WebPage::listen(&config, &gatekeeper).await?;
     let lead = site.store().lead().clone();
     let log = DecisionLog::new(site.store().clone(), config.replay).map(Arc::new);
@@ -159,6 +160,7 @@ pub(crate) async fn serve_as(
         rules,
         counters,
         calls: calls.clone(),
+        capacity: Capacity::of(site.operations()),
         boot: boot_metrics.clone(),
         drivers: runner.board().clone(),
         management: site.management().clone(),
@@ -218,6 +220,9 @@ pub(crate) async fn serve_as(
     }
     if let Some(sensors) = sensors {
         runner.start(Box::new(sensors));
+    }
+    if let Some(key_reader) = key_reader {
+        runner.start(Box::new(key_reader));
     }
     if let Some(dhcp) = dhcp {
         runner.start(Box::new(dhcp));

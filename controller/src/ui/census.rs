@@ -92,7 +92,7 @@ impl CensusCache {
 
 impl Census {
     async fn take(site: &SiteService, forge: &ForgeService) -> Result<Self, Status> {
-        let cache = site.ops().cached().await.map_err(|error| Status::unavailable(error.to_string()))?;
+        let cache = site.ops().view(&crate::api::viewer()).await.map_err(crate::api::site_status)?;
         let (mut census, mut page_token) = (Census { at: Timestamp::now(), ..Census::default() }, String::new());
         loop {
             let request = ListHostsRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };

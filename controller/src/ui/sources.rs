@@ -3,7 +3,7 @@
 use std::{path::PathBuf, sync::Arc};
 
 use app::RulePacks;
-use fleet::Config;
+use fleet::{Config, SiteCache};
 use store::Store;
 use tonic::Status;
 
@@ -13,7 +13,7 @@ use super::{
     index::Indexes,
     map_cache::MapCache,
 };
-use crate::api::{forge::ForgeService, site::SiteService};
+use crate::api::{forge::ForgeService, site::SiteService, site_status, viewer};
 
 /// What the pages are read from.
 pub(crate) struct PageSources {
@@ -58,6 +58,11 @@ impl PageSources {
             indexes: Indexes::default(),
             bmc_readings: BmcReadings::default(),
         }
+    }
+
+    /// The whole site, which whoever is admitted to the pages may read.
+    pub(super) async fn view(&self) -> Result<Arc<SiteCache>, Status> {
+        self.site.ops().view(&viewer()).await.map_err(site_status)
     }
 
     pub(super) async fn census(&self) -> Result<Arc<Census>, Status> {

@@ -366,7 +366,7 @@ async fn each_mistake_has_its_status_and_names_its_cause() {
         ("GET hosts?page_size=-1", 400, "INVALID_ARGUMENT", "page_size: expected an integer"),
         ("GET hosts?above_limit=maybe", 400, "INVALID_ARGUMENT", "above_limit: expected true or false"),
         ("GET hosts?tenant=a&tenant=b", 400, "INVALID_ARGUMENT", "tenant: given more than once"),
-        ("GET hosts?state=Ready", 400, "INVALID_ARGUMENT", "`state`: this request takes state_prefix"),
+        ("GET hosts?status=Ready", 400, "INVALID_ARGUMENT", "`status`: this request takes state_prefix"),
         ("POST site/resume?dry_run=true", 400, "INVALID_ARGUMENT", "in the body"),
         ("PUT vpcs/blue/security-group", 400, "INVALID_ARGUMENT", "needs a JSON body"),
         ("DELETE hosts", 405, "UNIMPLEMENTED", "POST, GET"),

@@ -13,6 +13,18 @@ cases:
   - name: an approved power_off
     facts: { requests.maintenance: true, requests.maintenance_approved: true, requests.maintenance_operation: power_off }
     expect: { go: Assigned/Ready, does: [redfish.power_off, db.clear_request] }
+  - name: a host that was turned off says so
+    facts: { bmc.last_power_request: "off", bmc.power: "off" }
+    expect: { wait: The host is off, tenant_sees: Ready }
+  - name: a network update waits for a host that is off
+    facts: { bmc.last_power_request: "off", bmc.power: "off", instance.network_update_pending: true }
+    expect: { wait: The host is off }
+  - name: a network update goes on if the host was turned on by hand
+    facts: { bmc.last_power_request: "off", bmc.power: "on", instance.network_update_pending: true, state.elapsed: 120 }
+    expect: { go: Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady }
+  - name: a release turns a host on whose DPUs have to acknowledge an update
+    facts: { bmc.last_power_request: "off", instance.network_update_pending: true, instance.deletion_requested: true }
+    expect: { go: Assigned/Ready, does: [redfish.power_on] }
   - name: an approved power_cycle
     facts: { requests.maintenance: true, requests.maintenance_approved: true, requests.maintenance_operation: power_cycle }
     expect: { go: Assigned/Ready, does: [redfish.ac_power_cycle, db.clear_request] }

@@ -11,25 +11,38 @@ use proto::{
     site::{
         CreateVpcRequest, DeleteVpcRequest, HostRequest, PeerVpcsRequest, ReleaseAddressRequest, site_server::Site as _,
     },
+    tenants::CreateTenantRequest,
 };
 use tonic::{Request, Response, Status};
 
-use crate::{site::Site, tenants::TENANTS};
+use crate::{
+    site::Site,
+    tenants::{QUOTAS, TENANTS},
+};
 
 /// Networks that tenants can have, with their virtualization. Some overlap, so only one of them can exist at a time.
-const VPCS: [(&str, &str, &[&str], &str); 6] = [
+const VPCS: [(&str, &str, &[&str], &str); 7] = [
     ("amber-1", TENANTS[0], &["10.20.0.0/29", "10.20.0.8/29"], "etv"),
     ("amber-2", TENANTS[0], &["10.20.1.0/29"], "etv"),
     ("amber-3", TENANTS[0], &["10.20.2.0/28"], "fnn"),
     ("blue-1", TENANTS[1], &["10.20.3.0/29"], "etv"),
     ("blue-2", TENANTS[1], &["10.20.1.0/28"], "etv"),
     ("blue-3", TENANTS[1], &["10.20.2.0/28"], "fnn"),
+    ("cyan-1", TENANTS[2], &["10.20.4.0/29"], "etv"),
 ];
 
 impl Site {
-    /// The networks that exist from the beginning.
+    /// The tenants and networks that exist from the beginning.
     pub(crate) async fn found(&mut self) -> Result<()> {
-        for index in [0, 1, 3, 5] {
+        for (name, hosts) in TENANTS.into_iter().zip(QUOTAS).filter(|_| self.careless.is_none()) {
+            let tenant = CreateTenantRequest {
+                name: name.into(),
+                quota: [("untyped".into(), hosts)].into(),
+                blocks: Vec::new(),
+            };
+            self.controller.operators.create_tenant(Request::new(tenant)).await.context("creating a tenant")?;
+        }
+        for index in [0, 1, 3, 5].into_iter().chain(self.careless.is_none().then_some(6)) {
             let operators = self.controller.operators.clone();
             operators.create_vpc(Request::new(vpc(index))).await.context("creating a VPC")?;
         }
@@ -124,7 +137,8 @@ impl Site {
     }
 
     async fn change_vpcs(&mut self) -> Result<()> {
-        let index = self.rng.usize(..VPCS.len());
+        // The last is the only one of its tenant.
+        let index = self.rng.usize(..VPCS.len() - 1);
         let name = VPCS[index].0;
         if self.truth.vpcs.iter().any(|vpc| vpc.name == name) {
             return self.delete_vpc(name).await;

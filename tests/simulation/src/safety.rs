@@ -5,7 +5,12 @@ use std::{collections::BTreeMap, fmt::Display, net::IpAddr};
 use anyhow::{Context as _, Result, bail, ensure};
 use controller::store::{AddressPool, Vpc};
 
-use crate::{machines::Dpu, plane::Port, site::Site};
+use crate::{
+    machines::Dpu,
+    plane::Port,
+    site::Site,
+    tenants::{QUOTAS, TENANTS},
+};
 
 /// Things of which each may have only one holder.
 struct Holders<'a, T>(&'static str, BTreeMap<T, &'a str>);
@@ -53,9 +58,19 @@ impl Site {
             self.tenants_never_meet()?;
             self.every_dpu_is_known()?;
         }
+        self.no_quota_is_exceeded()?;
         self.what_is_held_has_an_owner()?;
         self.what_is_cut_off_stays_so()?;
         self.quarantine_is_in_effect()
+    }
+
+    fn no_quota_is_exceeded(&self) -> Result<()> {
+        for (tenant, quota) in TENANTS.into_iter().zip(QUOTAS).filter(|_| self.careless.is_none()) {
+            let has =
+                self.truth.hosts.iter().flat_map(|record| &record.instance).filter(|one| one.tenant == tenant).count();
+            ensure!(has <= quota as usize, "{tenant} has {has} hosts, and a quota of {quota}");
+        }
+        Ok(())
     }
 
     /// Who holds an address that a DPU uses: the DPU, or an instance that it was told to serve. So an address is

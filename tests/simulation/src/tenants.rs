@@ -21,7 +21,9 @@ use crate::{
 };
 
 /// Tenant organizations.
-pub(crate) const TENANTS: [&str; 2] = ["amber", "blue"];
+pub(crate) const TENANTS: [&str; 3] = ["amber", "blue", "cyan"];
+/// How many hosts each may have. A careless run has no steps to spare for refusals, so it has two tenants without quotas.
+pub(crate) const QUOTAS: [u32; 3] = [2, 2, 1];
 
 impl Site {
     pub(crate) async fn tenant_acts(&mut self) -> Result<()> {
@@ -85,14 +87,18 @@ impl Site {
         Some((config, what.join(", ")))
     }
 
+    fn some_tenant(&mut self) -> &'static str {
+        TENANTS[self.rng.usize(..TENANTS.len() - usize::from(self.careless.is_some()))]
+    }
+
     async fn allocate(&mut self) -> Result<()> {
-        let tenant = TENANTS[self.rng.usize(..TENANTS.len())];
+        let tenant = self.some_tenant();
         let at = self.rng.usize(..self.hosts.len());
         self.allocate_for(tenant, at).await
     }
 
     pub(crate) async fn allocate_host(&mut self, at: usize) -> Result<()> {
-        let tenant = TENANTS[self.rng.usize(..TENANTS.len())];
+        let tenant = self.some_tenant();
         self.allocate_for(tenant, at).await
     }
 
@@ -137,6 +143,10 @@ impl Site {
         let what = format!("{tenant} asks for {name} with {what}");
         match answer {
             Ok(_) => self.say(&format!("{what}: it is given"), ""),
+            Err(status) if status.message().contains("may have") => {
+                self.count("allocations beyond a quota refused");
+                self.refused(&what, &status)?;
+            }
             Err(status) => self.refused(&what, &status)?,
         }
         Ok(())

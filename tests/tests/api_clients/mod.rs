@@ -28,7 +28,7 @@ impl IsolatedSite {
         require(&[Part::Namespaces, Part::ApiClients]);
         let lab = Lab::new(&[NODE]);
         let mut command = lab.command(NODE, Binaries::ready(false).unwrap().path("site-controller"));
-        command.args(["dev", "--hosts", "4"]).env("TMPDIR", lab.subdirectory("tmp"));
+        command.args(["dev", "--hosts", "8"]).env("TMPDIR", lab.subdirectory("tmp"));
         let mut process = lab.start(NODE, "dev", command);
         let has_started = async || Ok((process.log().contains("README.txt") || !process.is_running()).then_some(()));
         until("the development site", START_SECS, has_started).await.unwrap();
@@ -46,6 +46,19 @@ impl IsolatedSite {
     fn get(&self, path: &str) -> Value {
         let url = format!("{URL}/api/v1/{path}");
         serde_json::from_str(&self.lab.run(NODE, "curl", ["-sS", "--fail", "--noproxy", "*", &url])).unwrap()
+    }
+
+    /// Creates the tenant globex, and returns a token that is bound to it.
+    fn tenant_token(&self) -> String {
+        let post = |path: &str, body: &str| {
+            let url = format!("{URL}/api/v1/{path}");
+            self.lab.run(NODE, "curl", ["-sS", "--fail", "--noproxy", "*", "--json", body, &url])
+        };
+        post("tenants", r#"{"name": "globex", "quota": {"gpu-8": 2}, "blocks": ["10.22.0.0/20"]}"#);
+        let token: Value =
+            serde_json::from_str(&post("tokens", r#"{"name": "globex", "role": "tenant", "tenant": "globex"}"#))
+                .unwrap();
+        token["secret"].as_str().unwrap().to_owned()
     }
 }
 
@@ -76,12 +89,26 @@ async fn needs_api_clients_a_generated_client_allocates_and_releases() {
     let calls: Vec<_> = events["acts"].as_array().unwrap().iter().map(|event| &event["call"]).collect();
     assert_eq!(calls, ["ReleaseInstance", "AllocateInstance"], "{events}");
     assert!(!site.get("instances").to_string().contains(instance));
+
+    let mut as_tenant = site.client("python");
+    as_tenant.arg(beside("servers.py")).arg(URL).env("PYTHONPATH", site.lab.path()).env("TOKEN", site.tenant_token());
+    assert_eq!(must(&mut as_tenant), "train-1 r2\ntrain-2 r2\n");
+    assert_eq!(site.get("usage?tenant=globex")["records"].as_array().unwrap().len(), 2);
 }
 
 #[tokio::test]
 #[ignore = "needs root, iproute2 and schemathesis"]
 async fn needs_api_clients_schemathesis_finds_no_server_error_and_no_response_outside_the_schema() {
     let mut site = IsolatedSite::start().await;
+    let (token, acme) = (site.tenant_token(), site.get("vpcs?tenant=acme"));
+    schemathesis(&site, &["--header", &format!("Authorization: Bearer {token}")]);
+    assert_eq!(site.get("vpcs?tenant=acme"), acme);
+    assert_eq!(site.get("hosts/host-1")["summary"]["state"], "Assigned/Ready");
+    schemathesis(&site, &[]);
+    assert!(site.process.is_running(), "{}", site.process.log());
+}
+
+fn schemathesis(site: &IsolatedSite, options: &[&str]) {
     let mut run = site.client("schemathesis");
     run.arg("--config-file").arg(beside("schemathesis.toml")).args(["run", &format!("{URL}/api/v1/openapi.json")]);
     // Paths name resources that exist, so that requests get beyond 404.
@@ -97,7 +124,6 @@ async fn needs_api_clients_schemathesis_finds_no_server_error_and_no_response_ou
             tested += 1;
         }
     }
-    let printed = must(&mut run);
+    let printed = must(run.args(options));
     assert!(tested > 80 && printed.contains(&format!("Tested: {tested}\n")), "{printed}");
-    assert!(site.process.is_running(), "{}", site.process.log());
 }

@@ -115,3 +115,14 @@ fn nothing_in_fleet_awaits() {
     let names = Crate::read(&root().join("controller/fleet/src/lib.rs"), |path| fs::read_to_string(path).ok()).names();
     assert!(names.contains("HostRecord") && !names.contains("await"));
 }
+
+#[test]
+fn handlers_and_pages_read_the_site_only_through_a_view_for_their_caller() {
+    for (part, own) in [("api/site", "for_reader"), ("ui", "view")] {
+        let names =
+            Crate::read(&root().join("controller/src").join(part).join("mod.rs"), |path| fs::read_to_string(path).ok())
+                .names();
+        let unguarded = ["cached", "cached_now", "host_record"].into_iter().find(|name| names.contains(*name));
+        assert_eq!((names.contains(own), unguarded), (true, None), "{part}");
+    }
+}

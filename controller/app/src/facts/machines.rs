@@ -28,6 +28,7 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
         name: record.host.name.clone(),
         labels: record.host.all_labels().into_iter().map(|(key, value)| format!("{key}={value}")).collect(),
         model: record.host.value_of("model").unwrap_or_default().to_owned(),
+        reserved_for: record.host.value_of("reserved").unwrap_or_default().to_owned(),
         rack: record.host.rack.clone().unwrap_or_default(),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         paired: true,

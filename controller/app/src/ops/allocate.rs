@@ -150,7 +150,11 @@ impl Operations {
     }
 
     fn allocation(&self, caller: &Caller, request: forge::InstanceAllocationRequest) -> Result<Allocation, OpError> {
-        let host = machine_id("machine_id", request.machine_id.as_ref())?;
+        let by_name = |refusal| {
+            let name = &request.machine_id.as_ref().filter(|_| caller.role().has(Permission::Read)).map(|id| &id.id);
+            name.and_then(|name| Some(self.store.cached_now()?.find(name).ok()?.host.id)).ok_or(refusal)
+        };
+        let host = machine_id("machine_id", request.machine_id.as_ref()).or_else(by_name)?;
         if host.kind() != MachineKind::Host {
             return Err(invalid("machine_id", format_args!("`{host}` is not a host")));
         }
@@ -183,7 +187,7 @@ impl Operations {
     fn accepted_host(&self, wanted: &Allocation) -> Option<(Arc<HostRecord>, HostRecord)> {
         let site = self.store.cached_now()?;
         let (stored, record) = (site.host(&wanted.host)?, site.current(&wanted.host)?);
-        self.allocation_refusal(&record, wanted.allow_unhealthy).is_none().then_some((stored, record))
+        self.allocation_refusal(&record, &wanted.tenant, wanted.allow_unhealthy).is_none().then_some((stored, record))
     }
 
     /// `accepted` is from [`Self::accepted_host`], if neither the host nor the rules have changed since.
@@ -214,7 +218,7 @@ impl Operations {
         if let Some(instance) = &record.instance {
             return Err(OpError::HostTaken { host, instance: instance.id });
         }
-        if !is_accepted && let Some(refusal) = self.allocation_refusal(&record, allow_unhealthy) {
+        if !is_accepted && let Some(refusal) = self.allocation_refusal(&record, &tenant, allow_unhealthy) {
             let reason = self.refusal_for(caller, &record, Prevented::Allocation, refusal);
             return Err(OpError::Unallocatable { host, reason });
         }
@@ -270,8 +274,8 @@ impl Operations {
 
     /// Why the host cannot be allocated now. A missing primary DPU is left to the admission of the network, whose error
     /// names the field.
-    fn allocation_refusal(&self, record: &HostRecord, allow_unhealthy: bool) -> Option<String> {
-        match self.queries.availability(record, allow_unhealthy) {
+    fn allocation_refusal(&self, record: &HostRecord, tenant: &str, allow_unhealthy: bool) -> Option<String> {
+        match self.queries.availability_for(record, tenant, allow_unhealthy) {
             Availability::Free | Availability::Unallocatable(Blocker::NoPrimaryDpu) => None,
             Availability::Unallocatable(blocker) => Some(blocker.describe(record)),
             Availability::Busy(reason) => Some(reason),

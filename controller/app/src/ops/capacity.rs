@@ -1,42 +1,39 @@
 //! How many hosts of each type are free, and how many a tenant has.
 
 use std::{
-    collections::BTreeMap,
     sync::Arc,
     time::{Duration, Instant},
 };
 
-use fleet::{HostRecord, Instance, SiteCache, Tenant, Used, hardware::HardwareSummary};
+use fleet::{HostRecord, Instance, SiteCache, Tenant, Used};
 use proto::tenants::InstanceType;
 
 use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
+    vacancies::Vacancies,
 };
-use crate::rule_packs::Availability;
+use crate::rule_packs::{Availability, Blocker};
 
 /// A count is used again for this many times as long as it took, so that callers cannot keep a core busy.
 const REUSE: u32 = 20;
 /// A count that takes less is not worth keeping.
 const CHEAP: Duration = Duration::from_millis(50);
+/// A tenant that no rule names.
+const STRANGER: &str = "@";
 
 impl Operations {
     /// The types of the site's hosts by name, with what is left of a tenant's quota if one is meant.
     pub async fn instance_types(&self, caller: &Caller, tenant: &str) -> Result<Vec<InstanceType>, OpError> {
         caller.require(Permission::ReadBelongings)?;
         let (name, site) = (caller.tenant_for("tenant", tenant)?, self.store.cached().await?);
-        let mut last = self.capacity.lock().await;
-        let mut types = match &*last {
-            Some((until, types)) if Instant::now() < *until => types.clone(),
-            _ => {
-                let began = Instant::now();
-                let (types, took) = (self.count_free(&site).await, began.elapsed());
-                *last = (took > CHEAP).then(|| (Instant::now() + took * REUSE, types.clone()));
-                types
-            }
-        };
-        drop(last);
+        let mut counted = self.vacancies(&site).await;
+        for record in std::mem::take(&mut counted.restricted).iter().filter_map(|host| site.host(host)) {
+            tokio::task::consume_budget().await;
+            counted.add(&record, self.is_free(&site, &record, &name));
+        }
+        let mut types = counted.into_types();
         if let Some(tenant) = site.tenants.get(&name).pop() {
             for one in &mut types {
                 let has = u32::try_from(count_of(&site, &name, &one.name)).unwrap_or(u32::MAX);
@@ -46,31 +43,34 @@ impl Operations {
         Ok(types)
     }
 
-    async fn count_free(&self, site: &SiteCache) -> Vec<InstanceType> {
-        let mut types = BTreeMap::<String, (Option<u32>, u32, BTreeMap<String, u32>)>::new();
+    /// The hosts that any tenant can get, and those about which each has to ask.
+    async fn vacancies(&self, site: &SiteCache) -> Vacancies {
+        let mut last = self.capacity.lock().await;
+        if let Some((_, counted)) = last.as_ref().filter(|(until, _)| Instant::now() < *until) {
+            return counted.clone();
+        }
+        let (began, mut counted) = (Instant::now(), Vacancies::default());
         for record in site.after("") {
             tokio::task::consume_budget().await;
-            let (gpus, free, racks) = types.entry(host_type(&record).to_owned()).or_default();
-            *gpus = gpus.or_else(|| HardwareSummary::gpus_of(&record));
-            if self.is_free(site, &record) {
-                *free += 1;
-                record.host.rack.iter().for_each(|rack| *racks.entry(rack.clone()).or_default() += 1);
+            let availability = self.vacancy(site, &record, STRANGER);
+            if matches!(availability, Some(Availability::Unallocatable(Blocker::Rules(_)))) {
+                counted.restricted.push(record.host.id.clone());
             }
+            counted.add(&record, availability == Some(Availability::Free));
         }
-        let view = |(name, (gpus, free, racks)): (_, (Option<u32>, _, BTreeMap<_, _>))| InstanceType {
-            name,
-            gpus: gpus.unwrap_or_default(),
-            free,
-            largest_in_rack: racks.into_values().max().unwrap_or_default(),
-            quota_left: None,
-        };
-        types.into_iter().map(view).collect()
+        let took = began.elapsed();
+        *last = (took > CHEAP).then(|| (Instant::now() + took * REUSE, counted.clone()));
+        counted
     }
 
     /// Whether a tenant can get a host as a server now.
-    pub(super) fn is_free(&self, site: &SiteCache, stored: &HostRecord) -> bool {
-        let is_accepted = |record| self.queries.availability(&record, false) == Availability::Free;
-        is_vacant(stored) && site.current(&stored.host.id).is_some_and(is_accepted)
+    pub(super) fn is_free(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> bool {
+        self.vacancy(site, stored, tenant) == Some(Availability::Free)
+    }
+
+    fn vacancy(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> Option<Availability> {
+        let record = is_vacant(stored).then(|| site.current(&stored.host.id))??;
+        Some(self.queries.availability_for(&record, tenant, false))
     }
 }
 
@@ -82,10 +82,6 @@ pub(super) fn is_vacant(record: &HostRecord) -> bool {
 /// The type that an instance counts as.
 pub(super) fn type_of(instance: &Instance) -> &str {
     instance.instance_type_id.as_deref().unwrap_or(Tenant::UNTYPED)
-}
-
-pub(super) fn host_type(record: &HostRecord) -> &str {
-    record.host.instance_type.as_deref().unwrap_or(Tenant::UNTYPED)
 }
 
 /// The hosts of a tenant's instances, in any order.

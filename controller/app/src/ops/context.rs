@@ -7,9 +7,10 @@ use store::{Author, DirtyHosts, Store};
 use tokio::sync::Mutex;
 
 use super::{
-    caller::{Caller, Role},
+    caller::{Caller, Permission, Role},
     error::OpError,
     host_claims::HostClaims,
+    vacancies::Vacancies,
 };
 use crate::{
     boot::BootService,
@@ -21,7 +22,7 @@ use crate::{
 };
 
 /// Until when a count of free hosts is used, and the count.
-type LastCount = (std::time::Instant, Vec<proto::tenants::InstanceType>);
+type LastCount = (std::time::Instant, Vacancies);
 
 /// The operations of a site. Clones share their state.
 #[derive(Clone)]
@@ -134,6 +135,12 @@ impl Operations {
         self.boot.as_deref()
     }
 
+    /// The whole site in memory, if the caller may read that. Handlers and pages get it in no other way.
+    pub async fn view(&self, caller: &Caller) -> Result<Arc<SiteCache>, OpError> {
+        caller.require(Permission::Read)?;
+        self.cached().await
+    }
+
     /// The site in memory, for the lists and views of operators. Whoever serves those checks for that role.
     pub async fn cached(&self) -> Result<Arc<SiteCache>, OpError> {
         Ok(self.store.cached().await?)
@@ -175,6 +182,18 @@ impl Operations {
     pub(super) async fn begin(&self, caller: &Caller) -> Result<Change<'_>, OpError> {
         self.store.check_pause()?;
         self.begin_even_if_paused(caller).await
+    }
+
+    /// Begins a change, with the site in memory. For a caller that is bound to a tenant, that has all earlier changes, so
+    /// its limits can be counted there.
+    pub(super) async fn begin_counting(&self, caller: &Caller) -> Result<(Change<'_>, Arc<SiteCache>), OpError> {
+        if caller.tenant().is_none() {
+            let site = self.cached().await?;
+            return Ok((self.begin(caller).await?, site));
+        }
+        self.store.check_pause()?;
+        let (tx, site) = self.changes(caller)?.begin_alone().await?;
+        Ok((tx.with_error(), site))
     }
 
     /// Begins a change that a paused site accepts too: one that repairs the site, or only stores a report or a request.

@@ -61,18 +61,40 @@ impl Operations {
             .then(|| cached_vpc(&cache.networks(), caller, &request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
         let (vpc, name) = (vpc.transpose()?, request.name.to_lowercase());
         let tenant_org_id = Some(request.tenant.clone()).filter(|tenant| !tenant.is_empty());
-        let filter = forge::InstanceSearchFilter { tenant_org_id, ..forge::InstanceSearchFilter::default() };
+        let label = (!request.label.is_empty()).then(|| match request.label.split_once('=') {
+            Some((key, value)) => forge::Label { key: key.to_owned(), value: Some(value.to_owned()) },
+            None => forge::Label { key: request.label.clone(), value: None },
+        });
+        let state = (!request.state.is_empty()).then(|| {
+            let state = forge::TenantState::from_str_name(&request.state.to_uppercase());
+            state.ok_or_else(|| invalid("state", "is not a state of instances, such as `ready`"))
+        });
+        let state = state.transpose()?;
+        let filter = forge::InstanceSearchFilter { tenant_org_id, label, ..forge::InstanceSearchFilter::default() };
         let mut found = positions(&rented_hosts(&cache, caller, filter.tenant_org_id.as_deref()), |instance| {
             Some((instance.created_at, instance.id)) > after
                 && matches(&filter, vpc, instance)
                 && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
         });
+        if let Some(state) = state {
+            let mut in_state = Vec::new();
+            for position in found {
+                tokio::task::consume_budget().await;
+                let seen =
+                    cache.host_of_instance(position.1).and_then(|host| self.instance_on(&cache, &host)?.status?.tenant);
+                in_state.extend(seen.filter(|seen| seen.state() == state).map(|_| position));
+                if in_state.len() == page.rows() as usize {
+                    break;
+                }
+            }
+            found = in_state;
+        }
         let next_page_token = page.end(&mut found, |position| *position);
         let ids: Vec<_> = found.into_iter().map(|(_, id)| id.into()).collect();
         Ok(site::ListInstancesResponse { instances: self.find_instances(caller, &ids).await?, next_page_token })
     }
 
-    /// Instances by id, each once. Unknown ids are omitted, and the instances that have just been released come last. A
+    /// Instances by id, each once, or one by its name. Unknown ids are omitted, and the instances that have just been released come last. A
     /// viewer gets them without their tenants' secrets.
     pub async fn find_instances(
         &self,
@@ -88,7 +110,10 @@ impl Operations {
             |instance: &forge::Instance| instance.config.as_ref().is_some_and(|it| caller.sees(tenant_in(it)));
         let (mut instances, mut gone, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
         for (index, id) in ids.iter().enumerate() {
-            let id = instance_id(&format!("instance_ids[{index}]"), Some(id))?;
+            let id = match instance_id(&format!("instance_ids[{index}]"), Some(id)) {
+                Err(refusal) if ids.len() == 1 => named(&cache, caller, &id.value)?.ok_or(refusal)?,
+                id => id?,
+            };
             if !seen.insert(id) {
                 continue;
             }
@@ -164,7 +189,16 @@ impl Operations {
     }
 }
 
-fn tenant_in(config: &forge::InstanceConfig) -> &str {
+/// The only instance with a name that the caller sees.
+fn named(site: &SiteCache, caller: &Caller, name: &str) -> Result<Option<InstanceId>, OpError> {
+    let hosts = rented_hosts(site, caller, None);
+    let all = hosts.iter().filter_map(|record| record.instance.as_ref());
+    let fitting = Vec::from_iter(all.filter(|one| !name.is_empty() && one.metadata.name == name));
+    let describe = |one: &&Instance| (one.id.to_string(), format!("of {}", one.tenant));
+    Ok(fleet::AmbiguousName::check(name, "instance", fitting, describe)?.map(|one| one.id))
+}
+
+pub(super) fn tenant_in(config: &forge::InstanceConfig) -> &str {
     config.tenant.as_ref().map_or("", |tenant| &tenant.tenant_organization_id)
 }
 

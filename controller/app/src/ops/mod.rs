@@ -7,7 +7,7 @@
 //! restore, record the audit event, and hand the changed hosts to the reconciler. Operations never move a host to
 //! another state; the rules do.
 //!
-//! To add one: declare its call in `proto/`, write the method in its topic's file here, and call it from the service's
+//! To add one: declare its call with its permission in `proto/`, write the method in its topic's file here, and call it from the service's
 //! `handlers.rs` in the daemon. `quarantine` is a short example.
 
 mod addresses;
@@ -66,6 +66,7 @@ mod placement;
 mod quarantine;
 mod reach;
 mod release;
+mod repeats;
 mod request;
 mod request_refusal;
 mod results;
@@ -79,6 +80,7 @@ mod tenant_view;
 mod tenants;
 mod update;
 mod usage;
+mod vacancies;
 mod vpc;
 mod waiver;
 mod wipes;

@@ -10,11 +10,13 @@ use proto::forge::{self, instance_operating_system_config::Variant};
 use store::Author;
 
 use super::{
+    allocate::MAX_BATCH_SIZE,
     caller::{Caller, Permission},
-    capacity::host_type,
     context::Operations,
     error::OpError,
     infiniband::has_ports_for,
+    instances::tenant_in,
+    vacancies::host_type,
 };
 use crate::rule_packs::Availability;
 
@@ -40,16 +42,29 @@ impl Operations {
         request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, OpError> {
         caller.require(Permission::ManageInstances)?;
+        caller.leave_to_operators("instance_id", request.instance_id.is_some(), "choosing an id")?;
+        self.search_host(caller, request).await
+    }
+
+    /// The same with an id that the caller may not have chosen itself.
+    pub(super) async fn search_host(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceAllocationRequest,
+    ) -> Result<forge::Instance, OpError> {
         caller.leave_to_operators(
             "allow_unhealthy_machine",
             request.allow_unhealthy_machine,
             "taking an unhealthy host",
         )?;
-        caller.leave_to_operators("instance_id", request.instance_id.is_some(), "choosing an id")?;
         // These would be the refusals of each host.
         self.store.check_pause()?;
         caller.author().into_iter().try_for_each(Author::check_reason)?;
         let site = self.store.cached().await?;
+        let id = request.instance_id.as_ref().and_then(|id| id.value.parse().ok());
+        if let Some(id) = id.filter(|id| site.host_of_instance(*id).is_some()) {
+            return Err(OpError::AlreadyExists(format!("instance_id: there is an instance {id} already")));
+        }
         let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
         let os = request.config.as_ref().and_then(|config| config.os.as_ref());
         let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
@@ -68,7 +83,11 @@ impl Operations {
                 last.push_back(stored);
                 continue;
             }
-            let cause = match self.queries.availability(&record, request.allow_unhealthy_machine) {
+            let cause = match self.queries.availability_for(
+                &record,
+                tenant_of(caller, &request),
+                request.allow_unhealthy_machine,
+            ) {
                 Availability::Busy(_) => continue,
                 Availability::Unallocatable(blocker) => blocker.cause(),
                 Availability::Free => {
@@ -109,6 +128,80 @@ impl Operations {
         let skipped = if caller.role().is_for_tenants() { SkippedHosts::default() } else { skipped };
         Err(OpError::FailedPrecondition(skipped.describe(&request)))
     }
+
+    /// Allocates all instances or none, and chooses a free host for each request that names none.
+    pub async fn allocate_any_hosts(
+        &self,
+        caller: &Caller,
+        requests: Vec<forge::InstanceAllocationRequest>,
+    ) -> Result<Vec<forge::Instance>, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        if caller.tenant().is_some() || requests.len() > MAX_BATCH_SIZE || !requests.iter().any(takes_any_host) {
+            return self.allocate_instances(caller, requests).await;
+        }
+        let _placing = self.placing.lock().await;
+        let mut refused = BTreeSet::new();
+        loop {
+            let named = self.with_hosts(caller, &requests, &refused).await?;
+            let hosts = Vec::from_iter(named.iter().map(|one| one.machine_id.clone().unwrap_or_default().id));
+            match self.allocate_instances(caller, named).await {
+                Err(OpError::InBatch { index, error })
+                    if matches!(*error, OpError::HostTaken { .. } | OpError::Unallocatable { .. })
+                        && requests.get(index).is_some_and(takes_any_host)
+                        && refused.len() < MAX_REFUSALS =>
+                {
+                    refused.extend(hosts.get(index).cloned());
+                }
+                done => return done,
+            }
+        }
+    }
+
+    /// The requests of a batch, each with a host of its own that looks free.
+    async fn with_hosts(
+        &self,
+        caller: &Caller,
+        requests: &[forge::InstanceAllocationRequest],
+        refused: &BTreeSet<String>,
+    ) -> Result<Vec<forge::InstanceAllocationRequest>, OpError> {
+        let (site, mut named) = (self.store.cached().await?, requests.to_vec());
+        let taken = BTreeSet::from_iter(requests.iter().filter_map(|one| Some(one.machine_id.as_ref()?.id.as_str())));
+        let is_taken =
+            |record: &HostRecord| [record.host.id.as_str(), &record.host.name].iter().any(|it| taken.contains(it));
+        for record in site.after("").filter(|record| !is_taken(record) && !refused.contains(record.host.id.as_str())) {
+            tokio::task::consume_budget().await;
+            let mut open = named.iter_mut().filter(|one| takes_any_host(one)).peekable();
+            if open.peek().is_none() {
+                break;
+            }
+            let is_for = |one: &&mut forge::InstanceAllocationRequest| {
+                let availability =
+                    |it| self.queries.availability_for(&it, tenant_of(caller, one), one.allow_unhealthy_machine);
+                fits(&record, one)
+                    && has_ports_for(&record, self.queries.switches(), one.config.as_ref())
+                    && site.current(&record.host.id).map(availability) == Some(Availability::Free)
+            };
+            if let Some(one) = open.find(is_for) {
+                one.machine_id = Some((&record.host.id).into());
+            }
+        }
+        let Some((index, unmet)) = named.iter().enumerate().find(|(_, one)| takes_any_host(one)) else {
+            return Ok(named);
+        };
+        Err(OpError::InBatch {
+            index,
+            error: Box::new(OpError::FailedPrecondition(SkippedHosts::default().describe(unmet))),
+        })
+    }
+}
+
+pub(super) fn takes_any_host(request: &forge::InstanceAllocationRequest) -> bool {
+    request.machine_id.as_ref().is_some_and(|host| host.id == proto::ANY_HOST)
+}
+
+/// The tenant that a request is for.
+pub(super) fn tenant_of<'a>(caller: &'a Caller, request: &'a forge::InstanceAllocationRequest) -> &'a str {
+    caller.tenant().or(request.config.as_ref().map(tenant_in)).unwrap_or_default()
 }
 
 /// Whether a host has no instance, and has the type and the DPUs that a request needs.

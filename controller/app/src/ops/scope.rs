@@ -25,6 +25,11 @@ impl Caller {
         self.tenant().is_none_or(|own| own == tenant)
     }
 
+    /// Whether a list that it has asked for, for one tenant or for all, has what belongs to `owner`.
+    pub(super) fn lists(&self, asked: &str, owner: &str) -> bool {
+        self.sees(owner) && (asked.is_empty() || asked == owner)
+    }
+
     /// A stored name as it knows it.
     #[must_use]
     pub fn shown<'a>(&self, stored: &'a str) -> &'a str {
@@ -63,9 +68,9 @@ impl Caller {
     }
 
     /// Refuses one more of something of which a caller that is bound to a tenant has `max`.
-    pub(super) fn check_room(&self, has: usize, max: usize, what: &str) -> Result<(), OpError> {
-        if self.tenant().is_some() && has >= max {
-            return Err(OpError::Exhausted(format!("the tenant has {max} {what}: delete one first")));
+    pub(super) fn check_room(&self, has: impl FnOnce() -> usize, max: usize, what: &str) -> Result<(), OpError> {
+        if self.tenant().is_some() && has() >= max {
+            return Err(OpError::Exhausted(format!("the tenant may have {max} {what}: delete one first")));
         }
         Ok(())
     }

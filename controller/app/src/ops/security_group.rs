@@ -34,12 +34,13 @@ impl Operations {
     pub async fn security_groups(
         &self,
         caller: &Caller,
+        tenant: &str,
         page: Page<'_>,
     ) -> Result<(Vec<SecurityGroup>, String), OpError> {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let networks = site.networks();
-        let seen = networks.groups().filter(|group| caller.sees(&group.tenant));
+        let seen = networks.groups().filter(|group| caller.lists(tenant, &group.tenant));
         let (groups, next) = page.select(seen, |group| group.name.clone())?;
         Ok((groups.into_iter().map(|group| shown(caller, group.clone())).collect(), next))
     }
@@ -55,8 +56,7 @@ impl Operations {
         let (sent_version, field) = (request.version.clone(), "tenant_organization_id");
         let tenant_organization_id = caller.tenant_for(field, &request.tenant_organization_id)?;
         let mut group = parse_group(site::SecurityGroup { tenant_organization_id, ..request }, now)?;
-        let site = self.store.cached().await?;
-        let mut tx = self.begin(caller).await?;
+        let (mut tx, site) = self.begin_counting(caller).await?;
         self.admit_tenant(&mut tx, caller, &group.tenant).await?;
         match group_of(&mut tx, &group.tenant, &group.name).await? {
             Some(known) => {
@@ -64,7 +64,7 @@ impl Operations {
                 group.name = known.name;
             }
             None => {
-                let has = site.networks().groups().filter(|other| other.tenant == group.tenant).count();
+                let has = || site.networks().groups().filter(|other| other.tenant == group.tenant).count();
                 caller.check_room(has, MAX_OF_TENANT, "security groups")?;
                 group.name = caller.new_name(&group.name)?;
             }

@@ -23,7 +23,7 @@ use crate::{
 
 /// Limit for the prefixes and segments of a VPC.
 const MAX_PREFIXES: usize = 64;
-/// Limit for the VPCs that a tenant creates itself: all share one pool of VNIs.
+/// Limit for the prefixes in all VPCs of a tenant that creates them itself: each takes a VNI of the site's pool.
 const MAX_OF_TENANT: usize = 64;
 
 impl Operations {
@@ -36,20 +36,25 @@ impl Operations {
         vpc.ok_or_else(|| StoreError::missing("VPC", id_or_name.escape_default()).into())
     }
 
-    /// A page of the VPCs by name, each with the names of its peers, and the token of the next page.
-    pub async fn vpcs(&self, caller: &Caller, page: Page<'_>) -> Result<(Vec<(Vpc, Vec<String>)>, String), OpError> {
+    /// A page of the VPCs by name, or of a tenant's, each with the names of its peers, and the token of the next page.
+    pub async fn vpcs(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+        page: Page<'_>,
+    ) -> Result<(Vec<(Vpc, Vec<String>)>, String), OpError> {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let networks = site.networks();
         let (vpcs, next) =
-            page.select(networks.vpcs().filter(|vpc| caller.sees(&vpc.tenant)), |vpc| vpc.name.clone())?;
+            page.select(networks.vpcs().filter(|vpc| caller.lists(tenant, &vpc.tenant)), |vpc| vpc.name.clone())?;
         Ok((vpcs.into_iter().map(|vpc| shown(&networks, caller, vpc)).collect(), next))
     }
 
     /// Creates a VPC with its prefixes.
     pub async fn create_vpc(&self, caller: &Caller, request: &site::CreateVpcRequest) -> Result<Vpc, OpError> {
         caller.require(Permission::ManageBelongings)?;
-        let (site, cache) = (&*self.active_network()?, self.store.cached().await?);
+        let site = &*self.active_network()?;
         check_network_name(&request.name)?;
         let tenant = &caller.tenant_for("tenant_organization_id", &request.tenant_organization_id)?;
         check_name("tenant_organization_id", tenant)?;
@@ -67,14 +72,15 @@ impl Operations {
             "" => site.virtualization,
             text => text.parse().map_err(|error| invalid("virtualization", error))?,
         };
-        let mut tx = self.begin(caller).await?;
+        let (mut tx, cache) = self.begin_counting(caller).await?;
         let blocks = self.admit_tenant(&mut tx, caller, tenant).await?.blocks;
         let name = caller.new_name(&request.name)?;
         if caller.tenant().is_some() && find_vpc(&mut tx, caller, &request.name).await?.is_some() {
             return Err(OpError::AlreadyExists(format!("name: there is a VPC `{}` already", request.name)));
         }
-        let has = cache.networks().vpcs().filter(|vpc| vpc.tenant == *tenant).count();
-        caller.check_room(has, MAX_OF_TENANT, "VPCs")?;
+        let has =
+            || cache.networks().vpcs().filter(|vpc| vpc.tenant == *tenant).map(|vpc| vpc.prefixes.len()).sum::<usize>();
+        caller.check_room(|| has() + prefixes.len().saturating_sub(1), MAX_OF_TENANT, "prefixes in its VPCs")?;
         let check_unmanaged = |prefixes: &[IpNet]| {
             self.check_no_management_network_in(prefixes).and_then(|()| check_no_bmc_in(prefixes, &cache))
         };

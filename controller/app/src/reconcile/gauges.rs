@@ -9,6 +9,7 @@ use types::Timestamp;
 
 use crate::{
     dpu_health::silent_dpus,
+    power::is_stopped,
     rule_packs::{Blocker, unallocatable},
     trouble::{Conditions, Trouble},
 };
@@ -44,10 +45,11 @@ impl Observed {
         Some(Self {
             state: record.life.state.clone(),
             conditions,
-            is_suppressed: reports
-                .filter(|report| report.source != IMAGE_SOURCE)
-                .flat_map(|report| &report.alerts)
-                .any(suppresses),
+            is_suppressed: is_stopped(record)
+                || reports
+                    .filter(|report| report.source != IMAGE_SOURCE)
+                    .flat_map(|report| &report.alerts)
+                    .any(suppresses),
             is_blocker_suppressed: matches!(&blocker, Some(Blocker::Alert(alert, _)) if suppresses(alert)),
             silent_dpus: silent_dpus(record, rules, Timestamp::from_micros(snapshot.now)),
         })

@@ -9,6 +9,7 @@ use std::{
 use fleet::{FindingId, HostRecord, SiteCache};
 use proto::MachineId;
 use store::{Author, StoreError, Tx};
+use tokio::task::consume_budget;
 use tracing::{error, info};
 use types::Timestamp;
 
@@ -20,11 +21,12 @@ use super::{
     reached::Reached,
     stages::{Candidate, next_stage},
     stored::Phase,
-    watch::{Tally, grave_alerts, look},
+    watch::{Seen, Tally, grave_alerts, look},
 };
 use crate::{
     inventory::give_missing_addresses,
     network::{AdoptError, check_settings, note_adopted},
+    power::is_stopped,
 };
 
 /// Hosts that one transaction moves, so that other writers get their turn.
@@ -65,7 +67,7 @@ impl Rollouts {
             {
                 give_missing_addresses(&self.store, new, Timestamp::now()).await?;
             }
-            let tally = self.look_at_dpus(&turn.view, &target, &site);
+            let tally = self.look_at_dpus(&turn.view, &target, &site).await;
             let failure = match tally.failure(&self.settings) {
                 None if phase == Phase::Paused || !tally.is_stage_over() => return Ok(()),
                 None => self.misfit(&turn.view, &target, &site).await?,
@@ -79,11 +81,11 @@ impl Rollouts {
         self.go_back(turn, &site).await
     }
 
-    fn look_at_dpus(&self, view: &FleetView, target: &FleetConfig, site: &SiteCache) -> Tally {
-        let stage = view.state.rollout.as_ref().map(|rollout| rollout.stage);
-        let mut watch = self.fleet.watch.lock().unwrap_or_else(PoisonError::into_inner);
-        watch.begin(target.number, Timestamp::now());
+    async fn look_at_dpus(&self, view: &FleetView, target: &FleetConfig, site: &SiteCache) -> Tally {
+        let (stage, mut looks) = (view.state.rollout.as_ref().map(|rollout| rollout.stage), Vec::new());
         for stored in site.all() {
+            // DPUs' polls must not wait for a look at all of them.
+            consume_budget().await;
             let Some(before) = view.reached(&stored).filter(|(reached, _)| reached.stage.is_some()) else { continue };
             let (Some(record), rules) = (site.current(&stored.host.id), self.queries.rules().of(&stored)) else {
                 continue;
@@ -91,8 +93,16 @@ impl Rollouts {
             for dpu in record.dpus.iter().filter(|dpu| !before.0.unwatched.contains(dpu.id.as_str())) {
                 let reported_at = record.observations.get(&dpu.id).map(|seen| seen.observed_at).unwrap_or_default();
                 let seen = look(&record, dpu, &before, target, &rules);
-                watch.count(dpu, seen, reported_at, before.0.stage == stage, &self.settings);
+                // A tenant who stops a server silences its DPUs. What they have said before still counts.
+                if matches!(seen, Seen::Failed(_)) || !is_stopped(&record) {
+                    looks.push((dpu.clone(), seen, reported_at, before.0.stage == stage));
+                }
             }
+        }
+        let mut watch = self.fleet.watch.lock().unwrap_or_else(PoisonError::into_inner);
+        watch.begin(target.number, Timestamp::now());
+        for (dpu, seen, reported_at, in_stage) in looks {
+            watch.count(&dpu, seen, reported_at, in_stage, &self.settings);
         }
         watch.tally.clone()
     }
@@ -121,7 +131,7 @@ impl Rollouts {
     /// Begins the next stage. If no host is left that could show anything, all others get the target, which is then active.
     async fn go_on(&self, turn: &mut Turn<'_>, target: &Arc<FleetConfig>, site: &SiteCache) -> Result<(), StoreError> {
         let (records, working) = (site.all(), working_dpus(site));
-        let candidates = self.candidates(&turn.view, target, site, &records, &working);
+        let candidates = self.candidates(&turn.view, target, site, &records, &working).await;
         let hosts = next_stage(candidates, self.settings.first_hosts.into());
         let view = &mut turn.view;
         if let Some(rollout) = view.state.rollout.as_mut().filter(|_| !hosts.is_empty()) {
@@ -139,7 +149,7 @@ impl Rollouts {
                 ));
                 self.commit(tx, view).await?;
             }
-            self.look_at_dpus(view, target, site);
+            self.look_at_dpus(view, target, site).await;
             return Ok(());
         }
         let rest: Vec<&HostRecord> =
@@ -156,7 +166,7 @@ impl Rollouts {
     }
 
     /// The hosts that stages are made of, with those that they have taken.
-    fn candidates<'a>(
+    async fn candidates<'a>(
         &self,
         view: &FleetView,
         target: &FleetConfig,
@@ -167,6 +177,7 @@ impl Rollouts {
         let mut comparison = Comparison::new(&view.active, target, site);
         let mut candidates = Vec::new();
         for record in records {
+            consume_budget().await;
             let Some(primary) = record.dpus.first() else { continue };
             let stage = view.reached(record).map(|(reached, _)| reached.stage);
             let shows = |dpu: &fleet::Dpu| working.contains(&dpu.id) && comparison.changes(record, dpu);
@@ -245,7 +256,7 @@ impl Rollouts {
     }
 }
 
-/// The DPUs that can show what a change does: they report, without an error, and are not fenced.
+/// The DPUs that can show what a change does: they report, without an error, and are neither fenced nor stopped.
 fn working_dpus(site: &SiteCache) -> HashSet<MachineId> {
     let reports = site.last_reports();
     let newest = reports.iter().map(|(_, at, _)| *at).max().unwrap_or_default();
@@ -253,6 +264,7 @@ fn working_dpus(site: &SiteCache) -> HashSet<MachineId> {
         newest.since(*at) < SILENT_AFTER
             && record.observations.get(dpu).is_some_and(|seen| seen.network_error.is_none())
             && record.numbers_of(dpu).held.is_none()
+            && !is_stopped(record)
     };
     reports.into_iter().filter(works).map(|(dpu, ..)| dpu).collect()
 }

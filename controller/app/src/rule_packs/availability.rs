@@ -63,15 +63,16 @@ impl Blocker {
 }
 
 /// Whether a tenant can get a host. It is free if the rules leave it in its state, and would change that for an
-/// instance. `allow_unhealthy` ignores alerts.
+/// instance of `tenant`, which is empty if nobody asks. `allow_unhealthy` ignores alerts.
 pub(super) fn availability(
     rules: &RuleSet,
     host: &HostRecord,
     snapshot: Snapshot,
+    tenant: &str,
     allow_unhealthy: bool,
 ) -> Availability {
     let blocker = blocker(rules, host, &snapshot, allow_unhealthy);
-    match (by_decisions(rules, snapshot, allow_unhealthy), blocker) {
+    match (by_decisions(rules, snapshot, tenant, allow_unhealthy), blocker) {
         (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
         (_, Some(Blocker::Uncleaned)) => Availability::Busy(UNCLEANED.to_owned()),
         (by_rules, _) => by_rules,
@@ -92,7 +93,7 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
     {
         return None;
     }
-    match availability(rules, host, snapshot.clone(), false) {
+    match availability(rules, host, snapshot.clone(), "", false) {
         Availability::Unallocatable(blocker) => Some(blocker),
         Availability::Free | Availability::Busy(_) => None,
     }
@@ -112,7 +113,7 @@ pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
     if let Some(alert) = unclean_port(snapshot) {
         return Some(alert.message);
     }
-    match by_decisions(rules, snapshot.clone(), false) {
+    match by_decisions(rules, snapshot.clone(), "", false) {
         Availability::Free => None,
         Availability::Unallocatable(Blocker::Rules(reason)) | Availability::Busy(reason) => Some(reason),
         Availability::Unallocatable(blocker) => Some(blocker.cause()),
@@ -165,7 +166,7 @@ fn decision_past_silence(rules: &RuleSet, snapshot: &mut Snapshot, allow_unhealt
 }
 
 /// Whether the rules would accept an instance on the host now, regardless of the alerts that it has.
-fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, allow_unhealthy: bool) -> Availability {
+fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, tenant: &str, allow_unhealthy: bool) -> Availability {
     if snapshot.instance.present {
         return Availability::Busy("it has an instance".to_owned());
     }
@@ -182,7 +183,7 @@ fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, allow_unhealthy: bool) 
     };
     // A host on which the rules act is decided again in a moment.
     let is_idle = idle.actions.is_empty() && idle.dpus.iter().all(|step| step.actions.is_empty());
-    snapshot.instance.present = true;
+    (snapshot.instance.present, snapshot.instance.tenant) = (true, tenant.to_owned());
     let reason = match rules.decision(&snapshot) {
         Decision::Go(_) => return Availability::Free,
         Decision::Wait(wait) if is_free || wait.reason != idle.reason => {

@@ -59,7 +59,12 @@ impl RuleQueries {
     /// Whether a tenant can get the host now. `allow_unhealthy` ignores alerts.
     #[must_use]
     pub fn availability(&self, host: &HostRecord, allow_unhealthy: bool) -> Availability {
-        availability(&self.rules.of(host), host, self.snapshot_now(host), allow_unhealthy)
+        self.availability_for(host, "", allow_unhealthy)
+    }
+
+    /// The same for one tenant, whom the rules see as `instance.tenant`.
+    pub(crate) fn availability_for(&self, host: &HostRecord, tenant: &str, allow_unhealthy: bool) -> Availability {
+        availability(&self.rules.of(host), host, self.snapshot_now(host), tenant, allow_unhealthy)
     }
 
     /// The classifications for the alert of a fenced DPU: those that keep its host from tenants and from counting as

@@ -11,7 +11,10 @@ use axum::{
     http::{HeaderMap, Method, StatusCode, Uri},
     response::{IntoResponse, Response},
 };
-use bmc::{Access, BmcClient, BmcError, Redfish, RedfishSettings, ResetType, TaskState};
+use bmc::{
+    Access, BmcClient, BmcError, Redfish, RedfishSettings, ResetType, TaskState,
+    health::{Pace, Sensors as _},
+};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
@@ -324,6 +327,49 @@ async fn a_session_is_opened_reused_renewed_and_ended() {
     drop(redfish);
     let has_ended = async || Ok(token.lock().unwrap().is_empty().then_some(()));
     testbed::until("the session of a dropped client to end", 20.0, has_ended).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_thousand_passes_with_errors_leave_no_session_over() {
+    const MAX_SESSIONS: usize = 8;
+    let open = Arc::new(Mutex::new(Vec::<String>::new()));
+    let sessions = Arc::clone(&open);
+    let bmc = StandIn::start(move |sent| {
+        let mut sessions = sessions.lock().unwrap();
+        let token = sent.headers.get("x-auth-token").and_then(|token| token.to_str().ok()).unwrap_or_default();
+        Some(match (&sent.method, sent.path.as_str(), sent.earlier % 10) {
+            (_, "/redfish/v1/", _) => {
+                let systems = json!({ "@odata.id": "/redfish/v1/Systems" });
+                Json(json!({ "Systems": systems, "Links": { "Sessions": { "@odata.id": SESSIONS } } })).into_response()
+            }
+            (_, SESSIONS, _) if sessions.len() == MAX_SESSIONS => error(503, "The session limit is reached."),
+            (_, SESSIONS, _) => {
+                sessions.push(sent.earlier.to_string());
+                let headers =
+                    [("x-auth-token", sent.earlier.to_string()), ("location", format!("{SESSIONS}/{}", sent.earlier))];
+                (StatusCode::CREATED, headers).into_response()
+            }
+            _ if !sessions.iter().any(|one| one == token) => error(401, "No valid session."),
+            (&Method::DELETE, ..) => {
+                sessions.retain(|one| one != token);
+                return None;
+            }
+            (_, SYSTEM, 3) => error(500, "Internal error."),
+            (_, SYSTEM, 6) => "{ cut off".into_response(),
+            // A refusal, although the session stays open.
+            (_, SYSTEM, 9) => error(401, "No valid session."),
+            _ => return None,
+        })
+    });
+    let (bmc, redfish) = (bmc.await, client());
+    for _ in 0..1_000 {
+        redfish.quick(&bmc.access, None, &Pace::new(Duration::from_secs(120), || false)).await.ok();
+    }
+    assert!(bmc.count(&format!("GET {SYSTEM}")) >= 1_000 && bmc.count(&format!("POST {SESSIONS}")) > 10 * MAX_SESSIONS);
+    redfish.end_sessions().await;
+    testbed::until("all sessions to end", 20.0, async || Ok(open.lock().unwrap().is_empty().then_some(())))
+        .await
+        .unwrap();
 }
 
 #[tokio::test]

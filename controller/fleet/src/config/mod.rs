@@ -10,6 +10,7 @@ mod firmware_updates;
 mod interlocks;
 mod management_dhcp;
 mod notifications;
+mod oidc;
 mod passwords;
 mod replay;
 mod rollout;
@@ -41,6 +42,7 @@ pub use firmware_updates::FirmwareUpdateSettings;
 pub use interlocks::InterlockSettings;
 pub use management_dhcp::{ManagementDhcp, ManagementSubnet};
 pub use notifications::Notifications;
+pub use oidc::Oidc;
 pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
 pub use rollout::RolloutSettings;
@@ -123,6 +125,8 @@ pub struct Config {
     pub tls: Option<Tls>,
     /// Roles of clients, by their certificates. Only used if clients need one.
     pub access: Option<Access>,
+    /// Sign-in with the tokens of an OpenID Connect issuer; none if absent.
+    pub oidc: Option<Oidc>,
     /// CA that renews machines' certificates; they are not renewed if absent.
     pub issuer: Option<IssuerFiles>,
     /// The boot service, which gives hosts their iPXE scripts and images. If absent, the site needs a boot server of its own.
@@ -214,6 +218,7 @@ impl Default for Config {
             notifications: Notifications::default(),
             tls: None,
             access: None,
+            oidc: None,
             issuer: None,
             boot: None,
             nico_agent: NicoAgent::default(),
@@ -294,6 +299,9 @@ impl Config {
         {
             *file = base.join(&*file);
         }
+        if let Some(file) = config.oidc.as_mut().and_then(|oidc| oidc.ca.as_mut()) {
+            *file = base.join(&*file);
+        }
         let url_in = |file: &PathBuf| {
             let file = base.join(file);
             read_document(&file, MAX_BYTES)
@@ -337,6 +345,7 @@ impl Config {
             .fault()
             .or_else(|| config.rollout.fault())
             .or_else(|| config.wipe.fault())
+            .or_else(|| config.oidc.as_ref()?.fault())
             .or_else(|| config.sensors.fault())
             .or_else(|| config.consoles.fault())
             .or_else(|| firmware_updates::rule_fault(&config.rule_timeouts, &config.rule_limits))

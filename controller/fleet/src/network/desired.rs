@@ -256,14 +256,19 @@ fn tenant_interface(
     })
 }
 
-/// The first interface has the tenant's host name; the others have names made from their addresses, so that all differ.
+/// The first physical function has the tenant's host name; the others have names made from their addresses, so that all differ.
 #[must_use]
 pub fn tenant_fqdn(site: &SiteNetwork, instance: &Instance, interface: &InstanceInterface) -> String {
     let hostname = instance.config.tenant.as_ref().and_then(|tenant| tenant.hostname.as_deref());
-    let first = instance.interfaces.first() == Some(interface);
+    let physical = instance.interfaces.iter().find(|one| one.function == PortFunction::Physical);
+    let first = physical.or(instance.interfaces.first()) == Some(interface);
     match hostname.filter(|name| first && !name.is_empty()) {
         Some(name) => format!("{name}.{}", site.domain),
-        None => format!("{}.{}", interface.address.to_string().replace(['.', ':'], "-"), site.domain),
+        None => {
+            // A label cannot end in `-`, as an address that ends in `::` would make it.
+            let label = interface.address.to_string().replace(['.', ':'], "-");
+            format!("{label}{}.{}", if label.ends_with('-') { "0" } else { "" }, site.domain)
+        }
     }
 }
 

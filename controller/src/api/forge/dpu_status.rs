@@ -19,9 +19,9 @@ const MAX_ENTRIES: usize = 1_000;
 impl ForgeService {
     pub(super) async fn statuses(
         &self,
+        cache: &fleet::SiteCache,
         request: &forge::ManagedHostNetworkStatusRequest,
     ) -> Result<forge::ManagedHostNetworkStatusResponse, OpError> {
-        let cache = self.ops.cached().await?;
         let page = Page::new("dpu-network-statuses", &request.page_token, request.page_size);
         let (dpus, next_page_token) = page.select(cache.last_reports(), |(dpu, ..)| dpu.to_string())?;
         let mut all = Vec::with_capacity(dpus.len());

@@ -72,20 +72,21 @@ impl Forge for ForgeService {
         &self,
         request: Request<forge::ManagedHostNetworkStatusRequest>,
     ) -> ForgeResult<forge::ManagedHostNetworkStatusResponse> {
-        respond(self.statuses(&self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.statuses(&site, &request).await)
     }
 
     async fn allocate_instance(
         &self,
         request: Request<forge::InstanceAllocationRequest>,
     ) -> ForgeResult<forge::Instance> {
+        let key = request
+            .metadata()
+            .get(proto::IDEMPOTENCY_KEY)
+            .map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
         let (caller, request) = self.split(request);
-        let tenant = request.config.as_ref().and_then(|config| config.tenant.as_ref());
-        let warning = tenant.and_then(|tenant| self.ops.new_tenant_warning(&caller, &tenant.tenant_organization_id));
-        if request.machine_id.as_ref().is_some_and(|host| host.id == proto::ANY_HOST) {
-            return warned(warning, respond(Box::pin(self.ops.allocate_any_host(&caller, request)).await));
-        }
-        warned(warning, respond(self.ops.allocate_instance(&caller, request).await))
+        let warning = self.ops.allocation_warning(&caller, &request);
+        warned(warning, respond(self.ops.allocate_once(&caller, key.as_deref(), request).await))
     }
 
     async fn allocate_instances(
@@ -93,7 +94,7 @@ impl Forge for ForgeService {
         request: Request<forge::BatchInstanceAllocationRequest>,
     ) -> ForgeResult<forge::BatchInstanceAllocationResponse> {
         let (caller, request) = self.split(request);
-        let instances = self.ops.allocate_instances(&caller, request.instance_requests).await;
+        let instances = self.ops.allocate_any_hosts(&caller, request.instance_requests).await;
         respond(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances }))
     }
 

@@ -93,4 +93,8 @@ impl Callers for ForgeService {
     fn unnamed(&self) -> &Role {
         &self.unnamed
     }
+
+    fn operations(&self) -> &Operations {
+        &self.ops
+    }
 }

@@ -13,28 +13,29 @@ use super::{service::SiteService, summary::time_text};
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 10_000 };
 
+pub(super) fn all_addresses(site: &SiteCache) -> site::ListAddressesResponse {
+    let mut addresses = Vec::from_iter(site.addresses());
+    addresses.sort_by_key(|held| held.pool);
+    let addresses = addresses.into_iter().map(|held| address_to_proto(site, held)).collect();
+    site::ListAddressesResponse { addresses }
+}
+
+pub(super) fn address_page(site: &SiteCache, request: &site::AddressPageRequest) -> Result<site::AddressPage, OpError> {
+    let page = Page::new("addresses", &request.page_token, PAGE.of(request.page_size));
+    let after = page.after_or_plain(|token| token.parse().ok())?;
+    let mut addresses = site.addresses_after(after).take(page.rows() as usize).collect();
+    let next_page_token = page.end(&mut addresses, |last: &Address| last.address);
+    let addresses = addresses.into_iter().map(|held| address_to_proto(site, held)).collect();
+    Ok(site::AddressPage { addresses, next_page_token })
+}
+
 impl SiteService {
-    pub(super) async fn addresses(&self) -> Result<site::ListAddressesResponse, OpError> {
-        let site = self.ops.cached().await?;
-        let mut addresses = Vec::from_iter(site.addresses());
-        addresses.sort_by_key(|held| held.pool);
-        let addresses = addresses.into_iter().map(|held| address_to_proto(&site, held)).collect();
-        Ok(site::ListAddressesResponse { addresses })
-    }
-
-    pub(super) async fn address_page(&self, request: &site::AddressPageRequest) -> Result<site::AddressPage, OpError> {
-        let page = Page::new("addresses", &request.page_token, PAGE.of(request.page_size));
-        let after = page.after_or_plain(|token| token.parse().ok())?;
-        let site = self.ops.cached().await?;
-        let mut addresses = site.addresses_after(after).take(page.rows() as usize).collect();
-        let next_page_token = page.end(&mut addresses, |last: &Address| last.address);
-        let addresses = addresses.into_iter().map(|held| address_to_proto(&site, held)).collect();
-        Ok(site::AddressPage { addresses, next_page_token })
-    }
-
-    pub(super) async fn pools(&self, request: &site::ListPoolsRequest) -> Result<site::ListPoolsResponse, OpError> {
+    pub(super) fn pools(
+        &self,
+        site: &SiteCache,
+        request: &site::ListPoolsRequest,
+    ) -> Result<site::ListPoolsResponse, OpError> {
         let network = &*self.ops.active_network()?;
-        let site = self.ops.cached().await?;
         let view = |pool: PoolUse| site::Pool {
             pool: pool.pool,
             vpc: pool.vpc.unwrap_or_default(),
@@ -44,7 +45,7 @@ impl SiteService {
             held: pool.holdings.held,
             forgotten: pool.holdings.forgotten,
         };
-        let pools = pool_uses(&site, network);
+        let pools = pool_uses(site, network);
         let page = Page::new("pools", &request.page_token, request.page_size);
         let (pools, next_page_token) = page.select(with_positions(&pools), pool_key)?;
         let pools = pools.into_iter().map(|(_, pool)| view(pool.clone())).collect();

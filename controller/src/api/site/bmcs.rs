@@ -16,8 +16,12 @@ impl SiteService {
         self.bmc_query.as_ref()
     }
 
-    pub(super) async fn bmcs(&self, request: site::HostBmcsRequest) -> Result<site::HostBmcs, OpError> {
-        let mut record = self.ops.host_record(&request.host).await?;
+    pub(super) async fn bmcs(
+        &self,
+        site: &fleet::SiteCache,
+        request: site::HostBmcsRequest,
+    ) -> Result<site::HostBmcs, OpError> {
+        let mut record = site.find(&request.host)?;
         if request.ask {
             let bmc_query = self.bmc_query.as_ref();
             let bmc_query =

@@ -1,23 +1,26 @@
 //! Lists DPUs.
 
 use app::ops::OpError;
-use fleet::{Dpu, HostRecord};
+use fleet::{Dpu, HostRecord, SiteCache};
 use proto::site;
 use store::StoreError;
 
 use super::{service::SiteService, summary};
 
 impl SiteService {
-    pub(super) async fn dpu(&self, id_or_name: &str) -> Result<site::DpuStatus, OpError> {
+    pub(super) fn dpu(&self, site: &SiteCache, id_or_name: &str) -> Result<site::DpuStatus, OpError> {
         let is_meant = |dpu: &&Dpu| dpu.id.as_str() == id_or_name || dpu.name.eq_ignore_ascii_case(id_or_name);
-        let record = self.ops.cached().await?.find_by_dpu(id_or_name);
+        let record = site.find_by_dpu(id_or_name);
         let status =
             record.and_then(|record| Some(summary::dpu(&self.ops, &record, record.dpus.iter().find(is_meant)?)));
         status.ok_or_else(|| StoreError::missing("DPU", id_or_name.escape_default()).into())
     }
 
-    pub(super) async fn dpus(&self, request: site::ListDpusRequest) -> Result<site::ListDpusResponse, OpError> {
-        let cache = self.ops.cached().await?;
+    pub(super) async fn dpus(
+        &self,
+        cache: &SiteCache,
+        request: site::ListDpusRequest,
+    ) -> Result<site::ListDpusResponse, OpError> {
         let of_host = |record: &HostRecord| -> Vec<site::DpuStatus> {
             record.dpus.iter().map(|dpu| summary::dpu(&self.ops, record, dpu)).collect()
         };
@@ -27,7 +30,7 @@ impl SiteService {
             return Ok(site::ListDpusResponse { dpus, ..site::ListDpusResponse::default() });
         }
         let view = |record: &HostRecord| cache.current(&record.host.id).as_ref().map(of_host);
-        let (hosts, next_page_token) = self.page_by_name(&cache, &request.page_token, request.page_size, view).await?;
+        let (hosts, next_page_token) = self.page_by_name(cache, &request.page_token, request.page_size, view).await?;
         Ok(site::ListDpusResponse { dpus: hosts.into_iter().flatten().collect(), next_page_token })
     }
 }

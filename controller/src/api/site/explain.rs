@@ -8,15 +8,15 @@ use app::{
     pending::with_pending_macs,
     rule_packs::unallocatable,
 };
-use fleet::{ActionStatus, Dpu, HELD_SOURCE, HostRecord};
+use fleet::{ActionStatus, Dpu, HELD_SOURCE, HostRecord, SiteCache};
 use proto::site;
 use types::Timestamp;
 
 use super::{results::results_to_proto, service::SiteService, summary, work::work_of_host};
 
 impl SiteService {
-    pub(super) async fn explain(&self, request: site::HostRef) -> Result<site::Explanation, OpError> {
-        let record = self.ops.host_record(&request.host).await?;
+    pub(super) async fn explain(&self, site: &SiteCache, request: site::HostRef) -> Result<site::Explanation, OpError> {
+        let record = site.find(&request.host)?;
         let rules = self.packs.rules().of(&record);
         let snapshot = self.ops.queries().snapshot(&record, Timestamp::now());
         let mut answer = site::Explanation {
@@ -59,8 +59,8 @@ impl SiteService {
         Ok(site::Explanation { results, ..answer })
     }
 
-    pub(super) async fn host_snapshot(&self, host: &str) -> Result<site::HostSnapshot, OpError> {
-        let record = self.ops.host_record(host).await?;
+    pub(super) fn host_snapshot(&self, site: &SiteCache, host: &str) -> Result<site::HostSnapshot, OpError> {
+        let record = site.find(host)?;
         let snapshot = facts::compact(&self.ops.queries().snapshot(&record, Timestamp::now()));
         Ok(site::HostSnapshot { host: record.host.name, snapshot })
     }

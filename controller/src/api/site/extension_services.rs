@@ -1,37 +1,33 @@
 //! Lists extension services.
 
 use app::ops::{OpError, Page};
-use fleet::ExtensionService;
+use fleet::{ExtensionService, SiteCache};
 use proto::site;
 use store::StoreError;
 
-use super::service::SiteService;
-
-impl SiteService {
-    pub(super) async fn service_versions(
-        &self,
-        id_or_name: &str,
-    ) -> Result<site::ListExtensionServicesResponse, OpError> {
-        let mut versions = self.ops.cached().await?.services.all();
-        versions.retain(|version| version.name == id_or_name || version.id.to_string() == id_or_name);
-        versions.sort_by_key(|service| service.version.number());
-        let services: Vec<_> = versions.iter().map(|service| service_to_proto(service)).collect();
-        if services.is_empty() {
-            return Err(StoreError::missing("extension service", id_or_name.escape_default()).into());
-        }
-        Ok(site::ListExtensionServicesResponse { services, next_page_token: String::new() })
+pub(super) fn service_versions(
+    site: &SiteCache,
+    id_or_name: &str,
+) -> Result<site::ListExtensionServicesResponse, OpError> {
+    let mut versions = site.services.all();
+    versions.retain(|version| version.name == id_or_name || version.id.to_string() == id_or_name);
+    versions.sort_by_key(|service| service.version.number());
+    let services: Vec<_> = versions.iter().map(|service| service_to_proto(service)).collect();
+    if services.is_empty() {
+        return Err(StoreError::missing("extension service", id_or_name.escape_default()).into());
     }
+    Ok(site::ListExtensionServicesResponse { services, next_page_token: String::new() })
+}
 
-    pub(super) async fn services(
-        &self,
-        request: &site::ListExtensionServicesRequest,
-    ) -> Result<site::ListExtensionServicesResponse, OpError> {
-        let all = self.ops.cached().await?.services.all();
-        let page = Page::new("extension-services", &request.page_token, request.page_size);
-        let (services, next_page_token) = page.select(all, |it| (it.name.clone(), it.version.number()))?;
-        let services = services.iter().map(|service| service_to_proto(service)).collect();
-        Ok(site::ListExtensionServicesResponse { services, next_page_token })
-    }
+pub(super) fn services(
+    site: &SiteCache,
+    request: &site::ListExtensionServicesRequest,
+) -> Result<site::ListExtensionServicesResponse, OpError> {
+    let all = site.services.all();
+    let page = Page::new("extension-services", &request.page_token, request.page_size);
+    let (services, next_page_token) = page.select(all, |it| (it.name.clone(), it.version.number()))?;
+    let services = services.iter().map(|service| service_to_proto(service)).collect();
+    Ok(site::ListExtensionServicesResponse { services, next_page_token })
 }
 
 pub(super) fn service_to_proto(service: &ExtensionService) -> site::ExtensionService {

@@ -13,18 +13,18 @@ use store::{Author, CanaryOutcome};
 use tonic::{Request, Response, Status, async_trait};
 
 use super::{
-    addresses::parse_address,
+    addresses::{address_page, all_addresses, parse_address},
     api_tokens::token_to_proto,
     canary::canary_to_proto,
     console::{self, ConsoleStream},
     discover::DiscoveryStream,
-    extension_services::service_to_proto,
+    extension_services::{service_to_proto, service_versions, services},
     follow::WorkStream,
     host_watch::HostStream,
     hosts::{audit_events_to_proto, deleted_hosts_to_proto, history_to_proto},
     instances::instance_history_to_proto,
     rule_packs::{canaries_to_proto, facts_to_proto, files_to_proto, replay_to_proto, verdict_to_proto},
-    security_groups::group_to_proto,
+    security_groups::{group_to_proto, update_group},
     service::SiteService,
     summary::time_text,
     vpcs::{peered_vpc_to_proto, segment_to_proto},
@@ -88,11 +88,12 @@ impl Site for SiteService {
     }
 
     async fn list_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<site::ListHostsResponse> {
-        respond(self.list(self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.list(&site, request).await)
     }
 
     async fn watch_hosts(&self, request: Request<site::ListHostsRequest>) -> SiteResult<HostStream> {
-        respond(self.stream_hosts(&self.caller_of(&request), request.get_ref(), Admission::of(&request)))
+        respond(self.stream_hosts(self.caller_of(&request), request.get_ref(), Admission::of(&request)).await)
     }
 
     async fn list_deleted_hosts(&self, request: Request<()>) -> SiteResult<site::DeletedHosts> {
@@ -185,11 +186,13 @@ impl Site for SiteService {
     }
 
     async fn get_host_bmcs(&self, request: Request<site::HostBmcsRequest>) -> SiteResult<site::HostBmcs> {
-        respond(self.bmcs(self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.bmcs(&site, request).await)
     }
 
     async fn explain_host(&self, request: Request<site::HostRef>) -> SiteResult<site::Explanation> {
-        respond(self.explain(self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.explain(&site, request).await)
     }
 
     async fn get_host_history(&self, request: Request<site::HostHistoryRequest>) -> SiteResult<site::HostHistory> {
@@ -241,11 +244,13 @@ impl Site for SiteService {
     }
 
     async fn list_dpus(&self, request: Request<site::ListDpusRequest>) -> SiteResult<site::ListDpusResponse> {
-        respond(self.dpus(self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.dpus(&site, request).await)
     }
 
     async fn get_dpu(&self, request: Request<site::DpuRef>) -> SiteResult<site::DpuStatus> {
-        respond(self.dpu(&self.for_reader(request)?.dpu).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.dpu(&site, &request.dpu))
     }
 
     async fn forget_dpu(&self, request: Request<site::ForgetDpuRequest>) -> SiteResult<site::ForgetDpuResponse> {
@@ -453,6 +458,16 @@ impl Site for SiteService {
         reasoned(self.renting.update_server(&caller, &request).await)
     }
 
+    async fn stop_server(&self, request: Request<tenants::ServerRef>) -> SiteResult<tenants::Server> {
+        let (caller, request) = self.split(request);
+        reasoned(self.renting.set_server_power(&caller, &request, false).await)
+    }
+
+    async fn start_server(&self, request: Request<tenants::ServerRef>) -> SiteResult<tenants::Server> {
+        let (caller, request) = self.split(request);
+        reasoned(self.renting.set_server_power(&caller, &request, true).await)
+    }
+
     async fn delete_server(&self, request: Request<tenants::ServerRef>) -> SiteResult<()> {
         let (caller, request) = self.split(request);
         reasoned(self.renting.delete_server(&caller, &request).await)
@@ -469,7 +484,8 @@ impl Site for SiteService {
 
     async fn list_vpcs(&self, request: Request<site::ListVpcsRequest>) -> SiteResult<site::ListVpcsResponse> {
         let (caller, request) = self.split(request);
-        let page = self.ops.vpcs(&caller, Page::new("vpcs", &request.page_token, request.page_size)).await;
+        let page =
+            self.ops.vpcs(&caller, &request.tenant, Page::new("vpcs", &request.page_token, request.page_size)).await;
         respond(page.map(|(vpcs, next_page_token)| site::ListVpcsResponse {
             vpcs: vpcs.into_iter().map(peered_vpc_to_proto).collect(),
             next_page_token,
@@ -507,13 +523,21 @@ impl Site for SiteService {
         warned(warning, respond(self.ops.put_security_group(&caller, request).await.map(group_to_proto)))
     }
 
+    async fn update_security_group(
+        &self,
+        request: Request<site::UpdateSecurityGroupRequest>,
+    ) -> SiteResult<site::SecurityGroup> {
+        let (caller, request) = self.split(request);
+        reasoned(update_group(&self.ops, &caller, &request).await)
+    }
+
     async fn list_security_groups(
         &self,
         request: Request<site::ListSecurityGroupsRequest>,
     ) -> SiteResult<site::ListSecurityGroupsResponse> {
         let (caller, request) = self.split(request);
         let page = Page::new("security-groups", &request.page_token, request.page_size);
-        respond(self.ops.security_groups(&caller, page).await.map(|(groups, next_page_token)| {
+        respond(self.ops.security_groups(&caller, &request.tenant, page).await.map(|(groups, next_page_token)| {
             site::ListSecurityGroupsResponse {
                 groups: groups.into_iter().map(group_to_proto).collect(),
                 next_page_token,
@@ -567,14 +591,16 @@ impl Site for SiteService {
         &self,
         request: Request<site::ListExtensionServicesRequest>,
     ) -> SiteResult<site::ListExtensionServicesResponse> {
-        respond(self.services(&self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(services(&site, &request))
     }
 
     async fn get_extension_service(
         &self,
         request: Request<site::ExtensionServiceRef>,
     ) -> SiteResult<site::ListExtensionServicesResponse> {
-        respond(self.service_versions(&self.for_reader(request)?.service).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(service_versions(&site, &request.service))
     }
 
     async fn delete_extension_service(&self, request: Request<site::DeleteExtensionServiceRequest>) -> SiteResult<()> {
@@ -656,12 +682,12 @@ impl Site for SiteService {
         &self,
         request: Request<site::ListAddressesRequest>,
     ) -> SiteResult<site::ListAddressesResponse> {
-        self.for_reader(request)?;
-        respond(self.addresses().await)
+        Ok(Response::new(all_addresses(&self.for_reader(request).await?.0)))
     }
 
     async fn list_address_page(&self, request: Request<site::AddressPageRequest>) -> SiteResult<site::AddressPage> {
-        respond(self.address_page(&self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(address_page(&site, &request))
     }
 
     async fn get_fabric(&self, request: Request<site::GetFabricRequest>) -> SiteResult<site::Fabric> {
@@ -686,16 +712,18 @@ impl Site for SiteService {
     }
 
     async fn list_drivers(&self, request: Request<site::ListDriversRequest>) -> SiteResult<site::ListDriversResponse> {
-        self.for_reader(request)?;
+        self.for_reader(request).await?;
         respond(Ok(super::drivers::list(&self.drivers)))
     }
 
     async fn list_leases(&self, request: Request<site::ListLeasesRequest>) -> SiteResult<site::ListLeasesResponse> {
-        respond(self.leases(&self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.leases(&site, &request))
     }
 
     async fn list_pools(&self, request: Request<site::ListPoolsRequest>) -> SiteResult<site::ListPoolsResponse> {
-        respond(self.pools(&self.for_reader(request)?).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.pools(&site, &request))
     }
 
     async fn release_address(&self, request: Request<site::ReleaseAddressRequest>) -> SiteResult<()> {
@@ -771,7 +799,7 @@ impl Site for SiteService {
     }
 
     async fn list_facts(&self, request: Request<site::ListFactsRequest>) -> SiteResult<site::ListFactsResponse> {
-        self.for_reader(request)?;
+        self.for_reader(request).await?;
         Ok(Response::new(facts_to_proto()))
     }
 
@@ -797,7 +825,8 @@ impl Site for SiteService {
     }
 
     async fn get_host_snapshot(&self, request: Request<site::HostRef>) -> SiteResult<site::HostSnapshot> {
-        respond(self.host_snapshot(&self.for_reader(request)?.host).await)
+        let (site, request) = self.for_reader(request).await?;
+        respond(self.host_snapshot(&site, &request.host))
     }
 
     async fn rollback_rules(

@@ -29,6 +29,7 @@ pub(crate) struct HostFilter {
     alert: String,
     above_limit: bool,
     not_allocatable: bool,
+    allocatable: Option<bool>,
     trouble: Option<Trouble>,
 }
 
@@ -45,26 +46,34 @@ impl HostFilter {
 }
 
 impl SiteService {
-    pub(crate) fn host_filter(&self, request: &site::ListHostsRequest) -> Result<HostFilter, OpError> {
-        for (field, text) in [("state", &request.state_prefix), ("reason", &request.reason), ("alert", &request.alert)]
-        {
+    pub(crate) fn host_filter(
+        &self,
+        site: &SiteCache,
+        request: &site::ListHostsRequest,
+    ) -> Result<HostFilter, OpError> {
+        let state = if request.state.is_empty() { &request.state_prefix } else { &request.state };
+        if ![state.as_str(), ""].contains(&request.state_prefix.as_str()) {
+            return Err(invalid("state", "differs from `state_prefix`, which means the same"));
+        }
+        for (field, text) in [("state", state), ("reason", &request.reason), ("alert", &request.alert)] {
             check_length(field, text, MAX_TEXT_BYTES)?;
         }
-        if !request.state_prefix.is_empty() {
-            check_state(&request.state_prefix, &self.ops.queries().states())?;
+        if !state.is_empty() {
+            check_state(state, &self.ops.queries().states())?;
         }
         if !request.alert.is_empty() {
-            check_alert(&request.alert, &self.packs.rules().current(), self.ops.cached_now().as_deref())?;
+            check_alert(&request.alert, &self.packs.rules().current(), site)?;
         }
         Ok(HostFilter {
             name_prefix: request.name_prefix.trim().to_ascii_lowercase(),
-            state_prefix: request.state_prefix.clone(),
+            state_prefix: state.clone(),
             selector: request.selector.parse().map_err(|error| invalid("selector", error))?,
             tenant: request.tenant.clone(),
             reason: request.reason.to_lowercase(),
             alert: request.alert.to_lowercase(),
             above_limit: request.above_limit,
             not_allocatable: request.not_allocatable,
+            allocatable: request.allocatable,
             trouble: match request.trouble.as_str() {
                 "" => None,
                 name => Some(Trouble::named(name).map_err(|error| invalid("trouble", error))?),
@@ -83,11 +92,13 @@ impl SiteService {
         let (host, alerts) = self.summary_and_alerts(&record);
         let names = alerts.iter().flat_map(|alert| std::iter::once(&alert.probe).chain(&alert.classifications));
         let has_reason = |text: &String| text.to_lowercase().contains(&filter.reason);
+        let is_free = || self.ops.queries().availability(&record, false) == Availability::Free;
         let matches = (host.above_sla || !filter.above_limit)
             && filter.trouble.is_none_or(|trouble| trouble.applies_to(&host))
             && (filter.reason.is_empty() || has_reason(&host.reason) || has_reason(&host.withheld))
             && (filter.alert.is_empty() || names.into_iter().any(|name| name.eq_ignore_ascii_case(&filter.alert)))
-            && !(filter.not_allocatable && self.ops.queries().availability(&record, false) == Availability::Free);
+            && !(filter.not_allocatable && is_free())
+            && filter.allocatable.is_none_or(|wanted| wanted == is_free());
         matches.then_some(host)
     }
 
@@ -119,7 +130,7 @@ fn starts_with(state: &str, prefix: &str) -> bool {
 
 /// Refuses a name that is close to a declared one, unless a host has it: agents can report probes that are not
 /// declared.
-fn check_alert(name: &str, rules: &rules::RuleSet, site: Option<&SiteCache>) -> Result<(), OpError> {
+fn check_alert(name: &str, rules: &rules::RuleSet, site: &SiteCache) -> Result<(), OpError> {
     let declared = || rules.probes().chain(rules.classifications());
     let is_it = |known: &str| known.eq_ignore_ascii_case(name);
     let has_it = |record: Arc<HostRecord>| {
@@ -127,7 +138,7 @@ fn check_alert(name: &str, rules: &rules::RuleSet, site: Option<&SiteCache>) -> 
         let mut alerts = reports.flat_map(|applied| &applied.report.alerts);
         alerts.any(|alert| is_it(&alert.id) || alert.classifications.iter().any(|class| is_it(class)))
     };
-    let is_known = || declared().any(is_it) || site.is_none_or(|site| site.after("").any(has_it));
+    let is_known = || declared().any(is_it) || site.after("").any(has_it);
     match types::nearest(name, declared()).filter(|_| !is_known()) {
         Some(near) => Err(invalid(
             "alert",

@@ -74,17 +74,20 @@ impl HostOrder {
 }
 
 impl SiteService {
-    pub(super) async fn list(&self, request: site::ListHostsRequest) -> Result<site::ListHostsResponse, OpError> {
-        let site = self.ops.cached().await?;
-        let (filter, order) = (self.host_filter(&request)?, request.order.parse::<HostOrder>()?);
+    pub(super) async fn list(
+        &self,
+        site: &SiteCache,
+        request: site::ListHostsRequest,
+    ) -> Result<site::ListHostsResponse, OpError> {
+        let (filter, order) = (self.host_filter(site, &request)?, request.order.parse::<HostOrder>()?);
         let (token, size) = (request.page_token.as_str(), request.page_size);
-        let view = |record: &HostRecord| self.matching(&filter, &site, record);
+        let view = |record: &HostRecord| self.matching(&filter, site, record);
         let (hosts, next_page_token) = if order == HostOrder::Name {
-            self.page_by_name(&site, token, size, view).await?
+            self.page_by_name(site, token, size, view).await?
         } else {
             let page = Page::new(order.list(), token, size);
             let last = page.after_or_plain(|token| token.contains('\n').then(|| token.to_owned()))?.unwrap_or_default();
-            let hosts = order.after(&site, &filter, &last, size as usize).await;
+            let hosts = order.after(site, &filter, &last, size as usize).await;
             scan(hosts.into_iter(), size, |record| page.token_after(order.key(record)), view).await
         };
         Ok(site::ListHostsResponse { hosts, next_page_token })

@@ -51,20 +51,20 @@ pub(super) fn permit_leaving(permits: &Arc<Semaphore>, kept: usize) -> Option<Ow
 }
 
 impl SiteService {
-    pub(super) fn stream_hosts(
+    pub(super) async fn stream_hosts(
         &self,
-        caller: &Caller,
+        caller: Caller,
         request: &site::ListHostsRequest,
         admission: Admission,
     ) -> Result<HostStream, OpError> {
-        let filter = self.host_filter(request)?;
+        let filter = self.host_filter(&*self.ops.view(&caller).await?, request)?;
         let kept = if caller.role().has(Permission::Operate) { 0 } else { KEPT_FOR_OPERATORS };
         let permit = permit_leaving(&self.watchers, kept).ok_or_else(|| {
             OpError::Exhausted(format!("{} clients watch hosts: wait for one to end", MAX_WATCHERS - kept))
         })?;
         let (sender, receiver) = mpsc::channel(1);
         let mut stop = self.stop.clone();
-        let mut watcher = Watcher { service: self.clone(), filter, seen: HashMap::new(), round: 0, sender };
+        let mut watcher = Watcher { service: self.clone(), caller, filter, seen: HashMap::new(), round: 0, sender };
         tokio::spawn(async move {
             let (_permit, sender) = (permit, watcher.sender.clone());
             tokio::select! {
@@ -82,6 +82,7 @@ impl SiteService {
 
 struct Watcher {
     service: SiteService,
+    caller: Caller,
     filter: HostFilter,
     seen: HashMap<MachineId, SeenHost>,
     round: u64,
@@ -102,7 +103,7 @@ impl Watcher {
     async fn run(&mut self) -> Result<(), OpError> {
         let (mut cursor, mut revisions) = (String::new(), [None; 2]);
         loop {
-            let site = self.service.ops.cached().await?;
+            let site = self.service.ops.view(&self.caller).await?;
             let again: HashSet<_> = site.next_in_turn(&mut cursor, RECHECKED_PER_ROUND).into_iter().collect();
             let mut changes = site::HostChanges::default();
             let is_first = self.round == 0;

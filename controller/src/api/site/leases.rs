@@ -16,7 +16,11 @@ use super::service::SiteService;
 const PAGE_SIZE: usize = 5_000;
 
 impl SiteService {
-    pub(super) async fn leases(&self, request: &site::ListLeasesRequest) -> Result<site::ListLeasesResponse, OpError> {
+    pub(super) fn leases(
+        &self,
+        cache: &SiteCache,
+        request: &site::ListLeasesRequest,
+    ) -> Result<site::ListLeasesResponse, OpError> {
         let management = self.ops.management();
         if management.dhcp().is_none() {
             let error = "the controller does not manage DHCP: its configuration has no [management_dhcp]";
@@ -26,16 +30,16 @@ impl SiteService {
             "" => Ipv4Addr::UNSPECIFIED,
             page => page.parse().map_err(|_| invalid("page", "is not the `next_page` of an answer"))?,
         };
-        let (cache, leases, status) = (self.ops.cached().await?, management.leases(), management.status());
+        let (leases, status) = (management.leases(), management.status());
         let mut found: Vec<&Lease> = match request.filter.trim() {
             "" => leases.iter().skip_while(|lease| lease.address < first).take(PAGE_SIZE + 1).collect(),
-            filter => matching(&cache, &leases, filter)?,
+            filter => matching(cache, &leases, filter)?,
         };
         let next_page = found.get(PAGE_SIZE).map(|lease| lease.address.to_string()).unwrap_or_default();
         found.truncate(PAGE_SIZE);
         let now = Timestamp::now();
         Ok(site::ListLeasesResponse {
-            leases: found.into_iter().map(|lease| view(&cache, lease, now)).collect(),
+            leases: found.into_iter().map(|lease| view(cache, lease, now)).collect(),
             next_page,
             fault: status.fault.unwrap_or_default(),
             conflicts: status.conflicts,

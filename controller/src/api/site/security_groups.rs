@@ -1,5 +1,8 @@
 //! Security groups on the wire.
 
+use std::collections::BTreeSet;
+
+use app::ops::{Caller, OpError, Operations, Permission, invalid};
 use fleet::{SecurityGroup, SecurityRule};
 use proto::site;
 use serde::Serialize;
@@ -34,4 +37,46 @@ pub(crate) fn group_to_proto(group: SecurityGroup) -> site::SecurityGroup {
         rules: group.rules.into_iter().map(rule).collect(),
         version: group.version.to_string(),
     }
+}
+
+/// Reads a group, changes it, and stores it at the version that was read. Without a version in the request, a change
+/// that has come between is no reason to refuse it.
+pub(super) async fn update_group(
+    ops: &Operations,
+    caller: &Caller,
+    request: &site::UpdateSecurityGroupRequest,
+) -> Result<site::SecurityGroup, OpError> {
+    caller.require(Permission::ManageBelongings)?;
+    let mut tries_left = if request.version.is_empty() { 8 } else { 0 };
+    loop {
+        let group = changed(group_to_proto(ops.security_group(caller, &request.name).await?), request)?;
+        match ops.put_security_group(caller, group).await {
+            Err(OpError::Because { reason: "stale_version", .. }) if tries_left > 0 => tries_left -= 1,
+            done => return done.map(group_to_proto),
+        }
+    }
+}
+
+fn changed(
+    mut group: site::SecurityGroup,
+    request: &site::UpdateSecurityGroupRequest,
+) -> Result<site::SecurityGroup, OpError> {
+    let mut ids = BTreeSet::from_iter(group.rules.iter().map(|rule| rule.id.clone()));
+    if let Some(unknown) = request.remove_rules.iter().find(|id| !ids.contains(*id)) {
+        return Err(invalid("remove_rules", format_args!("the group has no rule `{}`", unknown.escape_default())));
+    }
+    let gone = BTreeSet::from_iter(request.remove_rules.iter().chain(request.add_rules.iter().map(|rule| &rule.id)));
+    group.rules.retain(|rule| !gone.contains(&rule.id));
+    ids.extend(request.add_rules.iter().map(|rule| rule.id.clone()));
+    let mut free_ids = (1..).map(|number| format!("rule-{number}")).filter(|id| !ids.contains(id));
+    for rule in &request.add_rules {
+        let id = if rule.id.is_empty() { free_ids.next().unwrap_or_default() } else { rule.id.clone() };
+        group.rules.push(site::SecurityRule { id, ..rule.clone() });
+    }
+    let version = if request.version.is_empty() { group.version } else { request.version.clone() };
+    Ok(site::SecurityGroup {
+        version,
+        stateful_egress: request.stateful_egress.unwrap_or(group.stateful_egress),
+        ..group
+    })
 }

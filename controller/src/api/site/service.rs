@@ -191,4 +191,8 @@ impl Callers for SiteService {
     fn unnamed(&self) -> &Role {
         &self.unnamed
     }
+
+    fn operations(&self) -> &Operations {
+        &self.ops
+    }
 }

@@ -1,6 +1,7 @@
 //! The OpenAPI document of the HTTP API.
 
 mod comments;
+mod options;
 mod schemas;
 
 use std::sync::OnceLock;
@@ -78,7 +79,7 @@ fn build(bindings: &Bindings) -> Value {
                 "RequestId": header(proto::REQUEST_ID, "For the log and the audit event: up to 64 letters, digits and `-`."),
             },
             "securitySchemes": {
-                "token": { "type": "http", "scheme": "bearer", "description": "An API token, which has a role." },
+                "token": { "type": "http", "scheme": "bearer", "description": "An API token, or a token of the site's OIDC issuer." },
                 "certificate": { "type": "mutualTLS", "description": "A client certificate, whose names have a role." },
             },
         },
@@ -101,6 +102,12 @@ fn operation(binding: &Binding, schemas: &mut Schemas<'_>) -> Value {
         let headers = ["Reason", "Author", "RequestId"];
         parameters.extend(headers.map(|name| json!({ "$ref": format!("#/components/parameters/{name}") })));
     }
+    if rpc.name() == "AllocateInstance" {
+        parameters.push(header(proto::IDEMPOTENCY_KEY, "A repeat with this text returns the same instance."));
+    }
+    if [Method::PUT, Method::PATCH].contains(&binding.method) && binding.version_field().is_some() {
+        parameters.push(header("if-match", "The version that was read. The request is refused at any other."));
+    }
     let mut responses = json!({});
     responses[binding.success().as_str()] = success(binding, schemas);
     for (status, name, _) in ERRORS {
@@ -114,7 +121,8 @@ fn operation(binding: &Binding, schemas: &mut Schemas<'_>) -> Value {
         let in_path: Vec<_> = binding.variables.iter().filter_map(|(_, field)| field.whole_field()).collect();
         let input = rpc.input();
         let name = if in_path.is_empty() { input.full_name().to_owned() } else { format!("{id}Body") };
-        let content = json_content(schemas.object(&name, &input, &in_path));
+        let mut content = json_content(schemas.object(&name, &input, &in_path));
+        content["application/json"]["example"] = options::example(rpc).unwrap_or_default();
         operation["requestBody"] = json!({ "required": binding.needs_body(), "content": content });
     }
     if binding.item.is_some() {
@@ -191,5 +199,21 @@ mod tests {
         }
         let dpus_ready = &document["components"]["schemas"]["site.HostSummary"]["properties"]["dpus_ready"];
         assert_eq!(dpus_ready["description"], "DPUs whose last report is healthy and current.");
+    }
+
+    #[test]
+    fn each_body_has_an_example_that_is_accepted_and_has_the_required_fields() {
+        for binding in Bindings::get().unwrap().all.iter().filter(|binding| binding.has_body) {
+            let (name, input) = (binding.rpc.name(), binding.rpc.input());
+            let example = options::example(&binding.rpc).unwrap_or_else(|| panic!("{name} needs `options.example`"));
+            let read = crate::rest::json::Message::from_json(input.clone(), example.to_string().as_bytes());
+            assert_eq!(read.err().map(|failure| failure.message), None, "{name}");
+            let lacking = input.fields().find(|field| options::is_required(field) && example[field.name()].is_null());
+            assert_eq!(lacking, None, "{name}");
+        }
+        let document: Value = serde_json::from_str(document().unwrap()).unwrap();
+        let rule = &document["components"]["schemas"]["site.SecurityRule"];
+        assert_eq!(rule["required"], json!(["direction", "action", "protocol"]));
+        assert_eq!(rule["properties"]["action"]["enum"], json!(["permit", "deny"]));
     }
 }

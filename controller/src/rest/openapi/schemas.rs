@@ -3,7 +3,7 @@
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 use serde_json::{Map, Value, json};
 
-use super::comments::Comments;
+use super::{comments::Comments, options};
 
 /// Collects the named schemas that are referred to.
 pub(super) struct Schemas<'a> {
@@ -21,13 +21,17 @@ impl Schemas<'_> {
         if !self.named.contains_key(name) {
             // Messages may be recursive.
             self.named.insert(name.to_owned(), Value::Null);
-            let mut properties = Map::new();
+            let (mut properties, mut required) = (Map::new(), Vec::new());
             for field in message.fields().filter(|field| !except.contains(&field)) {
                 let schema = self.field(&field);
                 let schema = self.comments.describe(schema, &field.parent_file(), field.path());
                 properties.insert(field.name().to_owned(), schema);
+                required.extend(options::is_required(&field).then(|| field.name().to_owned()));
             }
-            let object = json!({ "type": "object", "properties": properties, "additionalProperties": false });
+            let mut object = json!({ "type": "object", "properties": properties, "additionalProperties": false });
+            if !required.is_empty() {
+                object["required"] = required.into();
+            }
             let mut object = self.comments.describe(object, &message.parent_file(), message.path());
             for choice in message.oneofs().filter(|choice| choice.fields().len() > 1) {
                 let names: Vec<_> = choice.fields().map(|field| format!("`{}`", field.name())).collect();
@@ -46,7 +50,9 @@ impl Schemas<'_> {
                 json!({ "type": "object", "additionalProperties": self.value(&entry.map_entry_value_field().kind()) })
             }
             kind if field.is_list() => json!({ "type": "array", "items": self.value(&kind) }),
-            kind => self.value(&kind),
+            kind => {
+                options::values(field).map_or_else(|| self.value(&kind), |all| json!({ "type": "string", "enum": all }))
+            }
         }
     }
 

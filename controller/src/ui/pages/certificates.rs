@@ -14,7 +14,7 @@ use crate::{
         parts::{ROWS, expiry, host_link, next_page, next_row, table},
         route::Filters,
         sources::PageSources,
-        view::{View, unavailable},
+        view::View,
     },
 };
 
@@ -51,7 +51,7 @@ struct OfDpu {
 }
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Certificates, Status> {
-    let (cache, from) = (sources.store.cached().await.map_err(unavailable)?, filters.number("from")?);
+    let (cache, from) = (sources.view().await?, filters.number("from")?);
     let (mut ends, mut dpus_unknown) = (Vec::new(), 0);
     for record in cache.after("") {
         tokio::task::consume_budget().await;

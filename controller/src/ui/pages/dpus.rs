@@ -50,7 +50,7 @@ pub(super) struct ListedDpu {
 }
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedDpu>, Status> {
-    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let (cache, order) = (sources.view().await?, Order::of(&filters, COLUMNS)?);
     let only_silent = match filters.get("status") {
         "" => false,
         "silent" => true,

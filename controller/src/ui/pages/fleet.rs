@@ -9,6 +9,7 @@ use serde::Serialize;
 use tonic::Status;
 use types::Timestamp;
 
+use super::capacity::Capacity;
 use crate::ui::{
     parts::{EXPIRES_SOON, badge, bar, clipped, expiry, hosts, pack_link, state_link, table, trouble_title},
     route::{Filters, link},
@@ -34,6 +35,8 @@ pub(super) struct Fleet {
     canary_hosts: u64,
     /// Hosts that need attention and keep a tenant waiting.
     tenants_waiting: u64,
+    /// `None` for a top state.
+    capacity: Option<Capacity>,
     #[serde(skip)]
     map: Option<Arc<MapLayout>>,
     #[serde(skip)]
@@ -57,6 +60,7 @@ pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Fle
         rules_refusal: rules.offers().refusal,
         canary_hosts: rules.canary_hosts() as u64,
         tenants_waiting: census.racks.values().filter_map(|rack| rack.attention.get(&Urgency::TenantWaits)).sum(),
+        capacity: if top.is_empty() { Some(Capacity::load(sources).await?) } else { None },
         map: sources.maps.of(active, top).await?,
         at: census.at,
     })
@@ -84,6 +88,7 @@ impl View for Fleet {
         html! {
             div { (self.notices(now)) }
             (self.tiles())
+            @if let Some(capacity) = &self.capacity { (capacity.html()) }
             @if !self.top.is_empty() { (states) }
             section {
                 h2 { "States of the rules " (pack_link(&self.rules)) }

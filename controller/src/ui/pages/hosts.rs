@@ -20,7 +20,6 @@ use crate::{
         route::Filters,
         sources::PageSources,
         urgency::{is_planned, planned_badge},
-        view::unavailable,
     },
 };
 
@@ -41,14 +40,14 @@ pub(super) struct Summary {
 }
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedHost>, Status> {
-    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let (cache, order) = (sources.view().await?, Order::of(&filters, COLUMNS)?);
     let request = ListHostsRequest {
         state_prefix: filters.get("state").to_owned(),
         selector: filters.get("selector").to_owned(),
         tenant: filters.get("tenant").to_owned(),
         ..Default::default()
     };
-    let filter = sources.site.host_filter(&request).map_err(site_status)?;
+    let filter = sources.site.host_filter(&cache, &request).map_err(site_status)?;
     let index = sources.indexes.get(("hosts", order.column), &cache, move |cache| entries(cache, order.column)).await?;
     let row = |entry: &IndexEntry| {
         let record = cache.host(&entry.machine).filter(|record| filters.allows("rack", rack_of(record)))?;

@@ -14,7 +14,6 @@ use crate::ui::{
     route::Filters,
     sources::PageSources,
     tenant_view::TenantView,
-    view::unavailable,
 };
 
 const COLUMNS: Columns = &["host", "name", "tenant", "created"];
@@ -35,7 +34,7 @@ pub(super) struct ListedInstance {
 }
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedInstance>, Status> {
-    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let (cache, order) = (sources.view().await?, Order::of(&filters, COLUMNS)?);
     let build = move |cache: &SiteCache| entries(cache, order.column);
     let index = sources.indexes.get(("instances", order.column), &cache, build).await?;
     let row = |entry: &IndexEntry| {

@@ -1,6 +1,7 @@
 //! The pages, one file each.
 
 mod attention;
+mod capacity;
 mod certificates;
 mod dpus;
 mod drivers;

@@ -14,7 +14,6 @@ use crate::ui::{
     parts::{ago, badge, clipped, host_link, span, timestamp},
     route::Filters,
     sources::PageSources,
-    view::unavailable,
 };
 
 const COLUMNS: Columns = &["offered", "action", "host", "deadline"];
@@ -32,7 +31,7 @@ pub(super) struct ListedOrder {
 }
 
 pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedOrder>, Status> {
-    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let (cache, order) = (sources.view().await?, Order::of(&filters, COLUMNS)?);
     let index = sources.indexes.get(("work", order.column), &cache, move |cache| entries(cache, order.column)).await?;
     let now = Timestamp::now();
     let row = |entry: &IndexEntry| {

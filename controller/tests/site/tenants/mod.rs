@@ -1,8 +1,11 @@
 //! Tenants with credentials of their own, through the HTTP API of a controller that asks for credentials.
 
+mod capacity;
 mod records;
+mod released_calls;
 mod scope;
 mod servers;
+mod sign_in;
 
 use std::fs;
 
@@ -33,6 +36,7 @@ struct Market {
     operator: Client,
     acme: Client,
     globex: Client,
+    metrics: std::net::SocketAddr,
 }
 
 #[derive(Clone)]
@@ -101,15 +105,17 @@ impl Market {
         Self::with(&Database::sqlite(), "").await
     }
 
-    /// `tenants` are lines for that table of the settings.
+    /// `tenants` are lines for that table of the settings, and further tables.
     async fn with(database: &Database, tenants: &str) -> Self {
         let (dir, ca) = (testbed::test_dir(), Signer::new("site-ca"));
+        let metrics = testbed::reserved_address().unwrap();
         let settings = format!(
             "ui_listen = '127.0.0.1:0'\n{}[access]\nbound_tenants = ['spiffe://site/tenant/{{tenant}}']\n[tenants]\n{tenants}\n\
              [instances]\nfulfilled_by_others = ['os.user_data', 'os.image', 'os.ssh_keys']",
             write_tls(dir.path(), &ca)
         );
         let mut config = config_of(dir.path(), HOSTS.len(), &settings);
+        config.metrics_listen = Some(metrics);
         if !database.url.starts_with("sqlite:") {
             config.database = database.url.clone();
         }
@@ -136,7 +142,7 @@ impl Market {
             each(&operator.get("instance-types").await["types"], "free") == "1 7"
         })
         .await;
-        Self { site, operator, acme, globex }
+        Self { site, operator, acme, globex, metrics }
     }
 
     /// The exit code of `sitectl` with a client's token, and what it prints.

@@ -19,7 +19,8 @@ const OF_TENANTS: &str = "AllocateInstance AllocateInstances AttachSecurityGroup
     FindIBPartitionsByIds FindInstanceIds FindInstancesByIds GetCaller GetInstanceHistory GetSecurityGroup GetServer GetTenant \
     GetVpc InvokeInstancePower ListActs ListImages ListInstanceTypes ListInstances ListSecurityGroups ListServers ListSshKeys \
     ListTenants ListUsage ListVpcs ListWipes OpenInstanceConsole PeerVpcs PutImage PutSecurityGroup PutSshKey \
-    ReadInstanceConsoleLog ReleaseInstance UpdateIBPartition UpdateInstanceConfig UpdateServer Version WriteConsole";
+    ReadInstanceConsoleLog ReleaseInstance StartServer StopServer UpdateIBPartition UpdateInstanceConfig UpdateSecurityGroup \
+    UpdateServer Version WriteConsole";
 
 /// What a request names.
 struct Names {
@@ -141,7 +142,8 @@ async fn everything_of(acme: &Client) -> Vec<Value> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn to_a_tenant_all_of_another_is_as_if_it_did_not_exist() {
-    let Market { site, acme, globex, operator } = Market::with(&Database::sqlite(), "calls_per_second = 10000").await;
+    let Market { site, acme, globex, operator, .. } =
+        Market::with(&Database::sqlite(), "calls_per_second = 10000").await;
     operator.must("PATCH tenants/globex", json!({ "add_blocks": ["10.66.0.0/16"] })).await;
     let (theirs, unknown, channel) = (Names::of_acme(&acme).await, Names::unknown(), site.channel(None));
     let before = everything_of(&acme).await;
@@ -178,7 +180,7 @@ async fn to_a_tenant_all_of_another_is_as_if_it_did_not_exist() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tenant_cannot_choose_what_is_the_operators() {
-    let Market { site, acme, globex, operator } = Market::start().await;
+    let Market { site, acme, globex, operator, .. } = Market::start().await;
     let prefix = json!({ "value": acme.get("vpcs/blue").await["prefixes"][0]["id"] });
     let instance = |more: Value| {
         let mut request = json!({ "machine_id": { "id": "any" }, "config": { "network": { "interfaces": [{ "vpc_prefix_id": prefix }] } } });
@@ -216,7 +218,7 @@ async fn a_tenant_cannot_choose_what_is_the_operators() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_certificate_can_be_bound_too_shares_its_tenants_rate_and_opens_no_page() {
-    let Market { site, acme, globex, operator } = Market::with(&Database::sqlite(), "calls_per_second = 1").await;
+    let Market { site, acme, globex, operator, .. } = Market::with(&Database::sqlite(), "calls_per_second = 1").await;
     let mut params = rcgen::CertificateParams::default();
     params.subject_alt_names.push(rcgen::SanType::URI("spiffe://site/tenant/acme".try_into().unwrap()));
     let certified = Client { http: browser(&site, Some(&site.ca.sign(&params))), ..operator.clone() };

@@ -16,7 +16,7 @@ fn wish(name: &str, count: u32) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn servers_get_the_smallest_rack_that_fits_all_or_none() {
-    let Market { site, acme, globex, operator } = Market::start().await;
+    let Market { site, acme, globex, operator, .. } = Market::start().await;
     let types = acme.get("instance-types").await["types"].clone();
     assert_eq!((each(&types, "name"), each(&types, "largest_in_rack")), ("cpu gpu-8".into(), "1 4".into()));
     assert_eq!(acme.refusal("POST servers", wish("big", 5)).await, "409 no_capacity count");
@@ -90,7 +90,7 @@ async fn a_wrong_request_is_refused_with_its_field_and_allocates_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn names_stand_for_the_tenants_own_and_a_patch_changes_only_what_it_names() {
-    let Market { site, acme, globex, operator } = Market::start().await;
+    let Market { site, acme, globex, operator, .. } = Market::start().await;
     let image = |host: &str| json!({ "url": format!("https://{host}/os.raw"), "sha256": "ab".repeat(32) });
     operator.must("PUT images/debian", image("site.example")).await;
     globex.must("PUT images/debian", image("globex.example")).await;
@@ -138,7 +138,7 @@ async fn names_stand_for_the_tenants_own_and_a_patch_changes_only_what_it_names(
 }
 
 async fn no_race_exceeds_a_quota_or_fulfils_a_request_twice(database: &Database) {
-    let Market { site, acme, globex, operator } = Market::with(database, "").await;
+    let Market { site, acme, globex, operator, .. } = Market::with(database, "").await;
     operator.must("PATCH tenants/acme", json!({ "quota": { "gpu-8": 3 } })).await;
     let prefix = acme.get("vpcs/blue").await["prefixes"][0]["id"].clone();
     let config = json!({ "network": { "interfaces": [{ "vpc_prefix_id": { "value": prefix } }] } });

@@ -17,6 +17,8 @@ area! {
             labels: Vec<String>,
             /// The value of its label `model`; empty for none.
             model: String,
+            /// The value of its label `reserved`: the only tenant that is to get it. Empty for none.
+            reserved_for: String,
             /// Its rack; empty for none.
             rack: String,
             /// The kind of machine, as tenants ask for it; empty for none.

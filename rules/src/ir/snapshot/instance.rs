@@ -16,7 +16,7 @@ area! {
         [Record]
             /// An instance owns the host.
             present: bool,
-            /// Its tenant; empty without an instance.
+            /// Its tenant, or the one who asks for the host. Empty without an instance, and in lists of free hosts.
             tenant: String,
             /// The boot service has yet to finish installing its image, or to hand out its iPXE script.
             installing: bool,

@@ -27,7 +27,7 @@ pub use fabric::{DPU_LOOPBACK, Fabric, ROUTE_SERVER};
 pub use frr::Router;
 pub use guest::in_guest;
 pub use lab::Lab;
-pub use parts::{Part, api_client_program, missing, require, validator_program};
+pub use parts::{Part, api_client_program, missing, oidc_packages, require, validator_program};
 pub use postgres::{Postgres, SITE_TEST_POSTGRES, shared_postgres};
 pub use redfish::{Emulator, EmulatorSettings};
 pub use scripted::{Listener, Script, ScriptedController, admin_answer};

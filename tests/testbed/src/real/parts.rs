@@ -39,6 +39,8 @@ pub enum Part {
     Ipmi,
     /// `ssh` and `sshd`.
     Ssh,
+    /// `node`, and `oidc-provider` as an issuer of tokens.
+    Oidc,
 }
 
 impl Part {
@@ -60,6 +62,7 @@ impl Part {
             Self::Ansible => "the Debian package ansible-core",
             Self::Ipmi => "the Debian packages ipmitool and openipmi",
             Self::Ssh => "the Debian packages openssh-client and openssh-server",
+            Self::Oidc => "Node.js and the npm package oidc-provider",
         }
     }
 
@@ -80,6 +83,7 @@ impl Part {
             Self::Ansible => program("ansible-inventory").is_some(),
             Self::Ipmi => program("ipmitool").is_some() && program("ipmi_sim").is_some(),
             Self::Ssh => program("ssh").is_some() && program("sshd").is_some(),
+            Self::Oidc => program("node").is_some() && oidc_packages().join("node_modules/oidc-provider").is_dir(),
         }
     }
 }
@@ -133,6 +137,12 @@ pub fn validator_program() -> PathBuf {
 #[must_use]
 pub fn api_client_program(name: &str) -> PathBuf {
     target().join("real-parts/api-clients/bin").join(name)
+}
+
+/// The directory whose `node_modules` has the OIDC issuer.
+#[must_use]
+pub fn oidc_packages() -> PathBuf {
+    target().join("real-parts/oidc")
 }
 
 /// Directory for parts that `tests/install` does not install system-wide.

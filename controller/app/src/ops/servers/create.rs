@@ -67,7 +67,7 @@ impl Operations {
             check_quota(&record, instance_type, count_of(site, tenant, instance_type), names.len())?;
         }
         let (count, config) = (names.len(), template.config.as_ref());
-        let mut demand = Demand { count, instance_type, same: &request.same, config, refused: BTreeSet::new() };
+        let mut demand = Demand { tenant, count, instance_type, same: &request.same, config, refused: BTreeSet::new() };
         // It says more than that no further host is free.
         let mut last_refusal = None;
         for _ in 0..MAX_TRIES {

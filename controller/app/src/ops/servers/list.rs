@@ -9,6 +9,7 @@ use proto::{
     tenants::{ListServersRequest, Server, ServerRef, Servers},
 };
 use tokio::time::{Instant, sleep};
+use types::Timestamp;
 
 use super::{IMAGE, ORDER, RESERVED, label};
 use crate::ops::{
@@ -20,14 +21,25 @@ use crate::ops::{
     paging::{Page, PageSize},
     tenants::check_known,
 };
+use crate::power::Power;
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
 /// Less than a call may take.
 const MAX_WAIT_SECONDS: u32 = 100;
 /// The shortest time between two looks of a list that waits. A long list is looked at less often.
 const PAUSE: Duration = Duration::from_millis(250);
-const STATES: [&str; 9] =
-    ["provisioning", "ready", "configuring", "updating", "repairing", "terminating", "terminated", "failed", "invalid"];
+const STATES: [&str; 10] = [
+    "provisioning",
+    "ready",
+    "configuring",
+    "stopped",
+    "updating",
+    "repairing",
+    "terminating",
+    "terminated",
+    "failed",
+    "invalid",
+];
 
 impl Operations {
     /// A page of the servers that match a request, once they are in the state that it waits for, or its time is up.
@@ -94,10 +106,17 @@ impl Operations {
 
     /// The instance on a host, if the caller sees it.
     pub(super) fn server_view(&self, site: &SiteCache, caller: &Caller, host: &MachineId) -> Option<Server> {
-        let record = site.host(host)?;
+        let record = site.current(host)?;
         let instance = record.instance.as_ref().filter(|instance| caller.sees(&instance.tenant))?;
         let status = self.instance_on(site, host).filter(|view| view.id == Some(instance.id.into()))?.status?;
         let state = status.tenant.unwrap_or_default();
+        let power = Power::of(&record, &self.queries.rules().of(&record), Timestamp::now());
+        let is_at_rest = record.life.state.as_str() == "Assigned/Ready" && state.state() != TenantState::Terminating;
+        let shown = match power {
+            Power::Off if is_at_rest => "stopped",
+            Power::Starting | Power::Stopping if state.state() == TenantState::Ready => "configuring",
+            _ => state.state().as_str_name(),
+        };
         let vpc = instance.interfaces.first().and_then(|one| Some(site.networks().vpc(one.vpc)?.name.clone()));
         let first_port = instance.config.infiniband.iter().flat_map(|all| &all.ib_interfaces).next();
         let partition = first_port.and_then(|port| site.partitions.get(&port.ib_partition_id.as_ref()?.value).pop());
@@ -106,7 +125,8 @@ impl Operations {
             id: instance.id.to_string(),
             name: instance.metadata.name.clone(),
             tenant: instance.tenant.clone(),
-            state: TenantState::as_str_name(&state.state()).to_lowercase(),
+            state: shown.to_lowercase(),
+            power: power.name().to_owned(),
             details: state.state_details,
             r#type: type_of(instance).to_owned(),
             rack: record.host.rack.clone().unwrap_or_default(),

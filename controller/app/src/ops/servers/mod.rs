@@ -7,6 +7,7 @@ mod change;
 mod create;
 mod list;
 mod placement;
+mod power;
 mod request;
 
 use fleet::Instance;

@@ -9,14 +9,16 @@ use fleet::{HostRecord, SiteCache};
 use proto::{MachineId, forge};
 
 use crate::ops::{
-    capacity::{host_type, is_vacant},
+    capacity::is_vacant,
     context::Operations,
     error::{OpError, invalid},
     infiniband::has_ports_for,
+    vacancies::host_type,
 };
 
 /// The hosts that a request needs.
 pub(super) struct Demand<'a> {
+    pub(super) tenant: &'a str,
     pub(super) count: usize,
     pub(super) instance_type: &'a str,
     /// `rack`, or the key of a label whose value they share; empty if they can be anywhere.
@@ -56,7 +58,9 @@ impl Operations {
             let mut chosen = Vec::new();
             for record in group {
                 tokio::task::consume_budget().await;
-                if has_ports_for(&record, self.queries.switches(), demand.config) && self.is_free(site, &record) {
+                if has_ports_for(&record, self.queries.switches(), demand.config)
+                    && self.is_free(site, &record, demand.tenant)
+                {
                     chosen.push(record.host.id.clone());
                 }
                 if chosen.len() == demand.count {

@@ -15,10 +15,10 @@ use super::{IMAGE, ORDER, REQUEST, check_unreserved, new_label};
 use crate::ops::{
     allocate::MAX_BATCH_SIZE,
     caller::Caller,
-    capacity::host_type,
     error::{OpError, invalid},
     named_items::{content_of, unknown},
     scope::meanings,
+    vacancies::host_type,
 };
 
 /// Leaves room for `-256` in a host name.

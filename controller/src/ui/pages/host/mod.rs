@@ -30,7 +30,7 @@ use crate::{
         runbooks::runbook_link,
         sources::PageSources,
         urgency::{is_planned, planned_badge},
-        view::{View, unavailable},
+        view::View,
     },
 };
 
@@ -75,7 +75,7 @@ pub(super) struct HostPage {
 }
 
 pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, Status> {
-    let cache = sources.store.cached().await.map_err(unavailable)?;
+    let cache = sources.view().await?;
     let record = match cache.find_machine(name) {
         Some(record) => record,
         None => {

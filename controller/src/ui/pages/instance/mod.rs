@@ -19,7 +19,7 @@ use crate::ui::{
     route::Filters,
     sources::PageSources,
     tenant_view::TenantView,
-    view::{View, unavailable},
+    view::View,
 };
 
 #[derive(Serialize)]
@@ -58,7 +58,7 @@ struct Interface {
 }
 
 pub(super) async fn load(sources: &PageSources, name: &str, filters: Filters) -> Result<InstancePage, Status> {
-    let cache = sources.store.cached().await.map_err(unavailable)?;
+    let cache = sources.view().await?;
     let record = lookup::find(&cache, name).await?;
     let instance = record.instance.as_ref().ok_or_else(|| Status::not_found("The instance has been released."))?;
     let dpu = |position: u32| record.dpus.iter().find(|dpu| dpu.position == position).map(|dpu| dpu.name.clone());

@@ -12,7 +12,7 @@ use crate::{
         parts::{badge, clipped, table, tenant_link},
         route::link,
         sources::PageSources,
-        view::{View, unavailable},
+        view::View,
     },
 };
 
@@ -23,7 +23,7 @@ pub(in crate::ui::pages) struct GroupPage {
 }
 
 pub(in crate::ui::pages) async fn load(sources: &PageSources, name: &str) -> Result<GroupPage, Status> {
-    let cache = sources.store.cached().await.map_err(unavailable)?;
+    let cache = sources.view().await?;
     let group = cache.networks().group(name).cloned();
     let group = group.ok_or_else(|| Status::not_found(format!("There is no security group `{name:.80}`.")))?;
     Ok(GroupPage { group: group_to_proto(group) })

@@ -13,7 +13,6 @@ use crate::ui::{
     parts::{group_link, tenant_link},
     route::Filters,
     sources::PageSources,
-    view::unavailable,
 };
 
 const COLUMNS: Columns = &["name", "tenant"];
@@ -26,7 +25,7 @@ pub(in crate::ui::pages) struct ListedGroup {
 }
 
 pub(in crate::ui::pages) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedGroup>, Status> {
-    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let (cache, order) = (sources.view().await?, Order::of(&filters, COLUMNS)?);
     let listed = |group: &SecurityGroup| ListedGroup {
         name: group.name.clone(),
         tenant: group.tenant.clone(),

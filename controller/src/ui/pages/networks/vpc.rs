@@ -13,7 +13,7 @@ use crate::{
         parts::{badge, clipped, group_link, table, tenant_link, vpc_link},
         route::link,
         sources::PageSources,
-        view::{View, unavailable},
+        view::View,
     },
 };
 
@@ -25,7 +25,7 @@ pub(in crate::ui::pages) struct VpcPage {
 }
 
 pub(in crate::ui::pages) async fn load(sources: &PageSources, name: &str) -> Result<VpcPage, Status> {
-    let cache = sources.store.cached().await.map_err(unavailable)?;
+    let cache = sources.view().await?;
     let id = cache.networks().find_vpc(name).map(|vpc| vpc.id);
     let listed = id.and_then(|id| ListedVpc::read(&cache, id));
     let listed = listed.ok_or_else(|| Status::not_found(format!("There is no VPC `{name:.80}`.")))?;

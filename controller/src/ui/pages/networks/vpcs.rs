@@ -15,7 +15,6 @@ use crate::{
         parts::{clipped, group_link, tenant_link, vpc_link},
         route::{Filters, link},
         sources::PageSources,
-        view::unavailable,
     },
 };
 
@@ -54,7 +53,7 @@ impl ListedVpc {
 }
 
 pub(in crate::ui::pages) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedVpc>, Status> {
-    let (cache, order) = (sources.store.cached().await.map_err(unavailable)?, Order::of(&filters, COLUMNS)?);
+    let (cache, order) = (sources.view().await?, Order::of(&filters, COLUMNS)?);
     let is_wanted = |vpc: &&fleet::Vpc| {
         filters.is_in("name", &vpc.name)
             && filters.allows("tenant", &vpc.tenant)

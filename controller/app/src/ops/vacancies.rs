@@ -1,0 +1,47 @@
+//! Counts of free hosts by type. Pure.
+
+use std::collections::BTreeMap;
+
+use fleet::{HostRecord, Tenant, hardware::HardwareSummary};
+use proto::{MachineId, tenants::InstanceType};
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Vacancies {
+    types: BTreeMap<String, OfType>,
+    /// Hosts that are not counted, since the rules may give them to some tenants only.
+    pub(super) restricted: Vec<MachineId>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct OfType {
+    gpus: Option<u32>,
+    free: u32,
+    racks: BTreeMap<String, u32>,
+}
+
+pub(super) fn host_type(record: &HostRecord) -> &str {
+    record.host.instance_type.as_deref().unwrap_or(Tenant::UNTYPED)
+}
+
+impl Vacancies {
+    pub(super) fn add(&mut self, record: &HostRecord, is_free: bool) {
+        let of_type = self.types.entry(host_type(record).to_owned()).or_default();
+        of_type.gpus = of_type.gpus.or_else(|| HardwareSummary::gpus_of(record));
+        if is_free {
+            of_type.free += 1;
+            record.host.rack.iter().for_each(|rack| *of_type.racks.entry(rack.clone()).or_default() += 1);
+        }
+    }
+
+    /// By name, without quotas.
+    pub(super) fn into_types(self) -> Vec<InstanceType> {
+        let view = |(name, OfType { gpus, free, racks })| InstanceType {
+            name,
+            gpus: gpus.unwrap_or_default(),
+            free,
+            largest_in_rack: racks.into_values().max().unwrap_or_default(),
+            quota_left: None,
+        };
+        self.types.into_iter().map(view).collect()
+    }
+}

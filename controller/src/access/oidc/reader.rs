@@ -1,0 +1,83 @@
+//! The driver `oidc`, which reads the issuer's keys.
+
+use std::{sync::Arc, time::Duration};
+
+use anyhow::{Context as _, Result, ensure};
+use app::drivers::{Driver, PassError, Schedule};
+use async_trait::async_trait;
+use fleet::config::Oidc;
+use reqwest::{Certificate, Client, redirect::Policy};
+use serde_json::Value;
+
+use super::{keys::Keys, verifier::Verifier};
+
+/// A key that the issuer has withdrawn is accepted for so long.
+const INTERVAL: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_BYTES: usize = 1 << 20;
+
+pub(crate) struct KeyReader {
+    verifier: Arc<Verifier>,
+    http: Client,
+}
+
+impl KeyReader {
+    /// # Errors
+    /// If the CA cannot be read.
+    pub(crate) fn new(verifier: Arc<Verifier>) -> Result<Self> {
+        // This fails if a provider is installed already.
+        rustls::crypto::ring::default_provider().install_default().ok();
+        let mut http = Client::builder().timeout(TIMEOUT).redirect(Policy::none());
+        if let Some(path) = &verifier.settings.ca {
+            http = http.tls_certs_only(Certificate::from_pem_bundle(&types::read_pem(path, 1 << 20)?)?);
+        }
+        // A proxy could change what is not encrypted.
+        let http = if verifier.settings.issuer.starts_with("http://") { http.no_proxy() } else { http };
+        Ok(Self { http: http.build()?, verifier })
+    }
+
+    async fn read(&self) -> Result<Keys> {
+        let issuer = &self.verifier.settings.issuer;
+        let document = self.get(&format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'))).await?;
+        ensure!(
+            document["issuer"] == *issuer,
+            "it calls itself {:.200}: set `oidc.issuer` to that",
+            document["issuer"].to_string()
+        );
+        let address = document["jwks_uri"].as_str().filter(|address| Oidc::is_protected(address));
+        let keys = Keys::of(&self.get(address.context("it names no `jwks_uri` with https://")?).await?);
+        ensure!(!keys.is_empty(), "it has no key for signatures");
+        Ok(keys)
+    }
+
+    async fn get(&self, address: &str) -> Result<Value> {
+        let (mut response, mut body) = (self.http.get(address).send().await?, Vec::new());
+        ensure!(response.status().is_success(), "{address} responds with {}", response.status());
+        while let Some(chunk) = response.chunk().await? {
+            body.extend_from_slice(&chunk);
+            ensure!(body.len() <= MAX_BYTES, "{address} has more than {MAX_BYTES} bytes");
+        }
+        serde_json::from_slice(&body).with_context(|| format!("{address} is not JSON"))
+    }
+}
+
+#[async_trait]
+impl Driver for KeyReader {
+    fn name(&self) -> &'static str {
+        "oidc"
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        let read = self.read().await.map(Arc::new);
+        self.verifier.keys.send_modify(|keys| *keys = read.as_ref().ok().cloned().or(keys.take()));
+        read.map(drop).map_err(|error| PassError::other(format!("the issuer's keys cannot be read: {error:#}")))
+    }
+
+    async fn woken(&mut self) {
+        self.verifier.wanted.notified().await;
+    }
+}
