@@ -22,6 +22,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .skip_debug([
             "forge.DiskImage",
             "forge.MachineCertificate",
+            "hardware.TpmQuote",
             "site.CreatedApiToken",
             "site.CreatedToken",
             "site.RolloutRequest",
@@ -58,6 +59,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("infiniband_interfaces", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("quarantine_waits_for", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.ApiToken.tenant", "#[serde(skip_serializing_if = \"String::is_empty\")]")
+        .field_attribute("site.Wipe.boot", "#[serde(skip_serializing_if = \"String::is_empty\")]")
+        .field_attribute("site.Wipe.tpm", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

@@ -183,6 +183,14 @@ impl std::fmt::Debug for site::CreatedApiToken {
     }
 }
 
+/// Omits the command line, which has a token.
+#[cfg(feature = "messages")]
+impl std::fmt::Debug for hardware::TpmQuote {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("TpmQuote").field("pcrs", &self.pcrs).finish_non_exhaustive()
+    }
+}
+
 /// The size of each part of an agent's build but the last.
 pub const BUILD_PART_BYTES: usize = 256 << 10;
 /// Most parts of a build.

@@ -25,7 +25,7 @@ pub use ir::{
         DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert, HealthReport,
         HealthSuccess, Host, HostHealth, Infiniband, InstallMethod, InstallTask, Instance, JobState, Lockdown,
         MaintenanceOperation, Measurement, Micros, PowerRequest, PowerState, Reported, Requests, Rotation,
-        ScriptStatus, SecureBoot, Sensors, Site, Snapshot, State, Supplier, TaskState, UpdatePhase, Updates,
+        ScriptStatus, SecureBoot, Sensors, Site, Snapshot, State, Supplier, TaskState, TpmStatus, UpdatePhase, Updates,
         UploadStatus, Validation, Value, Vendor, Weekday, fact_dictionary,
     },
     state_path::StatePath,

@@ -57,6 +57,8 @@ pub enum Call {
     Error(String),
     /// The progress of its wipes, and the new lines of its console.
     Status(Box<hardware::ImageStatus>),
+    /// A test of a validation has begun or ended.
+    Tested(forge::TestReport),
 }
 
 /// The response to a [`Call`]. Only that to [`Call::Task`] has an action.
@@ -86,6 +88,7 @@ impl Call {
             }
             Self::Cleaned(request) => client.cleanup_machine_completed(*request).await.map(drop),
             Self::Validated(request) => client.machine_validation_completed(request).await.map(drop),
+            Self::Tested(report) => client.report_test(report).await.map(drop),
             Self::Error(error) => {
                 let request = forge::ForgeScoutErrorReport { machine_id, machine_interface_id: None, error };
                 client.report_forge_scout_error(request).await.map(drop)
@@ -102,6 +105,11 @@ impl Call {
 /// The controller, as an image sees it.
 pub(crate) trait Controller {
     async fn call(&mut self, call: Call) -> Answer;
+
+    /// One step of measured boot.
+    async fn attest(&mut self, _: forge::AttestBootRequest) -> Result<forge::AttestBootResponse, Status> {
+        Ok(forge::AttestBootResponse::default())
+    }
 
     /// Waits before the next call.
     async fn pause(&mut self, seconds: u64);
@@ -228,6 +236,11 @@ impl Controller for Connection {
         let id = self.id.clone();
         let limit = if matches!(call, Call::Status(_)) { STATUS_TIMEOUT } else { CALL_TIMEOUT };
         self.with_client(limit, async |client| call.send(client, &id).await)
+    }
+
+    async fn attest(&mut self, request: forge::AttestBootRequest) -> Result<forge::AttestBootResponse, Status> {
+        self.with_client(CALL_TIMEOUT, async |mut client| client.attest_boot(request).await)
+            .map(tonic::Response::into_inner)
     }
 
     async fn pause(&mut self, seconds: u64) {

@@ -8,17 +8,18 @@ use proto::{
         forge_agent_control_response::Action,
         machine_cleanup_info::{CleanupResult, CleanupStepResult},
     },
-    hardware::{DiskWipe, ImageStatus, WipeOrder, WipeProgress, WipeReport},
+    hardware::{DiskWipe, ImageStatus, TestOrder, TestResult, WipeOrder, WipeProgress, WipeReport},
     machine_discovery::DiscoveryInfo,
 };
 use tonic::Code;
 use types::MachineId;
 
 use crate::{
+    attest::attest,
     controller::{Call, Controller, POLL_SECS, RETRY_SECS, describe, is_denied, is_distrusted, is_final},
     disks, firmware, inventory,
     machine::{Machine, RUN, shortened},
-    pci, validation,
+    pci, tpm, validation,
     wipe::Wipes,
 };
 
@@ -31,6 +32,7 @@ pub(crate) async fn serve(machine: &Machine, controller: &mut impl Controller, i
     let mut session =
         Session { machine, controller, id, reported_disks: Vec::new(), reported: None, status_failure: None };
     session.announce().await;
+    attest(machine, session.controller, id).await;
     let (mut idle_polls, mut denied_polls) = (0, 0);
     while denied_polls < MAX_DENIED_POLLS {
         match session.controller.call(Call::Task).await {
@@ -91,19 +93,10 @@ impl<C: Controller> Session<'_, C> {
                 self.send_status(Vec::new()).await;
                 self.deliver(&report).await
             }
-            Some(Action::MachineValidation(run)) => {
-                let faults = validation::faults(self.machine);
-                self.machine.log(format_args!("validation found {} faults", faults.len()));
-                self.deliver(&Call::Validated(forge::MachineValidationCompletedRequest {
-                    machine_id: Some(self.id.into()),
-                    machine_validation_error: (!faults.is_empty())
-                        .then(|| shortened(&faults.join("; "), MAX_ERROR_BYTES)),
-                    validation_id: run.validation_id,
-                }))
-                .await
-            }
+            Some(Action::MachineValidation(run)) => self.validate(run).await,
+            Some(Action::Measure(_)) if attest(self.machine, self.controller, self.id).await => true,
             Some(Action::Measure(_)) => {
-                self.deliver(&Call::Error("this discovery image cannot do measured boot".to_owned())).await;
+                self.deliver(&Call::Error("the controller takes no evidence of this boot".to_owned())).await;
                 self.controller.pause(POLL_SECS).await;
                 false
             }
@@ -162,19 +155,62 @@ impl<C: Controller> Session<'_, C> {
             if let Some(results) = self.controller.await_wipe(|| wipes.go_on(Duration::from_secs(secs))).await? {
                 return Some(results);
             }
-            if let Err(status) = self.controller.call(Call::Task).await {
-                self.machine.log(format_args!("a poll has failed: {}", describe(&status)));
-            }
-            self.send_status(wipes.progress()).await;
+            self.show_life(wipes.progress()).await;
             secs = (secs * 2).min(POLL_SECS);
+        }
+    }
+
+    /// Polls while it is busy.
+    async fn show_life(&mut self, wiping: Vec<WipeProgress>) {
+        if let Err(status) = self.controller.call(Call::Task).await {
+            self.machine.log(format_args!("a poll has failed: {}", describe(&status)));
+        }
+        self.send_status(wiping).await;
+    }
+
+    /// Runs the tests of an order. A controller that names none gets one result, of the disks.
+    async fn validate(&mut self, run: forge::forge_agent_control_response::MachineValidation) -> bool {
+        let (machine_id, validation_id) = (Some(self.id.into()), run.validation_id);
+        let (is_listed, mut faults) = (run.order.is_some(), Vec::new());
+        for test in run.order.map_or_else(|| vec![validation::disks_test()], |order| order.tests) {
+            let (machine_id, validation_id) = (machine_id.clone(), validation_id.clone());
+            let begun = forge::TestReport { machine_id, validation_id, test: test.name.clone(), results: Vec::new() };
+            if is_listed && !self.deliver(&Call::Tested(begun.clone())).await {
+                return false;
+            }
+            let results = self.test(test).await;
+            faults.extend(results.iter().filter_map(validation::fault));
+            if is_listed && !self.deliver(&Call::Tested(forge::TestReport { results, ..begun })).await {
+                return false;
+            }
+        }
+        self.machine.log(format_args!("validation found {} faults", faults.len()));
+        let machine_validation_error = (!faults.is_empty()).then(|| shortened(&faults.join("; "), MAX_ERROR_BYTES));
+        self.deliver(&Call::Validated(forge::MachineValidationCompletedRequest {
+            machine_id,
+            machine_validation_error,
+            validation_id,
+        }))
+        .await
+    }
+
+    /// Runs a test. It can take hours, so the polls go on as a sign of life.
+    async fn test(&mut self, test: TestOrder) -> Vec<TestResult> {
+        let running = validation::Running::start(self.machine, test);
+        loop {
+            if let Some(results) = running.results_within(Duration::from_secs(POLL_SECS)) {
+                return results;
+            }
+            self.show_life(Vec::new()).await;
         }
     }
 
     /// Removes what a tenant has left on the disks and in the firmware.
     async fn clean(&mut self, order: WipeOrder) -> forge::MachineCleanupInfo {
-        let machine = self.machine;
+        let (machine, clears_tpm) = (self.machine, order.clears_tpm);
         let wiped = self.wipe(order).await;
         firmware::clean(machine);
+        let tpm = clears_tpm.then(|| tpm::clear(machine));
         let hidden = pci::storage_without_driver(machine);
         let failed =
             !hidden.is_empty() || wiped.as_ref().is_none_or(|disks| disks.iter().any(|disk| !disk.error.is_empty()));
@@ -186,6 +222,7 @@ impl<C: Controller> Session<'_, C> {
             }),
             result: i32::from(if failed { CleanupResult::Error } else { CleanupResult::Ok }),
             wipe: wiped.map(|disks| WipeReport { disks }),
+            tpm,
             ..Default::default()
         }
     }

@@ -1,10 +1,11 @@
 //! The work of `host-agent`, the program of the discovery image. See `docs/discovery-image.md` and `docs/wipes.md`.
 //!
-//! On the admin network it works for the controller (`discovery`): inventory, wipe and validation. On a tenant's network
+//! On the admin network it works for the controller (`discovery`): attestation, inventory, wipe and validation. On a tenant's network
 //! it works through the DPU's metadata service (`installer`). It does nothing without the kernel arguments of the boot
 //! service, and reaches files and programs only through `machine`, which tests and `simulated` replace.
 
 mod arguments;
+mod attest;
 mod blocking;
 mod blocks;
 mod controller;
@@ -25,6 +26,7 @@ mod pci;
 mod program;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+mod tpm;
 mod unsent_log;
 mod validation;
 mod wipe;

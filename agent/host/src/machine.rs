@@ -4,7 +4,7 @@ use std::{
     collections::BTreeSet,
     fmt::Display,
     fs,
-    io::{self, Write},
+    io::{self, Read, Write},
     path::{Path, PathBuf},
     process::{Command, Stdio},
     sync::Arc,
@@ -32,6 +32,11 @@ pub(crate) fn fails(status: i32, stderr: &str) -> Output {
     Output { status: Some(status), stdout: Vec::new(), stderr: stderr.to_owned() }
 }
 
+/// A device that answers each command.
+pub(crate) trait Channel: Read + Write + Send {}
+
+impl<T: Read + Write + Send> Channel for T {}
+
 /// Runs programs, passes time, shows sysfs and procfs, and has the console.
 pub(crate) trait System: Send + Sync {
     fn run(&self, program: &str, arguments: &[&str]) -> io::Result<Output>;
@@ -49,6 +54,10 @@ pub(crate) trait System: Send + Sync {
 
     fn read(&self, file: &Path) -> Option<Vec<u8>> {
         fs::read(file).ok()
+    }
+
+    fn open(&self, device: &Path) -> io::Result<Box<dyn Channel>> {
+        Ok(Box::new(fs::File::options().read(true).write(true).open(device)?))
     }
 
     fn list(&self, directory: &Path) -> BTreeSet<String> {
@@ -96,6 +105,12 @@ impl Machine {
         Self::new("/".into(), Box::new(Linux))
     }
 
+    /// Real programs, and files below `root`.
+    #[cfg(test)]
+    pub(crate) fn real_below(root: PathBuf) -> Self {
+        Self::new(root, Box::new(Linux))
+    }
+
     /// The path of a file that is named relative to the root.
     pub(crate) fn path(&self, relative: impl AsRef<Path>) -> PathBuf {
         self.root.join(relative)
@@ -114,6 +129,16 @@ impl Machine {
     /// A file's trimmed text; empty if it cannot be read, as sysfs omits what a device does not tell.
     pub(crate) fn text(&self, relative: impl AsRef<Path>) -> String {
         String::from_utf8_lossy(&self.system.read(&self.path(relative)).unwrap_or_default()).trim().to_owned()
+    }
+
+    /// A file's bytes; empty if it cannot be read.
+    pub(crate) fn read(&self, relative: &str) -> Vec<u8> {
+        self.system.read(&self.path(relative)).unwrap_or_default()
+    }
+
+    /// Opens the device `name` for commands.
+    pub(crate) fn open(&self, name: &str) -> io::Result<Box<dyn Channel>> {
+        self.system.open(&self.path(format!("dev/{name}")))
     }
 
     /// The sorted names in a directory; none if it does not exist.

@@ -7,6 +7,8 @@
 //! infiniband hosts' ports, what is wanted of them, and what was read
 //! search     finds hosts by names, MACs, addresses and serials
 //! hardware   a host's inventory, its disks and their wipes, its SKU
+//! boot       the stages of a boot, and the verdict on what it has measured
+//! validation the tests that a host is due, and what has come of them
 //! cache      the site in memory
 //! records    hosts, DPUs, instances, VPCs, and all that is known of them
 //! config     the configuration file
@@ -14,6 +16,7 @@
 //! ```
 
 mod ambiguous_name;
+pub mod boot;
 mod cache;
 pub mod config;
 pub mod hardware;
@@ -23,6 +26,7 @@ mod natural_order;
 pub mod network;
 mod records;
 pub mod search;
+pub mod validation;
 
 pub use ambiguous_name::AmbiguousName;
 pub use cache::{
@@ -50,5 +54,6 @@ pub use records::{
 };
 pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRole, Usage};
 pub use records::{ClientKind, Lease};
+pub use records::{Found, TypedFinding};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};

@@ -2,6 +2,7 @@
 
 mod add;
 mod ansible;
+mod attestation;
 mod bulk;
 mod columns;
 mod csv_rows;
@@ -16,6 +17,7 @@ mod power;
 mod request;
 mod search;
 mod sensors;
+mod validations;
 mod watch;
 mod wipes;
 
@@ -121,6 +123,25 @@ pub(crate) enum HostCommand {
     ForgetDisk(wipes::ForgetDiskArgs),
     /// Prints a host's hardware inventory as a SKU for the site file
     Sku(hardware::SkuArgs),
+    /// Shows what a host's last measured boot has shown, and how that differs from what is approved
+    Attestation {
+        /// Machine id or name
+        host: String,
+    },
+    /// Prints the firmware of a host's last measured boot as a bundle for the site file
+    Bundle(attestation::BundleArgs),
+    /// Trusts the TPM of a host's last boot in place of its former one, as after a board swap
+    AcceptTpm {
+        /// Machine id or name
+        host: String,
+    },
+    /// Lists a host's last validations with their results, newest first
+    Validations {
+        /// Machine id or name
+        host: String,
+    },
+    /// Leaves a test out of a host's further validations; needs --reason
+    WaiveTest(validations::WaiveArgs),
     /// Requests a change in the host's lifecycle, e.g. `decommission`; the rules decide if and when
     Request(request::RequestArgs),
     /// Turns a host on or off, power-cycles it, or restarts its BMC
@@ -210,6 +231,19 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         HostCommand::Wipes(wipes) => wipes.run(controller, format).await,
         HostCommand::ForgetDisk(disk) => disk.run(controller, format).await,
         HostCommand::Sku(sku) => sku.run(controller, format).await,
+        HostCommand::Attestation { host } => {
+            let answer = site.get_host_attestation(HostRef { host: host.clone() }).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| attestation::text(&host, answer))
+        }
+        HostCommand::Bundle(bundle) => bundle.run(controller, format).await,
+        HostCommand::AcceptTpm { host } => {
+            let text = format!("{host} is known by the TPM of its last boot");
+            site.accept_tpm(HostRef { host }).await.map_err(failure)?;
+            format.answer(&serde_json::json!({}), |_| text)
+        }
+        HostCommand::Validations { host } => format
+            .answer(&site.list_validations(HostRef { host }).await.map_err(failure)?.into_inner(), validations::text),
+        HostCommand::WaiveTest(waiver) => waiver.run(controller, format).await,
         HostCommand::Power(power) => power.run(controller, format).await,
         HostCommand::Restore { host } => {
             let text = format!("{host} can be added again, or returns at the next start if the site file has it");

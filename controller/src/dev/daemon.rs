@@ -7,7 +7,10 @@ use anyhow::{Context as _, Result, bail};
 use fleet::Config;
 use tokio::{net::TcpSocket, sync::oneshot, task::JoinHandle};
 
-use super::machines::ADDRESS_FILE;
+use super::{
+    evidence::pending_bundle,
+    machines::{ADDRESS_FILE, Machines},
+};
 use crate::serve::{Addresses, Development, serve_as};
 
 /// How long a stop waits for work that blocks a thread.
@@ -18,6 +21,8 @@ pub(super) struct Daemon {
     config: Config,
     directory: PathBuf,
     bmcs: Vec<String>,
+    /// For its first start.
+    findings: Option<(proto::MachineId, Vec<fleet::Finding>)>,
     /// Dropping the sender stops it.
     running: Option<(oneshot::Sender<()>, JoinHandle<Result<()>>)>,
     /// Its ports while it is stopped.
@@ -25,9 +30,18 @@ pub(super) struct Daemon {
 }
 
 impl Daemon {
-    /// A stopped controller of a new site, which will call only these BMCs.
-    pub(super) fn new(config: Config, directory: PathBuf, bmcs: Vec<String>) -> Self {
-        Self { config: Config { new_site: true, ..config }, directory, bmcs, running: None, reserved: Vec::new() }
+    /// A stopped controller of a new site, which will call only the BMCs of these machines.
+    pub(super) fn new(config: Config, directory: PathBuf, machines: &Machines) -> Self {
+        let (bmcs, findings) =
+            (machines.bmcs(), machines.failing().map(|host| (host.machine.id.clone(), pending_bundle())));
+        Self {
+            config: Config { new_site: true, ..config },
+            directory,
+            bmcs,
+            findings,
+            running: None,
+            reserved: Vec::new(),
+        }
     }
 
     pub(super) fn is_running(&self) -> bool {
@@ -37,7 +51,12 @@ impl Daemon {
     /// Starts it, on the addresses that it had before.
     pub(super) async fn start(&mut self) -> Result<Addresses> {
         let ((stop, stopped), (serving, served)) = (oneshot::channel::<()>(), oneshot::channel());
-        let development = Development { directory: self.directory.clone(), bmcs: self.bmcs.clone(), serving };
+        let development = Development {
+            directory: self.directory.clone(),
+            bmcs: self.bmcs.clone(),
+            findings: self.findings.take(),
+            serving,
+        };
         let config = self.config.clone();
         let thread = tokio::task::spawn_blocking(move || -> Result<()> {
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;

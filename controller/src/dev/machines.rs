@@ -167,7 +167,7 @@ impl Machines {
     fn follow_fault_files(&self, directory: &Path) -> std::io::Result<()> {
         let (leak, drive) = (directory.join(LEAK), directory.join(FAILING_DRIVE));
         [&leak, &drive].into_iter().try_for_each(std::fs::create_dir_all)?;
-        self.hosts.get(FAILING_HOST).iter().try_for_each(|host| std::fs::write(drive.join(&host.machine.name), ""))?;
+        self.failing().iter().try_for_each(|host| std::fs::write(drive.join(&host.machine.name), ""))?;
         let machines: Vec<_> = self.hosts.iter().chain([&self.spare_host]).map(|host| host.machine.clone()).collect();
         tokio::spawn(async move {
             let names = |directory: &Path| -> BTreeSet<_> {
@@ -207,6 +207,11 @@ impl Machines {
     /// The host that is stuck: the second, or the only one.
     pub(super) fn stuck(&self) -> &Host {
         self.hosts.get(1).unwrap_or(&self.hosts[0])
+    }
+
+    /// The host whose drive fails from the start, and whose firmware is not approved.
+    pub(super) fn failing(&self) -> Option<&Host> {
+        self.hosts.get(FAILING_HOST)
     }
 
     /// The host whose instance runs, unless there is only one.

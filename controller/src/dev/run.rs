@@ -69,7 +69,7 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
     config.sensors.interval_secs = (f64::from(options.hosts) / 2.0).clamp(4.0, 60.0);
     drop(reserved);
     let mut site = Site {
-        daemon: Daemon::new(config, directory.to_owned(), machines.bmcs()),
+        daemon: Daemon::new(config, directory.to_owned(), &machines),
         directory,
         machines,
         external_fabric: options.external_fabric,

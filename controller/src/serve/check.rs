@@ -94,7 +94,7 @@ pub(super) async fn check_with(
     };
     found.extend(warnings.into_iter().map(|warning| ("rules", Checked::Warning(warning))));
     let mut switches = config.site.clone();
-    switches.skus = file.flatten().map(|file| file.skus.clone()).unwrap_or_default().into();
+    file.flatten().inspect(|file| file.describe_to(&mut switches));
     let turned_off = is_from_first_release.then(|| turn_unset_switches_off(&mut switches)).flatten();
     let unset = rules.site_warnings(&switches);
     let is_served = |work: &str| gatekeeper.as_ref().is_none_or(|(gatekeeper, _)| gatekeeper.is_served(work));

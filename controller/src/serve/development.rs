@@ -11,8 +11,22 @@ pub(crate) struct Development {
     pub(crate) directory: PathBuf,
     /// URLs of the simulated BMCs. No other is called.
     pub(crate) bmcs: Vec<String>,
+    /// Findings about a host that no simulated machine can report.
+    pub(crate) findings: Option<(proto::MachineId, Vec<fleet::Finding>)>,
     /// Gets the addresses once the site is served.
     pub(crate) serving: oneshot::Sender<Addresses>,
+}
+
+impl Development {
+    /// Stores its findings.
+    pub(super) async fn seed(&self, store: &store::Store) -> store::Result<()> {
+        let Some((host, findings)) = &self.findings else { return Ok(()) };
+        let mut tx = store.write().await?;
+        for finding in findings {
+            tx.put_finding(host, finding).await?;
+        }
+        tx.commit().await.map(drop)
+    }
 }
 
 /// Where a controller listens.

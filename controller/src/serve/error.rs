@@ -39,6 +39,9 @@ pub enum ServeError {
     /// `--new-site` is missing for a new site, or was given for an existing one.
     #[error(transparent)]
     NewSite(#[from] NewSiteError),
+    /// The site file asks for what only the boot service can give.
+    #[error("the site file is refused: {0}")]
+    BootFiles(String),
     /// The database cannot be used.
     #[error(transparent)]
     Store(#[from] StoreError),

@@ -17,6 +17,7 @@ use fleet::{
 };
 use store::{Author, Store};
 use tracing::{info, warn};
+use types::validation::TestKind;
 use types::{Timestamp, infiniband::FabricSettings};
 
 use super::{
@@ -69,7 +70,8 @@ pub(super) async fn load_and_correct(
     management_dhcp::check_settings(config, network)?;
     management_dhcp::check_vpcs(config, store).await?;
     let mut settings = rule_settings(config);
-    settings.switches.skus = Arc::new(file.map(|file| file.skus.clone()).unwrap_or_default());
+    file.inspect(|file| file.describe_to(&mut settings.switches));
+    check_needs_of_images(config, &settings.switches)?;
     let fabric = file.and_then(|file| file.infiniband.clone());
     check_partitions(store, fabric.as_ref()).await?;
     (settings.switches.fabric_agent, settings.switches.fabric) = (fabric.is_some(), fabric.map(Arc::new));
@@ -223,4 +225,18 @@ fn warn_of_exposed_vpcs(site: &SiteNetwork, networks: &Networks) {
             warn!("prefix {} of VPC `{}`: {EXPOSED}", exposed.prefix, vpc.name);
         }
     }
+}
+
+/// Refuses what a discovery image would get from a boot service that the site does not have.
+fn check_needs_of_images(config: &Config, site: &rules::Site) -> Result<(), ServeError> {
+    let is_served = |file: &str| config.boot.as_ref().is_some_and(|boot| boot.directory.join(file).is_file());
+    let missing = site.tests.iter().flat_map(|tests| tests.iter()).find_map(|test| match &test.kind {
+        TestKind::Program(file, _) if !is_served(file) => {
+            Some(format!("`validation` names `{file}`, which is not in `boot.directory`"))
+        }
+        _ => None,
+    });
+    let fault =
+        missing.or((site.measured_boot && config.boot.is_none()).then(|| "`attestation` needs [boot]".to_owned()));
+    fault.map_or(Ok(()), |fault| Err(ServeError::BootFiles(fault)))
 }

@@ -14,7 +14,9 @@ pub(super) fn warnings(rules: &RuleSet, site: &Site, is_served: impl Fn(&str) ->
         ("dpf", &site.dpf, "dpf.register"),
     ];
     let is_own = |action: &str| {
-        (action == "sku.find_match" && !site.skus.is_empty()) || (action == "infiniband.attach" && site.fabric_agent)
+        (action == "sku.find_match" && !site.skus.is_empty())
+            || (action == "infiniband.attach" && site.fabric_agent)
+            || (action == "attestation.measure" && site.measured_boot)
     };
     let is_served = |action: &str| is_served(action) || is_own(action);
     // Of a site that sets nothing, these are all that the rules read.

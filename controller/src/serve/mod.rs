@@ -142,6 +142,7 @@ pub(crate) async fn serve_as(
     let mut redfish = inputs::redfish(&config, lead.clone())?;
     if let Some(development) = &development {
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
+        development.seed(site.store()).await?;
     }
     let explorer = app::explore::Explorer::new(&site, redfish.clone()).with_settings(config.discovery.clone());
     let dhcp = management_dhcp::open(&config, &site, &explorer).await?;

@@ -19,6 +19,7 @@ mod daemon;
 mod discover;
 mod discovery_image;
 mod drivers;
+mod evidence;
 mod files;
 mod fuzz;
 mod hardware;

@@ -9,6 +9,7 @@ mod health;
 pub mod infiniband;
 pub mod installer;
 mod machine_id;
+pub mod measured_boot;
 mod nearest;
 mod nesting;
 mod printable;
@@ -16,6 +17,7 @@ mod regular_file;
 mod sku;
 mod text;
 mod timestamp;
+pub mod validation;
 mod value;
 
 #[cfg(feature = "simulated-clock")]

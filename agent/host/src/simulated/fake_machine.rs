@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
+    os::unix::net::UnixStream,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
@@ -15,8 +16,9 @@ use super::{
     hardware::{self, DRIVE_BYTES, DRIVES, VOLUME_BYTES},
 };
 use crate::{
+    attest::EVENT_LOG,
     inventory,
-    machine::{Machine, Output, RUN, System, fails, names_in, prints},
+    machine::{Channel, Machine, Output, RUN, System, fails, names_in, prints},
 };
 
 /// What can be wrong with a [`FakeMachine`].
@@ -40,6 +42,8 @@ pub struct FakeMachine {
     serial: String,
     files: Arc<BTreeMap<String, String>>,
     fault: Arc<Mutex<Option<Fault>>>,
+    /// The socket of its TPM, and the files that tell of its boot.
+    measured: Option<(PathBuf, Arc<BTreeMap<&'static str, Vec<u8>>>)>,
 }
 
 impl FakeMachine {
@@ -50,7 +54,18 @@ impl FakeMachine {
         let tag = id.get(id.len().saturating_sub(6)..).unwrap_or_default().to_uppercase();
         let serial = if serial.is_empty() { format!("SIM{tag}") } else { serial.to_owned() };
         let files = Arc::new(hardware::files(&tag, &serial, mac).into_iter().collect());
-        Self { root: directory, serial, files, fault: Arc::default() }
+        Self { root: directory, serial, files, fault: Arc::default(), measured: None }
+    }
+
+    /// The same machine with a TPM that listens at `socket`, such as swtpm, after a boot with this log and command line.
+    #[must_use]
+    pub fn with_tpm(&self, socket: PathBuf, event_log: Vec<u8>, command_line: &str) -> Self {
+        let files = [(EVENT_LOG, event_log), ("proc/cmdline", command_line.into())];
+        Self { measured: Some((socket, Arc::new(files.into()))), ..self.clone() }
+    }
+
+    pub(super) fn has_tpm(&self) -> bool {
+        self.measured.is_some()
     }
 
     /// What its image reports of it. That needs no boot.
@@ -143,7 +158,15 @@ impl System for FakeMachine {
     }
 
     fn read(&self, file: &Path) -> Option<Vec<u8>> {
+        if let Some(bytes) = self.measured.as_ref().and_then(|(_, files)| files.get(self.key(file)?)) {
+            return Some(bytes.clone());
+        }
         self.key(file).map_or_else(|| fs::read(file).ok(), |key| self.files.get(key).map(|text| text.clone().into()))
+    }
+
+    fn open(&self, _: &Path) -> io::Result<Box<dyn Channel>> {
+        let (socket, _) = self.measured.as_ref().ok_or(io::ErrorKind::NotFound)?;
+        Ok(Box::new(UnixStream::connect(socket)?))
     }
 
     fn list(&self, directory: &Path) -> BTreeSet<String> {

@@ -13,6 +13,7 @@ use std::{
 
 use anyhow::{Context as _, Result};
 use data_encoding::HEXLOWER;
+use proto::forge::{AttestBootRequest, AttestBootResponse};
 use sha2::{Digest, Sha256};
 use tonic::Status;
 use types::{
@@ -42,6 +43,8 @@ const BOOT_MAC: &str = "02:00:00:00:00:01";
 pub enum Request {
     /// A call to the controller.
     Controller(Call, Sender<Answer>),
+    /// A step of measured boot, from a machine that was given a TPM.
+    Attest(AttestBootRequest, Sender<Result<AttestBootResponse, Status>>),
     /// A request that its DPU relays: a report, or without one the question for its task. See [`Image::last_reported`].
     Relayed(Option<Report>, Sender<Result<String, Status>>),
     /// It has nothing to do for a while.
@@ -68,8 +71,8 @@ impl Image {
     /// # Errors
     /// If the machine's files cannot be written.
     pub fn discovery(machine: &FakeMachine, id: MachineId, reports_hardware: bool) -> io::Result<Self> {
-        let (machine, (sender, requests)) = (machine.boot()?, mpsc::channel());
-        let mut admin = Admin { owner: Owner(sender), reports_hardware };
+        let (attests, machine, (sender, requests)) = (machine.has_tpm(), machine.boot()?, mpsc::channel());
+        let mut admin = Admin { owner: Owner(sender), reports_hardware, attests };
         let program = async move { discovery::serve(&machine, &mut admin, &id).await };
         Ok(Self { program: Some(Box::pin(program)), requests, last_reported: Arc::default() })
     }
@@ -122,6 +125,7 @@ impl Owner {
 struct Admin {
     owner: Owner,
     reports_hardware: bool,
+    attests: bool,
 }
 
 impl Controller for Admin {
@@ -132,6 +136,13 @@ impl Controller for Admin {
             _ => {}
         }
         self.owner.ask(|sender| Request::Controller(call, sender)).await
+    }
+
+    async fn attest(&mut self, request: AttestBootRequest) -> Result<AttestBootResponse, Status> {
+        if !self.attests {
+            return Ok(AttestBootResponse::default());
+        }
+        self.owner.ask(|sender| Request::Attest(request, sender)).await
     }
 
     async fn pause(&mut self, _: u64) {

@@ -18,7 +18,7 @@ pub(super) struct Order {
 }
 
 impl From<WipeOrder> for Order {
-    fn from(WipeOrder { accepted_methods, stall_secs, refuses_locking }: WipeOrder) -> Self {
+    fn from(WipeOrder { accepted_methods, stall_secs, refuses_locking, .. }: WipeOrder) -> Self {
         let stall_secs = if stall_secs == 0 { DEFAULT_STALL_SECS } else { stall_secs.into() };
         Self { accepted: accepted_methods, stall_secs, refuses_locking }
     }

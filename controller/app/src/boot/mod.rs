@@ -3,11 +3,13 @@
 //! ```text
 //! service    the settings, the CA and the templates of a running service
 //! scripts    the templates of iPXE scripts
+//! served     the digests of the files that hosts boot
 //! plan       which script a host gets, and whether with an identity
 //! ```
 
 mod plan;
 mod scripts;
+mod served;
 mod service;
 
 pub(crate) use plan::{Plan, Request, Route, has_no_tenant, plan};

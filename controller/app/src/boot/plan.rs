@@ -3,13 +3,13 @@
 //! These guards hold whatever the rules say: a tenant's installer goes only through the host's DPU, and an identity only
 //! to the admin address of a host on which no tenant's system can still run. A host without DPUs has one address for both.
 
-use fleet::{FindingId, HostRecord, network::unconfirmed_network};
+use fleet::{HostRecord, boot::BootRecord, network::unconfirmed_network};
 use proto::forge::instance_operating_system_config::Variant;
 use rules::BootTarget;
 use types::Timestamp;
 
 use super::service::BootService;
-use crate::interlocks::is_handed_over;
+use crate::{facts::is_cleaning_due, interlocks::is_handed_over};
 
 /// How a request is known to be a host's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,15 +109,10 @@ fn identity_refusal(service: &BootService, record: &HostRecord, request: Request
     if record.lacks_primary_dpu() || unconfirmed_network(record).is_some() {
         return Some(UNCONFIRMED);
     }
-    let found = |id: FindingId| record.finding(&record.host.id, id);
-    let has_tenants_disks = found(rules::Host::cleaning_due.into()).is_some_and(|due| due.value == true);
-    if !has_tenants_disks || !service.issues_tokens() {
+    if !is_cleaning_due(record) || !service.issues_tokens() {
         return None;
     }
-    let at = |id: FindingId| found(id).map(|finding| finding.at);
-    let restarted = record.started_at();
-    // A release removes both, so either shows that the host has booted from the network since.
-    let trusted = at(FindingId::BOOT_TOKEN).max(at(FindingId::IMAGE_CERTIFICATE));
+    let (restarted, trusted) = (record.started_at(), BootRecord::of(record).booted_from_network_at());
     let left_tenant = Timestamp::from_micros(record.host.desired_network_version.micros());
     match restarted {
         _ if trusted > restarted => None,

@@ -1,15 +1,18 @@
 //! A running boot service: its settings, and the text of each script.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use data_encoding::HEXLOWER;
 use fleet::{Boot, HostRecord};
 use proto::forge;
 use rules::BootTarget;
 use sha2::{Digest as _, Sha256};
-use types::Timestamp;
+use types::{Timestamp, measured_boot::Served};
 
-use super::scripts::{AUTOEXEC, DISK, DPU, IMAGE, ScriptError, Scripts, Values, WAIT};
+use super::{
+    scripts::{AUTOEXEC, DISK, DPU, IMAGE, ScriptError, Scripts, Values, WAIT},
+    served::ServedFiles,
+};
 
 /// The path below which the files of `boot.directory` are served.
 pub const FILES_PATH: &str = "/public/blobs/internal";
@@ -45,6 +48,7 @@ pub struct BootService {
     ca_sha256: Option<String>,
     server: GrpcServer,
     scripts: Scripts,
+    files: Arc<ServedFiles>,
     pub(super) restart_grace: Duration,
     pub(super) started_at: Timestamp,
 }
@@ -64,6 +68,7 @@ impl BootService {
             ca_sha256: server.ca_pem.as_ref().map(|pem| HEXLOWER.encode(&Sha256::digest(pem))),
             server,
             scripts: Scripts::load(settings.templates.as_deref())?,
+            files: Arc::new(ServedFiles::new(&settings.directory)),
             restart_grace: settings.restart_grace(),
             started_at: Timestamp::now(),
         };
@@ -96,6 +101,17 @@ impl BootService {
     #[must_use]
     pub fn ca_pem(&self) -> Option<&str> {
         self.server.ca_pem.as_deref()
+    }
+
+    /// The URL of a file below `boot.directory`.
+    pub(crate) fn url_of(&self, file: &str) -> String {
+        format!("{}/{file}", self.files_url)
+    }
+
+    /// The digests of the files that hosts boot now.
+    pub(crate) async fn served(&self) -> Served {
+        let files = Arc::clone(&self.files);
+        tokio::task::spawn_blocking(move || files.digests()).await.unwrap_or_default()
     }
 
     /// Whether discovery images have to enrol.

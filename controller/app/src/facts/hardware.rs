@@ -66,7 +66,7 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
 /// the fabric does not show what its instance needs.
 pub(crate) fn with_hardware_faults(record: &HostRecord, snapshot: &rules::Snapshot, reason: Arc<str>) -> Arc<str> {
     let hardware = &snapshot.hardware;
-    let mut faults = Vec::new();
+    let mut faults = super::evidence::faults(record, snapshot);
     if hardware.reported && snapshot.host.cleanup_failed {
         let mut events = record.events.get(&record.host.id).into_iter().flatten();
         let error =

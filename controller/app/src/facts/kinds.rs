@@ -121,7 +121,7 @@ pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
     request(RequestKind::HostReprovision, &[APPROVED, Parameter::optional("rack", &BOOL)]),
     request(RequestKind::DpuReprovision, &[APPROVED, Parameter::optional("dpus", &[])]),
     request(RequestKind::DpuReprovisionRestart, &[]),
-    request(RequestKind::MachineValidation, &[]),
+    request(RequestKind::MachineValidation, &[Parameter::optional("test", &[])]),
     request(RequestKind::BomValidation, &[]),
     request(
         RequestKind::Maintenance,

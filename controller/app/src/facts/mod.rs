@@ -7,6 +7,7 @@
 
 mod compact;
 mod decommission;
+mod evidence;
 mod findings;
 mod hardware;
 mod installation;
@@ -68,6 +69,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
     // Without a tenant, nobody has to approve.
     requests.host_reprovision_approved |= requests.host_reprovision && !instance.present;
     let mut validation = requests::validation(record, &found);
+    evidence::add_run(record, &mut validation);
     let hardware = hardware::hardware(record, site, &mut validation);
     rules::Snapshot {
         id: record.host.id.to_string(),
@@ -95,7 +97,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         sensors: sensors::sensors(record, site),
         updates: updates::updates(record, site),
         infiniband: Standing::of(record, site).as_ref().map(Standing::facts).unwrap_or_default(),
-        attestation: found.area(),
+        attestation: evidence::attestation(record, site, found.area()),
         firmware: machines::firmware(record, &found),
         decommission: decommission::decommission(record, &found),
         credentials: found.area(),

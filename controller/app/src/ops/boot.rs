@@ -5,7 +5,10 @@
 
 use std::{net::IpAddr, time::Duration};
 
-use fleet::{AddressPool, EventKind, Finding, FindingId, HostRecord, SiteCache};
+use fleet::{
+    AddressPool, EventKind, Finding, FindingId, HostRecord, SiteCache,
+    boot::{BootRecord, OFFERED, RUNNING, Running},
+};
 use proto::MachineId;
 use rules::BootTarget;
 use store::EnrolmentToken;
@@ -81,6 +84,12 @@ impl Operations {
         check_token(Some(&record), token, now)?;
         tx.remove_finding(host, FindingId::BOOT_TOKEN).await?;
         tx.put_finding(host, &Finding::new(FindingId::IMAGE_CERTIFICATE, serial, now)).await?;
+        // Evidence of an earlier boot must not count for this one, also if the site has stopped measuring for a while.
+        match OFFERED.of(&record) {
+            Some(offered) => tx.put_finding(host, &RUNNING.finding(&Running::new(offered.value), now)).await?,
+            None => tx.remove_finding(host, RUNNING.id()).await.map(drop)?,
+        }
+        tx.remove_finding(host, OFFERED.id()).await?;
         tx.commit().await?;
         info!(host = %record.host.name, from, "a discovery image has enrolled");
         Ok(issued)
@@ -90,10 +99,7 @@ impl Operations {
     pub fn check_image_certificate(&self, host: &MachineId, serial: &str) -> Result<(), OpError> {
         let site = self.store.cached_now();
         let site = site.ok_or_else(|| OpError::Unavailable("the site is being read from its database".to_owned()))?;
-        let is_current = |record: &HostRecord| {
-            has_no_tenant(record)
-                && record.finding(host, FindingId::IMAGE_CERTIFICATE).is_some_and(|newest| newest.value == serial)
-        };
+        let is_current = |record: &HostRecord| has_no_tenant(record) && BootRecord::of(record).has_enrolled(serial);
         match site.host(host) {
             Some(record) if is_current(&record) => Ok(()),
             _ => Err(OpError::PermissionDenied(
@@ -103,7 +109,7 @@ impl Operations {
         }
     }
 
-    fn required_boot_service(&self) -> Result<&BootService, OpError> {
+    pub(super) fn required_boot_service(&self) -> Result<&BootService, OpError> {
         let missing = "this controller has no boot service: its configuration has no [boot]";
         self.boot_service().ok_or_else(|| OpError::FailedPrecondition(missing.to_owned()))
     }
@@ -126,7 +132,8 @@ impl Operations {
             && Intent::boot(BootTarget::Discovery).is_some_and(|boot| Pass::given_at(record, boot.name).is_some());
         let token = (plan == Plan::Discovery && service.issues_tokens()).then(EnrolmentToken::random);
         let token_hash = token.as_ref().map(EnrolmentToken::hash);
-        let script = render(service, record, plan, token.map(EnrolmentToken::reveal).as_deref())?;
+        let token = token.map(EnrolmentToken::reveal);
+        let script = render(service, record, plan, token.as_deref())?;
         let answer = match plan {
             Plan::Wait(reason) | Plan::Leave(reason) => reason,
             _ => request.choice.map(BootTarget::name).unwrap_or_default(),
@@ -136,7 +143,17 @@ impl Operations {
             debug!(%host, answer, "a host has asked for its boot script again");
             return Ok(script);
         }
+        let mut expected = None;
+        if plan == Plan::Discovery && self.queries.switches().measured_boot {
+            expected = Some(attestation::expected(&script.text, token.as_deref(), service.served().await));
+        }
         let mut tx = self.begin_even_if_paused(caller).await?;
+        match expected {
+            Some(expected) if token.is_some() => tx.put_finding(id, &OFFERED.finding(&expected, now)).await?,
+            // Where images do not enrol, a boot begins with its script.
+            Some(expected) => tx.put_finding(id, &RUNNING.finding(&Running::new(expected), now)).await?,
+            None => {}
+        }
         if let Some(hash) = token_hash {
             // The host can have been allocated since the cache was read.
             if crate::boot::plan(service, &tx.host_record(id).await?, request) != Plan::Discovery {
@@ -198,9 +215,8 @@ fn is_repeated(record: &HostRecord, answer: &str, now: Timestamp) -> bool {
 /// Refuses a token that is not the host's. Without the token, a client learns nothing, not even whether the host exists.
 fn check_token(record: Option<&HostRecord>, token: &EnrolmentToken, now: Timestamp) -> Result<(), OpError> {
     let record = record.filter(|record| has_no_tenant(record));
-    let issued = record.and_then(|record| record.finding(&record.host.id, FindingId::BOOT_TOKEN));
-    let why = match issued.filter(|issued| issued.value == token.hash()) {
-        Some(issued) if now < issued.at.after(TOKEN_VALIDITY) => return Ok(()),
+    let why = match record.and_then(|record| BootRecord::of(record).offered(&token.hash())) {
+        Some(at) if now < at.after(TOKEN_VALIDITY) => return Ok(()),
         Some(_) => "it has expired",
         None => "it was used, replaced or revoked, or is for another host",
     };

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fleet::{Event, EventKind, HostRecord, WorkLease, WorkOrder};
+use fleet::{Event, EventKind, HostRecord, WorkLease, WorkOrder, validation::RUN};
 use proto::{
     MachineId, common,
     forge::{self, machine_cleanup_info::CleanupResult},
@@ -15,14 +15,13 @@ use types::Timestamp;
 use super::{
     caller::{Caller, Permission},
     context::{Change, Operations},
-    error::{OpError, invalid},
+    error::OpError,
     fields::check_description,
     hardware_report::parse_wipes,
+    image_order::{leased, taken, taken_by_host},
+    validation::{end_run, order_of_run},
 };
 use crate::{act, interlocks::Intent};
-
-/// The image as the holder of a lease.
-const IMAGE: &str = "the discovery image";
 
 impl Operations {
     /// The task that a machine's image has to do now, with its order. Writes only to take the order.
@@ -52,8 +51,11 @@ impl Operations {
         }
         let (mut tx, record) = self.begin_for_machine(caller, id).await?;
         let work = permitted(&record);
-        if let Some((order, _)) = &work {
+        if let Some((order, task)) = &work {
             tx.store_work(order).await?;
+            if *task == ScoutTask::Validate && *id == record.host.id {
+                self.begin_run(&mut tx, &record, order).await?;
+            }
             tx.commit().await?;
         }
         Ok(work)
@@ -77,7 +79,15 @@ impl Operations {
     pub async fn image_rebooted(&self, caller: &Caller, id: &MachineId) -> Result<(), OpError> {
         caller.require(Permission::RunDiscovery)?;
         let (mut tx, record) = self.begin_for_machine(caller, id).await?;
-        if let Some((order, _)) = taken(&record, id) {
+        let order = taken(&record, id).map(|(order, _)| order);
+        let is_testing = |order: &&WorkOrder| {
+            RUN.of(&record).is_some_and(|run| run.value.id == order.id.to_string() && !run.value.running.is_empty())
+        };
+        if let Some(order) = order.filter(is_testing) {
+            // Otherwise each boot would get the test that has crashed the last.
+            let fault = end_run(&mut tx, &record, order, "the host has restarted during it", None).await?;
+            act::work_has_failed(&mut tx, order, &fault.unwrap_or_default(), Timestamp::now()).await?;
+        } else if let Some(order) = order {
             let lease =
                 order.lease.clone().map(|lease| WorkLease { until: lease.until.min(Timestamp::now()), ..lease });
             tx.store_work(&WorkOrder { lease, progress: String::new(), ..order.clone() }).await?;
@@ -114,7 +124,7 @@ impl Operations {
         let wipes = request.wipe.as_ref().map(parse_wipes).transpose()?;
         let (mut tx, record) = self.begin_for_machine(caller, id).await?;
         let order = taken_by_host(&record, id, ScoutTask::Clean)?;
-        errors.extend(self.judge_wipes(&mut tx, &record, wipes.as_deref()).await?);
+        errors.extend(self.judge_wipes(&mut tx, &record, wipes.as_deref(), request.tpm.as_ref()).await?);
         let error = (!errors.is_empty() || request.result != ok).then(|| errors.join("; "));
         end_order(tx, order, error.as_deref()).await?;
         Ok(())
@@ -130,15 +140,13 @@ impl Operations {
     ) -> Result<(), OpError> {
         caller.require(Permission::ReportHostResults)?;
         check_description("machine_validation_error", error.unwrap_or_default())?;
-        let (tx, record) = self.begin_for_machine(caller, id).await?;
-        let order = taken_by_host(&record, id, ScoutTask::Validate)?;
-        if validation != Some(&validation_id(order)) {
-            return Err(OpError::FailedPrecondition(format!(
-                "validation_id: is not that of {}'s last",
-                record.host.name
-            )));
-        }
-        end_order(tx, order, error).await?;
+        let (mut tx, record) = self.begin_for_machine(caller, id).await?;
+        let order = order_of_run(&record, id, validation)?;
+        // An image that knows no tests has one result, which stands for no list of the site.
+        let single = self.queries.switches().tests.is_none().then_some(error);
+        let fault =
+            end_run(&mut tx, &record, order, "the discovery image has not run it: build that again", single).await?;
+        end_order(tx, order, error.or(fault.as_deref())).await?;
         Ok(())
     }
 
@@ -179,40 +187,4 @@ async fn end_order(mut tx: Change<'_>, order: &WorkOrder, error: Option<&str>) -
 async fn record_event(mut tx: Change<'_>, machine: &MachineId, kind: EventKind) -> Result<(), OpError> {
     tx.put_event(machine, &Event { kind, at: Timestamp::now(), arguments: BTreeMap::new() }).await?;
     tx.commit().await
-}
-
-/// The machine's order as it is once its image has it; `None` if there is none, or somebody else has it. The image
-/// cannot extend a lease, so it gets one until the deadline.
-fn leased(record: &HostRecord, machine: &MachineId) -> Option<(WorkOrder, ScoutTask)> {
-    let (order, task) = act::image_order(record, machine)?;
-    let lease = act::lease(order, IMAGE, order.limit, Timestamp::now()).ok()?;
-    Some((WorkOrder { lease: Some(lease), ..order.clone() }, task))
-}
-
-/// The machine's open order, if its image was the last to take it.
-fn taken<'a>(record: &'a HostRecord, machine: &MachineId) -> Option<(&'a WorkOrder, ScoutTask)> {
-    act::image_order(record, machine)
-        .filter(|(order, _)| order.lease.as_ref().is_some_and(|lease| lease.holder == IMAGE))
-}
-
-/// The order that a host's result is for. Refuses DPUs, and results that nobody waits for, e.g. late ones.
-fn taken_by_host<'a>(record: &'a HostRecord, machine: &MachineId, task: ScoutTask) -> Result<&'a WorkOrder, OpError> {
-    if *machine != record.host.id {
-        return Err(invalid("machine_id", format_args!("`{machine}` is a DPU, not a host")));
-    }
-    taken(record, machine).filter(|(_, taken)| *taken == task).map(|(order, _)| order).ok_or_else(|| {
-        let (name, life) = (&record.host.name, &record.life);
-        OpError::FailedPrecondition(format!(
-            "{name} was not told to {} since it is in {} ({}), or that order has ended: ask for the next task",
-            task.name(),
-            life.state,
-            life.version
-        ))
-    })
-}
-
-/// A validation is known by its order.
-#[must_use]
-pub fn validation_id(order: &WorkOrder) -> common::MachineValidationId {
-    common::MachineValidationId { value: order.id.to_string() }
 }

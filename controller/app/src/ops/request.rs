@@ -43,6 +43,9 @@ impl Operations {
             if asked.kind == RequestKind::CustomIpxe {
                 asked = self.reinstallation(&record, asked)?;
             }
+            if asked.kind == RequestKind::MachineValidation {
+                self.note_validation_request(&mut tx, &record, &asked).await?;
+            }
             // An update that is requested again keeps its slot.
             if let Some(slot) = record.request(asked.kind).and_then(UpdateSlot::of) {
                 asked = slot.note_in(asked);

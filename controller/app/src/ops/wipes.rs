@@ -2,10 +2,11 @@
 
 use fleet::{
     Finding, HostRecord,
-    hardware::{WipeMethods, WipeOutcome, WipeRecord, WipeResult, disk_name},
+    boot::{BootRecord, Verdict},
+    hardware::{Cleaning, WipeMethods, WipeOutcome, WipeRecord, WipeResult, disk_name},
 };
 use proto::{
-    hardware::{DiskWipe, WipeOrder},
+    hardware::{DiskWipe, TpmClearing, WipeOrder},
     site,
 };
 use store::{StoreError, Tx, WipeFilter};
@@ -17,6 +18,7 @@ use super::{
     error::OpError,
     fields::short_text,
     hardware::{check_known_disks, stored_hardware},
+    hardware_report::cut,
     paging::{Page, PageSize},
 };
 
@@ -38,9 +40,19 @@ impl Operations {
         tx: &mut Tx,
         record: &HostRecord,
         report: Option<&[DiskWipe]>,
+        tpm: Option<&TpmClearing>,
     ) -> Result<Vec<String>, OpError> {
+        let mut cleaning = Cleaning::default();
+        let mut faults = Vec::from_iter(self.boot_fault(record, &mut cleaning));
+        faults.extend(self.tpm_fault(tpm, &mut cleaning).filter(|_| report.is_some()));
+        if cleaning.tpm == "locked" {
+            tx.put_finding(&record.host.id, &Finding::new(rules::Attestation::clear_refused, true, Timestamp::now()))
+                .await?;
+        } else {
+            tx.remove_finding(&record.host.id, rules::Attestation::clear_refused).await?;
+        }
         let (mut hardware, now) = (stored_hardware(tx, record).await?.unwrap_or_default(), Timestamp::now());
-        let faults = match report {
+        faults.extend::<Vec<_>>(match report {
             Some([]) if hardware.inventory.is_none() && hardware.disks.all().is_empty() => {
                 vec!["no disk was found, and no inventory says that the host has none".to_owned()]
             }
@@ -50,7 +62,7 @@ impl Operations {
                 hardware.last_wipe = WipeMethods::of(&outcomes);
                 check_known_disks(&hardware.disks)?;
                 tx.put_hardware(&record.host.id, &hardware, now).await?;
-                tx.add_wipe_records(&record.host, &outcomes, now).await?;
+                tx.add_cleaning(&record.host, &outcomes, &cleaning, now).await?;
                 outcomes.iter().filter_map(fault).collect()
             }
             None if self.wipe.accepted_methods.is_some() => {
@@ -60,12 +72,38 @@ impl Operations {
                 let known = hardware.disks.all().iter();
                 known.map(|known| format!("the report says nothing of {}", disk_name(&known.disk))).collect()
             }
-        };
+        });
         // No other way out of the failure may lead to a tenant.
         if !faults.is_empty() {
             tx.put_finding(&record.host.id, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
         }
         Ok(shortened(faults))
+    }
+
+    /// Why the boot that has wiped does not count. Whatever the rules say, a site that enforces attestation takes a wipe
+    /// only from the boot that it trusts, or from a host that has never had a TPM.
+    fn boot_fault(&self, record: &HostRecord, cleaning: &mut Cleaning) -> Option<String> {
+        let site = self.queries.switches();
+        let verdict = Verdict::of(record, site.boot_policy.as_ref()?).filter(|_| BootRecord::of(record).has_evidence());
+        let distrust = verdict
+            .as_ref()
+            .map_or(Some("it was not measured".to_owned()), |verdict| verdict.distrust().map(|why| why.to_string()));
+        if distrust.is_some() { "untrusted" } else { "measured" }.clone_into(&mut cleaning.boot);
+        let is_required =
+            site.attestation.known() == Some(&true) && !verdict.is_some_and(|verdict| verdict.never_had_tpm());
+        distrust
+            .filter(|_| is_required)
+            .map(|why| format!("the wipe does not count, as its boot is not trusted: {why}"))
+    }
+
+    /// Why the TPM may still have a tenant's keys, at a site that clears it.
+    fn tpm_fault(&self, report: Option<&TpmClearing>, cleaning: &mut Cleaning) -> Option<String> {
+        let Some(report) = report.filter(|_| self.wipe.clear_tpm) else {
+            return self.wipe.clear_tpm.then(|| "the discovery image clears no TPM: build it again".to_owned());
+        };
+        let done = ["cleared", "absent"].into_iter().find(|result| *result == report.result);
+        done.unwrap_or("locked").clone_into(&mut cleaning.tpm);
+        done.is_none().then(|| format!("the TPM was not cleared: {}", cut(&report.error, 200)))
     }
 
     /// An older image does not read which methods are enough.

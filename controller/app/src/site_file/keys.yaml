@@ -39,6 +39,8 @@ sections:
   - [bmc, mapping, "", "[Credentials](#bmc-credentials) for all BMCs that have neither a user nor a password of their own."]
   - [skus, list, "", "Up to 256 [SKUs](#skus)."]
   - [infiniband, mapping, "", "The [InfiniBand fabric](#infiniband)."]
+  - [attestation, mapping, "", "Turns [measured boot](#attestation) on, even if it is empty."]
+  - [validation, list, "`disks` alone", "Up to 64 [tests](#validation)."]
 - title: network
   at: [network]
   about: "[What the switches must provide](../switches.md) describes the other side of these settings."
@@ -221,3 +223,30 @@ sections:
   about: A group of disks has one more key.
   keys:
   - [size_gb, integer, any, "Size of each in GB, within 2 %."]
+- title: attestation
+  at: [attestation]
+  about: With this, the controller [measures boots](../measured-boot.md).
+  keys:
+  - [bundles, list, "", "Up to 1,000 [bundles](#bundles)."]
+  - [cas, list, "", "Files with CAs of TPM makers, PEM or DER, relative to the site file. With any, one has to vouch for each TPM."]
+- title: Bundles
+  at: ["attestation.bundles[]"]
+  about: Firmware that the site knows, as `sitectl host bundle` prints it. Of several that match a host, the one with the fewest programs counts.
+  keys:
+  - [name, text, required, "1 to 63 letters, digits, `-`, `_`, `.` or `/`."]
+  - [state, text, "`active`", "`retired` and `revoked` fail the hosts that match it."]
+  - [pcr0, text, required, "The value of PCR 0, in hex."]
+  - [programs, list, "", "The digests that may be in PCRs 2 and 4, in any order. The served files need none."]
+- title: validation
+  at: ["validation[]"]
+  about: The [tests of a host](../validation.md), in their order. Each has `test` or `program`.
+  keys:
+  - [test, text, "", "`disks`, `pcie` or `memory`."]
+  - [program, path, "", "A program below `boot.directory`, or a `.tar` or `.tar.gz` with one named `run`."]
+  - [sha256, text, "", "That file's checksum; required with it."]
+  - [name, text, "that of `test`", "Required with `program`. Unique among the tests of one validation."]
+  - [seconds, integer, "`60`", "How long `memory` runs."]
+  - [arguments, list, "", "For the program, or further ones for stressapptest."]
+  - [contexts, list, all, "When it runs: `ingestion`, `cleanup`, `request`."]
+  - [skus, list, all, "The SKUs whose hosts it is for."]
+  - [timeout_secs, integer, "`1800` more than `seconds`", "After so long it is an error. A whole validation has a day."]

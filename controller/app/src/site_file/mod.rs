@@ -1,6 +1,7 @@
 //! Reads the site file, which describes a site's networks and hosts, the firmware catalogue and security groups.
 //! All are YAML. All errors are reported with their lines, and a file with an error is not used at all.
 
+mod attestation;
 mod bmc_url;
 mod document;
 mod firmware;
@@ -16,6 +17,7 @@ mod services;
 mod single;
 mod skus;
 mod traffic_rules;
+mod validation;
 mod written;
 
 use std::path::Path;
@@ -43,6 +45,10 @@ pub struct SiteFile {
     pub skus: Vec<types::Sku>,
     /// The InfiniBand fabric, if `fabric-agent` keeps its partitions.
     pub infiniband: Option<types::infiniband::FabricSettings>,
+    /// The firmware and the makers of TPMs that the site trusts, if the controller measures boots.
+    pub attestation: Option<types::measured_boot::Policy>,
+    /// The tests of machine validation, if the file lists any.
+    pub validation: Option<Vec<types::validation::Test>>,
 }
 
 impl SiteFile {
@@ -72,6 +78,13 @@ impl SiteFile {
         ambiguities.and_then(|all| all.filtered(|message| !message.starts_with("network."))).map_or(Ok(file.hosts), Err)
     }
 
+    /// Gives the rules what the file says of hosts' hardware, boots and tests.
+    pub fn describe_to(&self, site: &mut rules::Site) {
+        site.skus = self.skus.clone().into();
+        (site.measured_boot, site.boot_policy) = (self.attestation.is_some(), self.attestation.clone().map(Into::into));
+        site.tests = self.validation.clone().map(Into::into);
+    }
+
     /// Settings that are valid, but leave open what should be closed, or the reverse.
     pub fn warnings(&self) -> Vec<String> {
         self.network.as_ref().map(|network| network.wall_warnings(&self.hosts)).unwrap_or_default()
@@ -92,7 +105,7 @@ impl SiteFile {
     /// All errors in it.
     pub fn parse_network(file: &str, text: &str) -> Result<Option<SiteNetwork>, SiteFileError> {
         let document = read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, _| {
-            root.only(&["network", "hosts", "bmc", "skus", "infiniband"]);
+            root.only(&["network", "hosts", "bmc", "skus", "infiniband", "attestation", "validation"]);
             root.section("network").and_then(|section| network::read(&section))
         })?;
         document.ambiguities.map_or(Ok(document.content), Err)
@@ -100,7 +113,7 @@ impl SiteFile {
 
     fn document(file: &str, text: &str) -> Result<Document<Self>, SiteFileError> {
         read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, faults| {
-            root.only(&["network", "hosts", "bmc", "skus", "infiniband"]);
+            root.only(&["network", "hosts", "bmc", "skus", "infiniband", "attestation", "validation"]);
             let network = root.section("network").and_then(|section| network::read(&section));
             let specs = hosts::read(root, directory(file));
             if let Err(wrong) = check_hosts(&specs, &StatePath::default()) {
@@ -111,7 +124,9 @@ impl SiteFile {
                     faults.add_at_field(&fault.field, fault.to_string());
                 }
             }
-            Self { network, hosts: specs, skus: skus::read(root), infiniband: infiniband::read(root) }
+            let (skus, attestation) = (skus::read(root), attestation::read(root, directory(file)));
+            let validation = validation::read(root, &skus);
+            Self { network, hosts: specs, skus, infiniband: infiniband::read(root), attestation, validation }
         })
     }
 }

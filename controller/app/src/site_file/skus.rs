@@ -83,7 +83,7 @@ fn components(section: &Section<'_>, key: &str, has_size: bool) -> Option<Vec<Co
     Some(groups.iter().map(group).collect())
 }
 
-fn number(section: &Section<'_>, key: &str) -> Option<u64> {
+pub(super) fn number(section: &Section<'_>, key: &str) -> Option<u64> {
     let text: String = section.value(key)?;
     let number = text.trim().parse().ok();
     if number.is_none() {

@@ -395,6 +395,7 @@ impl Config {
             ("sensors", config.site.sensors && !config.sensors.enabled, "`sensors.enabled`"),
             ("consoles", config.site.consoles && !config.consoles.enabled, "`consoles.enabled`"),
             ("fabric_agent", config.site.fabric_agent, "`infiniband` in the site file"),
+            ("measured_boot", config.site.measured_boot, "`attestation` in the site file"),
         ];
         if let Some((name, _, by)) = derived.into_iter().find(|(_, is_set_by_hand, _)| *is_set_by_hand) {
             return Err(wrong(format!("site.{name}: is set by {by}")));

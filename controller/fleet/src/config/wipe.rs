@@ -33,11 +33,13 @@ pub struct WipeSettings {
     pub stall_secs: f64,
     /// Fails a drive whose TCG Opal locking is turned on, although it is unlocked now: it can lock under the next tenant.
     pub refuse_locking: bool,
+    /// Has the discovery image clear the TPM after each wipe, with the keys that a tenant has left in it.
+    pub clear_tpm: bool,
 }
 
 impl Default for WipeSettings {
     fn default() -> Self {
-        Self { accepted_methods: None, stall_secs: 1_800.0, refuse_locking: false }
+        Self { accepted_methods: None, stall_secs: 1_800.0, refuse_locking: false, clear_tpm: false }
     }
 }
 
@@ -60,6 +62,7 @@ impl WipeSettings {
             accepted_methods: self.accepted_methods.clone().unwrap_or_default(),
             stall_secs: stall.as_secs().try_into().unwrap_or(u32::MAX),
             refuses_locking: self.refuse_locking,
+            clears_tpm: self.clear_tpm,
         }
     }
 

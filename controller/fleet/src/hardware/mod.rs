@@ -18,4 +18,4 @@ pub use overview::{disk_overview, disk_size, overview};
 pub use stored::{StoredHardware, bill_of_materials};
 pub use summary::HardwareSummary;
 pub use verdict::{SKU_LABEL, SkuVerdict};
-pub use wipe::{WipeMethods, WipeOutcome, WipeRecord, WipeResult, wipe_detail};
+pub use wipe::{Cleaning, WipeMethods, WipeOutcome, WipeRecord, WipeResult, wipe_detail, wipe_remarks};

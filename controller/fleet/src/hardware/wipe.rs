@@ -96,6 +96,15 @@ pub fn wipe_detail(detail: &str, refused: &[RefusedMethod]) -> String {
     detail.into_iter().chain(refused).collect::<Vec<_>>().join("; ")
 }
 
+/// All that a record says beside its result and method, for people.
+#[must_use]
+pub fn wipe_remarks(wipe: &proto::site::Wipe) -> String {
+    let boot = (!wipe.boot.is_empty()).then(|| format!("boot {}", wipe.boot));
+    let tpm = (!wipe.tpm.is_empty()).then(|| format!("TPM {}", wipe.tpm));
+    let detail = Some(wipe_detail(&wipe.detail, &wipe.refused)).filter(|detail| !detail.is_empty());
+    detail.into_iter().chain(boot).chain(tpm).collect::<Vec<_>>().join("; ")
+}
+
 impl WipeOutcome {
     /// Judges what the image reports of a disk.
     #[must_use]
@@ -140,4 +149,16 @@ pub struct WipeRecord {
     pub tenant: String,
     /// What became of the disk.
     pub outcome: WipeOutcome,
+    /// What else is known of its cleaning.
+    pub cleaning: Cleaning,
+}
+
+/// What all records of a cleaning have in common. An empty text says that the site did not ask.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Cleaning {
+    /// `measured` if the boot that wiped was trusted, else `untrusted`.
+    pub boot: String,
+    /// `cleared`, `absent` or `locked`.
+    pub tpm: String,
 }

@@ -115,6 +115,11 @@ impl FindingId {
     /// Whether a DPU's operating system is running, as its BMC reports it.
     pub const OS_RUNNING: Self = Self("observed.os_running");
 
+    /// The id of a [`TypedFinding`](super::TypedFinding).
+    pub(super) const fn named(name: &'static str) -> Self {
+        Self(name)
+    }
+
     /// As it is stored.
     #[must_use]
     pub const fn name(self) -> &'static str {

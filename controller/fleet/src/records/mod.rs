@@ -28,6 +28,7 @@ mod security_group;
 mod shared;
 mod system_disk;
 mod tenant;
+mod typed_finding;
 mod update_slot;
 mod usage;
 mod vpc;
@@ -63,6 +64,7 @@ pub use security_group::{SecurityGroup, SecurityRule, TrafficAction, TrafficDire
 pub use shared::Shared;
 pub use system_disk::disk_label_choice;
 pub use tenant::{ItemContent, NamedItem, Tenant};
+pub use typed_finding::{Found, TypedFinding};
 pub use update_slot::UpdateSlot;
 pub use usage::Usage;
 pub use vpc::{Virtualization, Vpc, VpcPrefix};

@@ -21,11 +21,11 @@ pub(crate) struct SkuArgs {
     /// Machine id or name of a host that is built as it should be
     host: String,
     /// Name of the SKU [default: from the host's model]
-    #[arg(long, value_parser = sku_name)]
+    #[arg(long, value_parser = parse_name)]
     name: Option<String>,
 }
 
-fn sku_name(text: &str) -> Result<String, String> {
+pub(super) fn parse_name(text: &str) -> Result<String, String> {
     Labels::check_word(text).map(|()| text.to_owned()).map_err(|error| error.to_string())
 }
 
@@ -42,7 +42,7 @@ impl SkuArgs {
         };
         let bill = bill_of_materials(&system.unwrap_or_default(), &inventory);
         let words = bill.model.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-        let of_model = sku_name(&words.collect::<Vec<_>>().join("-").to_lowercase()).ok();
+        let of_model = parse_name(&words.collect::<Vec<_>>().join("-").to_lowercase()).ok();
         let name = self.name.or(of_model).unwrap_or_else(|| "default".to_owned());
         let format = if format == Format::Json { format } else { Format::Yaml };
         format.answer(&SiteFilePart { skus: [Sku::describing(&name, bill)] }, |_| String::new())

@@ -1,6 +1,6 @@
 //! `sitectl host wipes` and `sitectl host forget-disk`.
 
-use fleet::hardware::wipe_detail;
+use fleet::hardware::wipe_remarks;
 use proto::site::{ForgetDiskRequest, ListWipesRequest, Wipe, Wipes};
 
 use super::csv_rows::csv;
@@ -75,7 +75,7 @@ fn row(wipe: &Wipe) -> [String; 9] {
         if wipe.method.is_empty() { String::new() } else { wipe.verified_samples.to_string() },
         wipe.tenant.clone(),
         wipe.instance_id.clone(),
-        wipe_detail(&wipe.detail, &wipe.refused),
+        wipe_remarks(wipe),
     ]
 }
 
@@ -95,6 +95,7 @@ const CSV_HEADER: [&str; 12] = [
 ];
 
 fn csv_row(wipe: Wipe) -> Vec<String> {
+    let remarks = wipe_remarks(&wipe);
     vec![
         wipe.at,
         wipe.host,
@@ -107,7 +108,7 @@ fn csv_row(wipe: Wipe) -> Vec<String> {
         wipe.verified_samples.to_string(),
         wipe.tenant,
         wipe.instance_id,
-        wipe_detail(&wipe.detail, &wipe.refused),
+        remarks,
     ]
 }
 

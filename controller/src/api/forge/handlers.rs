@@ -302,7 +302,8 @@ impl Forge for ForgeService {
     ) -> ForgeResult<forge::ForgeAgentControlResponse> {
         let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
-        respond(self.ops.take_image_task(&caller, &id).await.map(|work| task_to_proto(work, || self.ops.wipe_order())))
+        let work = self.ops.take_image_task(&caller, &id).await.map_err(forge_status)?;
+        respond(task_to_proto(&self.ops, work).await)
     }
 
     async fn discovery_completed(
@@ -362,6 +363,18 @@ impl Forge for ForgeService {
         let (id, status) =
             (parse_machine("machine_id", request.machine_id.as_ref())?, request.status.unwrap_or_default());
         respond(self.ops.report_image_status(&caller, &id, &status).await.map(|()| forge::ImageStatusResponse {}))
+    }
+
+    async fn attest_boot(&self, request: Request<forge::AttestBootRequest>) -> ForgeResult<forge::AttestBootResponse> {
+        let (caller, request) = self.split(request);
+        let id = parse_machine("machine_id", request.machine_id.as_ref())?;
+        respond(self.ops.attest_boot(&caller, &id, request.step).await)
+    }
+
+    async fn report_test(&self, request: Request<forge::TestReport>) -> ForgeResult<()> {
+        let (caller, request) = self.split(request);
+        let id = parse_machine("machine_id", request.machine_id.as_ref())?;
+        respond(self.ops.report_test(&caller, &id, &request).await)
     }
 
     async fn discover_machine(

@@ -180,6 +180,26 @@ impl Site for SiteService {
         respond(self.ops.image_log(&caller, &request.host).await)
     }
 
+    async fn get_host_attestation(&self, request: Request<site::HostRef>) -> SiteResult<site::HostAttestation> {
+        let (caller, request) = self.split(request);
+        respond(self.ops.host_attestation(&caller, &request.host).await)
+    }
+
+    async fn accept_tpm(&self, request: Request<site::HostRef>) -> SiteResult<()> {
+        let (caller, request) = self.split(request);
+        respond(self.ops.accept_tpm(&caller, &request.host).await)
+    }
+
+    async fn list_validations(&self, request: Request<site::HostRef>) -> SiteResult<site::Validations> {
+        let (caller, request) = self.split(request);
+        respond(self.ops.validations(&caller, &request.host).await)
+    }
+
+    async fn waive_test(&self, request: Request<site::WaiveTestRequest>) -> SiteResult<()> {
+        let (caller, request) = self.split(request);
+        respond(self.ops.waive_test(&caller, &request).await)
+    }
+
     async fn forget_disk(&self, request: Request<site::ForgetDiskRequest>) -> SiteResult<()> {
         let (caller, request) = self.split(request);
         respond(self.ops.forget_disk(&caller, &request).await)

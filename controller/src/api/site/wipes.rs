@@ -4,7 +4,7 @@ use fleet::hardware::WipeRecord;
 use proto::site;
 
 pub(super) fn wipes_to_proto((records, next_page_token): (Vec<WipeRecord>, String)) -> site::Wipes {
-    let to_proto = |WipeRecord { at, host, host_name, instance, tenant, outcome, .. }| site::Wipe {
+    let to_proto = |WipeRecord { at, host, host_name, instance, tenant, outcome, cleaning, .. }| site::Wipe {
         at: at.to_string(),
         host: host_name,
         machine_id: host.to_string(),
@@ -18,6 +18,8 @@ pub(super) fn wipes_to_proto((records, next_page_token): (Vec<WipeRecord>, Strin
         instance_id: instance,
         tenant,
         refused: outcome.refused,
+        boot: cleaning.boot,
+        tpm: cleaning.tpm,
     };
     site::Wipes { wipes: records.into_iter().map(to_proto).collect(), next_page_token }
 }

@@ -22,3 +22,5 @@ network:
 infiniband:
   pkey_pool: {first: 0x100, last: 0x7ff}
   waive: [WAIVED]
+# Boots are measured, for alerts only. No firmware is approved yet.
+attestation: {}

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// Tables that a start does not read, and that can be large; and that of migrations, which the copy writes itself.
-const SKIPPED: [&str; 10] = [
+const SKIPPED: [&str; 11] = [
     "_sqlx_migrations",
     "acts",
     "change_log",
@@ -26,6 +26,7 @@ const SKIPPED: [&str; 10] = [
     "host_hardware",
     "image_logs",
     "instance_history",
+    "validation_runs",
     "wipe_records",
 ];
 /// Rows in one statement.

@@ -20,7 +20,8 @@ const OF_A_MACHINE: [&str; 3] = [
     "DELETE FROM findings WHERE machine_id = $1",
 ];
 
-const OF_A_HOST: [&str; 8] = [
+const OF_A_HOST: [&str; 9] = [
+    "DELETE FROM validation_runs WHERE host_id = $1",
     "DELETE FROM ib_guids WHERE host_id = $1",
     "DELETE FROM console_logs WHERE host_id = $1",
     "DELETE FROM image_logs WHERE host_id = $1",

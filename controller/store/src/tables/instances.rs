@@ -158,8 +158,7 @@ impl Tx {
         self.release_addresses(&id.to_string()).await?;
         let instance = self.instance(id).await?.ok_or_else(|| StoreError::missing("instance", id))?;
         self.put_finding(&instance.host, &Finding::new(rules::Host::cleaning_due, true, Timestamp::now())).await?;
-        // The tenant may have found them in the host's memory.
-        for identity in [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE] {
+        for identity in fleet::boot::BootRecord::UNTIL_RELEASE {
             self.remove_finding(&instance.host, identity).await?;
         }
         for of_system in

@@ -53,6 +53,7 @@ mod security_groups;
 mod site_notes;
 mod tenants;
 mod usage;
+mod validation_runs;
 mod vpc_prefixes;
 mod vpcs;
 mod wipe_records;

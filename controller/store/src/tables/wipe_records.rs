@@ -2,7 +2,7 @@
 
 use fleet::{
     Host,
-    hardware::{WipeOutcome, WipeRecord},
+    hardware::{Cleaning, WipeOutcome, WipeRecord},
 };
 use proto::{MachineId, forge};
 use sqlx::AssertSqlSafe;
@@ -35,13 +35,25 @@ pub struct WipeFilter {
 impl Tx {
     /// Records what became of a host's disks, with the last instance that the host had.
     pub async fn add_wipe_records(&mut self, host: &Host, outcomes: &[WipeOutcome], now: Timestamp) -> Result<()> {
+        self.add_cleaning(host, outcomes, &Cleaning::default(), now).await
+    }
+
+    /// [`Self::add_wipe_records`] with what else is known of the cleaning.
+    pub async fn add_cleaning(
+        &mut self,
+        host: &Host,
+        outcomes: &[WipeOutcome],
+        cleaning: &Cleaning,
+        now: Timestamp,
+    ) -> Result<()> {
         let (instance, tenant) = self.last_tenancy(&host.id).await?.unwrap_or_default();
         // Lists begin with the newest, and then have the report's order.
         for outcome in outcomes.iter().rev() {
             sqlx::query(
                 "INSERT INTO wipe_records (number, at, host_id, host_name, instance_id, tenant, serial, disk, result, \
-                 method, verified_samples, detail, refused) VALUES ((SELECT COALESCE(MAX(number), 0) + 1 FROM wipe_records), \
-                 $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
+                 method, verified_samples, detail, refused, boot, tpm) \
+                 VALUES ((SELECT COALESCE(MAX(number), 0) + 1 FROM wipe_records), \
+                 $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
             )
             .bind(micros(now))
             .bind(host.id.as_str())
@@ -55,6 +67,8 @@ impl Tx {
             .bind(i64::from(outcome.verified_samples))
             .bind(&outcome.detail)
             .bind(to_json("refused", &outcome.refused)?)
+            .bind(&cleaning.boot)
+            .bind(&cleaning.tpm)
             .execute(&mut *self.inner)
             .await
             .map_err(failed("recording a wipe"))?;
@@ -104,7 +118,10 @@ impl Tx {
 }
 
 fn read(row: Row<'_>) -> Result<WipeRecord> {
+    let mut cleaning = Cleaning::default();
+    (cleaning.boot, cleaning.tpm) = (row.text("boot")?, row.text("tpm")?);
     Ok(WipeRecord {
+        cleaning,
         number: row.number("number")?,
         at: row.timestamp("at")?,
         host: row.parsed("host_id")?,

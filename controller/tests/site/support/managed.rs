@@ -225,10 +225,20 @@ impl ManagedSite {
 
     /// The same with these switches.
     pub(crate) fn with_boot_switches(self, switches: rules::Site) -> Self {
-        let boot: fleet::Boot =
-            serde_json::from_value(serde_json::json!({ "url": "http://100.64.0.1:8080", "directory": "boot" }))
-                .unwrap();
-        let server = app::boot::GrpcServer { port: 1079, ca_pem: None, needs_certificates: false };
+        self.with_boot_files(switches, "boot".as_ref(), false)
+    }
+
+    /// The same with the files in a directory, and images that enrol or not.
+    pub(crate) fn with_boot_files(
+        self,
+        switches: rules::Site,
+        directory: &std::path::Path,
+        needs_certificates: bool,
+    ) -> Self {
+        let boot =
+            serde_json::json!({ "url": "http://100.64.0.1:8080", "directory": directory, "restart_grace_secs": 0 });
+        let boot: fleet::Boot = serde_json::from_value(boot).unwrap();
+        let server = app::boot::GrpcServer { port: 1079, ca_pem: None, needs_certificates };
         let boot = Arc::new(app::boot::BootService::new(&boot, server).unwrap());
         let settings = RuleSettings { switches, ..rule_settings() };
         let rules = self.packs.rules().current();

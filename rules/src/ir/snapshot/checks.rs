@@ -24,6 +24,20 @@ area! {
             completed: bool,
             /// That run found a fault.
             failed: bool,
+            /// The test that runs in a run newer than the state; empty for none.
+            running: String,
+            /// The time limits of that run's tests together, in seconds.
+            planned_time: i64,
+            /// Its tests that have found a fault in the hardware.
+            failed_tests: i64,
+            /// Its tests that have not done their work, as when the host restarted.
+            errors: i64,
+            /// The largest share of a drive's rated life that is used, in percent.
+            max_disk_wear: i64,
+            /// Memory errors that were corrected during its tests.
+            corrected_memory_errors: i64,
+            /// PCIe links with fewer lanes than both their ends have.
+            narrow_links: i64,
     }
     raw {
         /// When verification was last requested.
@@ -58,6 +72,23 @@ area! {
             redo: Reported<bool>,
             /// Attestation of devices by SPDM.
             spdm: Reported<super::host::Answer>,
+        [DiscoveryImage]
+            /// The present boot has shown evidence, with `site.measured_boot`. Without any, the facts about it are unknown.
+            reported: bool,
+            /// Whether the TPM could attest in the last boot that has shown evidence.
+            tpm: Option<TpmStatus>,
+            /// The TPM is not the one that the host is known by, or is gone.
+            ek_changed: Option<bool>,
+            /// Kernel, initrd and command line are the served ones.
+            image_matches: Option<bool>,
+            /// The firmware's log accounts for PCRs 2 and 4.
+            log_replays: Option<bool>,
+            /// PCR 0 or a program is new since the host's last trusted boot.
+            firmware_changed: Option<bool>,
+            /// A program that no bundle approves came from a disk, or is new since that boot.
+            foreign_program: Option<bool>,
+            /// The image could not clear the TPM in the last cleaning.
+            clear_refused: bool,
     }
     raw {}
     derived {}
@@ -76,6 +107,20 @@ words! {
         Retired = "retired",
         /// The matching bundle is revoked.
         Revoked = "revoked",
+    }
+}
+
+words! {
+    /// Whether a TPM can attest.
+    TpmStatus {
+        /// It can.
+        Ok = "ok",
+        /// The kernel shows none.
+        Absent = "absent",
+        /// It has neither a SHA-256 nor a SHA-384 bank, or no key that can be used.
+        Unsupported = "unsupported",
+        /// It has passwords that only the BIOS can clear.
+        Locked = "locked",
     }
 }
 

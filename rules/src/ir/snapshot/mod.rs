@@ -29,8 +29,8 @@ use serde::{Deserialize, Serialize};
 
 pub use bmc::{Bmc, JobState, Lockdown, PowerRequest, PowerState, Vendor};
 pub use checks::{
-    Attestation, CauseNow, Decommission, Firmware, InstallMethod, Measurement, ScriptStatus, TaskState, UploadStatus,
-    Validation,
+    Attestation, CauseNow, Decommission, Firmware, InstallMethod, Measurement, ScriptStatus, TaskState, TpmStatus,
+    UploadStatus, Validation,
 };
 pub use clock::Weekday;
 pub use credentials::{Credentials, Rotation};

@@ -129,6 +129,9 @@ area! {
             consoles: bool,
             /// `fabric-agent` keeps InfiniBand partitions, which `infiniband` in the site file turns on.
             fabric_agent: bool,
+            /// The controller measures boots, which `attestation` in the site file turns on. Without the switch
+            /// `attestation`, that only raises alerts.
+            measured_boot: bool,
             /// What reports of hardware health monitors mean.
             hardware_health: Reported<HardwareHealth>,
         [Record]
@@ -145,6 +148,12 @@ area! {
         /// `infiniband` of the site file.
         #[serde(skip)]
         fabric: Option<std::sync::Arc<types::infiniband::FabricSettings>>,
+        /// `attestation` of the site file.
+        #[serde(skip)]
+        boot_policy: Option<std::sync::Arc<types::measured_boot::Policy>>,
+        /// `validation` of the site file.
+        #[serde(skip)]
+        tests: Option<std::sync::Arc<Vec<types::validation::Test>>>,
         /// When the site's clocks showed 00:00 today, counted back from now with their present offset from UTC.
         midnight_at: Micros,
         /// When the site's clocks are next put forward or back.

@@ -31,6 +31,8 @@ def create(port: str = "eth0") -> None:
     for name in ("serial", "mac"):
         (DIRECTORY / name).write_text(FACTS[name])
     shutil.copy("/usr/share/OVMF/OVMF_VARS_4M.fd", DIRECTORY / "uefi.fd")
+    (DIRECTORY / "tpm").mkdir()
+    run(NODE, f"swtpm_setup --tpm2 --tpmstate {DIRECTORY}/tpm --pcr-banks sha256")
     for file, size in SIZES.items():
         with open(file, "wb") as disk:
             for offset in [*range(0, size, 31 * MIB), size - len(OLD_DATA)]:

@@ -55,8 +55,16 @@ def discover(watch: Watch) -> None:
 
 
 def ready(watch: Watch) -> None:
-    """the host boots the discovery image, is wiped, and becomes Ready"""
+    """the host boots the discovery image; its firmware is approved; it is wiped and tested, and becomes Ready"""
+    watch.until("its boot is measured", lambda: watch.state in ("HostInit/Measuring/PendingBundle", "Failed"))
+    check("pending bundle" in show(SERVICES, f"sitectl host attestation {HOST}"), "only its firmware is unknown")
+    restart_with(watch, "attestation: {}\n", show(SERVICES, f"sitectl host bundle {HOST} --name ovmf"))
     wait_until_free(watch)
+    check(boots_of_wipes() == ["measured"] * 2, "the boot that has wiped was measured, and has cleared the TPM")
+    show(SERVICES, f"sitectl host validations {HOST}")
+    results = site.ask(f"host validations {HOST}")["runs"][0]["results"]
+    passed = [result["test"] for result in results if result["outcome"] == "passed"]
+    check({"disks", "memory"} <= set(passed), "its disks and its memory have passed")
     expected = [("NVME0001", "wiped", ""), ("NVME0002", "wiped", "")]
     check(sorted(wipes()) == expected, "the wipes are recorded with the drives' serial numbers")
     check(not machine.is_on_a_drive(machine.OLD_DATA), "the old data is nowhere in the drives' files")
@@ -219,8 +227,45 @@ def outage(watch: Watch) -> None:
     check("status: done" in status, "cloud-init has not missed them")
 
 
+def driver(watch: Watch) -> None:
+    """the second tenant leaves a UEFI driver on the disk, and the host is released"""
+    say("$ ssh … sudo python3 - < driver.py")
+    ended = attempt(OUTSIDE, ssh("sudo python3 -", key="other-key"), given=(HERE / "driver.py").read_text())
+    check(ended.returncode == 0, f"the driver is installed {ended.stderr}")
+    start_controller(watch)
+    site.AGENT.start(f"dpu-agent --config {site.DPU}/agent.toml")
+    show(SERVICES, "sitectl instance delete db")
+    watch.until("the driver is noticed", lambda: watch.state in ("Measuring/UncountedWipe", "Ready", "Failed"))
+    check("tenant.efi" in show(SERVICES, f"sitectl host attestation {HOST}"), "the boot is not trusted, for that file")
+    wait_until_free(watch)
+    check(boots_of_wipes()[:4] == ["measured"] * 2 + ["untrusted"] * 2, "a measured boot has wiped the host again")
+
+
+def memory(watch: Watch) -> None:
+    """stressapptest is told to make errors, and an operator runs that test"""
+    restart_with(watch, "arguments: [", "arguments: [--force_errors, ")
+    show(SERVICES, f"sitectl host request {HOST} machine_validation --argument test=memory")
+    watch.until("the host has failed", lambda: watch.state == "Failed")
+    check("test memory: stressapptest" in show(SERVICES, f"sitectl host explain {HOST}"), "the test is named")
+    show(SERVICES, f"sitectl host validations {HOST}")
+
+
+def restart_with(watch: Watch, old: str, new: str) -> None:
+    """Changes the site file, and starts the controller again."""
+    file = Path("site.yaml")
+    file.write_text(file.read_text().replace(old, new))
+    site.CONTROLLER.kill()
+    start_controller(watch)
+
+
+def boots_of_wipes() -> list[str]:
+    """What the records say of their boots, newest first; only of those that have cleared the TPM."""
+    return [wipe["boot"] for wipe in site.ask(f"host wipes {HOST}")["wipes"] if wipe["tpm"] == "cleared"]
+
+
 STEPS: dict[str, Callable[[Watch], None]] = {"site": new_site} | {
-    step.__name__: step for step in (discover, ready, checksum, install, login, restart, spoil, release, second, outage)
+    step.__name__: step
+    for step in (discover, ready, checksum, install, login, restart, spoil, release, second, outage, driver, memory)
 }
 
 

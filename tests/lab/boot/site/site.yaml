@@ -12,3 +12,8 @@ network:
     - {name: controller, address: 10.180.61.2, protocol: tcp, ports: 1079}
   min_dpu_functioning_links: 2
 hosts: []
+validation:
+  - {test: disks}
+  - {test: pcie}
+  - {test: memory, seconds: 2, arguments: [-M, "32"]}
+attestation: {}

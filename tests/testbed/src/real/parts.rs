@@ -41,6 +41,8 @@ pub enum Part {
     Ssh,
     /// `node`, and `oidc-provider` as an issuer of tokens.
     Oidc,
+    /// `swtpm`, a TPM, and `tpm2-tools` as a second client.
+    Tpm,
 }
 
 impl Part {
@@ -63,6 +65,7 @@ impl Part {
             Self::Ipmi => "the Debian packages ipmitool and openipmi",
             Self::Ssh => "the Debian packages openssh-client and openssh-server",
             Self::Oidc => "Node.js and the npm package oidc-provider",
+            Self::Tpm => "the Debian packages swtpm, swtpm-tools and tpm2-tools",
         }
     }
 
@@ -72,6 +75,7 @@ impl Part {
             Self::Frr => frr_program("bgpd").is_file() && program("vtysh").is_some(),
             Self::Kea => program("kea-dhcp4").is_some(),
             Self::Dhcp6 => program("kea-dhcp6").is_some() && program("dhcpcd").is_some(),
+            Self::Tpm => ["swtpm", "swtpm_setup", "tpm2_pcrextend"].into_iter().all(|name| program(name).is_some()),
             Self::Dhcpd => program("dhcpd").is_some(),
             Self::DhcpClient => program("udhcpc").is_some(),
             Self::Guest => program("linux.uml").is_some() && program("busybox").is_some(),

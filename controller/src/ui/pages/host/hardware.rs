@@ -1,6 +1,6 @@
 //! A host's hardware inventory and its last wipe records.
 
-use fleet::hardware::{disk_overview, disk_size, overview, wipe_detail};
+use fleet::hardware::{disk_overview, disk_size, overview, wipe_remarks};
 use maud::{Markup, html};
 use proto::{
     hardware::Disk,
@@ -56,6 +56,6 @@ fn wipe(wipe: &Wipe) -> Markup {
         td { (clipped(&wipe.method, 64)) }
         td { (wipe.verified_samples) }
         td { @if !wipe.instance_id.is_empty() { (clipped(&wipe.tenant, 64)) ", instance " code { (wipe.instance_id) } } }
-        td.text { (clipped(&wipe_detail(&wipe.detail, &wipe.refused), 800)) }
+        td.text { (clipped(&wipe_remarks(wipe), 800)) }
     }
 }

@@ -3,6 +3,7 @@
 mod boots;
 mod commands;
 mod dpus;
+mod evidence;
 mod faults;
 mod hardware;
 mod machine;
@@ -70,6 +71,10 @@ pub(super) struct HostPage {
     cycles: Vec<proto::site::Cycle>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     image_log: Vec<proto::site::ImageLogLine>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    measured_boot: Option<proto::site::HostAttestation>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    validation: Option<proto::site::ValidationRun>,
     #[serde(skip)]
     commands: Vec<commands::Suggestion>,
 }
@@ -96,6 +101,12 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     }
     let mut image_log = sources.site.get_image_log(as_viewer(HostRef { host: host.clone() })).await?.into_inner().lines;
     image_log.drain(..image_log.len().saturating_sub(boots::MAX_LINES));
+    let mut measured_boot = None;
+    if sources.packs.switches().measured_boot {
+        let shown = sources.site.get_host_attestation(as_viewer(HostRef { host: host.clone() })).await?.into_inner();
+        measured_boot = (!shown.at.is_empty()).then_some(shown);
+    }
+    let validations = sources.site.list_validations(as_viewer(HostRef { host: host.clone() })).await?.into_inner();
     let mut history =
         sources.site.get_host_history(as_viewer(HostHistoryRequest { host, ..Default::default() })).await?;
     let cycles = std::mem::take(&mut history.get_mut().cycles);
@@ -125,6 +136,8 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         infiniband: super::infiniband::load(sources, record.host.id.as_str()).await?.ports,
         cycles,
         image_log,
+        measured_boot,
+        validation: validations.runs.into_iter().next(),
         summary,
         detail,
         explanation,
@@ -179,6 +192,8 @@ impl View for HostPage {
             section { h2 { "Rule evaluation" } (why::html(&self.explanation, &self.rule_texts)) }
             div.columns { @for dpu in &self.dpus { (dpu.html(now)) } }
             div { @if let Some(found) = &self.detail.hardware { (hardware::html(found, &self.wipes, now)) } }
+            div { @if let Some(boot) = &self.measured_boot { (evidence::boot(&self.summary.name, boot, now)) } }
+            div { @if let Some(run) = &self.validation { (evidence::validation(&self.summary.name, run, now)) } }
             div { (boots::html(&self.summary.name, &self.cycles, &self.image_log)) }
             section {
                 h2 { "Timeline" }

@@ -1,0 +1,83 @@
+//! Facts about a host's measured boot and its validation, and what is wrong with either, for operators.
+
+use fleet::{
+    HostRecord,
+    boot::{BootRecord, Distrust, Verdict},
+    validation::RUN,
+};
+use rules::{Attestation, Measurement, TpmStatus, Validation};
+use types::measured_boot::{Evidence, TpmFault};
+
+/// The area `attestation`. Where the controller measures boots, its own facts replace those that a service has `reported`.
+pub(super) fn attestation(record: &HostRecord, site: &rules::Site, reported: Attestation) -> Attestation {
+    let Some(policy) = &site.boot_policy else { return reported };
+    let Attestation { spdm, clear_refused, .. } = reported;
+    let mut facts = Attestation { spdm, clear_refused, redo: true.into(), ..Attestation::default() };
+    facts.measurement = Measurement::Discovered.into();
+    let Some(verdict) = Verdict::of(record, policy) else { return facts };
+    let distrust = verdict.distrust();
+    facts.redo = (distrust.is_some() && !verdict.never_had_tpm()).into();
+    facts.tpm = Some(match verdict.evidence {
+        Evidence::NoTpm(TpmFault::Absent, _) => TpmStatus::Absent,
+        Evidence::NoTpm(TpmFault::Locked, _) => TpmStatus::Locked,
+        Evidence::NoTpm(..) => TpmStatus::Unsupported,
+        Evidence::Refused(_) | Evidence::Quoted(_) => TpmStatus::Ok,
+    });
+    if !BootRecord::of(record).has_current_evidence() {
+        return facts;
+    }
+    facts.measurement = match distrust {
+        None => Measurement::Measured,
+        Some(Distrust::Pending(_)) => Measurement::PendingBundle,
+        Some(Distrust::Retired(_)) => Measurement::Retired,
+        Some(Distrust::Revoked(_)) => Measurement::Revoked,
+        Some(_) => Measurement::Discovered,
+    }
+    .into();
+    (facts.reported, facts.ek_changed) = (true, Some(verdict.tpm_changed()));
+    facts.signature_bad = matches!(verdict.evidence, Evidence::Refused(_)).into();
+    if let Some(quoted) = verdict.quoted() {
+        facts.ek_cert_verified = quoted.certificate_fault.is_none().into();
+        (facts.image_matches, facts.log_replays) =
+            (Some(quoted.image_fault.is_none()), Some(quoted.log_fault.is_none()));
+        let has_new = quoted.programs.iter().any(|program| verdict.is_new(program));
+        facts.firmware_changed = Some(has_new || verdict.former_pcr0().is_some());
+        // New firmware brings new drivers.
+        let is_added = |program| verdict.is_new(program) && verdict.former_pcr0().is_none();
+        let mut unknown = quoted.programs.iter().filter(|program| !verdict.is_approved(program));
+        facts.foreign_program = Some(unknown.any(|program| program.from_disk || is_added(program)));
+    }
+    facts
+}
+
+/// Adds the facts of a run that has begun in the host's present state.
+pub(super) fn add_run(record: &HostRecord, facts: &mut Validation) {
+    if !record.life.state.is_within("Validation") {
+        return;
+    }
+    let Some(run) = RUN.of(record).filter(|run| run.at.micros() > record.life.version.micros()) else { return };
+    let run = run.value;
+    (facts.running, facts.planned_time) = (run.running, run.planned_secs.into());
+    (facts.failed_tests, facts.errors) = (run.failed.into(), run.errors.into());
+    (facts.max_disk_wear, facts.narrow_links) = (run.max_disk_wear, run.narrow_links);
+    facts.corrected_memory_errors = run.corrected_memory_errors;
+}
+
+/// What keeps a host from a tenant: why its boot is not trusted, which test runs, and which has failed.
+pub(super) fn faults(record: &HostRecord, snapshot: &rules::Snapshot) -> Vec<String> {
+    let mut faults = Vec::new();
+    let site = &snapshot.site;
+    let is_enforced = snapshot.attestation.reported && site.attestation.known() == Some(&true);
+    let verdict = site.boot_policy.as_ref().filter(|_| is_enforced).and_then(|policy| Verdict::of(record, policy));
+    let verdict = verdict.filter(|verdict| !verdict.never_had_tpm() || !snapshot.failure.cause.is_empty());
+    faults.extend(verdict.and_then(|verdict| verdict.distrust()).map(|why| format!("its boot is not trusted: {why}")));
+    if !snapshot.validation.running.is_empty() {
+        faults.push(format!("test {} runs", snapshot.validation.running));
+    } else if snapshot.failure.cause == "MachineValidation"
+        && let Some(run) = RUN.of(record).map(|run| run.value)
+    {
+        faults.extend((!run.running.is_empty()).then(|| format!("test {} has not ended", run.running)));
+        faults.extend((!run.faults.is_empty()).then_some(run.faults));
+    }
+    faults
+}

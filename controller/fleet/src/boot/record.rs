@@ -1,0 +1,115 @@
+//! The stages of a boot: it is offered with a script and a token, enrols for a certificate, and shows evidence.
+//!
+//! A host has at most one offer and one running boot. Each script replaces the offer, each enrolment makes it the
+//! running boot, and a release ends both.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use types::{
+    Timestamp,
+    measured_boot::{Bank, Digest, Evidence, Expected},
+};
+
+use crate::records::{Finding, FindingId, HostRecord, TypedFinding};
+
+/// What the last script makes the host measure, where boots are measured.
+pub const OFFERED: TypedFinding<Expected> = TypedFinding::named("boot.offered");
+/// The boot that has enrolled, where boots are measured.
+pub const RUNNING: TypedFinding<Running> = TypedFinding::named("boot.running");
+/// The last evidence, which outlasts its boot.
+pub const EVIDENCE: TypedFinding<Evidence> = TypedFinding::named("boot.evidence");
+/// The TPM that the host is known by.
+pub const PINNED: TypedFinding<Pinned> = TypedFinding::named("boot.pinned_tpm");
+
+/// A boot that has enrolled.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Running {
+    /// What its script makes it measure.
+    pub expected: Expected,
+    /// Whether [`EVIDENCE`] is its own.
+    pub has_evidence: bool,
+}
+
+impl Running {
+    /// One that has shown nothing yet.
+    #[must_use]
+    pub fn new(expected: Expected) -> Self {
+        Self { expected, has_evidence: false }
+    }
+}
+
+/// A host's TPM, from its first valid quote or an operator's word.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Pinned {
+    /// The digest of its endorsement key.
+    pub key: Digest,
+    /// Another bank may be one that the firmware does not extend, and a tenant's code can.
+    pub bank: Bank,
+    /// PCR 0 and the programs of the last trusted boot before that of [`EVIDENCE`].
+    pub trusted: Option<(Digest, BTreeSet<Digest>)>,
+}
+
+impl Pinned {
+    /// A TPM of which no boot was trusted yet.
+    #[must_use]
+    pub fn new(key: Digest, bank: Bank) -> Self {
+        Self { key, bank, trusted: None }
+    }
+}
+
+/// How far a host's boots have come.
+#[derive(Debug, Clone, Copy)]
+pub struct BootRecord<'a>(&'a HostRecord);
+
+impl<'a> BootRecord<'a> {
+    /// The findings that end with a tenant, who may have found the identity in the host's memory.
+    pub const UNTIL_RELEASE: [FindingId; 4] =
+        [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE, OFFERED.id(), RUNNING.id()];
+
+    /// That of a host.
+    #[must_use]
+    pub fn of(record: &'a HostRecord) -> Self {
+        Self(record)
+    }
+
+    /// When the token with this hash was offered, if it still is.
+    #[must_use]
+    pub fn offered(self, token_hash: &str) -> Option<Timestamp> {
+        self.finding(FindingId::BOOT_TOKEN).filter(|token| token.value == token_hash).map(|token| token.at)
+    }
+
+    /// Whether the running boot has enrolled for the certificate with this serial number.
+    #[must_use]
+    pub fn has_enrolled(self, serial: &str) -> bool {
+        self.finding(FindingId::IMAGE_CERTIFICATE).is_some_and(|certificate| certificate.value == serial)
+    }
+
+    /// When the host last showed that it has booted from the network; never before its last release.
+    #[must_use]
+    pub fn booted_from_network_at(self) -> Option<Timestamp> {
+        self.at(FindingId::BOOT_TOKEN).max(self.at(FindingId::IMAGE_CERTIFICATE))
+    }
+
+    /// Whether the last evidence is of the boot that has the image's certificate.
+    #[must_use]
+    pub fn has_evidence(self) -> bool {
+        RUNNING.of(self.0).is_some_and(|running| running.value.has_evidence)
+    }
+
+    /// Whether it also is newer than the last restart and the last script, so that this boot may still run.
+    #[must_use]
+    pub fn has_current_evidence(self) -> bool {
+        self.at(EVIDENCE.id()) > self.0.started_at().max(self.at(OFFERED.id())) && self.has_evidence()
+    }
+
+    fn finding(self, id: FindingId) -> Option<&'a Finding> {
+        self.0.finding(&self.0.host.id, id)
+    }
+
+    fn at(self, id: FindingId) -> Option<Timestamp> {
+        self.finding(id).map(|finding| finding.at)
+    }
+}
