@@ -22,6 +22,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .skip_debug([
             "forge.DiskImage",
             "forge.MachineCertificate",
+            "hardware.SuperNicKeys",
             "hardware.TpmQuote",
             "site.CreatedApiToken",
             "site.CreatedToken",

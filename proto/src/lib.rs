@@ -183,6 +183,14 @@ impl std::fmt::Debug for site::CreatedApiToken {
     }
 }
 
+/// Omits the keys.
+#[cfg(feature = "messages")]
+impl std::fmt::Debug for hardware::SuperNicKeys {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SuperNicKeys").field("address", &self.address).finish_non_exhaustive()
+    }
+}
+
 /// Omits the command line, which has a token.
 #[cfg(feature = "messages")]
 impl std::fmt::Debug for hardware::TpmQuote {

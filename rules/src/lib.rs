@@ -3,14 +3,15 @@
 //! [`load_pack`] loads and checks a pack. [`RuleSet::decide`] is a pure function of a [`Snapshot`]. [`fact_dictionary`]
 //! lists the facts that rules can read; `docs/rule-language.md` explains how to write rules.
 //!
-//! There are four layers, each of which imports only those before it: `ir` (plain data), `lang` (from scripts to data)
-//! and `eval` (from data and a snapshot to decisions), which do not import each other, and `suite` (tests, graph and
-//! comparison of packs).
+//! There are five layers, each of which imports only those before it: `ir` (plain data), `lang` (from scripts to data)
+//! and `eval` (from data and a snapshot to decisions), which do not import each other, `suite` (tests, graph and
+//! comparison of packs), and `prove` (what a pack can do to any host).
 
 mod eval;
 mod ir;
 mod lang;
 mod load;
+mod prove;
 mod suite;
 
 pub use eval::{RuleSet, decide::Fallback, track::Seen, unsupplied::UnsetSwitch};
@@ -34,6 +35,7 @@ pub use ir::{
 };
 pub use lang::{files::read_pack_files, format::format, load::verbs, options::LoadOptions};
 pub use load::{load_files, load_pack, load_pack_with};
+pub use prove::{Comparison, Consequence, ImpactOf, Proof, Sameness, Verdict, Violation, compare};
 pub use suite::{
     CaseResult, Expectation, ExpectedAction, ExpectedDpu, SuiteResult, UntestedArm,
     diff::{Change, ChangeKind, diff},

@@ -19,6 +19,7 @@ mod layers;
 mod manual_examples;
 mod no_effect;
 mod pack;
+mod proofs;
 mod small;
 mod unknown;
 mod views;

@@ -92,6 +92,8 @@ fn requests_to_a_ready_host_are_served_in_their_order() {
         "Maintenance",
         "WaitingForCleanup",
         "Decommissioning",
+        "Measuring",
+        "LockingSuperNics",
         "PreAssignedMeasuring",
         "Assigned",
         "BootConfiguring",
@@ -99,7 +101,6 @@ fn requests_to_a_ready_host_are_served_in_their_order() {
         "HostReprovision",
         "Validation",
         "DPUReprovision",
-        "Measuring",
         "HostInit",
         "RotatingBmc",
         "RotatingHostUefi",
@@ -135,4 +136,24 @@ fn switches_that_a_site_does_not_set_are_named() {
     assert!(monitors.at.starts_with("ready.rhai:"), "{monitors}");
     let one = unset(&site).remove(0).to_string();
     assert!(one.contains(".rhai:") && one.contains("does not set `") && one.ends_with("` in [site]"), "{one}");
+}
+
+#[test]
+fn passwords_fall_due_by_age_once_a_site_sets_one() {
+    let mut options = rules::LoadOptions::default();
+    options.limits.insert("bmc_password_days".into(), 90);
+    let aging = rules::load_pack_with(&pack(), &options).unwrap();
+    let day = 86_400_000_000;
+    for (rules, rotation, days, is_due) in [
+        (&rules(), rules::Rotation::Converged, Some(900), false),
+        (&aging, rules::Rotation::Converged, Some(89), false),
+        (&aging, rules::Rotation::Converged, Some(90), true),
+        (&aging, rules::Rotation::None, None, true),
+        (&aging, rules::Rotation::BackedOff, Some(900), false),
+    ] {
+        let mut host = rules::Snapshot { now: 1000 * day, ..Default::default() };
+        host.state.path = "RotatingBmc".into();
+        (host.credentials.bmc, host.credentials.bmc_at) = (rotation.into(), days.map(|days| (1000 - days) * day));
+        assert_eq!(matches!(rules.decision(&host), rules::Decision::Wait(_)), is_due, "{rotation:?} {days:?}");
+    }
 }

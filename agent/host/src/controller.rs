@@ -59,6 +59,8 @@ pub enum Call {
     Status(Box<hardware::ImageStatus>),
     /// A test of a validation has begun or ended.
     Tested(forge::TestReport),
+    /// `ReportSuperNics`, whose answer has the keys.
+    SuperNics(forge::SuperNicReport),
 }
 
 /// The response to a [`Call`]. Only that to [`Call::Task`] has an action.
@@ -78,6 +80,9 @@ impl Call {
             Self::Task => {
                 let response = client.forge_agent_control(forge::ForgeAgentControlRequest { machine_id }).await?;
                 return Ok(response.into_inner().action);
+            }
+            Self::SuperNics(report) => {
+                return Ok(Some(Action::SuperNics(client.report_super_nics(report).await?.into_inner())));
             }
             Self::Booted => {
                 client.reboot_completed(forge::MachineRebootCompletedRequest { machine_id }).await.map(drop)

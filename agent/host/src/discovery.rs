@@ -19,7 +19,7 @@ use crate::{
     controller::{Call, Controller, POLL_SECS, RETRY_SECS, describe, is_denied, is_distrusted, is_final},
     disks, firmware, inventory,
     machine::{Machine, RUN, shortened},
-    pci, tpm, validation,
+    pci, supernics, tpm, validation,
     wipe::Wipes,
 };
 
@@ -94,6 +94,7 @@ impl<C: Controller> Session<'_, C> {
                 self.deliver(&report).await
             }
             Some(Action::MachineValidation(run)) => self.validate(run).await,
+            Some(Action::SuperNics(order)) => self.change_locks(order.id).await,
             Some(Action::Measure(_)) if attest(self.machine, self.controller, self.id).await => true,
             Some(Action::Measure(_)) => {
                 self.deliver(&Call::Error("the controller takes no evidence of this boot".to_owned())).await;
@@ -104,6 +105,23 @@ impl<C: Controller> Session<'_, C> {
                 if disks::fingerprint(self.machine) != self.reported_disks {
                     self.send_inventory().await;
                 }
+                false
+            }
+        }
+    }
+
+    /// Names the SuperNICs, gets their keys, uses them, and reports what the cards show.
+    async fn change_locks(&mut self, order: String) -> bool {
+        let cards = supernics::cards(self.machine);
+        let report = forge::SuperNicReport { machine_id: Some(self.id.into()), order, cards, is_result: false };
+        match self.controller.call(Call::SuperNics(report.clone())).await {
+            Ok(Some(Action::SuperNics(keys))) => {
+                let cards = supernics::apply(self.machine, &keys.cards);
+                self.deliver(&Call::SuperNics(forge::SuperNicReport { cards, is_result: true, ..report })).await
+            }
+            Ok(_) => false,
+            Err(status) => {
+                self.machine.log(format_args!("cannot get the keys of the SuperNICs: {}", describe(&status)));
                 false
             }
         }

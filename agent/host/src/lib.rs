@@ -26,6 +26,7 @@ mod pci;
 mod program;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+mod supernics;
 mod tpm;
 mod unsent_log;
 mod validation;

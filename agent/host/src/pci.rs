@@ -12,7 +12,7 @@ pub(crate) struct Device {
     /// Class and subclass: four hex digits.
     pub(crate) class: String,
     pub(crate) vendor: String,
-    device: String,
+    pub(crate) device: String,
 }
 
 impl Device {

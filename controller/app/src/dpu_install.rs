@@ -17,6 +17,9 @@ const BF_CFG: (&str, &str) = ("bf.cfg.j2", include_str!("../../../templates/dpu-
 const SCRIPT: (&str, &str) = ("dpu-install.sh", include_str!("../../../templates/dpu-install/dpu-install.sh"));
 const UNIT: (&str, &str) = ("dpu-install.service", include_str!("../../../templates/dpu-install/dpu-install.service"));
 
+/// The name of NVIDIA's bundle without a `bf.cfg`, for DPUs that leave the site.
+pub const PLAIN_BUNDLE: &str = "plain.bfb";
+
 /// The limit of NVIDIA's installer for `bf.cfg`.
 const MAX_BYTES: u64 = 128 << 10;
 

@@ -61,6 +61,7 @@ pub mod site;
 pub mod site_file;
 pub mod ssh_key;
 pub mod state_map;
+mod supernics;
 mod templates;
 pub mod trouble;
 pub mod updates;
@@ -81,6 +82,7 @@ pub use rule_packs::{
     RuleSettings, Verdict, draw_faults, load_pack_dir, load_pack_files, read_pack_dir, tests_digest,
 };
 pub use rule_packs::{FileMerge, MergeOutcome, ShippedPack, missing_corrections};
+pub use rule_packs::{Proofs, compare_packs, consequences_in_words};
 pub use site::Site;
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts, read_security_group};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};

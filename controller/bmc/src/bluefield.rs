@@ -31,3 +31,10 @@ pub(crate) async fn reset_root_of_trust(machine: &Machine<'_>) -> Result<(), Bmc
     let action = machine.action(&chassis, "Chassis.Reset").await?;
     machine.post(&action.target, &json!({ "ResetType": "GracefulRestart" })).await.map(drop)
 }
+
+/// The path of the certificates that are its platform key.
+pub(crate) async fn platform_keys(machine: &Machine<'_>) -> Result<String, BmcError> {
+    let call = &machine.call;
+    let databases = call.below(&machine.part_of_system("SecureBoot").await?, "SecureBootDatabases").await?;
+    call.below(&call.member(&databases, "PK").await?, "Certificates").await
+}

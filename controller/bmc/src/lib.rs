@@ -83,6 +83,11 @@ pub trait BmcClient: Send + Sync {
     /// Whether the machine has a platform key, which secure boot needs.
     async fn has_platform_key(&self, access: &Access) -> Result<bool, BmcError>;
 
+    /// Uploads a PEM certificate as that key, which the machine takes at its next start.
+    async fn add_platform_key(&self, access: &Access, _pem: &str) -> Result<(), BmcError> {
+        Err(BmcError::Unsupported { bmc: access.url.clone(), what: "uploading a platform key".to_owned() })
+    }
+
     /// The newest entries about a restart in the BMC's event logs, as text that changes with each further one. `None` if
     /// it has no event log.
     async fn logged_restart(&self, access: &Access) -> Result<Option<String>, BmcError>;

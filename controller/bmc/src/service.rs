@@ -60,10 +60,13 @@ impl BmcClient for Redfish {
 
     async fn has_platform_key(&self, access: &Access) -> Result<bool, BmcError> {
         let machine = self.open(access, "looking for the platform key").await?;
-        let call = &machine.call;
-        let databases = call.below(&machine.part_of_system("SecureBoot").await?, "SecureBootDatabases").await?;
-        let keys = call.below(&call.member(&databases, "PK").await?, "Certificates").await?;
-        Ok(!machine.call.members(&keys).await?.is_empty())
+        Ok(!machine.call.members(&bluefield::platform_keys(&machine).await?).await?.is_empty())
+    }
+
+    async fn add_platform_key(&self, access: &Access, pem: &str) -> Result<(), BmcError> {
+        let machine = self.open(access, "uploading a platform key").await?;
+        let body = json!({ "CertificateString": pem, "CertificateType": "PEM" });
+        machine.post(&bluefield::platform_keys(&machine).await?, &body).await.map(drop)
     }
 
     async fn logged_restart(&self, access: &Access) -> Result<Option<String>, BmcError> {

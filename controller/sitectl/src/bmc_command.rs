@@ -1,9 +1,9 @@
-//! `sitectl bmc`: the TLS keys of BMCs, and actions that BMCs have refused.
+//! `sitectl bmc`: the passwords and TLS keys of BMCs, and actions that BMCs have refused.
 
 use std::time::SystemTime;
 
 use clap::Subcommand;
-use proto::site::{AcceptBmcKeyRequest, BmcKey, HostRef, ListBmcKeysRequest};
+use proto::site::{AcceptBmcKeyRequest, BmcKey, HostEvent, HostRef, ListBmcKeysRequest, ListHostsRequest};
 use types::one_line;
 
 use crate::{
@@ -32,6 +32,21 @@ pub(crate) enum BmcCommand {
         #[arg(long)]
         fingerprint: Option<String>,
     },
+    /// Marks passwords as due; each host rotates them when it is free
+    #[command(
+        after_help = "Examples:\n  sitectl bmc rotate host-3\n  sitectl bmc rotate --selector rack=r2 --what bmc,host-uefi"
+    )]
+    Rotate {
+        /// The host, by machine id or name
+        #[arg(required_unless_present = "selector")]
+        host: Option<String>,
+        /// All hosts that match, as in `host list`
+        #[arg(long, conflicts_with = "host", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        selector: Option<String>,
+        /// Which passwords or keys
+        #[arg(long, value_delimiter = ',', default_value = "bmc", value_parser = ["bmc", "host-uefi", "dpu-uefi", "nic-lockdown"])]
+        what: Vec<String>,
+    },
     /// Retries the failed actions of a host at its BMCs now, also those that were given up
     #[command(after_help = "Example:\n  sitectl bmc retry host-1")]
     Retry {
@@ -56,6 +71,22 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
             let answer = controller.site.accept_bmc_key(request).await.map_err(failure)?.into_inner();
             format
                 .answer(&answer, |key| format!("the BMC of {} is trusted with {}", one_line(&key.machine), key.trusted))
+        }
+        BmcCommand::Rotate { host, selector, what } => {
+            let mut hosts = Vec::from_iter(host);
+            if let Some(selector) = selector {
+                let request = ListHostsRequest { selector, ..Default::default() };
+                hosts.extend(controller.matching_hosts(&request).await?.into_iter().map(|host| host.name));
+                if hosts.is_empty() {
+                    return Err(Failure::NotFound(format!("no host matches `{}`", request.selector)));
+                }
+            }
+            for (host, what) in hosts.iter().flat_map(|host| what.iter().map(move |what| (host.clone(), what))) {
+                let (kind, failure) = (format!("credentials.{}", what.replace('-', "_")), controller.failure());
+                let event = HostEvent { host, kind, arguments: [("value".to_owned(), "due".to_owned())].into() };
+                controller.site.report_host_event(event).await.map_err(failure)?;
+            }
+            format.answer(&hosts, |hosts| format!("{} due on {}", what.join(", "), one_line(&hosts.join(", "))))
         }
         BmcCommand::Retry { host } => {
             let request = HostRef { host };

@@ -183,7 +183,14 @@ mod tests {
             services: [("OU=dpf".to_owned(), vec!["dpf.*".to_owned(), "script.start".to_owned()])].into(),
             ..Access::default()
         };
-        let work = ["dpf.acknowledge_reboot", "dpf.delete", "dpf.register", "dpf.reprovision", "script.start"];
+        let work = [
+            "dpf.acknowledge_reboot",
+            "dpf.delete",
+            "dpf.register",
+            "dpf.release_hold",
+            "dpf.reprovision",
+            "script.start",
+        ];
         let service = |observes| Some(Role::Service(WorkScope { actions: work.into(), observes }));
         let clients = Clients::new(&access).unwrap();
         let id = format!("fm100ds{:0>52}", 7);

@@ -3,7 +3,7 @@
 use std::{convert::Infallible, net::SocketAddr, sync::Arc};
 
 use app::{
-    dpu_install::DpuInstaller,
+    dpu_install::{DpuInstaller, PLAIN_BUNDLE},
     ops::{BundleRequest, OpError},
 };
 use axum::{
@@ -27,7 +27,8 @@ use super::routes::BootState;
 
 /// The routes below `/dpu`.
 pub(crate) fn dpu_router(state: BootState, installer: Arc<DpuInstaller>) -> Router {
-    let mut router = Router::new();
+    let plain = get_service(ServeFile::new(installer.bundle()));
+    let mut router = Router::new().route(&format!("/dpu/files/{PLAIN_BUNDLE}"), plain);
     for (name, path) in installer.downloads() {
         router = router.route(&format!("/dpu/files/{name}"), get_service(ServeFile::new(path)));
     }

@@ -2,6 +2,7 @@
 //! around them. It listens and calls only on loopback, and keeps its files in a temporary directory.
 
 mod daemon;
+mod dhcp;
 mod evidence;
 mod files;
 mod greeting;

@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 
 use super::{
     daemon::Daemon,
-    files,
+    dhcp, files,
     greeting::greeting,
     machines::Machines,
     options::{Listen, Options},
@@ -138,6 +138,7 @@ impl Site<'_> {
         files::write(&self.directory.join("addresses"), &String::from_iter(lines))?;
         self.start_agents(&url);
         let controller = Channel::from_shared(url)?.connect_lazy();
+        tokio::spawn(dhcp::refuse_addresses(controller.clone()));
         seed::report_passwords(&controller, &self.machines).await?;
         seed::report_inventories(&controller, &self.machines).await?;
         let prefix = seed::create_vpc(&controller).await?;

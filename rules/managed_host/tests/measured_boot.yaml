@@ -46,7 +46,7 @@ cases:
     expect: { wait: to show what the host has booted, does: [], scout_task: measure }
   - name: a missed boot is repeated
     facts: { state.path: Measuring/WaitingForMeasurements, state.elapsed: 300 }
-    expect: { does: [redfish.force_restart] }
+    expect: { wait: "", does: [redfish.force_restart] }
   - name: a retry restarts the host first
     facts: { state.path: Failed, failure.cause: MeasurementsWrongImage, requests.retry: true }
     expect: { wait: measure it again, does: [redfish.force_restart, attestation.forget] }
@@ -54,7 +54,7 @@ cases:
     facts: { state.path: Failed, failure.cause: MeasurementsTpmReplaced, attestation.reported: true, attestation.ek_changed: false }
     expect: { go: Measuring/WaitingForMeasurements }
   - name: a host is measured before it is handed over
-    facts: { state.path: Ready, instance.present: true, attestation.redo: true }
+    facts: { state.path: Ready, instance.present: true, attestation.redo: true, site.hardware_health: disabled }
     expect: { go: Measuring/WaitingForMeasurements }
 
   - name: a boot that was not measured gets no order to wipe
@@ -81,28 +81,28 @@ cases:
     expect: { go: WaitingForCleanup/ClearTpm }
   - name: the host is unlocked for that
     facts: { state.path: WaitingForCleanup/ClearTpm }
-    expect: { does: [redfish.disable_lockdown] }
+    expect: { wait: "", does: [redfish.disable_lockdown] }
   - name: its BIOS is set up
     facts: { state.path: WaitingForCleanup/ClearTpm, state.actions: { redfish.disable_lockdown: &done { status: done } } }
-    expect: { does: [redfish.machine_setup] }
+    expect: { wait: "", does: [redfish.machine_setup] }
   - name: it restarts
     facts: { state.path: WaitingForCleanup/ClearTpm, state.actions: { redfish.disable_lockdown: *done, redfish.machine_setup: *done } }
-    expect: { does: [redfish.force_restart] }
+    expect: { wait: "", does: [redfish.force_restart] }
   - name: its boot is waited for
     facts: &restarted
       state.path: WaitingForCleanup/ClearTpm
       state.actions: { redfish.disable_lockdown: *done, redfish.machine_setup: *done, redfish.force_restart: *done }
     expect: { wait: cleared TPM }
   - name: it is locked again
-    facts: { <<: *restarted, host.rebooted_since_restart: true }
-    expect: { does: [redfish.enable_lockdown] }
+    facts: { <<: *restarted, host.rebooted_since_state_change: true }
+    expect: { wait: "", does: [redfish.enable_lockdown] }
   - name: a new host was not locked yet
-    facts: { <<: *restarted, host.rebooted_since_restart: true, state.notes: { cleaning_for: ingestion } }
+    facts: { <<: *restarted, host.rebooted_since_state_change: true, state.notes: { cleaning_for: ingestion } }
     expect: { go: WaitingForCleanup/HostCleanup }
 
   - name: a long test that polls is left alone
     facts: &testing { state.path: Validation/MachineValidating, validation.running: memory, validation.planned_time: 7200, state.elapsed: 7000, host.scout_age: 30 }
-    expect: { wait: to end, does: [], sla: 9000 }
+    expect: { wait: to end, does: [] }
   - name: a host that freezes in a test gets one more run
     facts: { <<: *testing, host.scout_age: 600 }
     expect: { go: Validation/RebootHost, counters: { validation_repeats: 1 } }

@@ -6,7 +6,7 @@
 
 mod dpus;
 mod fallback;
-mod outcome;
+pub(crate) mod outcome;
 
 use std::sync::Arc;
 

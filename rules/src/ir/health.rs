@@ -47,7 +47,7 @@ pub(crate) enum Source {
 }
 
 /// Where the controller stores reports, of a host and its rack or of a DPU.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum StoredSource {
     HostReplace,
     HostMerge,

@@ -37,3 +37,6 @@ pub(crate) const TEST_CASES: usize = 5_000;
 /// DPUs of one case, and values of all its facts.
 pub(crate) const DPUS: usize = 64;
 pub(crate) const CASE_VALUES: usize = 20_000;
+
+/// The work of one proof or comparison: parts of formulas, and decisions of the solver.
+pub(crate) const PROOF_STEPS: u64 = 400_000_000;

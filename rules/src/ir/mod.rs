@@ -8,6 +8,7 @@ pub(crate) mod diagnostic;
 pub(crate) mod expr;
 pub(crate) mod guard;
 pub(crate) mod health;
+pub(crate) mod invariant;
 pub(crate) mod limits;
 pub(crate) mod line;
 pub(crate) mod members;

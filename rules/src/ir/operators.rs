@@ -13,7 +13,7 @@ use crate::ir::{
 };
 
 /// An operator.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Op {
     And,
     Or,
@@ -95,6 +95,26 @@ pub(crate) enum TimeDependence {
     Opaque,
 }
 
+/// How a proof reasons about an operator whose arguments are not all constant.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Encoding {
+    /// By bounds on a number.
+    Order(Compare),
+    Equal,
+    /// The value of its last part.
+    Last,
+    /// The value of its first part if that is present, else that of the second.
+    FirstKnown,
+    Known,
+    /// Membership in a list.
+    Member,
+    Empty,
+    /// The first member of a list, if it has one.
+    Head,
+    /// As some function of its arguments. That is right for every operator, and may leave a question undecided.
+    Opaque,
+}
+
 /// Everything that the engine knows about an operator.
 pub(crate) struct Operator {
     pub(crate) op: Op,
@@ -105,6 +125,7 @@ pub(crate) struct Operator {
     pub(crate) literal: LiteralRule,
     pub(crate) can_fail: bool,
     pub(crate) time: TimeDependence,
+    pub(crate) encoding: Encoding,
     pub(crate) apply: for<'a> fn(&[Operand<'a>]) -> Evaluated<Operand<'a>>,
 }
 
@@ -124,14 +145,15 @@ impl Op {
     }
 }
 
-/// An entry with the defaults: it cannot fail, takes any literal, and its change over time is unknown.
+/// An entry with the defaults: it cannot fail, takes any literal, and is opaque to time and to proofs.
 const fn plain(
     op: Op,
     name: &'static str,
     takes: &'static [(&'static [Kind], Kind)],
     apply: for<'a> fn(&[Operand<'a>]) -> Evaluated<Operand<'a>>,
 ) -> Operator {
-    Operator { op, name, takes, literal: LiteralRule::Any, can_fail: false, time: TimeDependence::Opaque, apply }
+    let (time, encoding) = (TimeDependence::Opaque, Encoding::Opaque);
+    Operator { op, name, takes, literal: LiteralRule::Any, can_fail: false, time, encoding, apply }
 }
 
 const fn order(
@@ -140,7 +162,11 @@ const fn order(
     compare: Compare,
     apply: for<'a> fn(&[Operand<'a>]) -> Evaluated<Operand<'a>>,
 ) -> Operator {
-    Operator { time: TimeDependence::Order(compare), ..plain(op, name, &[(&[Int, Int], Bool)], apply) }
+    Operator {
+        time: TimeDependence::Order(compare),
+        encoding: Encoding::Order(compare),
+        ..plain(op, name, &[(&[Int, Int], Bool)], apply)
+    }
 }
 
 /// An entry for arithmetic, which fails on overflow of 64 bits.
@@ -158,11 +184,15 @@ const fn with_literal(literal: LiteralRule, operator: Operator) -> Operator {
     Operator { literal, ..operator }
 }
 
+const fn encoded(encoding: Encoding, operator: Operator) -> Operator {
+    Operator { encoding, ..operator }
+}
+
 const INTS: &[(&[Kind], Kind)] = &[(&[Int, Int], Int)];
 
 /// All operators, in the order of [`Op`].
 pub(crate) static OPERATORS: [Operator; 31] = [
-    // The evaluator short-circuits these three.
+    // The evaluator short-circuits these three, and a proof does the same.
     Operator {
         time: TimeDependence::Parts,
         ..plain(Op::And, "&&", &[], |of| Ok(of.iter().all(|a| *a == true).into()))
@@ -173,8 +203,16 @@ pub(crate) static OPERATORS: [Operator; 31] = [
         ..plain(Op::Not, "!", &[(&[Bool], Bool)], |of| Ok((of[0] != true).into()))
     },
     // Values of `let` are evaluated even if they are unused, because they can fail. The last part is the result.
-    Operator { time: TimeDependence::Parts, ..plain(Op::Sequence, "let", &[], |of| Ok(of[of.len() - 1].clone())) },
-    Operator { time: TimeDependence::Equal, ..plain(Op::Equal, "==", &[], |of| Ok(of[0].equals(&of[1]).into())) },
+    Operator {
+        time: TimeDependence::Parts,
+        encoding: Encoding::Last,
+        ..plain(Op::Sequence, "let", &[], |of| Ok(of[of.len() - 1].clone()))
+    },
+    Operator {
+        time: TimeDependence::Equal,
+        encoding: Encoding::Equal,
+        ..plain(Op::Equal, "==", &[], |of| Ok(of[0].equals(&of[1]).into()))
+    },
     order(Op::Less, "<", Compare::Less, |of| compared(Compare::Less, of)),
     order(Op::LessEqual, "<=", Compare::LessEqual, |of| compared(Compare::LessEqual, of)),
     order(Op::Greater, ">", Compare::Greater, |of| compared(Compare::Greater, of)),
@@ -194,21 +232,26 @@ pub(crate) static OPERATORS: [Operator; 31] = [
     }),
     Operator {
         time: TimeDependence::FirstKnown,
+        encoding: Encoding::FirstKnown,
         ..plain(Op::OrElse, "or", &[(&[MaybeInt, Int], Int), (&[MaybeText, Text], Text)], |of| {
             Ok(if of[0] == Operand::Absent { of[1].clone() } else { of[0].clone() })
         })
     },
     Operator {
         time: TimeDependence::Parts,
+        encoding: Encoding::Known,
         ..plain(Op::Known, "known", &[(&[MaybeInt], Bool), (&[MaybeText], Bool), (&[Version], Bool)], |of| {
             Ok((of[0] != Operand::Absent).into())
         })
     },
-    plain(
-        Op::Contains,
-        "contains",
-        &[(&[Texts, Text], Bool), (&[TextList, Text], Bool), (&[IntList, Int], Bool), (&[Text, Text], Bool)],
-        |of| Ok(of[0].contains(&of[1]).into()),
+    encoded(
+        Encoding::Member,
+        plain(
+            Op::Contains,
+            "contains",
+            &[(&[Texts, Text], Bool), (&[TextList, Text], Bool), (&[IntList, Int], Bool), (&[Text, Text], Bool)],
+            |of| Ok(of[0].contains(&of[1]).into()),
+        ),
     ),
     with_literal(
         LiteralRule::Prefix,
@@ -227,15 +270,21 @@ pub(crate) static OPERATORS: [Operator; 31] = [
     plain(Op::Length, "len", &[(&[Texts], Int), (&[TextList], Int), (&[IntList], Int), (&[Text], Int)], |of| {
         Ok(Operand::Int(i64::try_from(of[0].length()).unwrap_or(i64::MAX)))
     }),
-    plain(
-        Op::IsEmpty,
-        "is_empty",
-        &[(&[Texts], Bool), (&[TextList], Bool), (&[IntList], Bool), (&[Text], Bool)],
-        |of| Ok((of[0].length() == 0).into()),
+    encoded(
+        Encoding::Empty,
+        plain(
+            Op::IsEmpty,
+            "is_empty",
+            &[(&[Texts], Bool), (&[TextList], Bool), (&[IntList], Bool), (&[Text], Bool)],
+            |of| Ok((of[0].length() == 0).into()),
+        ),
     ),
-    plain(Op::First, "first", &[(&[Texts], MaybeText), (&[TextList], MaybeText), (&[IntList], MaybeInt)], |of| {
-        Ok(of[0].first())
-    }),
+    encoded(
+        Encoding::Head,
+        plain(Op::First, "first", &[(&[Texts], MaybeText), (&[TextList], MaybeText), (&[IntList], MaybeInt)], |of| {
+            Ok(of[0].first())
+        }),
+    ),
     plain(Op::Min, "min", INTS, |of| ints(of, |a, b| Some(a.min(b)))),
     plain(Op::Max, "max", INTS, |of| ints(of, |a, b| Some(a.max(b)))),
     arithmetic(Op::Abs, "abs", &[(&[Int], Int)], TimeDependence::Opaque, |of| int(of, i64::checked_abs)),

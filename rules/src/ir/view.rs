@@ -102,6 +102,11 @@ pub enum ScoutTask {
 impl ScoutTask {
     pub(crate) const ALL: [Self; 5] = [Self::Discover, Self::Clean, Self::Measure, Self::Validate, Self::Retry];
 
+    /// The name of its work order.
+    pub(crate) fn action(self) -> String {
+        format!("scout.{}", self.name())
+    }
+
     /// The name that rules use.
     #[must_use]
     pub fn name(self) -> &'static str {

@@ -54,6 +54,7 @@ pub fn format(text: &str) -> String {
         }
         if !state.unfinished {
             state.report = line.starts_with("report(") || line.starts_with("dpu_report(");
+            state.invariant = line.starts_with("never(");
         }
         let indent = state.indent(line);
         out.extend(std::iter::repeat_n(' ', indent));
@@ -80,6 +81,8 @@ struct Layout {
     within: Within,
     /// Whether the statement declares a report.
     report: bool,
+    /// Whether it declares an invariant, which has no arms.
+    invariant: bool,
     /// Whether the statement continues after the line.
     unfinished: bool,
 }
@@ -108,7 +111,7 @@ impl Layout {
         if let Some(verb) = line.strip_prefix('.') {
             let name = verb.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
             let modifier = MODIFIERS.contains(&name) || (self.report && OF_REPORTS.contains(&name));
-            return inside + if modifier { 2 * STEP } else { STEP };
+            return inside + if modifier && !self.invariant { 2 * STEP } else { STEP };
         }
         if ["&&", "||", "+ ", "- ", "* ", "/ ", "% ", "== ", "!= ", "< ", "> "].iter().any(|op| line.starts_with(op)) {
             return inside + STEP;

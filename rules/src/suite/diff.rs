@@ -50,7 +50,7 @@ impl std::fmt::Display for Change {
     }
 }
 
-/// What changed from `old` to `new`, states first.
+/// What changed from `old` to `new`: invariants that are gone or changed first, then states.
 #[must_use]
 pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
     let changed = |what: &str, how: String| Change { kind: ChangeKind::Changed, what: what.to_owned(), how: vec![how] };
@@ -71,6 +71,7 @@ pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
             changes.push(changed(what, "the lines are tried in another order".to_owned()));
         }
     }
+    changes.sort_by_key(|change| change.kind == ChangeKind::Added || !change.what.starts_with("invariant "));
     changes
 }
 

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The current time in tests: a day in June 2025.
-pub(super) const NOW: u64 = 1_750_000_000_000_000;
+pub(crate) const NOW: u64 = 1_750_000_000_000_000;
 /// Default time in the state: a minute.
 const ELAPSED: u64 = 60_000_000;
 

@@ -41,6 +41,7 @@ use crate::{
 };
 
 pub use expect::{Expectation, ExpectedAction, ExpectedDpu};
+pub(crate) use facts::NOW;
 
 /// The result of running a pack's tests.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -247,4 +248,9 @@ impl Snapshot {
     pub fn from_facts(facts: &BTreeMap<String, serde_yaml::Value>, dpus: usize) -> Result<Self, String> {
         facts::from_facts(facts, dpus, facts::NOW)
     }
+}
+
+/// The host of a test case, which is given as it is written.
+pub(crate) fn host_of_case(case: serde_yaml::Value) -> Option<Snapshot> {
+    facts::snapshot(&Suite::default(), &serde_yaml::from_value(case).ok()?).ok()
 }

@@ -9,6 +9,53 @@
     - { facts: { attestation.measurement: discovered }, then: Measuring/WaitingForMeasurements }
     - { facts: { attestation.measurement: measured }, then: Ready }
 
+- name: a driver on the disk is wiped off, and a locked TPM is cleared
+  start: Measuring/WaitingForMeasurements
+  facts: { site.attestation: true, site.measured_boot: true, attestation.redo: false, attestation.ek_cert_verified: true, attestation.signature_bad: false }
+  steps:
+    - { facts: { attestation.reported: true, attestation.tpm: ok, attestation.foreign_program: true }, then: Measuring/UncountedWipe }
+    - { after: 1, facts: { attestation.foreign_program: false, attestation.tpm: locked }, now: [host.cleaned_at], then: Measuring/ClearTpm }
+    - { after: 1, facts: { attestation.tpm: ok, attestation.measurement: measured }, now: [host.rebooted_at], then: Ready }
+
+- name: a TPM that the image cannot clear
+  start: WaitingForCleanup/HostCleanup
+  steps:
+    - { after: 1, facts: { attestation.clear_refused: true }, now: [host.cleaned_at], then: WaitingForCleanup/ClearTpm }
+    - { after: 1, facts: { attestation.clear_refused: false }, now: [host.rebooted_at], then: WaitingForCleanup/HostCleanup }
+
+- name: another TPM needs an operator
+  start: Measuring/WaitingForMeasurements
+  facts: { site.attestation: true, site.measured_boot: true, attestation.reported: true, attestation.ek_cert_verified: true, attestation.signature_bad: false }
+  steps:
+    - { facts: { attestation.ek_changed: true }, then: Failed, wait: operator }
+
+- name: a missing TPM needs an operator
+  start: Measuring/WaitingForMeasurements
+  facts: { site.attestation: true, site.measured_boot: true, attestation.reported: true, attestation.ek_cert_verified: true, attestation.signature_bad: false }
+  steps:
+    - { facts: { attestation.tpm: absent }, then: Failed, wait: operator }
+
+- name: another initrd needs an operator
+  start: Measuring/WaitingForMeasurements
+  facts: { site.attestation: true, site.measured_boot: true, attestation.reported: true, attestation.ek_cert_verified: true, attestation.signature_bad: false }
+  steps:
+    - { facts: { attestation.image_matches: false }, then: Failed, wait: operator }
+
+- name: a log that is cut needs an operator
+  start: Measuring/WaitingForMeasurements
+  facts: { site.attestation: true, site.measured_boot: true, attestation.reported: true, attestation.ek_cert_verified: true, attestation.signature_bad: false }
+  steps:
+    - { facts: { attestation.log_replays: false }, then: Failed, wait: operator }
+
+- name: SuperNICs are locked at rest, and unlocked for a cleaning
+  start: Ready
+  facts: { site.supernic_lock: true }
+  steps:
+    - { then: LockingSuperNics }
+    - { facts: { host.supernics_locked: true, host.supernics_keyed: true }, then: Ready }
+    - { facts: { host.cleaning_due: true }, then: WaitingForCleanup/UnlockSuperNics }
+    - { facts: { host.supernics_keyed: false }, then: WaitingForCleanup/HostCleanup }
+
 - name: a retired bundle, until it is replaced
   start: Measuring/WaitingForMeasurements
   facts: { site.attestation: true, attestation.ek_cert_verified: true, attestation.signature_bad: false, attestation.measurement: retired }

@@ -12,6 +12,7 @@ use std::{
 use proto::machine_discovery::DiscoveryInfo;
 
 use super::{
+    fake_cards::{self, FakeCard, FakeCards},
     fake_installation,
     hardware::{self, DRIVE_BYTES, DRIVES, VOLUME_BYTES},
 };
@@ -40,7 +41,8 @@ pub enum Fault {
 pub struct FakeMachine {
     root: PathBuf,
     serial: String,
-    files: Arc<BTreeMap<String, String>>,
+    files: Arc<BTreeMap<String, Vec<u8>>>,
+    cards: FakeCards,
     fault: Arc<Mutex<Option<Fault>>>,
     /// The socket of its TPM, and the files that tell of its boot.
     measured: Option<(PathBuf, Arc<BTreeMap<&'static str, Vec<u8>>>)>,
@@ -53,8 +55,9 @@ impl FakeMachine {
     pub fn new(directory: PathBuf, id: &str, serial: &str, mac: &str) -> Self {
         let tag = id.get(id.len().saturating_sub(6)..).unwrap_or_default().to_uppercase();
         let serial = if serial.is_empty() { format!("SIM{tag}") } else { serial.to_owned() };
-        let files = Arc::new(hardware::files(&tag, &serial, mac).into_iter().collect());
-        Self { root: directory, serial, files, fault: Arc::default(), measured: None }
+        let files =
+            Arc::new(hardware::files(&tag, &serial, mac).into_iter().map(|(path, text)| (path, text.into())).collect());
+        Self { root: directory, serial, files, cards: FakeCards::default(), fault: Arc::default(), measured: None }
     }
 
     /// The same machine with a TPM that listens at `socket`, such as swtpm, after a boot with this log and command line.
@@ -62,6 +65,22 @@ impl FakeMachine {
     pub fn with_tpm(&self, socket: PathBuf, event_log: Vec<u8>, command_line: &str) -> Self {
         let files = [(EVENT_LOG, event_log), ("proc/cmdline", command_line.into())];
         Self { measured: Some((socket, Arc::new(files.into()))), ..self.clone() }
+    }
+
+    /// The same machine with SuperNICs of these serial numbers, all open.
+    #[must_use]
+    pub fn with_supernics(&self, serials: &[&str]) -> Self {
+        let (mut files, cards) = ((*self.files).clone(), FakeCards::default());
+        for (address, own) in serials.iter().enumerate().map(|(number, serial)| fake_cards::files(number, serial)) {
+            files.extend(own.map(|(name, bytes)| (format!("sys/bus/pci/devices/{address}/{name}"), bytes)));
+            cards.all().insert(address, FakeCard::default());
+        }
+        Self { files: Arc::new(files), cards, ..self.clone() }
+    }
+
+    /// Looks at its SuperNICs, or changes them.
+    pub fn supernics<T>(&self, look: impl FnOnce(Vec<&mut FakeCard>) -> T) -> T {
+        look(self.cards.all().values_mut().collect())
     }
 
     pub(super) fn has_tpm(&self) -> bool {
@@ -144,6 +163,7 @@ impl System for FakeMachine {
             ("nvme", ["sanitize-log", ..]) => return Ok(prints([0xff, 0xff, 1, 0])),
             ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::LyingDrive) => {}
             ("nvme", ["sanitize", drive, ..]) => fs::write(format!("{drive}n1"), [0; VOLUME_BYTES])?,
+            ("mstflint", ["-d", address, rest @ ..]) => return Ok(self.cards.mstflint(address, rest)),
             ("efibootmgr", _) => return Ok(prints("BootOrder: 0001\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
             ("blockdev" | "dmidecode" | "hwclock" | "smartctl", _) => {}
             _ => return fake_installation::run(program, arguments, self.has(Fault::CorruptDownload)),
@@ -161,7 +181,7 @@ impl System for FakeMachine {
         if let Some(bytes) = self.measured.as_ref().and_then(|(_, files)| files.get(self.key(file)?)) {
             return Some(bytes.clone());
         }
-        self.key(file).map_or_else(|| fs::read(file).ok(), |key| self.files.get(key).map(|text| text.clone().into()))
+        self.key(file).map_or_else(|| fs::read(file).ok(), |key| self.files.get(key).cloned())
     }
 
     fn open(&self, _: &Path) -> io::Result<Box<dyn Channel>> {

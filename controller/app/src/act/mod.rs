@@ -111,6 +111,9 @@ pub enum ActionError {
     /// The configuration has no bundle for DPUs.
     #[error("the controller has no bundle to install: its configuration lacks `[dpu_install]`")]
     NoBundle,
+    /// The configuration has no platform certificate for DPUs.
+    #[error("the configuration lacks `bmc.dpu_platform_certificate`")]
+    NoPlatformCertificate,
     /// The firmware image that the host needs is unavailable.
     #[error(transparent)]
     Firmware(#[from] ImageError),

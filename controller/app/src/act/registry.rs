@@ -311,6 +311,9 @@ const ACTIONS: &[ActionSpec] = &[
     settings("redfish.restore_bmc_credentials", Harmless, SettingsWork::RestoreLogin).again_after(10),
     service("redfish.upload_platform_certificate", Harmless)
         .stales(&[Dpu::cert_upload_task, Dpu::platform_cert_present]),
+    ActionSpec::new("redfish.add_platform_key", Harmless, Kind::Bmc(Remote::PlatformKey))
+        .again_after(10)
+        .stales(&[Dpu::platform_cert_present]),
     ActionSpec::new("redfish.start_firmware_upload", Interrupts, Kind::Bmc(Remote::Firmware))
         .seen_by(Evidence::FirmwareTask)
         .again_after(10)
@@ -333,6 +336,7 @@ const ACTIONS: &[ActionSpec] = &[
     image("scout.retry", Harmless, ScoutTask::Retry),
     service("nics.enable_astra", Harmless).stales(&[Host::astra_nics_enabled]),
     service("nics.use_tenant", Harmless).stales(&[Host::other_nics_synced]),
+    service("nics.lock", Harmless),
     service("nics.unlock", Destroys).stales(&[Host::supernics_unlocked]),
     service(PREPARE_SEGMENTS, Harmless),
     service(REMOVE_SEGMENTS, Harmless),
@@ -352,6 +356,7 @@ const ACTIONS: &[ActionSpec] = &[
     service("dpf.acknowledge_reboot", Interrupts)
         .stales(&[Dpu::dpf_reboot_wanted])
         .learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
+    service("dpf.release_hold", Destroys).part_of(Work::DpuInstallation).learns(&[Dpu::dpf_held]),
     service("attestation.start_spdm", Harmless).stales(&[Attestation::spdm]),
     // The host may have been measured in this boot already, so the order makes nothing stale.
     service("attestation.measure", Harmless).within(4 * HOUR).learns(MEASUREMENT),
@@ -363,7 +368,6 @@ const ACTIONS: &[ActionSpec] = &[
     uefi("credentials.confirm_host_uefi", Harmless, UefiWork::ConfirmHost),
     uefi("credentials.rotate_dpu_uefi", Harmless, UefiWork::ChangeDpus),
     uefi("credentials.confirm_dpu_uefi", Harmless, UefiWork::ConfirmDpus),
-    // NICs have no BMC that this controller could ask.
     service("credentials.rotate_nic_lockdown", Harmless).stales(&[Credentials::nic_lockdown]),
     service(SUPPRESS_OOB_DHCP, Destroys),
     service(SUPPRESS_BMC_DHCP, Destroys),

@@ -34,18 +34,18 @@ pub(super) fn attestation(record: &HostRecord, site: &rules::Site, reported: Att
         Some(_) => Measurement::Discovered,
     }
     .into();
-    (facts.reported, facts.ek_changed) = (true, Some(verdict.tpm_changed()));
+    (facts.reported, facts.ek_changed) = (true, verdict.tpm_changed().into());
     facts.signature_bad = matches!(verdict.evidence, Evidence::Refused(_)).into();
     if let Some(quoted) = verdict.quoted() {
         facts.ek_cert_verified = quoted.certificate_fault.is_none().into();
         (facts.image_matches, facts.log_replays) =
-            (Some(quoted.image_fault.is_none()), Some(quoted.log_fault.is_none()));
+            (quoted.image_fault.is_none().into(), quoted.log_fault.is_none().into());
         let has_new = quoted.programs.iter().any(|program| verdict.is_new(program));
-        facts.firmware_changed = Some(has_new || verdict.former_pcr0().is_some());
+        facts.firmware_changed = (has_new || verdict.former_pcr0().is_some()).into();
         // New firmware brings new drivers.
         let is_added = |program| verdict.is_new(program) && verdict.former_pcr0().is_none();
         let mut unknown = quoted.programs.iter().filter(|program| !verdict.is_approved(program));
-        facts.foreign_program = Some(unknown.any(|program| program.from_disk || is_added(program)));
+        facts.foreign_program = unknown.any(|program| program.from_disk || is_added(program)).into();
     }
     facts
 }

@@ -63,6 +63,15 @@ pub(super) fn bmc(found: &Findings<'_>) -> rules::Bmc {
     }
 }
 
+pub(super) fn credentials(found: &Findings<'_>) -> rules::Credentials {
+    rules::Credentials {
+        bmc_at: micros(found.at(rules::Credentials::bmc)),
+        host_uefi_at: micros(found.at(rules::Credentials::host_uefi)),
+        dpu_uefi_at: micros(found.at(rules::Credentials::dpu_uefi)),
+        ..found.area()
+    }
+}
+
 pub(super) fn firmware(record: &HostRecord, found: &Findings<'_>) -> rules::Firmware {
     let event = |kinds: &[EventKind]| micros(record.event_at(&record.host.id, kinds));
     let mut reported: rules::Firmware = found.area();

@@ -24,7 +24,7 @@ use fleet::{FindingId, HostRecord, infiniband::Standing};
 use types::Timestamp;
 
 use self::findings::Findings;
-use crate::act;
+use crate::{act, supernics::Locks};
 
 pub use compact::compact;
 pub(crate) use decommission::{DhcpReport, DhcpReports, pending_macs, unknown_macs};
@@ -45,8 +45,20 @@ pub fn with_bmc_messages(record: &HostRecord, reason: &str, depends_on_bmcs: boo
         Some(format!("{name}: {fault}"))
     });
     let faults = Some(faults.collect::<Vec<_>>().join("; ")).filter(|faults| !faults.is_empty());
-    let words = faults.map(|faults| format!("last try: {faults}")).into_iter().chain(act::failed_work(record));
+    let words = faults
+        .map(|faults| format!("last try: {faults}"))
+        .into_iter()
+        .chain(act::failed_work(record))
+        .chain(dpf_errors(record));
     std::iter::once(reason.to_owned()).chain(words).collect::<Vec<_>>().join("; ").into()
+}
+
+/// What DPF says of the DPUs that it has given up.
+fn dpf_errors(record: &HostRecord) -> impl Iterator<Item = String> {
+    record.dpus.iter().filter_map(|dpu| {
+        record.finding(&dpu.id, rules::Dpu::dpf_phase).filter(|phase| phase.value == "error")?;
+        Some(format!("DPF on {}: {}", dpu.name, record.finding(&dpu.id, rules::Dpu::dpf_detail)?.value.as_str()?))
+    })
 }
 
 /// Whether the host has exceeded its state's time limit.
@@ -71,6 +83,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
     let mut validation = requests::validation(record, &found);
     evidence::add_run(record, &mut validation);
     let hardware = hardware::hardware(record, site, &mut validation);
+    let locks = Locks::of(record);
     rules::Snapshot {
         id: record.host.id.to_string(),
         now: now.micros(),
@@ -82,6 +95,8 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
             actions: journal::of_host(record),
         },
         host: rules::Host {
+            supernics_locked: locks.all_locked,
+            supernics_keyed: !locks.cards.is_empty(),
             supernics_managed: site.supernics.known() == Some(&true),
             cleaning_runs: act::image_order(record, &record.host.id)
                 .is_some_and(|(order, task)| task == rules::ScoutTask::Clean && order.holder(now).is_some()),
@@ -100,7 +115,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         attestation: evidence::attestation(record, site, found.area()),
         firmware: machines::firmware(record, &found),
         decommission: decommission::decommission(record, &found),
-        credentials: found.area(),
+        credentials: machines::credentials(&found),
         health: machines::host_health(record),
         site: site.at(now.micros()),
     }

@@ -156,6 +156,7 @@ impl Role {
             Self::Service(scope) => {
                 matches!(permission, ReadVersion | ReadWork | DoWork | FollowWork)
                     || (scope.observes && Self::Observer.has(permission))
+                    || (permission == ReportEvents && scope.actions.contains("dpf.register"))
             }
         }
     }

@@ -32,6 +32,9 @@ impl Operations {
         caller.require(Permission::ReportEvents)?;
         let mut arguments = check_arguments(event.arguments)?;
         check_length("kind", &event.kind, MAX_KIND_BYTES)?;
+        if matches!(caller.role(), Role::Service(scope) if !scope.observes) && !event.kind.starts_with("dpu.dpf_") {
+            return Err(OpError::PermissionDenied(format!("{caller} may report only what DPF says of DPUs")));
+        }
         let now = Timestamp::now();
         // Machines and observers report what has happened, also during a pause. An operator's event can wait.
         let mut tx = match caller.author() {

@@ -9,7 +9,7 @@ use super::error::{OpError, invalid};
 use crate::act;
 
 /// The image as the holder of a lease.
-const IMAGE: &str = "the discovery image";
+pub(super) const IMAGE: &str = "the discovery image";
 
 /// The machine's order as it is once its image has it; `None` if there is none, or somebody else has it. The image
 /// cannot extend a lease, so it gets one until the deadline.

@@ -78,6 +78,7 @@ mod scope;
 mod search;
 mod security_group;
 mod servers;
+mod supernics;
 mod tenant_view;
 mod tenants;
 mod update;

@@ -52,7 +52,8 @@ impl ActionRunner<'_> {
         }
         let (bmc, firmware) = (self.context.bmc.as_ref(), &self.context.firmware);
         let (passwords, boot_url) = (self.context.passwords(), self.context.settings.dpu_install_url.as_deref());
-        let target = BmcContext { bmc, firmware, passwords, record: self.record, boot_url };
+        let platform_certificate = self.context.settings.platform_certificate.as_deref();
+        let target = BmcContext { bmc, firmware, passwords, record: self.record, boot_url, platform_certificate };
         let mut progress = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
             // The next try shows whether the failure lasts.

@@ -34,6 +34,8 @@ pub struct ReconcileSettings {
     pub new_uefi_password_command: Vec<String>,
     /// URL of the boot service from which DPUs are installed; `None` if the site installs them in another way.
     pub dpu_install_url: Option<String>,
+    /// What DPUs get as their platform key, as PEM.
+    pub platform_certificate: Option<String>,
     /// Limits of the interlocks.
     pub interlocks: InterlockSettings,
 }
@@ -54,6 +56,7 @@ impl Default for ReconcileSettings {
             new_password_command: Vec::new(),
             new_uefi_password_command: Vec::new(),
             dpu_install_url: None,
+            platform_certificate: None,
             interlocks: InterlockSettings::default(),
         }
     }

@@ -15,7 +15,9 @@ fn draw(fault: &Diagnostic, sources: &BTreeMap<Arc<str>, Arc<str>>, colours: boo
     let theme = if colours { GraphicalTheme::unicode() } else { GraphicalTheme::unicode_nocolor() };
     let handler = GraphicalReportHandler::new_themed(theme).with_width(110).with_links(false);
     let message = format!("{}: {}", fault.place, fault.message);
-    let mut diagnostic = MietteDiagnostic::new(message).with_code(fault.check).with_help(&fault.hint);
+    // What follows the first line is to be pasted, so it is neither wrapped nor indented.
+    let (hint, verbatim) = fault.hint.split_once('\n').unwrap_or((&fault.hint, ""));
+    let mut diagnostic = MietteDiagnostic::new(message).with_code(fault.check).with_help(hint);
     let source = sources.get(&fault.place.file);
     let span = source.and_then(|text| span(text, fault.place.line, fault.place.column));
     if let Some((start, length)) = span {
@@ -28,7 +30,7 @@ fn draw(fault: &Diagnostic, sources: &BTreeMap<Arc<str>, Arc<str>>, colours: boo
     };
     let mut drawn = String::new();
     match handler.render_report(&mut drawn, report.as_ref()) {
-        Ok(()) => drawn.trim_end().to_owned(),
+        Ok(()) => format!("{}\n{verbatim}", drawn.trim_end()).trim_end().to_owned(),
         Err(_) => fault.to_string(),
     }
 }

@@ -19,6 +19,7 @@ mod last_offer;
 mod merge;
 mod offload;
 mod past_packs;
+mod proofs;
 mod proposal;
 mod queries;
 mod replay;
@@ -43,7 +44,7 @@ use self::{
     choice::PackChoice,
     handle::Turn,
     last_offer::MAX_HOSTS,
-    offload::{RejectedPack, examine, offload},
+    offload::{RejectedPack, examine, foresee, offload},
     proposal::{Stranded, lacking, stranded_by},
 };
 
@@ -59,6 +60,7 @@ pub use first_release::turn_unset_switches_off;
 pub use handle::{RulePacks, RuleSettings};
 pub use last_offer::LastOffer;
 pub use merge::{FileMerge, MergeOutcome};
+pub use proofs::{Proofs, compare_packs, consequences_in_words};
 pub use proposal::{Proposal, Verdict};
 pub(crate) use queries::without_timer;
 pub use queries::{Judge, RuleQueries, undeclared};
@@ -197,8 +199,8 @@ impl RulePacks {
         if let Some(canary) = self.rules.choice().canary.as_ref().filter(|canary| canary.is_running()) {
             return refuse(Verdict::default(), CanaryError::Running(canary.stored.hash.clone()).to_string());
         }
-        let rules = match examine(&proposal.files, &self.settings.options).await {
-            Ok(rules) => Arc::new(rules),
+        let (rules, doubts) = match examine(&proposal.files, &self.settings.options).await {
+            Ok((rules, doubts)) => (Arc::new(rules), doubts),
             Err(RejectedPack { why, faults }) => return refuse(Verdict { faults, ..Verdict::default() }, why),
         };
         let active = self.rules.current();
@@ -226,7 +228,13 @@ impl RulePacks {
             changes: shadow.changes,
             reworded: shadow.reworded.listed(),
             stranded: shadow.stranded,
-            warnings: [rules.site_warnings(&self.settings.switches), shadow::site_changes(&active, &rules)].concat(),
+            warnings: [rules.site_warnings(&self.settings.switches), shadow::site_changes(&active, &rules), doubts]
+                .concat(),
+            consequences: if proposal.dry_run {
+                foresee(Arc::clone(&active), Arc::clone(&rules)).await
+            } else {
+                Vec::new()
+            },
             ..Verdict::default()
         };
         if !verdict.stranded.is_empty() {

@@ -1,12 +1,16 @@
 //! Loads, tests and tries a pack on a thread that gives way to calls, within a time limit. For this module.
 
-use std::{thread, time::Duration};
+use std::{sync::Arc, thread, time::Duration};
 
 use rules::{LoadOptions, RuleSet};
 use store::PackFile;
 use tokio::{sync::oneshot, time::timeout};
 
-use super::files::{compile, failing_tests};
+use super::{
+    draw::draw_faults,
+    files::{compile, failing_tests},
+    proofs::{Proofs, compare_packs, consequences_in_words},
+};
 
 /// Time limit for reading a pack, and for loading and testing it. The thread may continue, but ends because the size of
 /// packs is limited.
@@ -43,8 +47,25 @@ pub(super) async fn offload<T: Send + 'static>(
     }
 }
 
-/// Loads a pack and runs its own tests.
-pub(super) async fn examine(files: &[PackFile], options: &LoadOptions) -> Result<RuleSet, RejectedPack> {
+/// What a pack changes for any host, in words.
+pub(super) async fn foresee(active: Arc<RuleSet>, new: Arc<RuleSet>) -> Vec<String> {
+    let told =
+        offload("comparing the packs", move || consequences_in_words(&active, &new, &compare_packs(&active, &new)));
+    told.await.unwrap_or_else(|why| vec![why])
+}
+
+/// Decides a pack's invariants with the site's times and limits. Returns the warnings.
+pub(super) fn prove(rules: &RuleSet) -> Result<Vec<String>, RejectedPack> {
+    let proofs = Proofs::unless_shipped(rules);
+    proofs.check(rules).map_err(|violated| RejectedPack {
+        why: format!("the pack violates {} of its invariants", violated.diagnostics.len()),
+        faults: draw_faults(&violated, false),
+    })?;
+    Ok(proofs.warnings().iter().map(ToString::to_string).collect())
+}
+
+/// Loads a pack, runs its own tests, and decides its invariants. Returns it with its warnings.
+pub(super) async fn examine(files: &[PackFile], options: &LoadOptions) -> Result<(RuleSet, Vec<String>), RejectedPack> {
     let (files, options) = (files.to_vec(), options.clone());
     let examined = offload("loading and testing the pack", move || {
         let rules = compile(&files, &options).map_err(|faults| {
@@ -53,7 +74,7 @@ pub(super) async fn examine(files: &[PackFile], options: &LoadOptions) -> Result
         })?;
         let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
         if failing.is_empty() {
-            return Ok(rules);
+            return prove(&rules).map(|warnings| (rules, warnings));
         }
         Err(RejectedPack { why: format!("{} of the pack's own tests fail", failing.len()), faults: failing })
     });

@@ -51,6 +51,8 @@ pub struct Verdict {
     pub warnings: Vec<String>,
     /// Names of the hosts that get it first, if it is tried as a canary.
     pub canary_hosts: Vec<String>,
+    /// Of a dry run: what it changes for any host, also one that the site does not have.
+    pub consequences: Vec<String>,
 }
 
 impl Verdict {

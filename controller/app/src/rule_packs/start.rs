@@ -13,6 +13,7 @@ use super::{
     first_release,
     handle::{RulePacks, RuleSettings},
     keep,
+    offload::prove,
     proposal::{Proposal, lacking, stranded_by},
     running_canary::Canary,
     shipped::{ShippedPack, missing_corrections},
@@ -120,6 +121,7 @@ impl RulePacks {
             (Some(last), Err(error)) => (last, Some(Err(error))),
             (None, Ok(fresh)) => {
                 let (rules, files) = fresh.map_or_else(|| built_in(&settings.options), Ok)?;
+                proved(&rules, settings.dir.as_deref())?;
                 let mut tx = ChangeContext::new(&store, None).begin().await?;
                 keep(&mut tx, &rules, files).await?;
                 tx.commit().await?;
@@ -224,6 +226,7 @@ async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<Rule
         None => (Path::new(BUILT_IN), built_in(&settings.options)?),
     };
     let refuse = |why| RulePackError::Replacement { dir: dir.display().to_string(), why };
+    proved(&rules, Some(dir))?;
     let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
     if !failing.is_empty() {
         return Err(refuse(format!("{} of their own tests fail:\n{}", failing.len(), failing.join("\n"))));
@@ -253,6 +256,12 @@ fn built_in(options: &LoadOptions) -> Result<Loaded, RulePackError> {
 fn compiled_dir(dir: &Path, options: &LoadOptions) -> Result<Loaded, RulePackError> {
     load(read_pack_dir(dir)?, options)
         .map_err(|faults| RulePackError::Faults { dir: dir.display().to_string(), faults })
+}
+
+/// Refuses a pack that violates its invariants, where it is activated without a proposal.
+fn proved(rules: &RuleSet, dir: Option<&Path>) -> Result<(), RulePackError> {
+    let dir = dir.unwrap_or(Path::new(BUILT_IN)).display().to_string();
+    prove(rules).map(drop).map_err(|refused| RulePackError::Faults { dir, faults: refused.faults.join("\n\n") })
 }
 
 /// Loads a pack, or that which has taken its place. Errors are formatted, and say if an upgrade of the pack is due.

@@ -263,11 +263,13 @@ impl Config {
             &mut config.bmc.uefi_password_file,
             &mut config.bmc.login_file,
             &mut config.bmc.vendor_tables,
+            &mut config.bmc.dpu_platform_certificate,
             &mut config.firmware.catalogue,
         ];
         for file in files.into_iter().filter_map(Option::as_mut) {
             *file = base.join(&*file);
         }
+        config.bmc.read_platform_certificate()?;
         if let Some(install) = &mut config.dpu_install {
             install.resolve(base);
         }
@@ -394,11 +396,16 @@ impl Config {
         let derived = [
             ("sensors", config.site.sensors && !config.sensors.enabled, "`sensors.enabled`"),
             ("consoles", config.site.consoles && !config.consoles.enabled, "`consoles.enabled`"),
+            ("dpu_platform_key", config.site.dpu_platform_key, "`bmc.dpu_platform_certificate`"),
             ("fabric_agent", config.site.fabric_agent, "`infiniband` in the site file"),
             ("measured_boot", config.site.measured_boot, "`attestation` in the site file"),
         ];
         if let Some((name, _, by)) = derived.into_iter().find(|(_, is_set_by_hand, _)| *is_set_by_hand) {
             return Err(wrong(format!("site.{name}: is set by {by}")));
+        }
+        config.site.dpu_platform_key = config.bmc.dpu_platform_certificate.is_some();
+        if config.site.supernic_lock && config.boot.is_none() {
+            return Err(wrong("site.supernic_lock: needs [boot], whose discovery image sets the lock".to_owned()));
         }
         (config.site.sensors, config.site.consoles) = (config.sensors.enabled, config.consoles.enabled);
         let checks = config.firmware_updates.check || config.firmware_updates.automatic;

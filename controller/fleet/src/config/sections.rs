@@ -58,6 +58,11 @@ pub struct BmcAccess {
     pub unknown_is_generic: Option<bool>,
     /// YAML file with models of machines, which add to the vendors' tables or override them. It is read at the start.
     pub vendor_tables: Option<PathBuf>,
+    /// PEM certificate that a DPU without a platform key gets for secure boot. If absent, that is a work order.
+    pub dpu_platform_certificate: Option<PathBuf>,
+    /// The text of that file.
+    #[serde(skip)]
+    pub platform_certificate: Option<String>,
 }
 
 impl Default for BmcAccess {
@@ -73,6 +78,8 @@ impl Default for BmcAccess {
             login_file: None,
             unknown_is_generic: None,
             vendor_tables: None,
+            dpu_platform_certificate: None,
+            platform_certificate: None,
         }
     }
 }
@@ -82,6 +89,17 @@ impl BmcAccess {
     #[must_use]
     pub fn timeout(&self) -> Duration {
         seconds(self.timeout_secs)
+    }
+
+    /// Reads `dpu_platform_certificate`.
+    pub(super) fn read_platform_certificate(&mut self) -> Result<(), ConfigError> {
+        let Some(path) = &self.dpu_platform_certificate else { return Ok(()) };
+        let text = types::read_document(path, MAX_BYTES).map_err(|error| read_fault(path, &error))?;
+        if text.matches("-----BEGIN").count() != 1 || !text.contains("-----BEGIN CERTIFICATE-----") {
+            return Err(read_fault(path, &std::io::Error::other("it must have one PEM certificate, and no key")));
+        }
+        self.platform_certificate = Some(text.replace('\r', ""));
+        Ok(())
     }
 
     /// The UEFI password, from its file or its command.

@@ -155,6 +155,9 @@ fn told(answer: &ApplyRulesResponse) -> String {
         let rows = others.into_iter().chain(of_tenants).map(replay::cells).collect();
         parts.push(table(["HOST", "TENANT", "STATE", "WHAT", "BEFORE", "AFTER", "BECAUSE OF"], rows, ""));
     }
+    if !answer.consequences.is_empty() {
+        parts.push(super::differences::for_any_host(&answer.consequences));
+    }
     parts.extend(replay::reworded(&answer.reworded));
     if !answer.warnings.is_empty() {
         parts.push(answer.warnings.iter().map(|warning| format!("warning: {warning}")).collect::<Vec<_>>().join("\n"));

@@ -6,7 +6,11 @@ use proto::site::{HostHistory, Transition};
 use rules::{Decision, RuleSet, Snapshot, diff};
 use serde::Serialize;
 
-use super::{differences::text, pack::Pack, stored};
+use super::{
+    differences::{for_any_host, text},
+    pack::Pack,
+    stored,
+};
 use crate::{
     connect::ControllerArgs,
     failure::Failure,
@@ -18,6 +22,9 @@ pub(crate) struct Diff {
     /// Directories of the old and the new pack; a single one is compared with the site's active pack
     #[arg(value_name = "DIR", num_args = 1..=2, required = true)]
     dirs: Vec<PathBuf>,
+    /// Shows only what changes for any host, with an example of each; also as JSON
+    #[arg(long)]
+    consequences: bool,
 }
 
 impl Diff {
@@ -28,7 +35,20 @@ impl Diff {
             None => stored::load(&stored::fetch(&mut controller.connect().await?, "").await?)
                 .map_err(|faults| Failure::Refused(format!("this sitectl cannot load the active pack\n\n{faults}")))?,
         };
-        format.answer(&diff(&old, &new), |changes| text(&old, &new, changes))
+        if self.consequences {
+            let told = |one: &rules::Consequence| {
+                format!("{}\n{}", one.what, one.test.as_deref().unwrap_or_default()).trim().to_owned()
+            };
+            return format.answer(&app::compare_packs(&old, &new), |all| match &all.consequences[..] {
+                [] => app::consequences_in_words(&old, &new, all).join("\n"),
+                some => some.iter().map(told).collect::<Vec<_>>().join("\n\n"),
+            });
+        }
+        format.answer(&diff(&old, &new), |changes| {
+            let consequences = || app::consequences_in_words(&old, &new, &app::compare_packs(&old, &new));
+            let text = text(&old, &new, changes);
+            if changes.is_empty() { text } else { format!("{text}\n\n{}", for_any_host(&consequences())) }
+        })
     }
 }
 

@@ -24,3 +24,8 @@ fn line(change: &Change) -> String {
     }
     text
 }
+
+/// The paragraphs of [`app::consequences_in_words`] under their heading.
+pub(super) fn for_any_host(consequences: &[String]) -> String {
+    format!("For any host:\n  {}", consequences.join("\n  "))
+}

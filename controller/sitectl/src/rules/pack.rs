@@ -75,13 +75,16 @@ impl Pack {
             .files()
             .map_err(|error| vec![error.to_string()])
             .and_then(|files| app::load_pack_files(files).map_err(|faults| app::draw_faults(&faults, colours())));
-        loaded.map_err(|faults| {
-            let count = faults.len();
-            let outdated = self.files().ok().and_then(|files| app::missing_corrections(&files));
-            let faults = Vec::from_iter(faults.into_iter().chain(outdated)).join("\n\n");
-            let noun = if count == 1 { "fault" } else { "faults" };
-            Failure::Refused(format!("{} has {count} {noun}\n\n{faults}", self.name().display()))
-        })
+        loaded.map_err(|faults| self.refusal(faults))
+    }
+
+    /// The failure for these formatted errors.
+    pub(super) fn refusal(&self, faults: Vec<String>) -> Failure {
+        let count = faults.len();
+        let outdated = self.files().ok().and_then(|files| app::missing_corrections(&files));
+        let faults = Vec::from_iter(faults.into_iter().chain(outdated)).join("\n\n");
+        let noun = if count == 1 { "fault" } else { "faults" };
+        Failure::Refused(format!("{} has {count} {noun}\n\n{faults}", self.name().display()))
     }
 
     /// Loads the pack, with its errors as data. A directory that cannot be read is an error of the pack as a whole.

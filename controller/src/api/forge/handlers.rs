@@ -11,7 +11,7 @@ use tonic::{Request, Response, Status, async_trait, codegen::BoxStream};
 use super::{
     dpu_status::parse_status,
     quarantine::{parse_host, parse_quarantine, quarantine_to_proto},
-    scout::task_to_proto,
+    scout::{supernic_task, task_to_proto},
     service::ForgeService,
 };
 use crate::api::{
@@ -303,6 +303,11 @@ impl Forge for ForgeService {
         let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         let work = self.ops.take_image_task(&caller, &id).await.map_err(forge_status)?;
+        if work.is_none()
+            && let Some(id) = self.ops.supernic_task(&id).await.map_err(forge_status)?
+        {
+            return respond(Ok(supernic_task(id)));
+        }
         respond(task_to_proto(&self.ops, work).await)
     }
 
@@ -369,6 +374,15 @@ impl Forge for ForgeService {
         let (caller, request) = self.split(request);
         let id = parse_machine("machine_id", request.machine_id.as_ref())?;
         respond(self.ops.attest_boot(&caller, &id, request.step).await)
+    }
+
+    async fn report_super_nics(
+        &self,
+        request: Request<forge::SuperNicReport>,
+    ) -> ForgeResult<proto::hardware::SuperNicOrder> {
+        let (caller, request) = self.split(request);
+        let id = parse_machine("machine_id", request.machine_id.as_ref())?;
+        respond(self.ops.report_supernics(&caller, &id, request).await)
     }
 
     async fn report_test(&self, request: Request<forge::TestReport>) -> ForgeResult<()> {

@@ -24,3 +24,10 @@ pub(super) async fn task_to_proto(
     };
     Ok(forge::ForgeAgentControlResponse { legacy_action: legacy.into(), data: None, action: Some(action) })
 }
+
+/// NICo's image takes it for nothing to do.
+pub(super) fn supernic_task(id: String) -> forge::ForgeAgentControlResponse {
+    let order = proto::hardware::SuperNicOrder { id, cards: Vec::new() };
+    let action = Some(forge::forge_agent_control_response::Action::SuperNics(order));
+    forge::ForgeAgentControlResponse { action, ..Default::default() }
+}

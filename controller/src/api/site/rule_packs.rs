@@ -71,6 +71,7 @@ pub(super) fn verdict_to_proto(verdict: Verdict) -> site::ApplyRulesResponse {
         objection: verdict.objection.unwrap_or_default(),
         warnings: verdict.warnings,
         canary_hosts: verdict.canary_hosts,
+        consequences: verdict.consequences,
     }
 }
 

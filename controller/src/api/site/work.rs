@@ -57,6 +57,7 @@ fn order_to_proto(
         bmc_url: bmc.url.clone(),
         bmc_mac: bmc.mac.clone(),
         oob_macs: Vec::new(),
+        serial: bmc.serial.clone(),
     };
     let of_dpus = dpus.iter().map(|dpu| machine(&dpu.name, &dpu.id, &dpu.oob_mac, &dpu.bmc));
     let status = match order.end {

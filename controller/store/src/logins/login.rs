@@ -5,6 +5,9 @@ use std::{collections::BTreeMap, fmt};
 use bmc::{Access as Bmc, UefiPasswords};
 use serde::{Deserialize, Serialize};
 
+/// The user of an entry with a secret for SuperNICs, and the start of its key.
+pub(crate) const LOCK_SECRET: &str = "supernic-secret-";
+
 /// User and password of a BMC.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Login {
@@ -67,7 +70,7 @@ impl Login {
 
     /// Whether it has passwords that the site file never had.
     pub(crate) fn was_changed(&self) -> bool {
-        self.next.is_some() || self.former.is_some() || !is_default(&self.uefi)
+        self.next.is_some() || self.former.is_some() || !is_default(&self.uefi) || self.username == LOCK_SECRET
     }
 }
 

@@ -9,5 +9,5 @@ mod merge;
 pub(crate) use credentials::Credentials;
 pub(crate) use fence::LoginFence;
 pub(crate) use file::{if_found, parse, text_of, write_private};
-pub(crate) use login::{Login, Logins};
+pub(crate) use login::{LOCK_SECRET, Login, Logins};
 pub(crate) use merge::merge;

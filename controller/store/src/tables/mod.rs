@@ -32,6 +32,7 @@ mod instance_users;
 mod instances;
 mod labels;
 mod lifecycle;
+mod lock_secrets;
 mod login_attempts;
 mod logins;
 mod management_leases;

@@ -3,8 +3,8 @@
 use std::fs;
 
 use proto::site::{
-    ListHostsRequest, ListWorkRequest, TakeWorkRequest, WorkDone, WorkOrder, WorkReport, site_client::SiteClient,
-    work_report::Report,
+    HostEvent, ListHostsRequest, ListWorkRequest, TakeWorkRequest, WorkDone, WorkOrder, WorkReport,
+    site_client::SiteClient, work_report::Report,
 };
 use tonic::{Code, transport::Channel};
 
@@ -34,12 +34,24 @@ async fn a_service_does_the_work_that_is_named_for_it_alone() {
     assert_eq!(orders(&mut dpf).await, []);
     let take = TakeWorkRequest { order: order.id.clone(), holder: "a-1".into(), lease_seconds: 60 };
     let refusal = dpf.take_work(take.clone()).await.unwrap_err();
-    let told = "the service for dpf.acknowledge_reboot, dpf.delete, dpf.register, dpf.reprovision may not do the work of \
+    let told = "the service for dpf.acknowledge_reboot, dpf.delete, dpf.register, dpf.release_hold, dpf.reprovision may not do the work of \
                 `nics.enable_astra`";
     assert_eq!((refusal.code(), refusal.message()), (Code::PermissionDenied, told));
     let refusal = client("observers").take_work(take.clone()).await.unwrap_err();
     assert_eq!(refusal.message(), "an observer may not call /site.Site/TakeWork");
     assert_eq!(nics.list_hosts(ListHostsRequest::default()).await.unwrap_err().code(), Code::PermissionDenied);
+
+    let event = |kind: &str, value: &str| HostEvent {
+        host: "host-1".into(),
+        kind: kind.into(),
+        arguments: [("dpu".into(), "host-1-dpu0".into()), ("value".into(), value.into())].into(),
+    };
+    dpf.report_host_event(event("dpu.dpf_held", "true")).await.unwrap();
+    for (mut service, kind) in
+        [(dpf.clone(), "dpu.reachable"), (dpf.clone(), "cleaned"), (nics.clone(), "dpu.dpf_held")]
+    {
+        assert_eq!(service.report_host_event(event(kind, "true")).await.unwrap_err().code(), Code::PermissionDenied);
+    }
 
     let lease = nics.take_work(take).await.unwrap().into_inner().lease;
     let report = WorkReport { order: order.id, lease, report: Some(Report::Done(WorkDone::default())) };

@@ -1,7 +1,8 @@
-//! Measured boot and machine validation, with the steps of the real discovery image.
+//! Measured boot, machine validation and the lock of SuperNICs, with the steps of the real discovery image.
 
 mod measured_boot;
 mod site_file;
+mod supernics;
 mod swtpm;
 mod validation;
 

@@ -93,6 +93,23 @@ async fn a_platform_key_is_ordered_only_for_a_dpu_without_one() {
 }
 
 #[tokio::test]
+async fn secure_boot_is_enabled_only_when_the_dpu_shows_the_uploaded_platform_key() {
+    const KEYS: &str = "/redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK/Certificates";
+    let site = ManagedSite::with_bluefield("DpuDiscoveringState/EnableSecureBoot/SetSecureBoot").await;
+    let mut settings = settings();
+    (settings.site.dpu_platform_key, settings.platform_certificate) = (true, Some("the PEM".to_owned()));
+    let running = site.reconcile(settings);
+    site.until_intended(1, "redfish.restart_dpu").await;
+    let actions =
+        site.record(1).await.actions.iter().map(|line| format!("{} {}", line.name, line.status)).collect::<Vec<_>>();
+    assert!(actions.contains(&"redfish.add_platform_key done".to_owned()), "{actions:?}");
+    assert!(!actions.iter().any(|line| line.contains("enable_secure_boot")), "{actions:?}");
+    site.vendor().set_property(KEYS, "/Members", vec![json!({ "@odata.id": format!("{KEYS}/1") })]);
+    site.until_intended(1, "redfish.enable_secure_boot").await;
+    running.stop().await;
+}
+
+#[tokio::test]
 async fn a_setup_that_is_refused_or_changes_nothing_is_known_as_such() {
     const REFUSAL: &str = "the BMC refuses to change UefiVariableAccess: ";
     let site = ManagedSite::of_vendor("dell", false, "HostInit/WaitingForPlatformConfiguration").await;

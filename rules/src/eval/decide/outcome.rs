@@ -178,7 +178,7 @@ pub(super) fn failure(arm: &Arm, dpu: Option<&str>) -> FailureChange {
 }
 
 /// The values that survive a move to a state.
-pub(super) fn kept<T: Clone>(values: &BTreeMap<String, T>, rules: &[Retained], to: &StatePath) -> BTreeMap<String, T> {
+pub(crate) fn kept<T: Clone>(values: &BTreeMap<String, T>, rules: &[Retained], to: &StatePath) -> BTreeMap<String, T> {
     if values.is_empty() {
         return BTreeMap::new();
     }
@@ -203,7 +203,7 @@ pub(super) fn counted(mut counters: BTreeMap<String, i64>, arm: &Arm) -> BTreeMa
     counters
 }
 
-pub(super) fn noted(mut notes: BTreeMap<String, String>, add: &[(Arc<str>, String)]) -> BTreeMap<String, String> {
+pub(crate) fn noted(mut notes: BTreeMap<String, String>, add: &[(Arc<str>, String)]) -> BTreeMap<String, String> {
     for (note, value) in add {
         if value.is_empty() {
             notes.remove(&**note);

@@ -78,15 +78,15 @@ area! {
             /// Whether the TPM could attest in the last boot that has shown evidence.
             tpm: Option<TpmStatus>,
             /// The TPM is not the one that the host is known by, or is gone.
-            ek_changed: Option<bool>,
+            ek_changed: Reported<bool>,
             /// Kernel, initrd and command line are the served ones.
-            image_matches: Option<bool>,
+            image_matches: Reported<bool>,
             /// The firmware's log accounts for PCRs 2 and 4.
-            log_replays: Option<bool>,
+            log_replays: Reported<bool>,
             /// PCR 0 or a program is new since the host's last trusted boot.
-            firmware_changed: Option<bool>,
+            firmware_changed: Reported<bool>,
             /// A program that no bundle approves came from a disk, or is new since that boot.
-            foreign_program: Option<bool>,
+            foreign_program: Reported<bool>,
             /// The image could not clear the TPM in the last cleaning.
             clear_refused: bool,
     }

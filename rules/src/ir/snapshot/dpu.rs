@@ -89,6 +89,8 @@ area! {
             dpf_detail: Reported<String>,
             /// DPF asks for a power cycle of the host.
             dpf_reboot_wanted: Reported<bool>,
+            /// DPF waits at its hold for leave to install the DPU.
+            dpf_held: Reported<bool>,
     }
     raw {
         /// State of this DPU, if the host is in states that DPUs pass one by one.

@@ -54,6 +54,10 @@ area! {
         [DiscoveryImage]
             /// The last cleanup report says that cleaning failed.
             cleanup_failed: bool,
+            /// With `site.supernic_lock`: all SuperNICs have read as locked, and no key was handed out since.
+            supernics_locked: bool,
+            /// A SuperNIC may be locked with a key of the site.
+            supernics_keyed: bool,
             /// The image has taken the order to clean, and its lease has not ended.
             cleaning_runs: bool,
         [Service("NIC monitoring")]

@@ -113,6 +113,10 @@ area! {
             dpu_secure_boot: bool,
             /// The controller installs DPUs itself: its configuration has `[dpu_install]`.
             dpu_install: bool,
+            /// It gives DPUs their platform key, which `bmc.dpu_platform_certificate` turns on.
+            dpu_platform_key: bool,
+            /// The discovery image locks SuperNICs before a tenant gets their host.
+            supernic_lock: bool,
             /// Reset the BMC to factory settings when an instance is deleted.
             deletion_bmc_reset: bool,
             /// A missing contact of the discovery image keeps tenants off the host.

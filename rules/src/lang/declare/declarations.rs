@@ -12,6 +12,7 @@ use crate::ir::{
     decision::Argument,
     diagnostic::{Diagnostics, Place},
     guard::{Polarity, Selection},
+    invariant::Event,
     limits,
     signature::{Impact, Signature},
 };
@@ -162,6 +163,21 @@ pub(crate) struct AlertDecl {
     pub(crate) alert: HealthAlert,
 }
 
+#[derive(Debug, Default)]
+pub(crate) struct InvariantDecl {
+    pub(crate) events: Vec<EventDecl>,
+    pub(crate) conditions: Vec<(GuardDecl, Polarity)>,
+}
+
+#[derive(Debug)]
+pub(crate) enum EventDecl {
+    Does(Use),
+    Enters(Use),
+    Boots(Use),
+    /// One that names nothing.
+    Plain(Event),
+}
+
 /// Everything that a pack declares.
 #[derive(Debug, Default)]
 pub(crate) struct Declarations {
@@ -180,6 +196,7 @@ pub(crate) struct Declarations {
     pub(crate) boots: Vec<Named<GuardDecl>>,
     pub(crate) consoles: Vec<Named<GuardDecl>>,
     pub(crate) infiniband_members: Vec<GuardDecl>,
+    pub(crate) invariants: Vec<Named<InvariantDecl>>,
     pub(crate) causes: Vec<Use>,
     pub(crate) actions: Vec<Named<Signature>>,
     pub(crate) impacts: BTreeMap<Arc<str>, Impact>,

@@ -4,6 +4,7 @@
 
 mod arms;
 mod declarations;
+mod invariants;
 mod names;
 mod reports;
 mod states;
@@ -12,8 +13,8 @@ mod views;
 use rhai::Engine;
 
 pub(crate) use declarations::{
-    ActionDecl, AlertDecl, ArmDecl, Block, BlockKind, Collector, Declarations, GuardDecl, Named, OnFailureDecl,
-    PartDecl, ReportDecl, SlaDecl, SourceDecl, StateDecl, Use, VerbDecl, place,
+    ActionDecl, AlertDecl, ArmDecl, Block, BlockKind, Collector, Declarations, EventDecl, GuardDecl, Named,
+    OnFailureDecl, PartDecl, ReportDecl, SlaDecl, SourceDecl, StateDecl, Use, VerbDecl, place,
 };
 
 impl Collector {
@@ -24,5 +25,6 @@ impl Collector {
         arms::register(self, engine);
         reports::register(self, engine);
         views::register(self, engine);
+        invariants::register(self, engine);
     }
 }

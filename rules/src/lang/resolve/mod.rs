@@ -3,7 +3,9 @@
 mod arms;
 mod functions;
 mod guards;
+mod invariants;
 mod modifiers;
+mod prefixes;
 mod reports;
 mod resolver;
 mod source;
@@ -72,6 +74,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
     let notes = resolver.kept(declarations.notes.iter().map(|n| (&n.name, &n.value.1)));
     let initial = resolver.initial(&declarations.initial);
     let views = resolver.views(&declarations);
+    let invariants = resolver.invariants(&declarations);
 
     let mut rules = Pack {
         hash,
@@ -86,6 +89,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         notes,
         no_sla_while,
         views,
+        invariants,
         probes: resolver.names.probes.keys().cloned().collect(),
         classifications: resolver.names.classifications.keys().cloned().collect(),
         actions: declarations.actions.iter().map(|a| (a.name.clone(), a.value.clone())).collect(),
@@ -187,17 +191,6 @@ impl Resolver<'_> {
                 );
             }
         }
-    }
-
-    fn prefixes(&mut self, uses: &[Use]) -> Vec<Arc<str>> {
-        for used in uses {
-            let known = self.names.states.keys().any(|state| StatePath::from(&**state).is_within(&used.name));
-            if !known {
-                let states = self.names.states.keys().map(|state| &**state).collect::<Vec<_>>();
-                self.diagnostics.unknown("unknown-state", &used.place, "state", &used.name, states);
-            }
-        }
-        uses.iter().map(|used| used.name.clone()).collect()
     }
 
     fn states(&mut self, blocks: &[Block], any: &[AnyRule], rules: &mut Pack) {

@@ -71,7 +71,7 @@ impl Resolver<'_> {
 
     /// Finds the value that a pack names. `what` is the name of the check, and the kind of the value, for the error if
     /// there is none.
-    fn one_of<T: Copy, const N: usize>(
+    pub(super) fn one_of<T: Copy, const N: usize>(
         &mut self,
         all: [T; N],
         word: fn(T) -> &'static str,

@@ -48,7 +48,17 @@ impl fmt::Display for Line {
 type Describe = fn(&Pack) -> Declared;
 
 /// All kinds of declarations but states.
-pub(super) const OTHERS: [(&str, Describe); 21] = [
+pub(super) const OTHERS: [(&str, Describe); 22] = [
+    ("invariant", |pack| {
+        grouped(pack.invariants.iter().flat_map(|invariant| {
+            let events = invariant.events.iter().map(|event| Line::text(event.describe()));
+            let conditions = invariant.conditions.iter().map(|(guard, polarity)| match polarity {
+                Polarity::When => when(&guard.text),
+                Polarity::Unless => Line::text(format!("unless {}", guard.text)),
+            });
+            events.chain(conditions).map(|line| (format!("\"{}\"", invariant.name), line))
+        }))
+    }),
     ("rule for any state", |pack| {
         grouped(pack.arms.iter().filter_map(|one| Some((one.rule.as_ref()?, arm(one, pack)))))
     }),

@@ -42,4 +42,6 @@ pub struct BmcContext<'a> {
     pub record: &'a HostRecord,
     /// URL of the boot service, if it installs DPUs.
     pub boot_url: Option<&'a str>,
+    /// What DPUs get as their platform key, as PEM.
+    pub platform_certificate: Option<&'a str>,
 }

@@ -52,6 +52,8 @@ pub enum Remote {
     Uefi(UefiWork),
     /// Has DPUs install the bundle that the boot service has for them.
     InstallBundle,
+    /// Gives DPUs the site's platform certificate.
+    PlatformKey,
 }
 
 /// What shows that an action has happened when its result is unknown.
@@ -90,7 +92,7 @@ impl Remote {
 
     async fn run_once(
         self,
-        BmcContext { bmc, firmware, passwords, record, boot_url }: BmcContext<'_>,
+        BmcContext { bmc, firmware, passwords, record, boot_url, platform_certificate }: BmcContext<'_>,
         action: &Action,
         progress: &mut Progress,
     ) -> Result<(), ActionError> {
@@ -99,7 +101,11 @@ impl Remote {
             let mut findings = match self {
                 Self::Power(work) => work.run(bmc, record, action, &target).await?,
                 Self::Settings(work) => work.run(bmc, record, action, &target).await?,
-                Self::Storage(work) => work.run(bmc, action, &target).await?,
+                Self::Storage(work) => work.run(bmc, action, boot_url, &target).await?,
+                Self::PlatformKey => {
+                    let pem = platform_certificate.ok_or(ActionError::NoPlatformCertificate)?;
+                    bmc.add_platform_key(target.bmc, pem).await.map(|()| Vec::new())?
+                }
                 Self::InstallBundle => bundle::install(bmc, passwords.store, boot_url, &target).await?,
                 Self::Firmware => firmware::start(firmware, bmc, record, &target).await?,
                 Self::DpuFirmware => firmware::start_on_dpu(firmware, bmc, record, &target).await?,

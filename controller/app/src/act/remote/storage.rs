@@ -9,6 +9,10 @@ use crate::act::{
     ActionError,
     target::{NewFinding, Target, text},
 };
+use crate::dpu_install::PLAIN_BUNDLE;
+
+/// The shipped packs' URL for the plain image, which `[dpu_install]` replaces.
+const PLACEHOLDER: &str = "http://provisioning/images/preingestion.bfb";
 
 /// What is written to a machine's storage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,13 +30,17 @@ impl StorageWork {
         self,
         bmc: &dyn BmcClient,
         action: &Action,
+        boot_url: Option<&str>,
         target: &Target<'_>,
     ) -> Result<Vec<NewFinding>, ActionError> {
         let boss_job = |job: String| vec![NewFinding::new(target.id, rules::Bmc::boss_job, job)];
         Ok(match self {
             Self::EraseBootStorage => boss_job(bmc.erase_boot_storage(target.bmc).await?),
             Self::CreateBootVolume => boss_job(bmc.create_boot_volume(target.bmc).await?),
-            Self::InstallImage => install(bmc, target, text(action, "image")?).await?,
+            Self::InstallImage => match (text(action, "image")?, boot_url.map(|url| url.trim_end_matches('/'))) {
+                (PLACEHOLDER, Some(url)) => install(bmc, target, &format!("{url}/dpu/files/{PLAIN_BUNDLE}")).await?,
+                (image, _) => install(bmc, target, image).await?,
+            },
         })
     }
 }

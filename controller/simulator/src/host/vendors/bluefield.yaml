@@ -68,6 +68,7 @@ resources:
   /redfish/v1/UpdateService/FirmwareInventory/Bluefield_FW_ERoT: { Version: 00.02.0182.0000_n02 }
   /redfish/v1/UpdateService/FirmwareInventory/DPU_OS: { Version: DOCA_2.9.1_BSP_4.9.1_Ubuntu_22.04 }
 posts:
+  /redfish/v1/Systems/Bluefield/SecureBoot/SecureBootDatabases/PK/Certificates: { job: true }
   /redfish/v1/Systems/Bluefield/Oem/Nvidia/Actions/HostRshim.Set: { into: /redfish/v1/Systems/Bluefield/Oem/Nvidia }
   /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.Reset: {}
   /redfish/v1/Managers/Bluefield_BMC/Actions/Manager.ResetToDefaults: { factory: true }

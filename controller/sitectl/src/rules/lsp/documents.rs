@@ -18,6 +18,9 @@ use super::{
 
 /// More than a pack may have, so that the checker says so.
 const MAX_FILES: usize = 256;
+/// Severities of the protocol.
+const ERROR: u8 = 1;
+const WARNING: u8 = 2;
 
 #[derive(Default)]
 pub(super) struct Documents {
@@ -95,28 +98,42 @@ impl Documents {
     fn errors(&self, dir: &Path, edited: &Path) -> BTreeMap<PathBuf, Vec<Value>> {
         let (sources, unreadable) = self.sources(dir);
         if let Some(why) = unreadable {
-            let error = shown(range("", 0..0), "unreadable", format!("cannot read the pack: {why}"));
+            let error = shown(range("", 0..0), ERROR, "unreadable", format!("cannot read the pack: {why}"));
             return BTreeMap::from([(edited.to_owned(), vec![error])]);
         }
         let files = sources.iter().filter_map(|(path, text)| {
             Some(PackFile { path: path.file_name()?.to_string_lossy().into_owned(), text: text.clone() })
         });
-        let faults = app::load_pack_files(files.collect()).err().filter(|_| !sources.is_empty());
+        let mut warnings = Vec::new();
+        let checked = app::load_pack_files(files.collect()).and_then(|rules| {
+            let proofs = app::Proofs::of(&rules);
+            warnings = proofs.warnings();
+            proofs.check(&rules)
+        });
+        let faults = checked.err().filter(|_| !sources.is_empty()).unwrap_or_default().diagnostics;
         let mut errors: BTreeMap<PathBuf, Vec<Value>> = BTreeMap::new();
-        for Diagnostic { place, check, message, hint } in faults.unwrap_or_default().diagnostics {
+        let all = faults
+            .into_iter()
+            .map(|fault| (fault, ERROR))
+            .chain(warnings.into_iter().map(|warning| (warning, WARNING)));
+        for (Diagnostic { place, check, message, hint }, severity) in all {
             let (path, text) =
                 sources.get_key_value(&dir.join(&*place.file)).map_or((edited, ""), |(path, text)| (path, text));
             let start = offset(text, place.line.saturating_sub(1), place.column.saturating_sub(1), |_| 1);
-            let error = shown(range(text, syntax::culprit(text, start, &message)), check, format!("{message}\n{hint}"));
+            let error = shown(
+                range(text, syntax::culprit(text, start, &message)),
+                severity,
+                check,
+                format!("{message}\n{hint}"),
+            );
             errors.entry(path.to_owned()).or_default().push(error);
         }
         errors
     }
 }
 
-fn shown(range: Value, check: &str, message: String) -> Value {
-    // 1: an error.
-    json!({ "range": range, "severity": 1, "source": "sitectl", "code": check, "message": message })
+fn shown(range: Value, severity: u8, check: &str, message: String) -> Value {
+    json!({ "range": range, "severity": severity, "source": "sitectl", "code": check, "message": message })
 }
 
 /// The path of a file of rules.

@@ -1,0 +1,152 @@
+//! What rules can make happen to a host, and whether the real evaluator makes it happen to a given one.
+
+use std::sync::Arc;
+
+use crate::{
+    eval::RuleSet,
+    ir::{
+        decision::{Action, Decision, DpuStep, OnFailure},
+        expr::{Expr, Query, ReportRef},
+        pack::Pack,
+        signature::Impact,
+        snapshot::Snapshot,
+        view::{BootTarget, ConsoleUse, Prevented},
+    },
+};
+
+/// The controller's class of an action, or of a task of the discovery image such as `scout.clean`.
+pub type ImpactOf = fn(&str) -> Impact;
+
+/// A pack can declare an action as worse than the controller does.
+pub(super) fn impact(pack: &Pack, of: ImpactOf, action: &str) -> Impact {
+    of(action).max(pack.declared_impact(action))
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Effect {
+    /// An action, or a task of the discovery image.
+    Does(Arc<str>),
+    Deletes,
+    Boots(&'static str),
+    /// A tenant can get it.
+    Allocatable,
+    Enters(Arc<str>),
+    /// No alert prevents this.
+    Allows(&'static str),
+    TenantSees(&'static str),
+    /// The report that hosts are judged by has an alert of this probe, or with this classification.
+    Alert(Option<Arc<str>>, Option<Arc<str>>),
+    Console(&'static str),
+    Infiniband(bool),
+    /// All of a decision but its reason, in words that only tell decisions apart.
+    Decides(String),
+}
+
+impl Effect {
+    pub(super) fn boots(target: BootTarget) -> Self {
+        Self::Boots(target.name())
+    }
+
+    /// After "can".
+    pub(super) fn describe(&self) -> String {
+        match self {
+            Self::Does(action) => format!("do {action}"),
+            Self::Deletes => "delete a host".to_owned(),
+            Self::Boots(target) => format!("boot {target}"),
+            Self::Allocatable => "offer a host to tenants".to_owned(),
+            Self::Enters(state) => format!("go to {state}"),
+            Self::Allows(what) => format!("allow {what}"),
+            Self::TenantSees(state) => format!("show a tenant {state}"),
+            Self::Alert(Some(probe), _) => format!("raise {probe}"),
+            Self::Alert(None, class) => format!("have an alert with {}", class.as_deref().unwrap_or_default()),
+            Self::Console(what) => format!("allow the console's use `{what}`"),
+            Self::Infiniband(true) => "put a host into its InfiniBand partitions".to_owned(),
+            Self::Infiniband(false) => "take a host out of its InfiniBand partitions".to_owned(),
+            Self::Decides(_) => "decide otherwise".to_owned(),
+        }
+    }
+
+    /// Whether the real evaluator makes it happen to a host. [`Self::Decides`] is seen only by comparing decisions.
+    pub(super) fn happens(&self, rules: &RuleSet, host: &Snapshot) -> bool {
+        match self {
+            Self::Does(name) => {
+                let machines = std::iter::once(None).chain(host.dpus.iter().map(|dpu| Some(dpu.id.as_str())));
+                actions(&rules.decision(host)).any(|action| action.name == *name)
+                    || machines.filter_map(|dpu| rules.scout_task(host, dpu)).any(|task| task.action() == **name)
+            }
+            Self::Deletes => matches!(rules.decision(host), Decision::Delete(_)),
+            Self::Boots(target) => rules.boots(host).is_some_and(|choice| choice.target.name() == *target),
+            Self::Allocatable => {
+                !host.host.cleaning_due
+                    && rules.prevented_by(Prevented::Allocation, host).is_none()
+                    && takes_instance(rules, host)
+            }
+            Self::Enters(state) => {
+                let decision = rules.decision(host);
+                matches!(&decision, Decision::Go(go) if go.to.as_str() == &**state)
+                    || steps(&decision).iter().any(|step| step.to.as_ref().is_some_and(|to| to.as_str() == &**state))
+                    || actions(&decision)
+                        .any(|action| matches!(&action.on_failure, OnFailure::Go(to) if to.as_str() == &**state))
+            }
+            Self::Allows(what) => {
+                Prevented::ALL.into_iter().any(|one| one.name() == *what && rules.prevented_by(one, host).is_none())
+            }
+            Self::TenantSees(state) => rules.tenant_sees(host).0.name() == *state,
+            Self::Alert(probe, class) => rules.views.judged_by.is_some_and(|report| {
+                let query = Query::Has { probe: probe.clone(), class: class.clone() };
+                Expr::Report(ReportRef { report, dpu: None }, query).holds(&rules.env(host)) == Ok(true)
+            }),
+            Self::Console(what) => {
+                ConsoleUse::ALL.into_iter().any(|one| one.name() == *what && rules.console_allows(one, host))
+            }
+            Self::Infiniband(is_member) => rules.is_infiniband_member(host) == Some(*is_member),
+            Self::Decides(_) => false,
+        }
+    }
+}
+
+/// The controller's test of a free host: the rules leave it where it is, and would move it for an instance.
+pub(super) fn takes_instance(rules: &RuleSet, host: &Snapshot) -> bool {
+    let mut allocated = host.clone();
+    allocated.instance.present = true;
+    !host.instance.present
+        && !rules.is_dpu_state(&host.state.path)
+        && matches!((rules.decision(host), rules.decision(&allocated)), (Decision::Wait(_), Decision::Go(_)))
+}
+
+fn steps(decision: &Decision) -> &[DpuStep] {
+    match decision {
+        Decision::Go(go) => &go.dpus,
+        Decision::Wait(wait) => &wait.dpus,
+        Decision::Error(_) | Decision::Delete(_) => &[],
+    }
+}
+
+/// Those on the host.
+pub(super) fn own_actions(decision: &Decision) -> &[Action] {
+    match decision {
+        Decision::Go(go) => &go.actions,
+        Decision::Wait(wait) => &wait.actions,
+        Decision::Delete(delete) => &delete.actions,
+        Decision::Error(_) => &[],
+    }
+}
+
+fn actions(decision: &Decision) -> impl Iterator<Item = &Action> {
+    own_actions(decision).iter().chain(steps(decision).iter().flat_map(|step| &step.actions))
+}
+
+/// A decision without what only words it.
+pub(super) fn unworded(mut decision: Decision) -> Option<Decision> {
+    match &mut decision {
+        Decision::Go(go) => go.dpus.iter_mut().for_each(|step| step.reason = None),
+        Decision::Wait(wait) => {
+            (wait.reason, wait.gate, wait.recheck_after) = ("".into(), None, None);
+            wait.dpus.retain(|step| !step.actions.is_empty() || step.counters.is_some());
+            wait.dpus.iter_mut().for_each(|step| step.reason = None);
+        }
+        Decision::Error(_) => return None,
+        Decision::Delete(_) => {}
+    }
+    Some(decision)
+}

@@ -1,0 +1,135 @@
+//! What a pack can do to any host: invariants, and the consequences of an edit.
+#![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
+
+mod mutants;
+mod shipped;
+
+use rules::{Comparison, RuleSet, Sameness, Verdict, Violation, compare};
+
+use self::shipped::{files, impact, load};
+
+/// The shipped pack after replacing the first `old` in a file.
+fn edited(file: &str, old: &str, new: &str) -> RuleSet {
+    let mut files = files();
+    let (_, text) = files.iter_mut().find(|(name, _)| name == file).unwrap();
+    assert!(text.contains(old), "{file} lacks {old}");
+    *text = text.replacen(old, new, 1);
+    load(&files).unwrap_or_else(|faults| panic!("{faults}"))
+}
+
+fn with_any_state(rule: &str) -> RuleSet {
+    let next = "any_state(\"admin_force_delete\")";
+    edited("any_state.rhai", next, &format!("{rule}\n{next}"))
+}
+
+/// The violation of an invariant, whose host has to pass as a test of the pack.
+fn violation(rules: &RuleSet, never: &str) -> Violation {
+    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains(never)).unwrap();
+    let Verdict::Violated(found) = proof.verdict else { panic!("{proof:?}") };
+    assert_passes(rules, &found.test);
+    found
+}
+
+fn assert_passes(rules: &RuleSet, test: &str) {
+    let cases = rules.run_tests([("pasted.yaml", test)]).cases;
+    assert_eq!(Vec::from_iter(cases.iter().map(|case| case.failure.clone())), [None], "{test}");
+}
+
+fn from_shipped(new: &RuleSet) -> Comparison {
+    compare(&load(&files()).unwrap(), new, impact)
+}
+
+#[test]
+fn the_shipped_invariants_are_proved() {
+    let proofs = load(&files()).unwrap().prove(impact);
+    assert!(proofs.len() >= 10);
+    assert_eq!(Vec::from_iter(proofs.iter().filter(|proof| proof.verdict != Verdict::Proved)), [&proofs[0]; 0]);
+}
+
+#[test]
+fn a_drain_by_label_ends_an_instance_unasked() {
+    let rules = with_any_state(
+        r#"any_state("drain").within("Assigned/Ready")
+            .go("Assigned/SwitchToAdminNetwork").when(|h| "drain=yes" in h.host.labels);"#,
+    );
+    let found = violation(&rules, "release nobody has requested");
+    assert_eq!(found.what, "do network.use_admin in Assigned/SwitchToAdminNetwork");
+    assert!(found.way.ends_with(&["Assigned/Ready".into(), "Assigned/SwitchToAdminNetwork".into()]), "{:?}", found.way);
+}
+
+#[test]
+fn a_cleaning_by_label_leads_from_a_tenant_to_an_erase() {
+    let rules = with_any_state(
+        r#"any_state("clean").except("WaitingForCleanup")
+            .go("WaitingForCleanup/Init").when(|h| "clean=yes" in h.host.labels);"#,
+    );
+    let found = violation(&rules, "disks are erased");
+    assert!(found.way.iter().any(|state| state.starts_with("Assigned/")), "{:?}", found.way);
+    assert!(found.what.contains("in WaitingForCleanup/"), "{}", found.what);
+}
+
+#[test]
+fn a_restart_on_saturdays_is_found_unless_it_spares_tenants() {
+    let weekly = |more: &str| {
+        with_any_state(&format!(
+            r#"any_state("weekly").wait("Restarting").does("redfish.force_restart")
+                .when(|h| h.site.weekday == "saturday" && h.site.local_time >= hours(2) && h.site.local_time < hours(3){more});"#
+        ))
+    };
+    let found = violation(&weekly(""), "interrupted unasked");
+    assert_eq!(
+        (found.what.as_str(), &*found.by.file),
+        ("do redfish.force_restart in Assigned/Ready", "any_state.rhai")
+    );
+    assert!(found.test.contains("saturday"), "{}", found.test);
+
+    let careful = weekly(" && !h.instance.present");
+    assert!(careful.prove(impact).iter().all(|proof| proof.verdict == Verdict::Proved));
+    let gravest = from_shipped(&careful).consequences.remove(0);
+    assert_eq!(
+        (gravest.what.as_str(), gravest.tenants),
+        ("can now restart or interrupt, by redfish.force_restart", false)
+    );
+}
+
+#[test]
+fn an_edit_of_boots_is_a_violation_and_a_consequence_for_tenants() {
+    let first = "boots(\"installer\"";
+    let rules = edited("boot.rhai", first, &format!("boots(\"discovery\", |h| \"a=b\" in h.host.labels);\n{first}"));
+    assert_eq!(violation(&rules, "boots the discovery image").what, "boot discovery in Assigned/Ready");
+    let gravest = from_shipped(&rules).consequences.remove(0);
+    assert_eq!((gravest.what.as_str(), gravest.tenants, gravest.confirmed), ("can now boot discovery", true, true));
+}
+
+#[test]
+fn an_alert_for_the_wrong_number_of_gpus_withholds_hosts() {
+    let dpus = ".with_dpus(\"dpu_health\")";
+    let alert =
+        r#".alert("HeartbeatTimeout", ["PreventAllocations"], "A GPU is missing").when(|h| h.hardware.gpus <= 8)"#;
+    let rules = edited("health.rhai", dpus, &format!("{dpus}{alert}"));
+    let all = from_shipped(&rules).consequences;
+    let withheld = all.iter().find(|one| one.what == "can now withhold a host from tenants");
+    let withheld = withheld.unwrap_or_else(|| panic!("{all:#?}"));
+    assert!(withheld.confirmed && withheld.states.contains(&"Ready".to_owned()), "{withheld:?}");
+    assert_passes(&rules, withheld.test.as_ref().unwrap());
+}
+
+#[test]
+fn other_words_and_another_order_of_conditions_are_equivalent() {
+    let reworded = edited("any_state.rhai", "A DPU's agent has fallen silent", "An agent is silent");
+    let (was, is) = ("h.requests.reset && !h.instance.present", "!(h.instance.present || !h.requests.reset)");
+    for rules in [reworded, edited("any_state.rhai", was, is)] {
+        let comparison = from_shipped(&rules);
+        assert_eq!((comparison.verdict, comparison.consequences), (Sameness::Equivalent, Vec::new()));
+    }
+}
+
+#[test]
+fn arithmetic_is_never_called_proved() {
+    let rules = with_any_state(
+        r#"any_state("odd").wait("Restarting").does("redfish.force_restart")
+            .when(|h| h.host.associated_dpus * h.host.associated_dpus == 7921 + h.dpus.len());"#,
+    );
+    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains("interrupted unasked")).unwrap();
+    assert_ne!(proof.verdict, Verdict::Proved);
+}
