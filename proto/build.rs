@@ -24,6 +24,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             "forge.MachineCertificate",
             "hardware.SuperNicKeys",
             "hardware.TpmQuote",
+            "site.BmcLogin",
             "site.CreatedApiToken",
             "site.CreatedToken",
             "site.RolloutRequest",
@@ -60,6 +61,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("infiniband_interfaces", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("quarantine_waits_for", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.ApiToken.tenant", "#[serde(skip_serializing_if = \"String::is_empty\")]")
+        .field_attribute("site.HostSummary.instance_name", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.Wipe.boot", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.Wipe.tpm", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")

@@ -183,6 +183,14 @@ impl std::fmt::Debug for site::CreatedApiToken {
     }
 }
 
+/// Omits the password.
+#[cfg(feature = "messages")]
+impl std::fmt::Debug for site::BmcLogin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("BmcLogin").field("url", &self.url).finish_non_exhaustive()
+    }
+}
+
 /// Omits the keys.
 #[cfg(feature = "messages")]
 impl std::fmt::Debug for hardware::SuperNicKeys {

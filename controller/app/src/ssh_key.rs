@@ -52,6 +52,8 @@ pub fn check_key(line: &str) -> Result<String, &'static str> {
         return Err(PRIVATE);
     }
     let line = line.trim().replace(['\t', '\u{a0}'], " ");
+    // As it is copied from a list in YAML.
+    let line = line.strip_prefix("- ").map_or(line.as_str(), |item| item.trim().trim_matches(['"', '\''])).to_owned();
     if line.contains(|letter: char| letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}')) {
         return Err("must be one line without control characters");
     }

@@ -28,7 +28,9 @@ impl From<kube::Error> for Fault {
     fn from(error: kube::Error) -> Self {
         match &error {
             kube::Error::Api(status) if matches!(status.code, 400 | 422) => Self::Refused(status.message.clone()),
-            kube::Error::Api(status) => Self::Pending(format!("the API server says {}: {}", status.code, status.message)),
+            kube::Error::Api(status) => {
+                Self::Pending(format!("the API server says {}: {}", status.code, status.message))
+            }
             _ => Self::Pending(format!("the API server does not respond: {error}")),
         }
     }
@@ -45,7 +47,11 @@ impl Objects {
     /// `None` only if the server knows the kind, and has no such object.
     pub(crate) async fn get(&self, name: &str) -> Result<Option<DynamicObject>, Fault> {
         match self.api.get(name).await {
-            Err(kube::Error::Api(status)) if status.details.as_ref().is_some_and(|it| it.name == name) && status.code == 404 => Ok(None),
+            Err(kube::Error::Api(status))
+                if status.details.as_ref().is_some_and(|it| it.name == name) && status.code == 404 =>
+            {
+                Ok(None)
+            }
             read => Ok(Some(read?)),
         }
     }
@@ -63,7 +69,8 @@ impl Objects {
     /// The server would drop a misspelt field, unless it is told to be strict.
     pub(crate) async fn create(&self, metadata: Value, spec: Value) -> Result<(), Fault> {
         let object = json!({ "apiVersion": self.resource.api_version, "kind": self.resource.kind, "metadata": metadata, "spec": spec });
-        let request = kube::core::Request::new(self.api.resource_url()).create(&Default::default(), object.to_string().into());
+        let request =
+            kube::core::Request::new(self.api.resource_url()).create(&Default::default(), object.to_string().into());
         let mut request = request.map_err(|error| Fault::Refused(error.to_string()))?;
         let strict = format!("{}?fieldValidation=Strict", self.api.resource_url());
         *request.uri_mut() = strict.parse().map_err(|_| Fault::Refused("the namespace is not a name".to_owned()))?;
@@ -95,7 +102,11 @@ impl Cluster {
     pub(crate) fn new(client: &Client, namespace: &str) -> Self {
         let of = |kind, plural| {
             let resource = ApiResource::from_gvk_with_plural(&GroupVersionKind::gvk(GROUP, VERSION, kind), plural);
-            Objects { api: Api::namespaced_with(client.clone(), namespace, &resource), resource, client: client.clone() }
+            Objects {
+                api: Api::namespaced_with(client.clone(), namespace, &resource),
+                resource,
+                client: client.clone(),
+            }
         };
         Self {
             nodes: of("DPUNode", "dpunodes"),
@@ -127,7 +138,9 @@ impl Cluster {
     /// The host of a node of the worker's, and the facts about its DPUs.
     pub(crate) async fn observe(&self, name: &str) -> Result<Option<(String, Vec<ReportedFact>)>, Fault> {
         let node = self.nodes.get(name).await?.filter(|node| node.metadata.deletion_timestamp.is_none());
-        let Some((node, host)) = node.as_ref().and_then(|node| Some((node, machine_of(node)?))) else { return Ok(None) };
+        let Some((node, host)) = node.as_ref().and_then(|node| Some((node, machine_of(node)?))) else {
+            return Ok(None);
+        };
         let (hold, mut all) = (self.hold(name).await?, Vec::new());
         for device_name in devices_of(node) {
             if let Some(device) = self.devices.get(device_name).await?.filter(|device| machine_of(device).is_some()) {

@@ -49,7 +49,9 @@ pub(crate) fn facts(
     device: &DynamicObject,
     dpu: Option<&DynamicObject>,
 ) -> Vec<ReportedFact> {
-    let dpu = dpu.filter(|dpu| dpu.metadata.deletion_timestamp.is_none() && dpu.uid().as_deref() != annotation(device, REPLACED));
+    let dpu = dpu.filter(|dpu| {
+        dpu.metadata.deletion_timestamp.is_none() && dpu.uid().as_deref() != annotation(device, REPLACED)
+    });
     let status = dpu.map(|dpu| &dpu.data["status"]);
     let phase = status.and_then(|status| status["phase"].as_str()).unwrap_or("DPF has not made the DPU yet");
     let conditions = status.and_then(|status| status["conditions"].as_array()).into_iter().flatten();

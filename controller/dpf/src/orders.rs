@@ -25,8 +25,13 @@ pub(crate) struct Job<'a> {
 impl Job<'_> {
     /// Does it, and returns the facts that it may tell.
     pub(crate) async fn run(&self) -> Result<Vec<ReportedFact>, Fault> {
-        let fact = |name: &str, value: &str, dpu: &str| ReportedFact { name: name.into(), value: value.into(), dpu: dpu.into() };
-        let mut facts = vec![fact("host.dpf_registration", "yes", ""), fact("host.dpf_node_labels_current", "true", "")];
+        let fact = |name: &str, value: &str, dpu: &str| ReportedFact {
+            name: name.into(),
+            value: value.into(),
+            dpu: dpu.into(),
+        };
+        let mut facts =
+            vec![fact("host.dpf_registration", "yes", ""), fact("host.dpf_node_labels_current", "true", "")];
         match self.order.action.as_str() {
             "dpf.register" => self.register().await?,
             "dpf.reprovision" => self.reprovision().await?,
@@ -99,7 +104,10 @@ impl Job<'_> {
         if annotation(&node, ORDER) == Some(&self.order.id) {
             return Ok(());
         }
-        self.cluster.nodes.patch(&node, json!({ "metadata": { "annotations": { ORDER: self.order.id, REBOOT: null } } })).await
+        self.cluster
+            .nodes
+            .patch(&node, json!({ "metadata": { "annotations": { ORDER: self.order.id, REBOOT: null } } }))
+            .await
     }
 
     /// Done when nothing is left. Without its labels, no deployment makes new DPU objects for the node meanwhile.
@@ -133,12 +141,20 @@ impl Job<'_> {
 }
 
 /// Creates an object of the worker's, or brings it up to date.
-async fn put(objects: &Objects, name: &str, machine: &WorkMachine, mut labels: Value, spec: Value) -> Result<(), Fault> {
+async fn put(
+    objects: &Objects,
+    name: &str,
+    machine: &WorkMachine,
+    mut labels: Value,
+    spec: Value,
+) -> Result<(), Fault> {
     labels[OWNER.0] = OWNER.1.into();
     let metadata = json!({ "name": name, "labels": labels, "annotations": { MACHINE: machine.machine_id } });
     match objects.own(name, &machine.machine_id).await? {
         None => objects.create(metadata, spec).await,
-        Some(old) if old.metadata.deletion_timestamp.is_some() => Err(Fault::Pending(format!("{name} is still being deleted"))),
+        Some(old) if old.metadata.deletion_timestamp.is_some() => {
+            Err(Fault::Pending(format!("{name} is still being deleted")))
+        }
         Some(old) => objects.patch(&old, json!({ "metadata": metadata, "spec": spec })).await,
     }
 }
@@ -149,7 +165,8 @@ async fn bmc_address(dpu: &WorkMachine) -> Result<SocketAddr, Fault> {
     let url: Uri = dpu.bmc_url.parse().map_err(|_| refused("it has no URL"))?;
     let port = url.port_u16().unwrap_or(if url.scheme_str() == Some("http") { 80 } else { 443 });
     let host = url.host().unwrap_or_default();
-    let mut found = tokio::net::lookup_host(format!("{host}:{port}")).await.map_err(|error| refused(&error.to_string()))?;
+    let mut found =
+        tokio::net::lookup_host(format!("{host}:{port}")).await.map_err(|error| refused(&error.to_string()))?;
     found.find(SocketAddr::is_ipv4).ok_or_else(|| refused(&format!("{host} has none")))
 }
 

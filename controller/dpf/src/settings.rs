@@ -43,7 +43,10 @@ impl Settings {
         let read = || {
             let settings: Self = toml::from_str(&types::read_document(file, MAX_BYTES)?)?;
             let scheme = if settings.tls.is_some() { "https://" } else { "http://" };
-            ensure!(settings.controller.starts_with(scheme), "controller: is https://… with [tls], and http://… without");
+            ensure!(
+                settings.controller.starts_with(scheme),
+                "controller: is https://… with [tls], and http://… without"
+            );
             Ok(Self { directory: file.parent().unwrap_or(file).to_owned(), ..settings })
         };
         read().with_context(|| file.display().to_string())

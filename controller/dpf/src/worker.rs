@@ -89,7 +89,8 @@ impl Worker {
             Err(Fault::Pending(text)) => Report::Progress(WorkProgress { text: short(text), lease_seconds: 0 }),
         };
         let report = WorkReport { order: order.id.clone(), lease: order.lease, report: Some(report) };
-        let WorkOrder { action, host, status, reason, progress, .. } = self.site.report_work(report).await?.into_inner();
+        let WorkOrder { action, host, status, reason, progress, .. } =
+            self.site.report_work(report).await?.into_inner();
         info!(action, host, status, reason, progress, "reported");
         Ok(())
     }
@@ -102,7 +103,9 @@ impl Worker {
         for ReportedFact { name, value, dpu } in facts.iter().filter(|fact| !before.contains(fact)).cloned() {
             let arguments = [("dpu".to_owned(), dpu), ("value".to_owned(), value)].into();
             match self.site.report_host_event(HostEvent { host: host.clone(), kind: name, arguments }).await {
-                Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument | Code::FailedPrecondition) => {
+                Err(status)
+                    if matches!(status.code(), Code::NotFound | Code::InvalidArgument | Code::FailedPrecondition) =>
+                {
                     warn!(node, error = status.message(), "the controller takes no facts of this node");
                     break;
                 }

@@ -3,7 +3,9 @@
 use std::time::SystemTime;
 
 use clap::Subcommand;
-use proto::site::{AcceptBmcKeyRequest, BmcKey, HostEvent, HostRef, ListBmcKeysRequest, ListHostsRequest};
+use proto::site::{
+    AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, ListBmcKeysRequest, ListHostsRequest,
+};
 use types::one_line;
 
 use crate::{
@@ -31,6 +33,12 @@ pub(crate) enum BmcCommand {
         /// The SHA-256 fingerprint of the public key that you have verified; any other is refused
         #[arg(long)]
         fingerprint: Option<String>,
+    },
+    /// Prints the address, user and password of a BMC; the audit log records that
+    #[command(after_help = "Example:\n  sitectl bmc login host-3 --reason 'opening its web page'")]
+    Login {
+        /// The host or DPU, by machine id or name
+        machine: String,
     },
     /// Marks passwords as due; each host rotates them when it is free
     #[command(
@@ -71,6 +79,11 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
             let answer = controller.site.accept_bmc_key(request).await.map_err(failure)?.into_inner();
             format
                 .answer(&answer, |key| format!("the BMC of {} is trusted with {}", one_line(&key.machine), key.trusted))
+        }
+        BmcCommand::Login { machine } => {
+            let answer =
+                controller.site.get_bmc_login(BmcLoginRequest { machine }).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |login| format!("{}\n{}\n{}", login.url, login.username, login.password))
         }
         BmcCommand::Rotate { host, selector, what } => {
             let mut hosts = Vec::from_iter(host);

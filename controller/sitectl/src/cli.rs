@@ -4,8 +4,8 @@ use clap::{Parser, Subcommand};
 
 use crate::{
     address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
-    failure::Failure, firmware, health, host, ib, instance, interlock, lease, named_item, output::Format, pki, pool,
-    rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
+    failure::Failure, firmware, health, host, ib, init, instance, interlock, lease, named_item, output::Format, pki,
+    pool, rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -116,11 +116,8 @@ pub(super) enum Command {
     Token(api_token::TokenCommand),
     /// Creates CAs, and issues certificates for the controller, operators, viewers, services and DPUs
     Pki(pki::PkiArgs),
-    /// Writes the files of a new site to edit: configuration, site file and rules; overwrites nothing
-    Init {
-        /// The directory, which is created if it is missing
-        dir: std::path::PathBuf,
-    },
+    /// Writes the files of a new site: settings, site file, rules and certificates; overwrites nothing of yours
+    Init(init::InitArgs),
     /// Writes the manual pages into a directory
     Man {
         /// The directory, e.g. /usr/local/share/man/man1

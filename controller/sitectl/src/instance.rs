@@ -1,6 +1,5 @@
 //! `sitectl instance`.
 
-mod checksum;
 mod consent;
 mod interface;
 mod lookup;
@@ -36,7 +35,7 @@ use crate::{
     terminal::LiveLine,
 };
 
-pub(crate) use checksum::Sum;
+pub(crate) use app::checksum::Sum;
 pub(crate) use consent::{Consent, Target, ask};
 pub(crate) use lookup::names_of;
 pub(crate) use os::{checksum, keys_of, read_user_data};

@@ -114,7 +114,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Backup(args) => backup::run_backup(args, &cli.controller, format).await,
         Command::Restore(args) => backup::run_restore(args, &cli.controller, format).await,
         Command::Resume(args) => backup::run_resume(args, connect().await?, format).await,
-        Command::Init { dir } => init::run(&dir, format),
+        Command::Init(args) => init::run(args, format),
         Command::Pki(args) => pki::run(args, format),
         Command::Man { dir } => manual::write_pages(&dir),
         Command::Completions { shell } => manual::completions(shell),

@@ -53,6 +53,7 @@ pub(super) fn write_site(directory: &Path, machines: &Machines, external_fabric:
         ("site-controller.toml", include_str!("files/site-controller.toml")),
         ("site.yaml", (network + hosts(&machines.hosts).as_str()).as_str()),
         ("spare-host.yaml", hosts(std::slice::from_ref(&machines.spare_host)).as_str()),
+        ("delivery.csv", machines.sheet().as_str()),
         ("spare-dpu.yaml", hosts(std::slice::from_ref(&machines.with_spare_dpu)).as_str()),
         ("firmware.yaml", catalogue("2.1.5", &installed).as_str()),
         ("firmware-newer.yaml", catalogue("2.7.5", UEFI_IMAGE).as_str()),

@@ -9,10 +9,11 @@ use std::{
 };
 
 use anyhow::{Context as _, Result};
+use app::machine_ids::{dpu_id, host_id};
 use bmc::{Redfish, RedfishSettings, Secret};
 use futures_util::future::try_join_all;
 use proto::MachineId;
-use simulator::{SimDpu, VendorBmc, dpu_name, host_name};
+use simulator::{DpuCard, SimDpu, VendorBmc, dpu_name, host_name};
 
 use super::prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, prepare};
 
@@ -26,6 +27,8 @@ const LEAK: &str = "leak";
 const FAILING_DRIVE: &str = "failing-drive";
 /// The place of the host whose drive fails from the start, in a site that has so many.
 const FAILING_HOST: usize = 5;
+
+const DELIVERED_SERIAL: &str = "7XK2Q52";
 
 const BOOT_TIME: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -62,6 +65,8 @@ pub(super) struct Machines {
     pub(super) hosts: Vec<Host>,
     /// A host that the site does not know.
     pub(super) spare_host: Host,
+    /// Another, whose BMCs show serial numbers, for a delivery sheet.
+    delivered: Host,
     /// The last host as it is with a replacement DPU.
     pub(super) with_spare_dpu: Host,
 }
@@ -101,6 +106,21 @@ impl Host {
         let machine = Machine::start(name, 'h', number, "dell").await?;
         machine.bmc.describe_parts();
         Ok(Self { machine, dpu: Machine::start_dpu(dpu, number).await?, rack, is_adopted: true })
+    }
+
+    /// A host with the ids that discovery will derive for it.
+    async fn start_delivered(number: usize) -> Result<Self> {
+        let mut host = Self::start("spare-2".into(), "spare-2-dpu0".into(), number, 1).await?;
+        let card = DpuCard {
+            serial: "MT2400X00042".to_owned(),
+            base_mac: host.boot_mac(),
+            oob_mac: mac(Port::DpuOutOfBand, number),
+            bmc_mac: mac(Port::DpuBmc, number),
+        };
+        (host.machine.id, host.dpu.id) = (host_id(DELIVERED_SERIAL)?, dpu_id(&card.serial)?);
+        host.dpu.bmc.describe_dpu(&card);
+        host.machine.bmc.describe_host(DELIVERED_SERIAL, &mac(Port::HostBmc, number), &[card]);
+        Ok(host)
     }
 
     /// Its entry in the list `hosts` of a site file.
@@ -154,13 +174,29 @@ impl Machines {
         let spare = Host::start("spare-1".into(), "spare-1-dpu0".into(), count + 1, rack(count)).await?;
         let last = hosts.last().context("a site needs a host")?.clone();
         let dpu = Machine::start_dpu(last.dpu.name.clone(), count + 2).await?;
-        let all = Self { hosts, spare_host: Host { is_adopted: false, ..spare }, with_spare_dpu: Host { dpu, ..last } };
+        let delivered = Host::start_delivered(count + 3).await?;
+        let all = Self {
+            hosts,
+            delivered,
+            spare_host: Host { is_adopted: false, ..spare },
+            with_spare_dpu: Host { dpu, ..last },
+        };
         all.prepare().await.context("cannot set up the simulated machines")?;
-        for Host { machine, .. } in all.hosts.iter().chain([&all.spare_host]) {
+        for Host { machine, .. } in all.hosts.iter().chain([&all.spare_host, &all.delivered]) {
             machine.bmc.attach_host(machine.id.to_string(), directory.join(ADDRESS_FILE), BOOT_TIME, POLL_INTERVAL);
         }
         all.follow_fault_files(directory).context("cannot make the directories for faults")?;
         Ok(all)
+    }
+
+    /// A delivery sheet with a host that can be found.
+    pub(super) fn sheet(&self) -> String {
+        let Host { machine: host, dpu, .. } = &self.delivered;
+        let (name, url, dpu_url) = (&host.name, host.bmc.url(), dpu.bmc.url());
+        format!(
+            "Hostname,Service Tag,BMC IP,DPU BMC IP,BMC User,BMC Password,DPU Password,Instance Type\n\
+             {name},{DELIVERED_SERIAL},{url},{dpu_url},{BMC_USER},{BMC_PASSWORD},{BMC_PASSWORD},gpu-8\n"
+        )
     }
 
     /// Gives each host the faults that files ask for, for as long as the runtime lasts.
@@ -220,7 +256,7 @@ impl Machines {
     }
 
     fn all(&self) -> impl Iterator<Item = &Host> {
-        self.hosts.iter().chain([&self.spare_host, &self.with_spare_dpu])
+        self.hosts.iter().chain([&self.spare_host, &self.with_spare_dpu, &self.delivered])
     }
 
     /// URLs of all BMCs.

@@ -35,6 +35,9 @@ pub struct Options {
     /// Leaves InfiniBand to a `fabric-agent` of your own, e.g. on ibsim, and waives `enforcement`, which that lacks.
     #[arg(long)]
     pub(super) external_fabric: bool,
+    /// Hosts with the label `dpf=yes` get their DPUs from DPF, by a `dpf-worker` of your own.
+    #[arg(long)]
+    pub(super) dpf: bool,
 }
 
 /// The addresses to listen on, all on loopback.
@@ -85,8 +88,9 @@ mod tests {
             (Some(0), None, [0, 0, 0]),
             (Some(2079), Some(2081), [2079, 2081, 0]),
         ] {
-            let listen =
-                Options { hosts: 1, port, ui_port, metrics_port: None, external_fabric: false }.listen(None).unwrap();
+            let listen = Options { dpf: false, hosts: 1, port, ui_port, metrics_port: None, external_fabric: false }
+                .listen(None)
+                .unwrap();
             assert_eq!([listen.grpc, listen.page, listen.metrics], ports.map(loopback));
         }
     }

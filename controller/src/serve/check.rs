@@ -11,7 +11,7 @@ use super::{
     boot_service, check_logins,
     checked::Checked,
     error::ServeError,
-    first_release, identities, inputs, management_dhcp, missing_services,
+    first_release, fit, identities, inputs, management_dhcp, missing_services,
     new_site::{self, NewSiteError},
     rehearsal,
     site_input::SiteInput,
@@ -75,6 +75,7 @@ pub(super) async fn check_with(
     }
     let network = file.flatten().and_then(|file| file.network.as_ref());
     found.extend(boot_service::check(config, network).into_iter().map(|checked| ("boot", checked)));
+    found.extend(fit::check(config));
     found.extend(management_dhcp::check(config, file.flatten().and_then(|file| file.network.as_ref())).await);
     let inspected = database(config, file.flatten()).await;
     let inspected = keep(&mut found, "database", inspected, |inspected| describe(config, inspected.as_ref()));

@@ -8,6 +8,7 @@ mod development;
 mod drivers;
 mod error;
 mod first_release;
+mod fit;
 mod health;
 mod host_work;
 mod identities;

@@ -118,7 +118,7 @@ pub(super) fn trouble_title(trouble: Trouble) -> &'static str {
         Trouble::AboveLimit => "Over time limit",
         Trouble::Withheld => "Unallocatable",
         Trouble::Quarantined => "Quarantined",
-        Trouble::Alerting => "Lasting alerts",
+        Trouble::Alerting => "Alerting",
     }
 }
 

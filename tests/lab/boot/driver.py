@@ -1,4 +1,4 @@
-"""Runs as root on a tenant's system. Leaves a UEFI driver that does nothing, and has the firmware load it at each boot."""
+"""Runs as root on a tenant's system. Leaves a UEFI driver that does nothing, and has it loaded at each boot."""
 
 import os
 import struct

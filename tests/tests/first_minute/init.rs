@@ -117,3 +117,59 @@ fn the_example_site_names_no_bmc() -> Result<()> {
     }
     Ok(())
 }
+
+/// The options of the command on the page for a first rack.
+fn first_rack_options() -> Result<String> {
+    let page = fs::read_to_string(workspace().join("docs/first-rack.md"))?.replace("\\\n", "");
+    let line = page.lines().find_map(|line| line.trim().strip_prefix("sitectl init /etc/site-controller"));
+    Ok(line.unwrap_or_default().split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+/// Nothing is started, so nothing is sent to the page's addresses.
+#[test]
+fn the_first_racks_site_passes_its_check_and_a_part_that_does_not_fit_is_named() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let (folder, check) = (folder.path(), "site-controller --config site/site-controller.toml check-config");
+    let edit = |name: &str, old: &str, new: &str| -> Result<()> {
+        let (file, text) = (folder.join("site").join(name), fs::read_to_string(folder.join("site").join(name))?);
+        ensure!(text.contains(old), "{name} lacks {old}");
+        Ok(fs::write(file, text.replace(old, new))?)
+    };
+    assert!(must(folder, &format!("sitectl init site {}", first_rack_options()?))?.contains("build-image"));
+    for port in ["0.0.0.0:1079", "127.0.0.1:1080", "127.0.0.1:1081"] {
+        edit("site-controller.toml", port, "127.0.0.1:0")?;
+    }
+    edit("site-controller.toml", "[boot]\n", "[boot]\nlisten = '127.0.0.1:0'\n")?;
+    edit("site-controller.toml", "[management_dhcp]\n", "[management_dhcp]\ncontrol_socket = '/nonexistent/kea'\n")?;
+    assert!(run(folder, check)?.1.contains("dpu_install.bundle: cannot use"));
+    for (name, text) in
+        [("bundle.bfb", "Bf"), ("hbn-image.tar", "a"), ("hbn-configs.zip", "PK"), ("dpu-agent.deb", "!<arch>")]
+    {
+        fs::write(folder.join("site/dpu").join(name), text)?;
+    }
+    let checked = must(folder, check)?;
+    assert!(!checked.contains("example's value") && !checked.contains("wait until"), "{checked}");
+
+    edit("dpu-agent.toml", "10.180.61.53", "192.0.2.53")?;
+    assert!(must(folder, check)?.contains("still has the example's value"));
+    edit("site-controller.toml", "http://10.180.61.80", "http://10.180.61.81")?;
+    let (code, output) = run(folder, check)?;
+    assert!(code == Some(1) && output.contains("sitectl pki issue controller --replace 10.180.61.81"), "{output}");
+    Ok(())
+}
+
+#[test]
+fn init_writes_nothing_for_values_that_are_missing_or_do_not_fit() -> Result<()> {
+    let options = first_rack_options()?;
+    for (options, fault) in [
+        ("--address 10.0.0.1".to_owned(), "--asn is missing"),
+        (options.replace("10.180.62.0/24", "10.180.60.0/25"), "--loopback-prefix overlaps --admin-prefix"),
+        (options.replace("10.180.61.80", "10.20.0.9"), "--address is in --tenant-prefix"),
+    ] {
+        let folder = tempfile::tempdir()?;
+        let (code, output) = run(folder.path(), &format!("sitectl init site {options}"))?;
+        assert!(code == Some(2) && output.contains(fault), "{output}");
+        assert_eq!(fs::read_dir(folder.path())?.count(), 0);
+    }
+    Ok(())
+}

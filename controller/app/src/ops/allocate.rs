@@ -93,7 +93,7 @@ impl Operations {
                 .map(|(_, record)| record);
             let allocated = self.allocate_in(&mut tx, caller, site, wanted, accepted, Timestamp::now()).await?;
             self.check_quotas(&mut tx, caller, std::iter::once(&allocated.instance)).await?;
-            tx.describe(format!("allocated instance {}", allocated.instance.id));
+            tx.describe(format!("allocated instance {}", allocated.instance.id_and_name()));
             match tx.commit().await {
                 // Somebody has changed the database directly. What is in memory has been read again since.
                 Err(OpError::Store(StoreError::Taken { .. })) if !repeated => repeated = true,

@@ -14,6 +14,9 @@ use super::{
 };
 use crate::{bmc_identity::note_new_key, bmc_keys::machines_of};
 
+/// The machine whose BMC's login an operator has read last.
+const LOGIN_SHOWN: fleet::TypedFinding<String> = fleet::TypedFinding::named("logins.shown");
+
 impl Operations {
     /// The remembered keys, by the names of their machines.
     pub async fn bmc_keys(
@@ -72,6 +75,26 @@ impl Operations {
         tx.describe(format!("accepted a new TLS key of the BMC of {name}: {presented}, instead of {}", known.trusted));
         tx.commit().await?;
         Ok(to_proto(name, &accepted))
+    }
+
+    /// The login of a host's or DPU's BMC, once the audit event is stored.
+    pub async fn bmc_login(&self, caller: &Caller, machine: &str) -> Result<proto::site::BmcLogin, OpError> {
+        caller.require(Permission::Operate)?;
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let id = match tx.find_dpu(machine).await {
+            Ok(dpu) => dpu.id,
+            Err(_) => tx.find_host(machine).await?.id,
+        };
+        let record = tx.record_of_machine(&id).await?;
+        let (name, bmc) = record.dpu(&id).map_or((&record.host.name, &record.host.bmc), |dpu| (&dpu.name, &dpu.bmc));
+        tx.put_finding(&record.host.id, &LOGIN_SHOWN.finding(name, Timestamp::now())).await?;
+        tx.describe(format!("read the BMC's password of {name}"));
+        tx.commit().await?;
+        Ok(proto::site::BmcLogin {
+            url: bmc.url.clone(),
+            username: bmc.username.clone(),
+            password: bmc.password.clone(),
+        })
     }
 
     /// Has the failed actions of a host at its BMCs tried again now, also those that were given up.

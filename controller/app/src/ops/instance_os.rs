@@ -13,7 +13,7 @@ use super::{
     install_setup::disk_choice,
     instance_features::check_features,
 };
-use crate::{ca_certificates::ca_certificates, facts, ssh_key};
+use crate::{ca_certificates::ca_certificates, checksum::Sum, facts, ssh_key, user_data};
 
 /// SSH keys that an instance may have.
 const MAX_KEYS: usize = 100;
@@ -32,20 +32,25 @@ const WITH_BOOT_SERVICE: [OthersFulfil; 6] = [
 pub(super) const NO_RELAY: &str = "the host's DPU does not relay boot requests: the site's operators have to upgrade \
                                    its agent or turn on its metadata service";
 
-/// Checks the image and the SSH keys of a config, and writes them in their usual form.
+/// Checks the image, the SSH keys and the user data of a config, and writes them in their usual form.
 pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpError> {
     let Some(os) = &mut config.os else { return Ok(()) };
     if let Some(Variant::Image(image)) = &mut os.variant {
         normalize_image(image, "config.os.image.")?;
     }
     if let Some(keys) = &mut os.ssh_keys {
-        if keys.items.len() > MAX_KEYS {
-            return Err(invalid("config.os.ssh_keys", format_args!("more than {MAX_KEYS} keys")));
+        let mut all = Vec::new();
+        for (index, item) in keys.items.iter().enumerate() {
+            let several = |error| ssh_key::read_keys(item.trim_start_matches('\u{feff}')).map_err(|_| error);
+            let read = ssh_key::check_key(item.trim_start_matches('\u{feff}')).map(|key| vec![key]).or_else(several);
+            all.extend(read.map_err(|error| invalid(&format!("config.os.ssh_keys[{index}]"), error))?);
+            if all.len() > MAX_KEYS {
+                return Err(invalid("config.os.ssh_keys", format_args!("more than {MAX_KEYS} keys")));
+            }
         }
-        for (index, key) in keys.items.iter_mut().enumerate() {
-            *key = ssh_key::check_key(key).map_err(|error| invalid(&format!("config.os.ssh_keys[{index}]"), error))?;
-        }
+        keys.items = all;
     }
+    os.user_data = os.user_data.as_deref().map(user_data::cleaned);
     os.ssh_keys.take_if(|keys| keys.items.is_empty());
     Ok(())
 }
@@ -55,9 +60,9 @@ pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Res
     let at = |field: &str| format!("{parent}{field}");
     let url = ImageUrl::parse(&image.url).map_err(|error| invalid(&at("url"), error))?;
     url.expose().clone_into(&mut image.url);
-    let (field, sum, digits) = match (image.sha256.as_str(), image.sha512.as_str()) {
-        (_, "") => (at("sha256"), &mut image.sha256, 64),
-        ("", _) => (at("sha512"), &mut image.sha512, 128),
+    let (field, sum, kind, digits) = match (image.sha256.as_str(), image.sha512.as_str()) {
+        (_, "") => (at("sha256"), &mut image.sha256, Sum::Sha256, 64),
+        ("", _) => (at("sha512"), &mut image.sha512, Sum::Sha512, 128),
         _ => {
             return Err(invalid(
                 parent.strip_suffix('.').unwrap_or("image"),
@@ -65,10 +70,13 @@ pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Res
             ));
         }
     };
-    if sum.len() != digits || !sum.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-        return Err(invalid(&field, format_args!("must be {digits} hex digits")));
-    }
-    sum.make_ascii_lowercase();
+    let wrong = |why: String| {
+        invalid(
+            &field,
+            if why.contains("--") || why.contains("sum IMAGE") { format!("must be {digits} hex digits") } else { why },
+        )
+    };
+    *sum = kind.find(sum, url.expose()).map_err(wrong)?;
     if !image.ca_pem.is_empty() {
         image.ca_pem = ca_certificates(&image.ca_pem).map_err(|error| invalid(&at("ca_pem"), error))?;
     }

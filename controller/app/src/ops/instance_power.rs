@@ -64,7 +64,7 @@ impl Operations {
         }
         let cause = causes.join(", ");
         tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
-        tx.describe(format!("instance {}: {cause}", instance.id));
+        tx.describe(format!("instance {}: {cause}", instance.id_and_name()));
         tx.commit().await
     }
 

@@ -73,7 +73,7 @@ impl Operations {
             let report = issue_report(parts.collect::<Vec<_>>().join(": "), classes, now);
             tx.put_health_report(&instance.host, &report).await?;
         }
-        tx.describe(format!("released instance {id}"));
+        tx.describe(format!("released instance {}", instance.id_and_name()));
         tx.commit().await
     }
 }

@@ -24,6 +24,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let wanted = signature_of("request", &request.kind, facts::REQUESTS)?;
         let arguments = check_arguments(request.arguments)?;
+        let operation = arguments.get("operation").map(|operation| format!(": {operation}")).unwrap_or_default();
         if !request.withdraw {
             wanted.check("request", &arguments).map_err(|error| OpError::InvalidArgument(error.to_string()))?;
         }
@@ -56,7 +57,7 @@ impl Operations {
             return Ok(());
         }
         let did = if request.withdraw { "withdrew the request" } else { "requested" };
-        tx.describe(format!("{did} {}", wanted.kind));
+        tx.describe(format!("{did} {}{operation}", wanted.kind));
         tx.commit().await
     }
 }

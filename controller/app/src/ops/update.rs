@@ -126,7 +126,7 @@ impl Operations {
         let record = tx.host_record(&instance.host).await?;
         let is_due = is_deferred || self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
         let [before, after] = [read_config_version, instance.config_version].map(|version| version.number());
-        tx.describe(format!("changed instance {id}: config V{before} → V{after}"));
+        tx.describe(format!("changed instance {}: config V{before} → V{after}", instance.id_and_name()));
         tx.commit().await?;
         Ok(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
     }

@@ -18,7 +18,7 @@ impl Trouble {
             Self::AboveLimit => "over time limit",
             Self::Withheld => "unallocatable",
             Self::Quarantined => "quarantined",
-            Self::Alerting => "with lasting alerts",
+            Self::Alerting => "alerting",
         }
     }
 

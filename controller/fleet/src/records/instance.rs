@@ -135,6 +135,15 @@ pub enum UpdateStage {
 }
 
 impl Instance {
+    /// For audit events: its id, and its name in brackets if it has one.
+    #[must_use]
+    pub fn id_and_name(&self) -> String {
+        match self.metadata.name.as_str() {
+            "" => self.id.to_string(),
+            name => format!("{} ({:.64})", self.id, types::one_line(name)),
+        }
+    }
+
     /// Name of the security group in its own config.
     pub fn own_group(&self) -> Option<&str> {
         self.config.network_security_group_id.as_deref().filter(|name| !name.is_empty())

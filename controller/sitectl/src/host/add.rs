@@ -13,7 +13,7 @@ use crate::{
     connect::Controller,
     failure::Failure,
     output::{Format, table},
-    sheet::Sheet,
+    sheet::{Meaning, Sheet},
     terminal,
 };
 
@@ -22,6 +22,9 @@ pub(crate) struct Add {
     /// Delivery sheet (CSV, XLSX, NICo's expected_machines.json), or YAML with a list `hosts` as in a site file
     #[arg(long, conflicts_with_all = ["name", "machine_id", "serial", "bmc_url", "dpus"])]
     file: Option<PathBuf>,
+    /// What a sheet's column means, e.g. 'IP Address=bmc-ip' or G=ignore; `--dry-run` shows how each is read
+    #[arg(long = "column", value_name = "HEADING=MEANING", requires = "file")]
+    columns: Vec<Meaning>,
     /// Shows what would be added or changed, and changes nothing
     #[arg(long)]
     dry_run: bool,
@@ -80,7 +83,13 @@ pub(crate) struct Add {
 
 impl Add {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
-        let sheet = self.file.as_deref().map(Sheet::read).transpose().map_err(Failure::Usage)?.flatten();
+        let sheet = self
+            .file
+            .as_deref()
+            .map(|file| Sheet::read(file, &self.columns))
+            .transpose()
+            .map_err(Failure::Usage)?
+            .flatten();
         let hosts = match (&sheet, &self.file) {
             (Some(sheet), _) => {
                 sheet.warnings().for_each(|warning| terminal::warn(&warning));
@@ -103,7 +112,9 @@ impl Add {
                     terminal::warn(&format!("{name}: {warning}"));
                 }
             }
-            return format.answer(&answer, plan);
+            let columns = sheet.map(|sheet| table(["COLUMN", "READ AS", "FIRST VALUE"], sheet.columns(), ""));
+            let columns = columns.filter(|text| !text.is_empty()).map(|text| text + "\n\n").unwrap_or_default();
+            return format.answer(&answer, |answer| format!("{columns}{}", plan(answer)));
         }
         let answer = controller.site.add_hosts(request).await.map_err(located)?.into_inner();
         for warning in &answer.warnings {

@@ -58,6 +58,7 @@ impl Column {
         match self {
             Self::State if host.above_sla => format!("{} (over time limit)", host.state),
             Self::Since => ago(&host.state_since, now),
+            Self::Instance if !host.instance_name.is_empty() => host.instance_name.clone(),
             Self::Entered => clock(&host.state_since),
             Self::Requests => requests(host, |request| ago(&request.since, now)),
             _ => self.value(host),

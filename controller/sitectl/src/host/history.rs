@@ -31,8 +31,8 @@ fn transitions(answer: &HostHistory) -> String {
         [act.at.clone(), String::new(), String::new(), format!("{} {}{reason}", act.author, act.what), String::new()]
     });
     let mut rows: Vec<_> = steps.chain(acts).collect();
-    // Newest first; within a second, what followed a change stands above it.
-    rows.sort_by_cached_key(|[at, ..]| std::cmp::Reverse(instant(at).map(jiff::Timestamp::as_second)));
+    // Newest first; of one moment, what followed a change stands above it.
+    rows.sort_by_cached_key(|[at, ..]| std::cmp::Reverse(instant(at)));
     rows.iter_mut().for_each(|[at, ..]| *at = clock(at));
     table(["AT", "FROM", "TO", "REASON", "RULES"], rows, "no transitions yet")
 }

@@ -2,7 +2,8 @@
 
 use std::{fs::File, io::Read as _, path::Path};
 
-use app::{ca_certificates::ca_certificates, ssh_key::read_keys};
+use app::{ca_certificates::ca_certificates, checksum::Sum, ssh_key::read_keys, user_data};
+use flate2::read::MultiGzDecoder;
 use fleet::ImageUrl;
 use proto::{
     common::StringList,
@@ -11,8 +12,7 @@ use proto::{
 
 use types::installer::{DiskChoice, DiskChoiceError};
 
-use super::checksum::Sum;
-use crate::{connect::Controller, failure::Failure};
+use crate::{connect::Controller, failure::Failure, terminal};
 
 /// Limit for each file, in bytes: that of an instance's whole configuration.
 const MAX_BYTES: u64 = 128 << 10;
@@ -156,8 +156,9 @@ impl OsArgs {
 }
 
 pub(crate) fn read_user_data(path: &str) -> Result<String, String> {
-    // cloud-init tells the format by the first characters.
-    Ok(read("--user-data", path)?.trim_start_matches('\n').to_owned())
+    let text = user_data::cleaned(&read("--user-data", path)?);
+    user_data::doubt(&text).inspect(|doubt| terminal::warn(&format!("--user-data {path}: {doubt}")));
+    Ok(text)
 }
 
 /// The checksum of the file at `url`, from an option's value or the file that it names.
@@ -167,8 +168,7 @@ pub(crate) fn checksum(sum: Sum, given: &str, url: &str) -> Result<String, Strin
     let is_file =
         Path::new(given).exists() || (given.len() < 32 && !given.bytes().all(|byte| byte.is_ascii_hexdigit()));
     let text = if is_file { read(&option, given)? } else { given.to_owned() };
-    let path = url.split(['?', '#']).next().unwrap_or_default();
-    sum.find(&text, path.rsplit('/').next().unwrap_or_default()).map_err(|why| format!("{option} {why}"))
+    sum.find(&text, url).map_err(|why| format!("{option} {why}"))
 }
 
 /// The keys in a file, or in the option's value itself, as with `"$(cat FILE)"`.
@@ -179,7 +179,7 @@ pub(crate) fn keys_of(given: &str) -> Result<Vec<String>, String> {
     read_keys(&read("--ssh-key", given)?).map_err(|error| format!("--ssh-key {given}: {error}"))
 }
 
-/// The text of a file or a pipe.
+/// The text of a file or a pipe, which may be packed with gzip.
 fn read(option: &str, path: &str) -> Result<String, String> {
     if path.contains('\n') {
         return Err(format!("{option} takes the name of a file, not its content"));
@@ -187,6 +187,10 @@ fn read(option: &str, path: &str) -> Result<String, String> {
     let refusal = |why: &dyn std::fmt::Display| format!("{option} {path}: {why}");
     let mut bytes = Vec::new();
     File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes)).map_err(|why| refusal(&why))?;
+    if bytes.starts_with(&[0x1f, 0x8b]) && bytes.len() as u64 <= MAX_BYTES {
+        let packed = std::mem::take(&mut bytes);
+        MultiGzDecoder::new(&packed[..]).take(MAX_BYTES + 1).read_to_end(&mut bytes).map_err(|why| refusal(&why))?;
+    }
     if bytes.len() as u64 > MAX_BYTES {
         return Err(refusal(&format_args!("it has more than {} KiB", MAX_BYTES >> 10)));
     }
@@ -218,6 +222,12 @@ mod tests {
         assert_eq!(os.variant, Some(Variant::Ipxe(forge::InlineIpxe { ipxe_script: "#!ipxe\nexit\n".into() })));
         assert_eq!(os.user_data(), "#cloud-config\nhostname: a\n");
         assert_eq!(os.ssh_keys.unwrap().items, [KEY]);
+
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        std::io::Write::write_all(&mut packed, b"#!/bin/sh\n").unwrap();
+        std::fs::write(directory.path().join("data.gz"), packed.finish().unwrap()).unwrap();
+        assert_eq!(read_user_data(directory.path().join("data.gz").to_str().unwrap()).unwrap(), "#!/bin/sh\n");
+        assert_eq!(keys_of(&file("item", &format!("  - {KEY}\n- \"{KEY}\"\n"))).unwrap(), [KEY]);
 
         let private = "-----BEGIN OPENSSH PRIVATE KEY-----\ns3cret\n";
         for given in [file("id", private), private.to_owned()] {

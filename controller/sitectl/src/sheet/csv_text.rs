@@ -1,7 +1,7 @@
 //! CSV as spreadsheets save it, with any of their separators.
 
 use super::{
-    columns::Header,
+    columns::{Header, Meaning},
     table::{Cell, Kind, Size, Table},
 };
 
@@ -11,7 +11,7 @@ const MAX_COLUMNS: usize = 16_384;
 const STRAY_QUOTE: &str = "has a stray or missing quote: put a cell with quotes in quotes, and double those within it";
 
 /// The table with the separator that a first line `sep=` names, or else with the one that gives the best header.
-pub(super) fn table(text: &str) -> Option<Table> {
+pub(super) fn table(text: &str, given: &[Meaning]) -> Option<Table> {
     let named = text.trim_start_matches('"').strip_prefix("sep=").and_then(|rest| rest.bytes().next());
     let separators = named.map_or(b"|\t;,".to_vec(), |separator| vec![separator]);
     let tables = separators.into_iter().map(|separator| {
@@ -19,7 +19,7 @@ pub(super) fn table(text: &str) -> Option<Table> {
         table.fault = read(text, separator, &mut table).err();
         table
     });
-    tables.max_by_key(|table| Header::find(table).map(|header| header.columns.len()))
+    tables.max_by_key(|table| Header::find(table, given).map(|header| header.columns.len()))
 }
 
 /// The text before the first line that has too many columns. The parser would keep eight bytes for each.

@@ -5,6 +5,8 @@
 mod archive;
 mod columns;
 mod csv_text;
+mod doubts;
+mod look;
 mod nico;
 mod rows;
 mod table;
@@ -19,6 +21,7 @@ use proto::site::HostSpec;
 use rules::StatePath;
 use types::TextError;
 
+pub(crate) use self::columns::Meaning;
 use self::{
     columns::Field,
     rows::{Entry, MAX_HOSTS, Rows},
@@ -39,14 +42,16 @@ pub(crate) struct Sheet {
 
 impl Sheet {
     /// Reads a file; `None` if it is not a sheet, and so may be a site file.
-    pub(crate) fn read(path: &Path) -> Result<Option<Self>, String> {
+    pub(crate) fn read(path: &Path, given: &[Meaning]) -> Result<Option<Self>, String> {
         // The reader of site files says why a file cannot be read.
         let Ok(bytes) = types::read_file(path, MAX_BYTES) else { return Ok(None) };
-        Self::parse(&path.display().to_string(), &bytes)
+        Self::parse(&path.display().to_string(), &bytes, given)
     }
 
-    fn parse(file: &str, bytes: &[u8]) -> Result<Option<Self>, String> {
-        let Some(rows) = rows_of(file, bytes).map_err(|error| format!("{file}: {error}"))? else { return Ok(None) };
+    fn parse(file: &str, bytes: &[u8], given: &[Meaning]) -> Result<Option<Self>, String> {
+        let Some(rows) = rows_of(file, bytes, given).map_err(|error| format!("{file}: {error}"))? else {
+            return Ok(None);
+        };
         let sheet = Self { file: file.to_owned(), rows };
         let mut errors = sheet.rows.errors.clone();
         if sheet.rows.entries.len() > MAX_HOSTS {
@@ -78,6 +83,11 @@ impl Sheet {
         self.rows.entries.iter().map(|entry| entry.spec.clone()).collect()
     }
 
+    /// Each column that is used, its meaning, and its first value.
+    pub(crate) fn columns(&self) -> Vec<[String; 3]> {
+        self.rows.columns.clone()
+    }
+
     /// What was ignored, or may not be what its author meant.
     pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
         self.rows.warnings.iter().map(|warning| format!("{}: {warning}", self.file))
@@ -107,17 +117,17 @@ fn without_value(error: &str) -> String {
     }
 }
 
-fn rows_of(file: &str, bytes: &[u8]) -> Result<Option<Rows>, String> {
+fn rows_of(file: &str, bytes: &[u8], given: &[Meaning]) -> Result<Option<Rows>, String> {
     if workbook::is_workbook(bytes) {
-        return Rows::of_tables(&workbook::tables(bytes)?).map(Some).ok_or_else(|| NO_HEADER.to_owned());
+        return Rows::of_tables(&workbook::tables(bytes)?, given).map(Some).ok_or_else(|| NO_HEADER.to_owned());
     }
     match types::decode_text(bytes) {
-        Ok(text) => rows_of_text(file, &text),
+        Ok(text) => rows_of_text(file, &text, given),
         // What Excel saves as plain "CSV" in western Europe and the Americas.
         Err(TextError::Encoding(_)) => {
             let text = encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0;
             let text = types::decode_text(text.as_bytes()).map_err(|error| error.to_string())?;
-            let mut rows = rows_of_text(file, &text)?;
+            let mut rows = rows_of_text(file, &text, given)?;
             rows.iter_mut().for_each(Rows::doubt_encoding);
             Ok(rows)
         }
@@ -125,7 +135,7 @@ fn rows_of(file: &str, bytes: &[u8]) -> Result<Option<Rows>, String> {
     }
 }
 
-fn rows_of_text(file: &str, text: &str) -> Result<Option<Rows>, String> {
+fn rows_of_text(file: &str, text: &str, given: &[Meaning]) -> Result<Option<Rows>, String> {
     if text.contains("\"expected_machines\"") {
         return nico::rows(text).map(Some);
     }
@@ -139,7 +149,7 @@ fn rows_of_text(file: &str, text: &str) -> Result<Option<Rows>, String> {
     if !is_named_so && text.lines().any(is_site_file) {
         return Ok(None);
     }
-    match csv_text::table(text).and_then(|table| Rows::of_tables(&[table])) {
+    match csv_text::table(text, given).and_then(|table| Rows::of_tables(&[table], given)) {
         None if is_named_so && !text.lines().any(is_site_file) => Err(NO_HEADER.to_owned()),
         rows => Ok(rows),
     }

@@ -6,7 +6,8 @@ use proto::site::{BmcSpec, DpuSpec, HostSpec};
 use types::MacAddress;
 
 use super::{
-    columns::{Field, Header},
+    columns::{Field, Header, Meaning},
+    doubts::{column_name, doubts, heading, trimmed},
     table::{Cell, Kind, Row, Table, letters},
 };
 
@@ -23,8 +24,6 @@ const MAX_CELL: usize = 4_096;
 pub(super) const MAX_VALUES: usize = 32;
 /// Limit for the columns that are used; more than all fields, with those of each DPU.
 const MAX_USED_COLUMNS: usize = 128;
-/// Letters of a heading that messages show.
-const MAX_HEADING: usize = 60;
 
 const CONVERTED: &str = "the spreadsheet has turned it into a number, a date or a formula, and its text is lost: format \
                          the column as text, and enter it again";
@@ -35,6 +34,8 @@ pub(super) struct Rows {
     pub(super) entries: Vec<Entry>,
     pub(super) errors: Vec<String>,
     pub(super) warnings: Vec<String>,
+    /// Each column that is used, its meaning, and its first value.
+    pub(super) columns: Vec<[String; 3]>,
 }
 
 /// A host, and where it is in its file.
@@ -51,19 +52,6 @@ impl Entry {
     }
 }
 
-fn trimmed(text: &str) -> &str {
-    text.trim_matches(|letter: char| letter.is_whitespace() || matches!(letter, '\u{200b}' | '\u{feff}'))
-}
-
-fn heading<'a>(header: &Header<'a>, column: usize) -> &'a str {
-    header.row.cell(column).map_or("", |cell| cell.text.as_str())
-}
-
-fn column_name(header: &Header<'_>, column: usize) -> String {
-    let heading: String = trimmed(heading(header, column)).chars().take(MAX_HEADING).collect();
-    format!("column {} ({})", letters(column), heading.replace('\n', " "))
-}
-
 /// The last column with more than white space.
 fn last_column(row: &Row) -> Option<usize> {
     row.cells.iter().rfind(|(_, cell)| !trimmed(&cell.text).is_empty()).map(|(column, _)| *column)
@@ -71,12 +59,13 @@ fn last_column(row: &Row) -> Option<usize> {
 
 impl Rows {
     /// `None` if no table has a header.
-    pub(super) fn of_tables(tables: &[Table]) -> Option<Self> {
-        let (mut rows, mut has_header) = (Self::default(), false);
+    pub(super) fn of_tables(tables: &[Table], given: &[Meaning]) -> Option<Self> {
+        let (mut rows, mut has_header, mut unused) = (Self::default(), false, given.to_vec());
         for table in tables {
             let tab = table.name.as_ref().map(|name| format!("tab `{name}`, ")).unwrap_or_default();
-            match Header::find(table) {
+            match Header::find(table, given) {
                 Some(header) => {
+                    unused.retain(|meaning| meaning.column_in(header.row).is_none());
                     has_header = true;
                     match &table.fault {
                         Some(fault) => rows.errors.push(format!("{tab}{fault}")),
@@ -87,6 +76,8 @@ impl Rows {
                 None => rows.warnings.push(format!("{tab}which has no header row, is ignored")),
             }
         }
+        rows.errors
+            .extend(unused.iter().map(|meaning| format!("has no column `{}`, which --column names", meaning.column)));
         has_header.then_some(rows)
     }
 
@@ -110,18 +101,12 @@ impl Rows {
             if let Some((first, _)) = header.columns.iter().take(place).find(|(_, other)| other == field) {
                 let [first, second] = [*first, *column].map(|column| column_name(header, column));
                 let row = header.row.number;
-                self.errors.push(format!("{tab}row {row}, {second}: means the same as {first}: remove or rename one"));
+                self.errors.push(format!("{tab}row {row}, {second}: means the same as {first}: remove or rename one, or give --column {}=ignore", letters(*column)));
                 return;
             }
         }
-        let is_ignored = |column: &usize| {
-            !trimmed(heading(header, *column)).is_empty() && header.columns.iter().all(|(used, _)| used != column)
-        };
-        let headed = header.row.cells.iter().map(|(column, _)| *column);
-        let ignored: Vec<_> = headed.filter(is_ignored).map(|it| column_name(header, it)).collect();
-        if !ignored.is_empty() {
-            self.warnings.push(format!("{tab}ignored: {}", ignored.join(", ")));
-        }
+        self.warnings.extend(doubts(table, header).into_iter().map(|doubt| format!("{tab}{doubt}")));
+        let (mut hidden, mut is_first) = (Vec::new(), true);
         for row in table.rows.iter().filter(|row| row.number > header.row.number) {
             let place = format!("{tab}row {}", row.number);
             if self.entries.len() > MAX_HOSTS || self.errors.len() > MAX_HOSTS {
@@ -133,13 +118,27 @@ impl Rows {
             if filled.is_empty() || is_header {
                 continue;
             }
-            if let Some(fault) = row.fault {
+            if row.is_hidden {
+                hidden.push(row.number);
+            } else if let Some(fault) = row.fault {
                 self.errors.push(format!("{place}: {fault}"));
-            } else if is_note(&filled, header) {
+            } else if is_note(&filled, header) || is_commented(row, header) {
                 self.warnings.push(format!("{place} is taken for a note, and ignored"));
             } else {
                 self.read_row(place, row, header);
+                if std::mem::take(&mut is_first) {
+                    self.columns.extend(header.columns.iter().map(|(column, field)| {
+                        let text = row
+                            .cell(*column)
+                            .map_or("", |cell| if field.is_password() { "***" } else { trimmed(&cell.text) });
+                        [format!("{tab}{}", column_name(header, *column)), field.name().to_owned(), text.to_owned()]
+                    }));
+                }
             }
+        }
+        if let Some(first) = hidden.first() {
+            self.warnings
+                .push(format!("{tab}hidden or filtered rows are ignored: {}, from row {first} on", hidden.len()));
         }
     }
 
@@ -157,7 +156,13 @@ impl Rows {
         for (column, field) in &header.columns {
             let (name, cell) = (column_name(header, *column), row.cell(*column).cloned().unwrap_or_default());
             match values_of(*field, &cell, heading(header, *column)) {
-                Ok(found) => {
+                Ok(mut found) => {
+                    if let Some(label) =
+                        found.first().filter(|_| *field == Field::Name).and_then(|name| first_label(name))
+                    {
+                        self.warnings.push(format!("{place}, {name}: the domain is left out"));
+                        found = vec![label];
+                    }
                     let doubt = found.first().filter(|_| field.is_password()).and_then(|text| doubt(text, cell.kind));
                     self.warnings.extend(doubt.map(|doubt| format!("{place}, {name}: {doubt}")));
                     values.entry(*field).or_default().extend(found);
@@ -188,6 +193,24 @@ fn is_note(filled: &[&str], header: &Header<'_>) -> bool {
     let is_sentence =
         filled.len() == 1 && header.columns.len() > 1 && first.contains(' ') && !first.contains(['\t', ';']);
     first.starts_with("# ") || (filled.len() <= 2 && ["total", "sum", "summe"].contains(&word)) || is_sentence
+}
+
+/// Whether its first cell begins with `#`, and is neither a password nor a running number such as `#1`.
+fn is_commented(row: &Row, header: &Header<'_>) -> bool {
+    let Some((column, cell)) = row.cells.first() else { return false };
+    let field = header.columns.iter().find(|(used, _)| used == column).map(|(_, field)| *field);
+    let text = trimmed(&cell.text);
+    text.strip_prefix('#').is_some_and(|rest| match field {
+        _ if FORMULA_ERRORS.contains(&text) || text.eq_ignore_ascii_case("#n/a") => false,
+        Some(field) => !field.is_password(),
+        None => rest.parse::<u32>().is_err(),
+    })
+}
+
+/// The host's part of a name with a domain.
+fn first_label(name: &str) -> Option<String> {
+    let (label, domain) = name.trim_end_matches('.').split_once('.')?;
+    domain.rsplit('.').next()?.starts_with(|letter: char| letter.is_ascii_alphabetic()).then(|| label.to_owned())
 }
 
 /// Whether a text is a number as spreadsheets shorten it, such as `2,005E+11`.
@@ -240,6 +263,13 @@ fn values_of(field: Field, cell: &Cell, heading: &str) -> Result<Vec<String>, &'
             Err(_) if part.len() < 12 && part.bytes().all(|byte| byte.is_ascii_digit()) => Err(CONVERTED),
             Err(_) => Err("is not a MAC address"),
         },
+        // NetBox writes an address with the length of its prefix.
+        Field::Address | Field::DpuAddress
+            if let Ok(net) = types::Prefix::with_host_bits(part)
+                && part.contains('/') =>
+        {
+            Ok(net.addr().to_string())
+        }
         Field::Address | Field::DpuAddress if !app::site_file::canonical_bmc_url(part).contains("://") => {
             Err("is not an IP address, a host name or a URL")
         }

@@ -14,6 +14,8 @@ pub(super) struct Table {
     pub(super) rows: Vec<Row>,
     /// Why it was not read to its end.
     pub(super) fault: Option<String>,
+    /// Its format does not tell which rows are hidden.
+    pub(super) may_hide_rows: bool,
 }
 
 pub(super) struct Row {
@@ -23,6 +25,8 @@ pub(super) struct Row {
     pub(super) cells: Vec<(usize, Cell)>,
     /// Why the row cannot be used.
     pub(super) fault: Option<&'static str>,
+    /// By hand, or by a filter.
+    pub(super) is_hidden: bool,
 }
 
 impl Row {
@@ -66,17 +70,28 @@ impl Table {
         if cell.text.is_empty() {
             return Ok(());
         }
-        (size.cells, size.bytes) = (size.cells + 1, size.bytes + cell.text.len());
+        size.add(number, column, &cell)?;
         if let Some(row) = self.rows.last_mut().filter(|row| row.number == number) {
             row.cells.push((column, cell));
-        } else {
-            size.rows += 1;
-            self.rows.push(Row { number, cells: vec![(column, cell)], fault: None });
+            return Ok(());
         }
+        self.rows.push(Row { number, cells: vec![(column, cell)], fault: None, is_hidden: false });
+        size.rows += 1;
+        size.check(number, column)
+    }
+}
+
+impl Size {
+    pub(super) fn add(&mut self, number: usize, column: usize, cell: &Cell) -> Result<(), String> {
+        (self.cells, self.bytes) = (self.cells + 1, self.bytes + cell.text.len());
+        self.check(number, column)
+    }
+
+    fn check(&self, number: usize, column: usize) -> Result<(), String> {
         let limits = [
-            (size.rows, MAX_ROWS, "filled rows"),
-            (size.cells, MAX_CELLS, "filled cells"),
-            (size.bytes, MAX_TEXT_BYTES, "bytes of text"),
+            (self.rows, MAX_ROWS, "filled rows"),
+            (self.cells, MAX_CELLS, "filled cells"),
+            (self.bytes, MAX_TEXT_BYTES, "bytes of text"),
         ];
         let Some((_, limit, what)) = limits.into_iter().find(|(count, limit, _)| count > limit) else { return Ok(()) };
         Err(format!("{}: the file has more than {limit} {what}: keep only the list of hosts", place(number, column)))

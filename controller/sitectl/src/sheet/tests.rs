@@ -8,8 +8,12 @@ const PLAIN: &str = "Hostname,Service Tag,Model,BMC MAC,BMC IP,BMC User,BMC Pass
                      gpu-1,7XK2Q41,XE9680,02005E000141,192.0.2.41,root,012341\n\
                      gpu-2,7XK2Q42,XE9680,02-00-5E-00-01-42,,root,\" Zq,9;\"\"ü \"\n";
 
+fn parse(file: &str, bytes: &[u8]) -> Result<Option<Sheet>, String> {
+    Sheet::parse(file, bytes, &[])
+}
+
 fn hosts(bytes: &[u8]) -> Result<Vec<HostSpec>, String> {
-    Sheet::parse("s.csv", bytes).map(|sheet| sheet.unwrap().hosts())
+    parse("s.csv", bytes).map(|sheet| sheet.unwrap().hosts())
 }
 
 #[test]
@@ -56,7 +60,7 @@ fn errors_name_row_and_column_and_no_value() {
         assert!(found.starts_with(&format!("s.csv: {error}")) && !found.contains("Zq"), "{row}: {found}");
     }
     assert_eq!(hosts(b"a,b\n1,Zq9\n").unwrap_err(), format!("s.csv: {NO_HEADER}"));
-    assert_eq!(Sheet::parse("s.xlsx", b"").err().unwrap(), "s.xlsx: is empty");
+    assert_eq!(parse("s.xlsx", b"").err().unwrap(), "s.xlsx: is empty");
     assert!(hosts(b"Serial,Password,pwd\nS,a,b\n").unwrap_err().contains("means the same as column B (Password)"));
 }
 
@@ -80,7 +84,7 @@ fn nicos_list_is_a_sheet_and_a_site_file_is_none() {
     assert_eq!(host.bmc.unwrap().password, "007");
     let error = hosts(list("4711").as_bytes()).unwrap_err();
     assert_eq!(error, "s.csv: expected_machines[0], bmc_password: is not a text in quotes");
-    assert!(Sheet::parse("hosts", b"bmc:\n  username: root\nhosts:\n- serial: S\n").unwrap().is_none());
+    assert!(parse("hosts", b"bmc:\n  username: root\nhosts:\n- serial: S\n").unwrap().is_none());
 }
 
 #[test]
@@ -94,7 +98,8 @@ fn saved_sheets_keep_their_passwords() {
             let bmc = host.bmc.unwrap();
             [host.name, host.serial, host.rack, bmc.username, bmc.password].join(" ")
         };
-        let found: Vec<_> = Sheet::read(&samples.join(file)).unwrap().unwrap().hosts().into_iter().map(line).collect();
+        let found: Vec<_> =
+            Sheet::read(&samples.join(file), &[]).unwrap().unwrap().hosts().into_iter().map(line).collect();
         assert_eq!(found, wanted);
     }
 }
@@ -183,4 +188,74 @@ fn a_file_that_would_grow_in_memory_is_refused() {
         let found = hosts(&bytes).unwrap_err();
         assert!(found.contains(error), "{error}: {found}");
     }
+}
+
+/// Name, serial number, BMC's address and MAC, rack and type of each host, and all warnings.
+fn seen(bytes: &[u8], given: &[&str]) -> (Vec<String>, String) {
+    let given: Vec<Meaning> = given.iter().map(|text| text.parse().unwrap()).collect();
+    let sheet = Sheet::parse("s.csv", bytes, &given).unwrap().unwrap();
+    let line = |HostSpec { name, serial, bmc, rack, instance_type, .. }| {
+        let bmc = bmc.unwrap_or_default();
+        [name, serial, bmc.url, bmc.mac, rack, instance_type].join("|")
+    };
+    (sheet.hosts().into_iter().map(line).collect(), sheet.warnings().collect::<Vec<_>>().join("\n"))
+}
+
+#[test]
+fn no_guess_about_a_column_or_a_row_is_silent() {
+    const NETBOX: &str = "Name,Status,Rack,Role,Manufacturer,Type,IP Address,Serial number,OOB IP\n\
+                          a,Planned,R7,GPU,Dell,XE9680,198.51.100.1/24,S1,192.0.2.1/24\n";
+    for (text, given, hosts, warning) in [
+        (
+            "Serial,BMC IP\nS1,192.0.2.1\n#S2,192.0.2.2\n",
+            &[][..],
+            &["|S1|192.0.2.1|||"][..],
+            "row 3 is taken for a note",
+        ),
+        ("No,Serial\n#1,S1\n", &[], &["|S1||||"], "ignored: column A"),
+        ("Password,Serial\n#x,S1\n", &[], &["|S1||||"], ""),
+        ("Name,Serial\na.oslo.example.,S1\n", &[], &["a|S1||||"], "the domain is left out"),
+        ("Serial,IP\nS1,192.0.2.1\n", &[], &["|S1|192.0.2.1|||"], "if it is the host's, give --column B=ignore"),
+        ("Serial,IP\nS1,192.0.2.1\n", &["b=ignore"], &["|S1||||"], "ignored: column B"),
+        ("IP,BMC MAC\n192.0.2.1,020000000001\n", &[], &["|||02:00:00:00:00:01||"], "give --column A=bmc-ip"),
+        ("IP,BMC MAC\n192.0.2.1,020000000001\n", &["IP=bmc-ip"], &["||192.0.2.1|02:00:00:00:00:01||"], ""),
+        ("Tag;Where\nS1;r1\n", &["Tag=serial", "where=rack"], &["|S1|||r1|"], ""),
+        (NETBOX, &[], &["a|S1|192.0.2.1||R7|"], "column F (Type), column G (IP Address)"),
+        (
+            &format!("{NETBOX}b,Planned,R7,Leaf,,,,S2,\n"),
+            &[],
+            &["a|S1|192.0.2.1||R7|", "b|S2|||R7|"],
+            "(Role) has 2 different",
+        ),
+    ] {
+        let (found, warnings) = seen(text.as_bytes(), given);
+        assert_eq!(found, hosts, "{text}");
+        assert!(warnings.contains(warning) && warnings.is_empty() == warning.is_empty(), "{text}: {warnings}");
+    }
+    let unknown = Sheet::parse("s.csv", PLAIN.as_bytes(), &["Tga=serial".parse().unwrap()]).err();
+    assert_eq!(unknown.as_deref(), Some("s.csv: has no column `tga`, which --column names"));
+}
+
+#[test]
+fn a_workbook_means_what_it_shows() {
+    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/site/sitectl/as_typed");
+    let of = |name: &str| seen(&std::fs::read(samples.join(name)).unwrap(), &[]);
+    let (first, second) = ("gpu-41|7XK2Q41||02:00:5e:00:01:41|r7|", "gpu-42|7XK2Q42||02:00:5e:00:01:42|r7|");
+    let hidden = "s.csv: hidden or filtered rows are ignored: 1, from row 3 on";
+    assert_eq!(of("sheet-filtered-rows.xlsx"), (vec![first.to_owned()], hidden.to_owned()));
+    assert_eq!(of("sheet-merged-rack.xlsx").0, [first, second]);
+    assert_eq!(of("sheet-padded-numbers.xlsx").0, ["gpu-41|00412345||02:00:5e:00:01:41|07|", second]);
+
+    let cell =
+        |more: &str, text: &str| format!(r#"<table:table-cell {more}><text:p>{text}</text:p></table:table-cell>"#);
+    let text = |text: &str| cell(r#"office:value-type="string""#, text);
+    let row = |more: &str, cells: String| format!("<table:table-row {more}>{cells}</table:table-row>");
+    let rack = cell(r#"office:value-type="string" table:number-rows-spanned="2""#, "r7");
+    let rows = [
+        row("", [text("Rack"), text("Serial")].concat()),
+        row("", [rack, cell(r#"office:value-type="float" office:value="41""#, "0041")].concat()),
+        row("", format!("<table:covered-table-cell/>{}", text("S2"))),
+        row(r#"table:visibility="filter""#, [text("r8"), text("S3")].concat()),
+    ];
+    assert_eq!(seen(&ods(&rows.concat()), &[]).0, ["|0041|||r7|", "|S2|||r7|"]);
 }

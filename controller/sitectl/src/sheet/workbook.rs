@@ -6,6 +6,7 @@ use calamine::{Data, Reader as _, SheetVisible, Sheets, Xls, XlsError, XlsOption
 
 use super::{
     archive::{self, MAX_AREA},
+    look::{self, Look},
     table::{Cell, Kind, Size, Table},
 };
 
@@ -32,7 +33,7 @@ pub(super) fn tables(bytes: &[u8]) -> Result<Vec<Table>, String> {
     let tabs = workbook.sheets_metadata().iter();
     let tabs = tabs.filter(|tab| tab.visible == SheetVisible::Visible && tab.typ == calamine::SheetType::WorkSheet);
     let names: Vec<String> = tabs.map(|tab| tab.name.clone()).collect();
-    let (mut tables, mut size) = (Vec::new(), Size::default());
+    let (mut tables, mut size, mut looks) = (Vec::new(), Size::default(), look::looks(bytes));
     for name in &names {
         let mut table = Table { name: (names.len() > 1).then(|| name.clone()), ..Table::default() };
         let tab = table.name.as_ref().map(|name| format!("tab `{name}`, ")).unwrap_or_default();
@@ -41,9 +42,23 @@ pub(super) fn tables(bytes: &[u8]) -> Result<Vec<Table>, String> {
             pushed.map_err(|fault| format!("{tab}{fault}"))
         })?;
         sort(&mut table);
+        table.may_hide_rows = looks.is_none();
+        let look = looks.as_mut().and_then(|looks| looks.remove(name)).unwrap_or_else(|| merged_only(&workbook, name));
+        look.apply(&mut table, &mut size).map_err(|fault| format!("{tab}{fault}"))?;
         tables.push(table);
     }
     Ok(tables)
+}
+
+fn merged_only(workbook: &Workbook<'_>, tab: &str) -> Look {
+    let mut look = Look::default();
+    if let Sheets::Xls(workbook) = workbook {
+        let merged = workbook.merge_cells_by_sheet_name(tab).unwrap_or_default().into_iter();
+        look.merged.extend(
+            merged.map(|cells| (cells.start.1 as usize, cells.start.0 as usize + 1..=cells.end.0 as usize + 1)),
+        );
+    }
+    look
 }
 
 fn open(bytes: &[u8]) -> Result<Workbook<'_>, String> {

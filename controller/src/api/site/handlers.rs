@@ -319,6 +319,11 @@ impl Site for SiteService {
         respond(self.ops.retry_bmc_actions(&caller, &request.host).await)
     }
 
+    async fn get_bmc_login(&self, request: Request<site::BmcLoginRequest>) -> SiteResult<site::BmcLogin> {
+        let (caller, request) = self.split(request);
+        respond(self.ops.bmc_login(&caller, &request.machine).await)
+    }
+
     async fn accept_dpu(&self, request: Request<site::AcceptDpuRequest>) -> SiteResult<()> {
         let (caller, request) = self.split(request);
         respond(self.ops.accept_dpu(&caller, &request.dpu).await)

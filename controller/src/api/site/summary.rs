@@ -41,6 +41,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
             with_pending_macs(record, &life.outcome.reason)
         },
         instance_id: record.instance.as_ref().map(|instance| instance.id.to_string()).unwrap_or_default(),
+        instance_name: record.instance.as_ref().map(|instance| instance.metadata.name.clone()).unwrap_or_default(),
         dpus: u32::try_from(record.dpus.len()).unwrap_or(u32::MAX),
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
         quarantined: record.host.quarantine.is_some(),

@@ -89,7 +89,7 @@ impl View for Fleet {
             div { (self.notices(now)) }
             (self.tiles())
             @if let Some(capacity) = &self.capacity { (capacity.html()) }
-            @if !self.top.is_empty() { (states) }
+            (states)
             section {
                 h2 { "States of the rules " (pack_link(&self.rules)) }
                 @match &self.map {
@@ -102,7 +102,6 @@ impl View for Fleet {
                     @if !self.top.is_empty() { a href="/fleet" { "All states" } }
                 }
             }
-            @if self.top.is_empty() { (states) }
         }
     }
 }

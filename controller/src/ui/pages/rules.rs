@@ -112,7 +112,7 @@ fn offer(offer: &LastOffer) -> Offer {
 /// Who did something, and why.
 fn by(author: &str, reason: &str) -> Markup {
     html! {
-        @if author.is_empty() { "from the configured directory" } @else { "by " strong { (clipped(author, 64)) } }
+        @if author.is_empty() { "at a start or reload" } @else { "by " strong { (clipped(author, 64)) } }
         @if !reason.is_empty() { ": " (clipped(reason, 200)) }
     }
 }

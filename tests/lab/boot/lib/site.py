@@ -2,23 +2,23 @@
 
 import json
 import os
-import shlex
 import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
 
 from . import images, machine
-from .shell import FILES, HERE, WORKSPACE, Daemon, attempt, run
+from .shell import FILES, HERE, Daemon, attempt, run, show
 
 DIRECTORY = FILES / "site"
 PROGRAMS = FILES / "bin"
 HOST = "node-1"
 # The controller's node, the DPU's own system beside HBN, and the tenant's place.
 SERVICES, DPU_SYSTEM, OUTSIDE = "services", "d1-os", "outside"
-CONTROLLER_ADDRESS = "10.180.61.2"
+CONTROLLER_ADDRESS = "10.180.61.80"
 DPU = Path("/run/lab/d1")
-OPTIONS = shlex.join(["--config", "controller.toml", "--rules", "rules"])
+SETTINGS = Path("site-controller.toml")
+OPTIONS = f"--config {SETTINGS}"
 
 CONTROLLER = Daemon("controller", SERVICES)
 AGENT = Daemon("dpu-agent", DPU_SYSTEM)
@@ -29,7 +29,6 @@ def enter() -> None:
     """Makes this process that of an operator in the site's directory."""
     if not DIRECTORY.exists():
         shutil.copytree(HERE / "site", DIRECTORY)
-        shutil.copytree(WORKSPACE / "rules/managed_host", DIRECTORY / "rules")
         # Not their whole directory, which has stand-ins with the names of real programs.
         product = [Path(os.environ["SITE_BIN_DIR"], name) for name in ("site-controller", "sitectl", "dpu-agent")]
         PROGRAMS.mkdir()
@@ -46,13 +45,11 @@ def enter() -> None:
 
 
 def wire() -> None:
-    """Adds the addresses of the controller and the BMCs, and the DPU's system with its management port."""
-    run(SERVICES, f"ip address add {CONTROLLER_ADDRESS}/32 dev lo")
+    """Adds the route to the DPU's BMC, and the DPU's system with its management port."""
     # Not in a node, whose commands have mounts of their own.
     subprocess.run(["ip", "netns", "add", DPU_SYSTEM], check=True)
-    for address, beside in [(CONTROLLER_ADDRESS, "10.180.61.80"), (machine.FACTS["dpu_bmc_address"], "10.180.61.101")]:
-        gateway = json.loads(run("leaf", f"ip -json route get {beside}"))[0]["gateway"]
-        run("leaf", f"ip route add {address} via {gateway}")
+    gateway = json.loads(run("leaf", "ip -json route get 10.180.61.101"))[0]["gateway"]
+    run("leaf", f"ip route add {machine.FACTS['dpu_bmc_address']} via {gateway}")
     run(
         SERVICES,
         f"ip link add management up type veth peer name oob_net0 netns {DPU_SYSTEM}",
@@ -78,16 +75,23 @@ def write_secret(file: Path, text: str) -> None:
     file.write_text(text)
 
 
-def create() -> None:
-    run(
+def create(boot: str = "", tables: str = "") -> None:
+    """Follows docs/first-rack.md. `boot` and `tables` are further settings."""
+    show(
         SERVICES,
-        "sitectl pki init lab",
-        f"sitectl pki issue controller {CONTROLLER_ADDRESS}",
-        "sitectl pki issue operator operator",
+        f"sitectl init . --name lab --address {CONTROLLER_ADDRESS} --asn 4259912557 --admin-prefix 10.180.60.0/24 "
+        "--loopback-prefix 10.180.62.0/24 --tenant-prefix 10.20.0.0/14 --route-servers 10.180.61.5 "
+        "--external-dpu-install",
     )
+    settings = SETTINGS.read_text().replace("[boot]\n", f"[boot]\n{boot}")
+    settings = settings.replace("attestation = false", "attestation = true\nmachine_validation = true")
+    SETTINGS.write_text(settings + Path("more-settings.toml").read_text() + tables)
+    with open("site.yaml", "a") as site_file:
+        site_file.write(Path("more-site.yaml").read_text())
     write_secret(DIRECTORY / "uefi-password", os.environ["UEFI_PASSWORD"])
-    shutil.copytree(images.DISCOVERY, DIRECTORY / "images")
-    run(SERVICES, f"site-controller init {OPTIONS}")
+    shutil.copytree(images.DISCOVERY, DIRECTORY / "boot", dirs_exist_ok=True)
+    show(SERVICES, f"site-controller {OPTIONS} check-config")
+    run(SERVICES, f"site-controller {OPTIONS} init")
 
 
 def start_controller() -> None:

@@ -44,9 +44,7 @@ def new_site(watch: Watch) -> None:
     own = {"Dhcp4": {"control-socket": socket, "lease-database": {"type": "memfile", "persist": False}}}
     Path("kea.json").write_text(json.dumps(own))
     KEA.start(f"env KEA_PIDFILE_DIR={KEA_FILES} KEA_LOCKFILE_DIR={KEA_FILES} kea-dhcp4 -c kea.json")
-    settings = Path("controller.toml")
-    settings.write_text(settings.read_text().replace("[boot]\n", "[boot]\nhosts_without_dpus = true\n") + SETTINGS)
-    site.create()
+    site.create(boot="hosts_without_dpus = true\n", tables=SETTINGS)
     start_controller(watch)
 
 

@@ -110,7 +110,8 @@ fn earlier(
     let Some(first) = present.first() else { return Ok(None) };
     let is_of_request = |one: &Instance| {
         let user_data = one.config.os.as_ref().and_then(|os| os.user_data.as_deref());
-        label(one, REQUEST) == Some(&digest) && user_data.unwrap_or_default() == request.user_data
+        label(one, REQUEST) == Some(&digest)
+            && user_data.unwrap_or_default() == crate::user_data::cleaned(&request.user_data)
     };
     let id_of =
         |name: &String| present.iter().find(|one| one.metadata.name == *name && is_of_request(one)).map(|one| one.id);

@@ -16,6 +16,7 @@ pub(super) const ALONE: Vocabulary = &[
     ("steps(\"name\")", "A list of arms that several states use."),
     ("initial(\"Path\")", "The state in which new hosts start."),
     ("gate(\"name\", |h| …)", "A condition that hosts wait for."),
+    ("never(\"What must not happen\")", "An invariant, which is proved for every host before the pack is active."),
     ("timeout(\"name\", minutes(2))", "A time that a site can override. In a guard, with the name alone: its value."),
     ("limit(\"name\", 3)", "A number that a site can override. In a guard, with the name alone: its value."),
     ("action(\"name\", #{ argument: \"text\" })", "Declares an action of the controller, with its arguments."),
@@ -43,6 +44,9 @@ pub(super) const ALONE: Vocabulary = &[
 
 /// Verbs that continue a declaration.
 pub(super) const CHAINED: Vocabulary = &[
+    ("enters(\"Path\")", "Of an invariant: a move into this state or group."),
+    ("allocates()", "Of an invariant: that the host is offered to tenants."),
+    ("boots(\"discovery\")", "Of an invariant: that the host boots this."),
     ("sla(minutes(30))", "The state's time limit; `|h| …` computes it."),
     ("no_sla()", "The state has no time limit."),
     ("terminal()", "The end of a host's lifecycle."),

@@ -1,4 +1,4 @@
-//! `sitectl init`: writes the files of a new site, from the examples and the built-in rules.
+//! A site for this machine alone, from the examples and the built-in rules.
 
 use std::{
     fs::{self, OpenOptions},
@@ -11,15 +11,15 @@ use app::ShippedPack;
 
 use crate::{failure::Failure, output::Format};
 
-const CONFIG: &str = "site-controller.toml";
-const SITE_FILE: &str = "site.yaml";
-const RULES: &str = "rules";
+pub(super) const CONFIG: &str = "site-controller.toml";
+pub(super) const SITE_FILE: &str = "site.yaml";
+pub(super) const RULES: &str = "rules";
 
-const EXAMPLE_CONFIG: &str = include_str!("../../site-controller.example.toml");
-const EXAMPLE_SITE: &str = include_str!("../../site.example.yaml");
+const EXAMPLE_CONFIG: &str = include_str!("../../../site-controller.example.toml");
+const EXAMPLE_SITE: &str = include_str!("../../../site.example.yaml");
 
 /// Writes the files, unless one of them is there.
-pub(crate) fn run(dir: &Path, format: Format) -> Result<String, Failure> {
+pub(super) fn run(dir: &Path, format: Format) -> Result<String, Failure> {
     let names = [CONFIG, SITE_FILE, RULES];
     let existing: Vec<_> = names.into_iter().filter(|name| fs::symlink_metadata(dir.join(name)).is_ok()).collect();
     if !existing.is_empty() {

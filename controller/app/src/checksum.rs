@@ -1,15 +1,19 @@
 //! Reads the checksum of an image in the forms that tools print and distributions publish. Pure.
 
 /// A kind of checksum.
-#[derive(Clone, Copy)]
-pub(crate) enum Sum {
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub enum Sum {
+    /// 64 hex digits.
     Sha256,
+    /// 128.
     Sha512,
 }
 
 impl Sum {
     /// As in its option, and in the name of its program.
-    pub(super) fn name(self) -> &'static str {
+    #[must_use]
+    pub fn name(self) -> &'static str {
         match self {
             Self::Sha256 => "sha256",
             Self::Sha512 => "sha512",
@@ -17,14 +21,21 @@ impl Sum {
     }
 
     /// The checksum in a text: bare, as `sha256:HEX`, or in the output of `sha256sum` and its relatives. Of several, the
-    /// one in the line that names the image's file counts.
-    pub(super) fn find(self, text: &str, file_name: &str) -> Result<String, String> {
+    /// one in the line that names the file of `url` counts.
+    ///
+    /// # Errors
+    /// If there is not exactly one, or it is that of the same image with another compression.
+    pub fn find(self, text: &str, url: &str) -> Result<String, String> {
+        let file_name = url.split(['?', '#']).next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
         let (name, digits) = (self.name(), if matches!(self, Self::Sha256) { 64 } else { 128 });
         let lines: Vec<(&str, &str)> = text.lines().filter_map(|line| Some((line, hex_in(line, digits)?))).collect();
-        let names_file = |line: &str| line.split([' ', '\t', '*', '(', ')', '/', '\\']).any(|word| word == file_name);
+        let names_file = |line: &str| words(line).any(|word| word == file_name);
         let named: Vec<_> =
             lines.iter().copied().filter(|(line, _)| !file_name.is_empty() && names_file(line)).collect();
         match (lines.as_slice(), named.as_slice()) {
+            ([(line, _)], []) if let Some(other) = words(line).find(|word| unpacked(word) == unpacked(file_name)) => {
+                Err(format!("has the checksum of `{}`, not of `{}`", other.escape_debug(), file_name.escape_debug()))
+            }
             ([(_, hex)], _) | (_, [(_, hex)]) => Ok(hex.to_ascii_lowercase()),
             ([], _) => {
                 let others = [
@@ -43,6 +54,14 @@ impl Sum {
     }
 }
 
+fn words(line: &str) -> impl Iterator<Item = &str> {
+    line.split([' ', '\t', '*', '(', ')', '/', '\\']).filter(|word| !word.is_empty())
+}
+
+fn unpacked(name: &str) -> &str {
+    [".xz", ".gz", ".zst", ".bz2", ".zip", ".tar"].iter().fold(name, |name, end| name.strip_suffix(end).unwrap_or(name))
+}
+
 /// The word of so many hex digits. The tagged form has it last, after a file's name that may look like one.
 fn hex_in(text: &str, digits: usize) -> Option<&str> {
     let words = text.split(|letter: char| !letter.is_ascii_alphanumeric());
@@ -53,6 +72,14 @@ fn hex_in(text: &str, digits: usize) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_sum_of_the_image_in_another_compression_is_refused() {
+        for (named, url) in [("os.img.xz", "http://a/os.img?x=1"), ("os.img", "http://a/os.img.zst")] {
+            let refusal = Sum::Sha256.find(&format!("{}  {named}", "ab".repeat(32)), url).unwrap_err();
+            assert!(refusal.starts_with(&format!("has the checksum of `{named}`")), "{refusal}");
+        }
+    }
 
     #[test]
     fn a_checksum_is_read_in_each_usual_form() {

@@ -1,0 +1,122 @@
+//! What only the operator knows about a new site, from options or from questions on a terminal.
+
+use std::{
+    fmt::Display,
+    io::{self, BufRead as _, Write as _},
+    net::Ipv4Addr,
+    path::PathBuf,
+    str::FromStr,
+};
+
+use types::{HostName, Prefix};
+
+use crate::{failure::Failure, terminal};
+
+#[derive(clap::Args)]
+#[command(next_help_heading = "A whole site")]
+pub(super) struct Options {
+    /// IPv4 address at which hosts, DPUs and operators reach the controller; without it, an example for this machine
+    #[arg(long)]
+    address: Option<Ipv4Addr>,
+    /// AS number of the DPUs
+    #[arg(long, requires = "address")]
+    asn: Option<u32>,
+    /// Network of hosts without a tenant
+    #[arg(long, requires = "address", value_name = "PREFIX")]
+    admin_prefix: Option<Prefix>,
+    /// One address for each DPU
+    #[arg(long, requires = "address", value_name = "PREFIX")]
+    loopback_prefix: Option<Prefix>,
+    /// Holds all VPCs
+    #[arg(long, requires = "address", value_name = "PREFIX")]
+    tenant_prefix: Option<Prefix>,
+    #[command(flatten)]
+    more: More,
+}
+
+/// What a site can do without, or has a default for.
+#[derive(clap::Args)]
+pub(super) struct More {
+    /// Name servers
+    #[arg(long, requires = "address", value_delimiter = ',', value_name = "ADDRESS")]
+    pub(super) dns: Vec<Ipv4Addr>,
+    /// Time servers
+    #[arg(long, requires = "address", value_delimiter = ',', value_name = "ADDRESS")]
+    pub(super) ntp: Vec<Ipv4Addr>,
+    /// EVPN route servers; without any, the top-of-rack switches carry EVPN
+    #[arg(long, requires = "address", value_delimiter = ',', value_name = "ADDRESS")]
+    pub(super) route_servers: Vec<Ipv4Addr>,
+    /// Network of the BMCs and DPUs, whose first address is its gateway; turns the management DHCP on
+    #[arg(long, requires = "address", value_name = "PREFIX")]
+    pub(super) management_prefix: Option<Prefix>,
+    /// Interface of this machine at which their DHCP requests arrive
+    #[arg(long, requires = "management_prefix", value_name = "NAME")]
+    pub(super) management_interface: Option<String>,
+    /// The site installs its DPUs in another way
+    #[arg(long, requires = "address")]
+    pub(super) external_dpu_install: bool,
+    /// Name of the site
+    #[arg(long, default_value = "site")]
+    pub(super) name: HostName,
+    /// Name of the first operator
+    #[arg(long, default_value = "operator")]
+    pub(super) operator: HostName,
+    /// Directory for the CAs and the operator's certificate
+    #[arg(long, default_value = "pki", value_name = "DIR")]
+    pub(super) pki: PathBuf,
+}
+
+pub(super) struct Answers {
+    pub(super) address: Ipv4Addr,
+    pub(super) asn: u32,
+    pub(super) admin: Prefix,
+    pub(super) loopback: Prefix,
+    pub(super) tenants: Prefix,
+    pub(super) more: More,
+}
+
+impl Options {
+    /// `None` without an address. Whoever gives that as an option is asked only for what cannot be left out.
+    pub(super) fn complete(self) -> Result<Option<Answers>, Failure> {
+        let (mut more, asks_all) = (self.more, self.address.is_none());
+        let first = "IPv4 address of the controller (none for an example that serves only this machine)";
+        let Some(address) = (if asks_all { ask(first)?.pop() } else { self.address }) else { return Ok(None) };
+        let asn = needed(self.asn, "--asn", "AS number of the DPUs")?;
+        let admin = needed(self.admin_prefix, "--admin-prefix", "Prefix for hosts without a tenant")?;
+        let loopback = needed(self.loopback_prefix, "--loopback-prefix", "Prefix with an address for each DPU")?;
+        let tenants = needed(self.tenant_prefix, "--tenant-prefix", "Prefix that holds all VPCs")?;
+        if asks_all {
+            (more.dns, more.ntp) = (ask("Name servers")?, ask("Time servers")?);
+            more.route_servers = ask("EVPN route servers (none if the top-of-rack switches carry EVPN)")?;
+            more.management_prefix = ask("Prefix of the BMCs and DPUs (none if they have addresses already)")?.pop();
+            let has_own = ask::<String>("Does the controller install the DPUs? [Y/n]")?;
+            more.external_dpu_install = has_own.first().is_some_and(|answer| answer.starts_with(['n', 'N']));
+        }
+        if more.management_prefix.is_some() {
+            let question = "Interface at which their DHCP requests arrive";
+            more.management_interface = Some(needed(more.management_interface, "--management-interface", question)?);
+        }
+        Ok(Some(Answers { address, asn, admin, loopback, tenants, more }))
+    }
+}
+
+fn needed<T: FromStr<Err: Display>>(given: Option<T>, option: &str, question: &str) -> Result<T, Failure> {
+    let answer = if given.is_some() { given } else { ask(question)?.pop() };
+    answer.ok_or_else(|| Failure::Usage(format!("{option} is missing: nothing was written")))
+}
+
+/// The values of an answer, asked again until all are valid; none without a terminal.
+fn ask<T: FromStr<Err: Display>>(question: &str) -> Result<Vec<T>, Failure> {
+    while terminal::is_interactive() {
+        let mut answer = String::new();
+        write!(io::stderr(), "{question}: ")
+            .and_then(|()| io::stdin().lock().read_line(&mut answer))
+            .map_err(|error| Failure::Usage(format!("cannot ask: {error}")))?;
+        let words = answer.split([',', ' ', '\t', '\r', '\n']).filter(|word| !word.is_empty() && *word != "none");
+        match words.map(str::parse).collect() {
+            Ok(values) => return Ok(values),
+            Err(error) => terminal::warn(&format!("{error}")),
+        }
+    }
+    Ok(Vec::new())
+}

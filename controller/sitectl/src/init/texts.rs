@@ -1,0 +1,104 @@
+//! The files of a whole site, derived from the operator's answers. Pure.
+
+use std::{fmt::Display, path::Path};
+
+use serde_json::json;
+
+use super::answers::Answers;
+
+pub(super) const PACKAGED: &str = include_str!("../../../debian/site-controller.toml");
+const AGENT: &str = include_str!("../../../../agent/bluefield/config.toml");
+
+/// NVIDIA's files and the agent's package: their keys, and their names in the directory `dpu`.
+pub(super) const DPU_FILES: [(&str, &str); 4] = [
+    ("bundle", "bundle.bfb"),
+    ("hbn_image", "hbn-image.tar"),
+    ("hbn_configs", "hbn-configs.zip"),
+    ("agent_package", "dpu-agent.deb"),
+];
+
+/// For /etc/systemd/system. Kea tightens its umask, so its socket is opened once it is there.
+pub(super) const KEA_ACCESS: [(&str, &str); 2] = [
+    (
+        "systemd/kea-dhcp4-server.service.d/site-controller.conf",
+        "[Service]\nExecStartPre=/bin/rm -f /run/kea/kea4-ctrl-socket\n\
+         ExecStartPost=/bin/sh -c 'until chmod g+w /run/kea/kea4-ctrl-socket; do sleep 1; done'\n",
+    ),
+    ("systemd/site-controller.service.d/kea.conf", "[Service]\nSupplementaryGroups=_kea\n"),
+];
+
+/// A list as TOML and YAML both write it.
+fn list(values: impl IntoIterator<Item = impl Display>) -> String {
+    let quoted: Vec<_> = values.into_iter().map(|value| json!(value.to_string()).to_string()).collect();
+    format!("[{}]", quoted.join(", "))
+}
+
+/// The package's settings with the site's parts. `state` is the directory that the controller writes to.
+pub(super) fn settings(Answers { address, more, .. }: &Answers, state: &Path) -> String {
+    let path = |name: &str| json!(state.join(name).display().to_string());
+    let database = json!(format!("sqlite:{}", state.join("site.db").display()));
+    let mut text = PACKAGED
+        .replace("\nlisten = ", &format!("\nsite_name = \"{}\"\nlisten = ", more.name))
+        .replace("\"sqlite:/var/lib/site-controller/site.db\"", &database.to_string())
+        .replace("\"/var/lib/site-controller/bmc-logins.json\"", &path("bmc-logins.json").to_string())
+        .replace("# uefi_password_file", "uefi_password_file")
+        .replace("# dpu_bmc", "dpu_bmc");
+    text += &format!("\n[boot]\nurl = \"http://{address}:8080\"\ndirectory = {}\n", path("boot"));
+    if more.external_dpu_install {
+        text += "external_dpu_install = true\n";
+    } else {
+        text += "\n[dpu_install]\nagent_config = \"dpu-agent.toml\"\n";
+        text.extend(DPU_FILES.map(|(key, name)| format!("{key} = {}\n", path(&format!("dpu/{name}")))));
+    }
+    if let Some(prefix) = more.management_prefix {
+        let (interfaces, dns, ntp) = (list(&more.management_interface), list(&more.dns), list(&more.ntp));
+        text += &format!("\n[management_dhcp]\ninterfaces = {interfaces}\ndns_servers = {dns}\nntp_servers = {ntp}\n");
+        text += &format!("\n[[management_dhcp.subnets]]\nprefix = \"{prefix}\"\n");
+        text.extend(prefix.net().hosts().next().map(|gateway| format!("gateway = \"{gateway}\"\n")));
+    }
+    text
+}
+
+pub(super) fn site_file(Answers { address, asn, admin, loopback, tenants, more }: &Answers) -> String {
+    let walled = [admin, loopback, tenants].into_iter().chain(&more.management_prefix).map(ToString::to_string);
+    let is_walled =
+        more.management_prefix.is_some_and(|prefix| prefix.net().contains(&std::net::IpAddr::from(*address)));
+    let walled = list(walled.chain((!is_walled).then(|| format!("{address}/32"))));
+    let servers = |name: &'static str, servers: &[std::net::Ipv4Addr], how: &'static str| -> String {
+        let line = |(number, server)| format!("    - {{name: {name}{number}, address: {server}, {how}}}\n");
+        (1..).zip(servers).map(line).collect()
+    };
+    let (dns, ntp) = (servers("dns", &more.dns, "ports: 53"), servers("ntp", &more.ntp, "protocol: udp, ports: 123"));
+    let route_servers = list(&more.route_servers);
+    format!(
+        "# The site's networks; docs/reference/site-file.md has all keys. Add hosts with `sitectl host add`.
+network:
+  asn: {asn}
+  loopback_prefix: {loopback}
+  admin: {{prefix: {admin}, vlan: 16}}
+  vni_pool: {{first: 10000, last: 19999}}
+  vlan_pool: {{first: 100, last: 3999}}
+  route_servers: {route_servers}
+  min_dpu_functioning_links: 2
+  # Tenants reach nothing in these but their own VPC, and the services below.
+  site_fabric_prefixes: {walled}
+  services:
+    - {{name: boot, address: {address}, protocol: tcp, ports: 8080}}
+    - {{name: controller, address: {address}, protocol: tcp, ports: 1079}}
+{dns}{ntp}"
+    )
+}
+
+/// The agent's settings for all DPUs.
+pub(super) fn agent(Answers { address, more, .. }: &Answers) -> String {
+    let line = |line: &str| match line.split_once(" = ").map_or(line, |(key, _)| key) {
+        "controller" => format!("controller = \"https://{address}:1079\"\n"),
+        "nameservers" => format!("nameservers = {}\n", list(&more.dns)),
+        "ntp_servers" => format!("ntp_servers = {}\n", list(&more.ntp)),
+        "provisioning_server" => format!("provisioning_server = \"{address}\"\n"),
+        "machine_id" => String::new(),
+        comment if comment.contains("yours") => String::new(),
+        _ => format!("{line}\n"),
+    };
+    AGENT.lines().map(line).collect()
+}

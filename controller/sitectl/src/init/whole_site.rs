@@ -1,0 +1,139 @@
+//! Writes a whole site: settings, site file, rules, certificates, and the configuration of DPUs and Kea.
+
+use std::{
+    fs::{self, Permissions},
+    io,
+    os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown},
+    path::{Path, PathBuf},
+};
+
+use app::ShippedPack;
+use serde_json::json;
+
+use super::{
+    answers::Answers,
+    examples::{CONFIG, RULES, SITE_FILE},
+    texts::{self, DPU_FILES, KEA_ACCESS, PACKAGED},
+};
+use crate::{failure::Failure, output::Format, pki};
+
+const PACKAGE_STATE: &str = "/var/lib/site-controller";
+const UEFI_PASSWORD: &str = "uefi-password";
+/// What the controller needs of the certificates and keys.
+const OF_CONTROLLER: [&str; 5] = ["controller.pem", "controller.key", "clients.pem", "dpu-ca.pem", "dpu-ca.key"];
+
+/// The package's settings, if nobody has changed them, are the only file that is replaced.
+pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<String, Failure> {
+    let failed = |error: io::Error| Failure::Refused(format!("cannot write to {}: {error}", dir.display()));
+    let (dir, keys) =
+        (&std::path::absolute(dir).map_err(failed)?, &std::path::absolute(&answers.more.pki).map_err(failed)?);
+    let is_packaged = fs::read_to_string(dir.join(CONFIG)).is_ok_and(|text| text == PACKAGED);
+    let state = if is_packaged { Path::new(PACKAGE_STATE) } else { dir };
+    let files = files(dir, answers, state)?;
+    let own =
+        files.iter().map(|(name, _)| name.as_str()).chain(["pki"]).filter(|name| !(is_packaged && *name == CONFIG));
+    let existing: Vec<_> = own.filter(|name| fs::symlink_metadata(dir.join(name)).is_ok()).collect();
+    if !existing.is_empty() {
+        return Err(Failure::Refused(format!(
+            "{} already has {}: nothing was written",
+            dir.display(),
+            existing.join(", ")
+        )));
+    }
+    fs::create_dir_all(dir).map_err(failed)?;
+    rustix::fs::access(dir, rustix::fs::Access::WRITE_OK).map_err(|error| failed(error.into()))?;
+    let more = &answers.more;
+    pki::create_site(keys, more.name.as_str(), answers.address.to_string(), more.operator.as_str())?;
+    write(dir, state, keys, files).map_err(failed)?;
+
+    let quoted = |path: &Path| shlex::try_quote(&path.to_string_lossy()).unwrap_or_default().into_owned();
+    let key = |name: &str| quoted(&keys.join(name));
+    let mut steps = vec![format!("agent/host/build-image {}", quoted(&state.join("boot")))];
+    if !more.external_dpu_install {
+        let names = DPU_FILES.map(|(_, name)| name).join(", ");
+        steps.push(format!(
+            "# copy NVIDIA's files and the agent's package to {}, as {names}",
+            quoted(&state.join("dpu"))
+        ));
+    }
+    if more.management_prefix.is_some() {
+        let units = quoted(&dir.join("systemd"));
+        steps.push(format!("apt-get install kea-dhcp4-server && cp -r {units}/* /etc/systemd/system"));
+        steps.push("systemctl daemon-reload && systemctl restart kea-dhcp4-server".to_owned());
+    }
+    let user = if is_packaged { "runuser -u site-controller -- " } else { "" };
+    let controller = format!("{user}site-controller --config {}", quoted(&dir.join(CONFIG)));
+    steps.extend([format!("{controller} check-config"), format!("{controller} init")]);
+    steps.push(if is_packaged { "systemctl enable --now site-controller".to_owned() } else { controller });
+    let (address, operator) = (answers.address, &more.operator);
+    let (ca, cert, own) = (key("ca.pem"), key(&format!("{operator}.pem")), key(&format!("{operator}.key")));
+    steps.push(format!(
+        "export SITECTL_CONTROLLER=https://{address}:1079 SITECTL_CA={ca} SITECTL_CERT={cert} SITECTL_KEY={own}"
+    ));
+    let [config, site_file, rules] = [CONFIG, SITE_FILE, RULES].map(|name| dir.join(name));
+    format.answer(&json!({ "config": config, "site_file": site_file, "rules": rules, "pki": keys, "steps": steps }), |_| {
+        let (dir, steps, ca) = (dir.display(), steps.join("\n  "), key("ca.key"));
+        format!("wrote the site to {dir}. What is left:\n  {steps}\nThen move {ca} to another machine, and back up {UEFI_PASSWORD}.")
+    })
+}
+
+/// The names and texts of the files, once the controller's own readers have accepted them.
+fn files(dir: &Path, answers: &Answers, state: &Path) -> Result<Vec<(String, String)>, Failure> {
+    let (settings, site_file) = (texts::settings(answers, state), texts::site_file(answers));
+    let unfit = |error: &dyn std::fmt::Display| {
+        Failure::Usage(format!("these values do not fit, and nothing was written:\n{error}"))
+    };
+    let prefixes = [("admin", answers.admin), ("loopback", answers.loopback), ("tenant", answers.tenants)];
+    let prefixes: Vec<_> =
+        prefixes.into_iter().chain(answers.more.management_prefix.map(|prefix| ("management", prefix))).collect();
+    for (place, (name, prefix)) in prefixes.iter().enumerate() {
+        if let Some((other, _)) = prefixes
+            .iter()
+            .take(place)
+            .find(|(_, other)| prefix.net().contains(&other.net()) || other.net().contains(&prefix.net()))
+        {
+            return Err(unfit(&format!("--{name}-prefix overlaps --{other}-prefix")));
+        } else if *name != "management" && prefix.net().contains(&std::net::IpAddr::from(answers.address)) {
+            return Err(unfit(&format!("--address is in --{name}-prefix, whose addresses the controller hands out")));
+        }
+    }
+    fleet::Config::parse(CONFIG, &settings).map_err(|error| unfit(&error))?;
+    app::SiteFile::parse(SITE_FILE, &site_file).map_err(|error| unfit(&error))?;
+    // BIOSes differ in the signs and the length that they take.
+    let password = format!("Rg-{:.13}", uuid::Uuid::new_v4().simple().to_string().split_off(18));
+    let mut files = vec![
+        (CONFIG, settings),
+        (SITE_FILE, site_file),
+        (UEFI_PASSWORD, password + "\n"),
+        ("dpu-agent.toml", texts::agent(answers)),
+    ];
+    files.extend(
+        answers.more.management_prefix.iter().flat_map(|_| KEA_ACCESS.map(|(name, text)| (name, text.to_owned()))),
+    );
+    let rules = ShippedPack::current().files().into_iter().filter(|_| !dir.join(RULES).exists());
+    let rules = rules.map(|file| (format!("{RULES}/{}", file.path), file.text));
+    Ok(files.into_iter().map(|(name, text)| (name.to_owned(), text)).chain(rules).collect())
+}
+
+/// Secrets belong to whoever owns the state, which is the controller's user.
+fn write(dir: &Path, state: &Path, keys: &Path, mut files: Vec<(String, String)>) -> io::Result<()> {
+    let owner = fs::metadata(state)?;
+    let make = |path: PathBuf| {
+        fs::create_dir_all(&path).and_then(|()| fs::set_permissions(path, Permissions::from_mode(0o755)))
+    };
+    for name in OF_CONTROLLER.into_iter().filter(|_| dir.join("pki") != keys) {
+        files.push((format!("pki/{name}"), fs::read_to_string(keys.join(name))?));
+    }
+    for (name, text) in files {
+        let (path, is_secret) =
+            (dir.join(&name), name.ends_with(".key") || [UEFI_PASSWORD, SITE_FILE].contains(&name.as_str()));
+        path.parent().filter(|parent| !parent.exists()).map(Path::to_owned).map(make).transpose()?;
+        let file = fs::File::create(&path)?;
+        file.set_permissions(Permissions::from_mode(if is_secret { 0o600 } else { 0o644 }))?;
+        io::Write::write_all(&mut &file, text.as_bytes())?;
+        if is_secret && file.metadata()?.uid() != owner.uid() {
+            chown(&path, Some(owner.uid()), Some(owner.gid()))?;
+        }
+    }
+    ["boot", "dpu"].into_iter().try_for_each(|name| make(state.join(name)))
+}

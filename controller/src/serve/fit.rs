@@ -1,0 +1,73 @@
+//! Whether the parts of a configuration fit each other, for `check-config`. A part that cannot be read is named elsewhere.
+
+use std::{path::Path, process::Command};
+
+use fleet::{Config, config::DpuInstall};
+use rustls::{
+    client::verify_server_name,
+    pki_types::{CertificateDer, ServerName, pem::PemObject as _},
+    server::ParsedCertificate,
+};
+
+use super::{checked::Checked, error::ServeError};
+
+/// What the examples have in place of a site's values.
+const PLACEHOLDERS: [&str; 3] = ["192.0.2.", "example.net", "controller.example"];
+
+pub(super) fn check(config: &Config) -> Vec<(&'static str, Checked)> {
+    let mut found = Vec::new();
+    if let Some(boot) = &config.boot {
+        let host = boot.controller_url.as_ref().unwrap_or(&boot.url).host();
+        found.extend(unnamed(config, host, "discovery images").map(|fault| ("boot", wrong(fault))));
+    }
+    found.extend(config.dpu_install.iter().flat_map(|files| of_dpus(config, files)).map(|one| ("dpu_install", one)));
+    found
+}
+
+fn wrong(fault: String) -> Checked {
+    Checked::Wrong(ServeError::Boot(fault))
+}
+
+/// The fault if clients that call `host` would refuse the controller's certificate.
+fn unnamed(config: &Config, host: &str, clients: &str) -> Option<String> {
+    let (file, host) = (&config.tls.as_ref()?.cert, host.trim_matches(['[', ']']));
+    let certificate = CertificateDer::from_pem_slice(types::read_document(file, 1 << 20).ok()?.as_bytes()).ok()?;
+    verify_server_name(&ParsedCertificate::try_from(&certificate).ok()?, &ServerName::try_from(host).ok()?).err()?;
+    Some(format!(
+        "{clients} call {host}, which {} does not name: run `sitectl pki issue controller --replace {host}` with all its \
+         other names",
+        file.display()
+    ))
+}
+
+fn of_dpus(config: &Config, files: &DpuInstall) -> Vec<Checked> {
+    let (text, file) = (files.read_agent_config().unwrap_or_default(), files.agent_config.display());
+    let values = || text.lines().zip(1..).map(|(line, number)| (line.split('#').next().unwrap_or(line), number));
+    let is_example = |line: &str| PLACEHOLDERS.iter().any(|example| line.contains(example));
+    let examples = values().filter(|(line, _)| is_example(line));
+    let mut found: Vec<_> = examples
+        .map(|(_, number)| Checked::Warning(format!("{file}:{number}: still has the example's value: give the site's")))
+        .collect();
+    let urls = values().filter(|(line, _)| line.trim_start().starts_with("controller") && !is_example(line));
+    let urls = urls.flat_map(|(line, _)| line.split(['"', '\''])).filter_map(|word| bmc::Url::parse(word).ok());
+    let hosts = urls.filter(|url| url.scheme() == "https").filter_map(|url| url.host_str().map(str::to_owned));
+    // With a standby, each controller has a certificate of its own.
+    let faults: Option<Vec<_>> = hosts.map(|host| unnamed(config, &host, "DPUs")).collect();
+    found.extend(faults.into_iter().flatten().next().map(wrong));
+    if let Some(other) = architecture(&files.agent_package).filter(|name| name != "arm64") {
+        let file = files.agent_package.display();
+        found.push(wrong(format!("{file} is for {other}, and DPUs are arm64: build it with `agent/package.sh --arm`")));
+    }
+    found
+}
+
+/// `None` on a machine without `dpkg-deb`.
+fn architecture(package: &Path) -> Option<String> {
+    let output = Command::new("dpkg-deb")
+        .arg("--field")
+        .arg(std::path::absolute(package).ok()?)
+        .arg("Architecture")
+        .output()
+        .ok()?;
+    Some(String::from_utf8(output.stdout).ok()?.trim().to_owned()).filter(|name| !name.is_empty() && name != "all")
+}
