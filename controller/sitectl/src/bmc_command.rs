@@ -82,7 +82,7 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
         }
         BmcCommand::Login { machine } => {
             let answer =
-                controller.site.get_bmc_login(BmcLoginRequest { machine }).await.map_err(failure)?.into_inner();
+                controller.site.show_bmc_login(BmcLoginRequest { machine }).await.map_err(failure)?.into_inner();
             format.answer(&answer, |login| format!("{}\n{}\n{}", login.url, login.username, login.password))
         }
         BmcCommand::Rotate { host, selector, what } => {

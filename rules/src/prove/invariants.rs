@@ -115,6 +115,9 @@ impl RuleSet {
     }
 }
 
+/// A forbidden effect, for which hosts it happens and is forbidden, and its line.
+type Suspect<'a> = (Effect, [Bit; 2], &'a Place);
+
 struct Prover<'a> {
     rules: &'a RuleSet,
     logic: &'a Logic,
@@ -138,7 +141,7 @@ impl<'a> Prover<'a> {
 
     /// For each state, its forbidden effects with the hosts that the invariant speaks of. A condition that needs an unknown
     /// fact may hold.
-    fn suspects(&self, invariant: &Invariant) -> Vec<Vec<(Effect, [Bit; 2], &'a Place)>> {
+    fn suspects(&self, invariant: &Invariant) -> Vec<Vec<Suspect<'a>>> {
         let of_state = |((behaviour, _), deeds): (&(Behaviour<'a>, _), &Vec<(Effect, Bit, &'a Place, bool)>)| {
             let forbidden =
                 deeds.iter().filter(|(effect, ..)| self.is_forbidden(invariant, behaviour.state.path.as_str(), effect));
@@ -214,6 +217,7 @@ impl<'a> Prover<'a> {
                     self.find(free, &takes, &|host| takes_instance(rules, host))
                 }
                 Step::Start | Step::Release | Step::OtherDpu => return true,
+                Step::Assumed => return false,
             };
             matches!(found, Found::Host(_))
         })
@@ -230,7 +234,9 @@ impl<'a> Prover<'a> {
     ) -> Violation {
         let visits = self.reach.way_to(visit);
         let words = visits.iter().filter_map(|visit| match visit.from.1 {
-            Step::Start | Step::Arm(_) => self.rules.states.get(visit.state).map(|state| state.path.to_string()),
+            Step::Start | Step::Assumed | Step::Arm(_) => {
+                self.rules.states.get(visit.state).map(|state| state.path.to_string())
+            }
             Step::Allocation(_) => Some("(a tenant gets it)".to_owned()),
             Step::Release => Some("(its release is requested)".to_owned()),
             Step::OtherDpu => None,

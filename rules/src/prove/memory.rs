@@ -71,6 +71,8 @@ impl Memory {
 #[derive(Clone, Copy)]
 pub(super) enum Step<'a> {
     Start,
+    /// It is in a state that no rule leads to, and like the others of its group. No violation rests on that.
+    Assumed,
     Arm(Taken<'a>),
     /// It gets an instance, in this visit or while it leaves that.
     Allocation(usize),
@@ -120,7 +122,7 @@ impl<'a> Reach<'a> {
             let mut memories: BTreeSet<_> =
                 alike.map(|visit| Memory { notes: BTreeMap::new(), ..visit.memory.clone() }).collect();
             memories.extend(memories.is_empty().then(Memory::default));
-            memories.into_iter().for_each(|memory| all.add(state, memory, (0, Step::Start)));
+            memories.into_iter().for_each(|memory| all.add(state, memory, (0, Step::Assumed)));
         }
         all.spread(reached);
         all
@@ -207,8 +209,9 @@ impl<'a> Reach<'a> {
 
     /// The visits that lead to one, from the start on.
     pub(super) fn way_to(&self, visit: usize) -> Vec<&Visit<'a>> {
-        let before =
-            |visit: &&Visit<'a>| self.visits.get(visit.from.0).filter(|_| !matches!(visit.from.1, Step::Start));
+        let before = |visit: &&Visit<'a>| {
+            self.visits.get(visit.from.0).filter(|_| !matches!(visit.from.1, Step::Start | Step::Assumed))
+        };
         let mut way: Vec<_> = std::iter::successors(self.visits.get(visit), before).collect();
         way.reverse();
         way

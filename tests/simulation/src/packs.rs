@@ -51,7 +51,8 @@ impl Pack {
             return Ok(packs);
         }
         let mut shipped = controller::read_pack_dir(&key.0)?;
-        shipped.retain(|file| file.path.ends_with(".rhai"));
+        // The interlocks are to be tried, and invariants would refuse the mistakes before them.
+        shipped.retain(|file| file.path.ends_with(".rhai") && !file.path.starts_with("never_"));
         let packs =
             if is_careless { vec![Self::with("shipped", shipped, &hasty_options())?] } else { Self::three(shipped)? };
         Ok(loaded.entry(key).or_insert(packs.leak()))

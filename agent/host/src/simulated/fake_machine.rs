@@ -22,6 +22,8 @@ use crate::{
     machine::{Channel, Machine, Output, RUN, System, fails, names_in, prints},
 };
 
+type BootFiles = BTreeMap<&'static str, Vec<u8>>;
+
 /// What can be wrong with a [`FakeMachine`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -45,7 +47,7 @@ pub struct FakeMachine {
     cards: FakeCards,
     fault: Arc<Mutex<Option<Fault>>>,
     /// The socket of its TPM, and the files that tell of its boot.
-    measured: Option<(PathBuf, Arc<BTreeMap<&'static str, Vec<u8>>>)>,
+    measured: Option<(PathBuf, Arc<BootFiles>)>,
 }
 
 impl FakeMachine {

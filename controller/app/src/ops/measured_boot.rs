@@ -62,7 +62,7 @@ impl Operations {
                     tx.put_finding(id, &CHALLENGED.finding(&challenged, now)).await?;
                     return tx.commit().await.map(|()| response);
                 }
-                Err(evidence) => evidence,
+                Err(evidence) => *evidence,
             },
             Step::Quote(quote) => {
                 let challenged = CHALLENGED.of(&record).filter(|challenged| challenged.at >= running.at);
@@ -130,11 +130,15 @@ impl Operations {
 }
 
 /// A challenge in the pinned bank, or else the best; the error is what the keys alone show.
-fn challenge(record: &HostRecord, keys: &TpmKeys, policy: &Policy) -> Result<(TpmChallenge, Challenged), Evidence> {
+fn challenge(
+    record: &HostRecord,
+    keys: &TpmKeys,
+    policy: &Policy,
+) -> Result<(TpmChallenge, Challenged), Box<Evidence>> {
     let mut wanted = PINNED.of(record).map(|pinned| pinned.value.bank).into_iter().chain(Bank::ALL);
     let bank = wanted.find(|bank| keys.banks.iter().any(|active| active == bank.name()));
     let bank = bank.ok_or_else(|| Evidence::NoTpm(TpmFault::Unsupported, NO_BANK.to_owned()))?;
-    attestation::challenge(keys, bank, policy).map_err(|refusal| Evidence::Refused(refusal.to_string()))
+    attestation::challenge(keys, bank, policy).map_err(|refusal| Evidence::Refused(refusal.to_string()).into())
 }
 
 fn tpm_fault(kind: &str) -> TpmFault {

@@ -49,6 +49,7 @@ fn a_program_or_a_driver_from_the_disk_is_shown_with_its_path() {
 }
 
 #[test]
+#[allow(clippy::type_complexity, reason = "a table of cases")]
 fn another_kernel_initrd_or_command_line_is_a_wrong_image() {
     let changes: [(fn(&mut Boot), &str); 6] = [
         (|boot| boot.expected.files.kernels.clear(), "served kernel"),

@@ -128,9 +128,13 @@ impl Rows {
                 self.read_row(place, row, header);
                 if std::mem::take(&mut is_first) {
                     self.columns.extend(header.columns.iter().map(|(column, field)| {
-                        let text = row
-                            .cell(*column)
-                            .map_or("", |cell| if field.is_password() { "***" } else { trimmed(&cell.text) });
+                        let text = row.cell(*column).map_or("", |cell| {
+                            if field.is_password() || matches!(field, Field::User | Field::DpuUser) {
+                                "***"
+                            } else {
+                                trimmed(&cell.text)
+                            }
+                        });
                         [format!("{tab}{}", column_name(header, *column)), field.name().to_owned(), text.to_owned()]
                     }));
                 }

@@ -319,7 +319,7 @@ impl Site for SiteService {
         respond(self.ops.retry_bmc_actions(&caller, &request.host).await)
     }
 
-    async fn get_bmc_login(&self, request: Request<site::BmcLoginRequest>) -> SiteResult<site::BmcLogin> {
+    async fn show_bmc_login(&self, request: Request<site::BmcLoginRequest>) -> SiteResult<site::BmcLogin> {
         let (caller, request) = self.split(request);
         respond(self.ops.bmc_login(&caller, &request.machine).await)
     }

@@ -130,10 +130,18 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
             });
             let message = request_of(rpc, &values);
             let of_operator = raw_call(&operator, rpc, Request::new(message.clone())).await;
-            // The site has no work order, no canary, no management DHCP, no BMCs, no catalogue and no fabric.
-            let is_absent =
-                ["GetWork", "GetCanary", "ListLeases", "GetHostSensors", "GetHostBmcLog", "ListFirmware", "GetFabric"]
-                    .contains(&name);
+            // The site has no work order, no canary, no management DHCP, no BMCs, no catalogue, no fabric and no measured boot.
+            let is_absent = [
+                "GetWork",
+                "GetCanary",
+                "ListLeases",
+                "GetHostSensors",
+                "GetHostBmcLog",
+                "ListFirmware",
+                "GetFabric",
+                "GetHostAttestation",
+            ]
+            .contains(&name);
             assert!(of_operator.is_ok() || is_absent, "add the values that {name} needs: {of_operator:?}");
             if of_operator.as_ref().is_ok_and(|text| text.contains(SECRET)) {
                 with_secrets.push(name);

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeSet, fs};
 
-use controller::store::{Store, Transition};
+use controller::{
+    ReconcileSettings,
+    store::{Store, Transition},
+};
 use host_agent::{
     Call,
     simulated::{FakeMachine, Image, Request as Asked},
@@ -17,7 +20,7 @@ use tonic::{Code, Request};
 use types::Timestamp;
 
 use super::{has, settle, switches};
-use crate::support::{ManagedSite, host};
+use crate::support::{ManagedSite, host, settings};
 
 struct Rig {
     site: ManagedSite,
@@ -83,7 +86,8 @@ async fn a_card_that_stays_open_or_has_a_strangers_key_is_named_and_keeps_tenant
     {
         let rig = Rig::new(ManagedSite::start(1, "Ready").await).await;
         rig.machine.supernics(|mut cards| (cards[2].lacks_lock, cards[2].key) = (key.is_none(), key));
-        has(&rig.work(false).await, &["LockingSuperNics", "SuperNIC MT3 at 0000:62:00.0", fault]);
+        has(&rig.work(false).await, &["LockingSuperNics"]);
+        has(&format!("{:?}", rig.site.explain(1).await), &["SuperNIC MT3 at 0000:62:00.0", fault]);
     }
 }
 
@@ -104,6 +108,8 @@ async fn a_crash_before_the_report_and_a_rotation_lose_no_key() {
 async fn no_key_goes_to_another_host_or_without_an_order() {
     let rig = Rig::new(ManagedSite::start(2, "Ready").await).await;
     rig.work(false).await;
+    let running = rig.site.reconcile(ReconcileSettings { site: rig.site.app.switches().clone(), ..settings() });
+    rig.site.acknowledge_all(2).await;
     let order = rig.site.offered("nics.lock", "host-2").await;
     let cards = vec![proto::hardware::SuperNic {
         address: "a".into(),
@@ -122,6 +128,7 @@ async fn no_key_goes_to_another_host_or_without_an_order() {
         assert_eq!(refusal.code(), Code::FailedPrecondition);
         has(refusal.message(), &[fault]);
     }
+    running.stop().await;
 }
 
 #[tokio::test]

@@ -113,7 +113,8 @@ async fn a_fault_fails_the_host_by_the_tests_name_and_a_retry_repeats_that_test(
 
 #[tokio::test]
 async fn a_host_that_restarts_in_a_test_gets_one_more_run() {
-    let site = site(&Database::sqlite(), TESTS).await;
+    let database = Database::sqlite();
+    let site = site(&database, TESTS).await;
     for _ in 0..2 {
         let (run, _) = take(&site).await;
         test(&site, &run, "disks", result("passed")).await;
@@ -126,7 +127,8 @@ async fn a_host_that_restarts_in_a_test_gets_one_more_run() {
 
 #[tokio::test]
 async fn a_number_fails_by_the_rules_limit_until_its_test_is_waived_with_a_reason() {
-    let site = site(&Database::sqlite(), "{}").await;
+    let database = Database::sqlite();
+    let site = site(&database, "{}").await;
     let (run, tests) = take(&site).await;
     let worn =
         TestResult { part: "S1".into(), numbers: [("wear_percent".into(), 120)].into(), ..result("passed").unwrap() };
@@ -155,7 +157,8 @@ async fn a_number_fails_by_the_rules_limit_until_its_test_is_waived_with_a_reaso
 #[tokio::test]
 async fn an_image_with_a_single_result_passes_only_where_the_site_lists_no_tests() {
     for (file, expected) in [("{}", "cleanup passed"), (TESTS, "cleanup error")] {
-        let site = site(&Database::sqlite(), file).await;
+        let database = Database::sqlite();
+        let site = site(&database, file).await;
         let (run, _) = take(&site).await;
         end(&site, &run).await;
         assert_eq!(outcomes(&site).await, [expected]);

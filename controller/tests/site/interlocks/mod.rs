@@ -57,14 +57,14 @@ async fn rent(site: &ManagedSite, count: usize) -> Vec<common::InstanceId> {
     instances
 }
 
-/// Activates the shipped rules, with one more file that comes first.
+/// Activates the shipped rules without their tests and invariants, with one more file that comes first.
 async fn activate(site: &ManagedSite, text: &str) {
     activate_changed(site, |files| files.push(::store::PackFile { path: "a.rhai".into(), text: text.into() })).await;
 }
 
 async fn activate_changed(site: &ManagedSite, change: impl FnOnce(&mut Vec<::store::PackFile>)) {
     let mut files = read_pack_dir(&shipped_pack()).unwrap();
-    files.retain(|file| !file.path.starts_with("tests/"));
+    files.retain(|file| !file.path.starts_with("tests/") && !file.path.starts_with("never_"));
     change(&mut files);
     let verdict = site.packs.apply(Proposal { files, force: true, ..Proposal::default() }).await.unwrap();
     assert!(verdict.applied, "{verdict:?}");

@@ -104,7 +104,11 @@ async fn a_rewording_needs_no_consent_and_a_host_becomes_a_case() {
     let daemon = start(dir, Config { rules: Some(dir.join("first")), replay, ..config_of(dir, 2, "") }).await;
     let run = async |line: &str, code| sitectl(dir, &daemon, line, code).await;
     assert!(run("rules replay --against first", 1).await.contains("this controller records no decisions"));
-    assert_eq!(run("rules diff worded", 0).await, "~ state Ready\n    reworded: \"Free\" instead of \"Idle\"\n");
+    let (reworded, same) = ("reworded: \"Free\" instead of \"Idle\"", "equivalent: every host is treated as before");
+    assert_eq!(
+        run("rules diff worded", 0).await,
+        format!("~ state Ready\n    {reworded}\n\nFor any host:\n  {same}\n")
+    );
     let text = run("rules apply worded", 0).await;
     let expected =
         "ONLY REWORDED  TO    HOSTS\nIdle           Free  2\n\n0 of 2 hosts are decided differently\nactive: ";
@@ -145,7 +149,13 @@ async fn the_commands_say_what_changes_and_count_tenants_apart() {
         1 of 6 hosts would be decided differently\n\
         1 of 1 tenants' hosts would be decided differently\n\
         needs --force: 1 of 1 tenants' hosts would be decided differently, more than 20 %: insist with force\n";
-    assert_eq!(run("rules apply careless --dry-run", 0).await, expected);
+    let text = run("rules apply careless --dry-run", 0).await;
+    let (for_any, rest): (Vec<_>, Vec<_>) = text.split("\n\n").partition(|part| part.starts_with("For any host:"));
+    assert_eq!(rest.join("\n\n"), expected);
+    assert!(
+        for_any[0].contains("can now boot discovery: Ready, Rented, Parked; tenants' hosts are among them"),
+        "{text}"
+    );
     let text = run("rules replay --against careless", 0).await;
     assert!(text.contains("\n1 of 1 tenants' hosts would have been decided differently\n"), "{text}");
     run("rules apply careless --canary --selector name --for 1h --yes --force", 0).await;

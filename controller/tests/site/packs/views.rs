@@ -28,7 +28,8 @@ fn files((path, old, new): Edit) -> Vec<site::RuleFile> {
         let text = if file.path == path { file.text.replacen(old, new, 1) } else { file.text };
         site::RuleFile { path: file.path, text }
     };
-    files.filter(|file| file.path.ends_with(".rhai")).map(file).collect()
+    // The invariants would refuse some of the edits.
+    files.filter(|file| file.path.ends_with(".rhai") && !file.path.starts_with("never_")).map(file).collect()
 }
 
 fn write(dir: &Path, edit: Edit) {

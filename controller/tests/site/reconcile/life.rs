@@ -102,8 +102,8 @@ async fn release(site: &ManagedSite, instance: common::InstanceId) {
 /// Activates rules that release an instance at once.
 async fn do_not_wait_for_dpus(site: &ManagedSite) {
     let mut files = shipped_files();
-    // The pack's own tests would not let this through.
-    files.retain(|file| !file.path.starts_with("tests/"));
+    // The pack's own tests and invariants would not let this through.
+    files.retain(|file| !file.path.starts_with("tests/") && !file.path.starts_with("never_"));
     let file = files.iter_mut().find(|file| file.path == "assigned_release.rhai").unwrap();
     let hasty = file.text.replace("    .pass(\"managed_host_config_synced\")\n", "");
     assert_ne!(file.text, hasty);

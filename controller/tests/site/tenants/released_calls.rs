@@ -100,7 +100,7 @@ async fn a_patch_of_a_group_keeps_what_others_have_changed() {
     );
 
     std::fs::write(market.site._dir.path().join("web.json"), group.to_string()).unwrap();
-    let (code, printed) = market.sitectl(acme, "security-group put web.json").await;
+    let (code, printed) = market.sitectl(acme, "security-group put web --file web.json").await;
     assert_eq!(code, 0, "{printed}");
     assert_eq!(acme.get("security-groups/web").await["rules"], group["rules"]);
     market.site.daemon.stop().await;

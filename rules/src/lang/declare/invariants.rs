@@ -7,6 +7,8 @@ use super::declarations::{
 };
 use crate::ir::{guard::Polarity, invariant::Event, signature::Impact};
 
+type Naming = fn(Use) -> EventDecl;
+
 /// The invariant of a chain.
 #[derive(Clone, Copy)]
 struct InvariantChain(usize);
@@ -37,7 +39,7 @@ pub(super) fn register(collector: &Collector, engine: &mut Engine) {
             to.invariant(chain, |invariant| invariant.conditions.push((guard(ctx, closure), polarity)))
         });
     }
-    let named: [(&str, fn(Use) -> EventDecl); 3] =
+    let named: [(&str, Naming); 3] =
         [("does", EventDecl::Does), ("enters", EventDecl::Enters), ("boots", EventDecl::Boots)];
     for (verb, event) in named {
         collector.on_with(engine, verb, move |to, ctx, chain: InvariantChain, names: Dynamic| {
