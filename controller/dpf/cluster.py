@@ -20,7 +20,7 @@ HOLD = "provisioning.dpu.nvidia.com/wait-for-external-nodeeffect"
 REBOOT = "provisioning.dpu.nvidia.com/dpunode-external-reboot-required"
 
 
-def until(what: str, holds: Callable[[], object], seconds: int = 120) -> None:
+def until(what: str, holds: Callable[[], object], seconds: int = 90) -> None:
     end = time.monotonic() + seconds
     while not holds():
         if time.monotonic() > end:

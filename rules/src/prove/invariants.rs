@@ -115,6 +115,8 @@ impl RuleSet {
     }
 }
 
+/// An effect, for which hosts it happens, its line, and whether that is a DPU's.
+type Deed<'a> = (Effect, Bit, &'a Place, bool);
 /// A forbidden effect, for which hosts it happens and is forbidden, and its line.
 type Suspect<'a> = (Effect, [Bit; 2], &'a Place);
 
@@ -124,7 +126,7 @@ struct Prover<'a> {
     impacts: ImpactOf,
     reach: Reach<'a>,
     /// Of each state.
-    deeds: Vec<Vec<(Effect, Bit, &'a Place, bool)>>,
+    deeds: Vec<Vec<Deed<'a>>>,
 }
 
 impl<'a> Prover<'a> {
@@ -142,10 +144,10 @@ impl<'a> Prover<'a> {
     /// For each state, its forbidden effects with the hosts that the invariant speaks of. A condition that needs an unknown
     /// fact may hold.
     fn suspects(&self, invariant: &Invariant) -> Vec<Vec<Suspect<'a>>> {
-        let of_state = |((behaviour, _), deeds): (&(Behaviour<'a>, _), &Vec<(Effect, Bit, &'a Place, bool)>)| {
+        let of_state = |((behaviour, _), deeds): (&(Behaviour<'a>, _), &Vec<Deed<'a>>)| {
             let forbidden =
                 deeds.iter().filter(|(effect, ..)| self.is_forbidden(invariant, behaviour.state.path.as_str(), effect));
-            let suspect = |(effect, when, place, is_for_dpu): &(Effect, Bit, &'a Place, bool)| {
+            let suspect = |(effect, when, place, is_for_dpu): &Deed<'a>| {
                 let (encoder, bound) = behaviour.encoder(*is_for_dpu);
                 let applies = encoder.conditions(&invariant.conditions, bound);
                 (effect.clone(), [*when, self.logic.and(!applies.no, !applies.error)], *place)

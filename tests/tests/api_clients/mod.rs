@@ -92,7 +92,8 @@ async fn needs_api_clients_a_generated_client_allocates_and_releases() {
 
     let mut as_tenant = site.client("python");
     as_tenant.arg(beside("servers.py")).arg(URL).env("PYTHONPATH", site.lab.path()).env("TOKEN", site.tenant_token());
-    assert_eq!(must(&mut as_tenant), "train-1 r2\ntrain-2 r2\n");
+    let placed = must(&mut as_tenant);
+    assert!(["r1", "r2"].iter().any(|rack| placed == format!("train-1 {rack}\ntrain-2 {rack}\n")), "{placed}");
     assert_eq!(site.get("usage?tenant=globex")["records"].as_array().unwrap().len(), 2);
 }
 

@@ -16,7 +16,7 @@ use super::{
 pub fn read_security_group(path: &Path) -> Result<SecurityGroup, SiteFileError> {
     let shape = "a security group is a mapping of `stateful_egress` and `rules`";
     let document = read_file(path, |file, text| {
-        read_document(file, text, shape, |root, _| {
+        read_document(file, from_response(text).as_deref().unwrap_or(text), shape, |root, _| {
             root.only(&["stateful_egress", "rules"]);
             if root.keys().all(|key| key != "rules") {
                 root.fault("rules", "is missing: write `rules: []` for a group without rules");
@@ -30,4 +30,15 @@ pub fn read_security_group(path: &Path) -> Result<SecurityGroup, SiteFileError> 
         })
     })?;
     document.ambiguities.map_or(Ok(document.content), Err)
+}
+
+/// A response of the API, which has a version, as a file: without what names the group, and the fields that are unset.
+fn from_response(text: &str) -> Option<String> {
+    let mut group: serde_json::Map<_, _> = serde_json::from_str(text).ok()?;
+    group.remove("version")?;
+    group.retain(|key, _| key != "name" && key != "tenant_organization_id");
+    for rule in group.get_mut("rules")?.as_array_mut()? {
+        rule.as_object_mut()?.retain(|_, value| *value != "");
+    }
+    serde_json::to_string_pretty(&group).ok()
 }

@@ -115,7 +115,7 @@ impl Rig {
         let record = self.site.record(1).await;
         let address = record.numbers_of(&record.dpus[0].id).admin_address.unwrap();
         let script = ops.boot_script_by_address(address).await.unwrap().text;
-        let line = script.split("/${arch}/").nth(1).and_then(|rest| rest.split(" ||").next()).expect(&script);
+        let line = script.split("/${arch}/").nth(1).and_then(|rest| rest.split(" ||").next()).unwrap();
         let line = line.replace("${console}", "ttyS0").replace("${netX/mac}", "02:00:00:00:00:01");
         let token = EnrolmentToken::sent(line.rsplit('=').next().unwrap().as_bytes());
         ops.enrol_image(&Caller::new(Role::Nobody, None), &host(1), &token, "a test", |_| {

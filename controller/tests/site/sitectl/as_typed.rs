@@ -153,6 +153,8 @@ async fn a_group_opens_what_its_author_meant_or_is_refused() {
         ("group-bare-address.yaml", &[("198.51.100.7/32", "22")]),
         ("group-port-list.yaml", &[("198.51.100.0/24", "80"), ("198.51.100.0/24", "443")]),
         ("group-ipv6.yaml", &[("2001:db8::/32", "22")]),
+        ("group-source-list.yaml", &[("198.51.100.0/24", "22"), ("203.0.113.0/24", "22")]),
+        ("group-description.yaml", &[("", "22")]),
     ] {
         let group = site.json(&put(name)).await;
         let rules = group["rules"].as_array().unwrap().iter();
