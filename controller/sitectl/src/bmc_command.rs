@@ -51,7 +51,7 @@ pub(crate) enum BmcCommand {
         /// All hosts that match, as in `host list`
         #[arg(long, conflicts_with = "host", value_parser = clap::builder::NonEmptyStringValueParser::new())]
         selector: Option<String>,
-        /// Which passwords or keys
+        /// Which passwords or keys; without `site.supernic_lock`, `nic-lockdown` waits for a service
         #[arg(long, value_delimiter = ',', default_value = "bmc", value_parser = ["bmc", "host-uefi", "dpu-uefi", "nic-lockdown"])]
         what: Vec<String>,
     },

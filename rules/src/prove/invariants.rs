@@ -191,7 +191,19 @@ impl<'a> Prover<'a> {
                 }
             }
         }
+        if doubts.is_empty() && !self.can_apply(invariant) {
+            doubts.push("its conditions hold for no host, so it forbids nothing".to_owned());
+        }
         doubts.into_iter().next().map_or(Verdict::Proved, |why| Verdict::Undecided { why })
+    }
+
+    fn can_apply(&mut self, invariant: &Invariant) -> bool {
+        self.reach.states.iter_mut().any(|(behaviour, solver)| {
+            [false, true].into_iter().any(|is_for_dpu| {
+                let (encoder, bound) = behaviour.encoder(is_for_dpu);
+                solver.may_hold_with_any_dpus(&[encoder.conditions(&invariant.conditions, bound).yes])
+            })
+        })
     }
 
     fn find(&mut self, visit: usize, bits: &[Bit], is_confirmed: &impl Fn(&Snapshot) -> bool) -> Found {

@@ -71,6 +71,13 @@ pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
             changes.push(changed(what, "the lines are tried in another order".to_owned()));
         }
     }
+    for was in &old.invariants {
+        let what = format!("invariant \"{}\"", was.name);
+        let differs = new.invariants.iter().any(|is| is.name == was.name && is.conditions != was.conditions);
+        if differs && changes.iter().all(|change| change.what != what) {
+            changes.push(changed(&what, "it means something else, through a function or a limit".to_owned()));
+        }
+    }
     changes.sort_by_key(|change| change.kind == ChangeKind::Added || !change.what.starts_with("invariant "));
     changes
 }

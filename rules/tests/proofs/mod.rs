@@ -133,3 +133,13 @@ fn arithmetic_is_never_called_proved() {
     let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains("interrupted unasked")).unwrap();
     assert_ne!(proof.verdict, Verdict::Proved);
 }
+
+#[test]
+fn an_invariant_that_a_function_has_emptied_is_named_and_not_proved() {
+    let (was, is) = ("!h.instance.deletion_requested && !h.host.use_admin_network\n}", "!h.instance.present\n}");
+    let rules = edited("never_to_tenants.rhai", was, is);
+    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains("disks are erased")).unwrap();
+    assert!(matches!(&proof.verdict, Verdict::Undecided { why } if why.contains("forbids nothing")), "{proof:?}");
+    let changes = rules::diff(&load(&files()).unwrap(), &rules);
+    assert_eq!(changes[0].what, "invariant \"A tenant's disks are erased\"");
+}

@@ -87,6 +87,9 @@ impl Operations {
         };
         let record = tx.record_of_machine(&id).await?;
         let (name, bmc) = record.dpu(&id).map_or((&record.host.name, &record.host.bmc), |dpu| (&dpu.name, &dpu.bmc));
+        if bmc.password.is_empty() {
+            return Err(OpError::FailedPrecondition(format!("the site has no password for the BMC of {name}")));
+        }
         tx.put_finding(&record.host.id, &LOGIN_SHOWN.finding(name, Timestamp::now())).await?;
         tx.describe(format!("read the BMC's password of {name}"));
         tx.commit().await?;

@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     boot::{BootScript, BootService, Plan, Request, Route, ScriptError, has_no_tenant, plan},
-    interlocks::{Intent, Pass},
+    interlocks::{Intent, Pass, fenced_dpu},
 };
 
 /// Long enough for the image's download while a whole site boots.
@@ -38,7 +38,15 @@ impl Operations {
         let service = self.required_boot_service()?;
         let site = self.store.cached().await?;
         let from = from.to_canonical();
+        // A lost instance behind a fenced DPU may have the same address. Only the DPU knows whose request it is then.
+        let is_ambiguous = |record: &HostRecord| {
+            self.permitted_boot(record) == Ok(Some(BootTarget::Discovery))
+                && site.all().iter().any(|other| fenced_dpu(other).is_some())
+        };
         if let Some((record, route)) = client_at(&site, from) {
+            if route == Route::InstanceAddress && is_ambiguous(&record) {
+                return Ok(BootScript { target: None, text: service.dpu_script(false).map_err(script_error)? });
+            }
             return self.boot_script(&nobody(), &record, route).await;
         }
         let text = match self.host_without_dpus_at(&site, from) {

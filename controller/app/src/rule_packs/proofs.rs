@@ -79,7 +79,7 @@ impl Proofs {
         let undecided = self.own.iter().filter_map(|proof| {
             let Verdict::Undecided { why } = &proof.verdict else { return None };
             let message = format!("never(\"{}\") is undecided: {why}", proof.never);
-            let hint = "compare facts with constants, and leave arithmetic out".to_owned();
+            let hint = "check its conditions; compare facts with constants, and leave arithmetic out".to_owned();
             Some(Diagnostic { place: proof.at.clone(), check: "undecided", message, hint })
         });
         let held = violated(&self.of_interlocks).map(|(proof, found)| Diagnostic {

@@ -40,6 +40,15 @@ pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<Strin
             existing.join(", ")
         )));
     }
+    if keys.join("ca.pem").exists() {
+        return Err(Failure::Refused(format!(
+            "{} has the CA of another site: name a new directory with --pki",
+            keys.display()
+        )));
+    }
+    if ["ca", "dpu-ca", "clients", "controller"].contains(&answers.more.operator.as_str()) {
+        return Err(Failure::Usage("--operator: one of the site's own certificates has that name".to_owned()));
+    }
     fs::create_dir_all(dir).map_err(failed)?;
     rustix::fs::access(dir, rustix::fs::Access::WRITE_OK).map_err(|error| failed(error.into()))?;
     let more = &answers.more;
