@@ -243,7 +243,8 @@ def driver(watch: Watch) -> None:
 
 def memory(watch: Watch) -> None:
     """stressapptest is told to make errors, and an operator runs that test"""
-    restart_with(watch, "arguments: [", "arguments: [--force_errors, ")
+    # This makes one every ten seconds. `--force_errors` makes them by chance, and emulation is too slow for that.
+    restart_with(watch, "seconds: 2, arguments: [", "seconds: 15, arguments: [--force_errors_like_crazy, ")
     show(SERVICES, f"sitectl host request {HOST} machine_validation --argument test=memory")
     watch.until("the host has failed", lambda: watch.state == "Failed")
     check("test memory: stressapptest" in show(SERVICES, f"sitectl host explain {HOST}"), "the test is named")
