@@ -243,7 +243,7 @@ def driver(watch: Watch) -> None:
 
 def memory(watch: Watch) -> None:
     """stressapptest is told to make errors, and an operator runs that test"""
-    # This makes one every ten seconds. `--force_errors` makes them by chance, and emulation is too slow for that.
+    # This makes errors every ten seconds. A short run in emulation can pass despite `--force_errors`.
     restart_with(watch, "seconds: 2, arguments: [", "seconds: 15, arguments: [--force_errors_like_crazy, ")
     show(SERVICES, f"sitectl host request {HOST} machine_validation --argument test=memory")
     watch.until("the host has failed", lambda: watch.state == "Failed")
