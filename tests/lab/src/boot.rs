@@ -35,6 +35,9 @@ pub(crate) struct Walk {
     /// The machine has no DPU, and is on a flat network. Its steps are site, discover, ready, install and release
     #[arg(long)]
     without_dpu: bool,
+    /// Runs the commands of docs/first-rack.md on a Debian with the package. Its steps are site, discover, ready and login
+    #[arg(long, conflicts_with = "without_dpu")]
+    first_rack: bool,
     /// Starts a shell in the lab at the end, or at an error
     #[arg(long)]
     keep: bool,
@@ -62,6 +65,7 @@ impl Walk {
         let until = self.until.iter().map(|step| format!("--until={step}"));
         until
             .chain(self.keep.then(|| "--keep".into()))
+            .chain(self.first_rack.then(|| "--first-rack".into()))
             .chain(self.without_dpu.then(|| "--without-dpu".into()))
             .collect()
     }

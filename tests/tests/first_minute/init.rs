@@ -164,6 +164,7 @@ fn init_writes_nothing_for_values_that_are_missing_or_do_not_fit() -> Result<()>
     for (options, fault) in [
         ("--address 10.0.0.1".to_owned(), "--asn is missing"),
         (options.replace("10.180.62.0/24", "10.180.60.0/25"), "--loopback-prefix overlaps --admin-prefix"),
+        (options.replace("10.180.62.0/24", "10.180.62.1/32"), "needs an address for each DPU"),
         (format!("{options} --operator ca"), "--operator: one of"),
         (options.replace("10.180.61.80", "10.20.0.9"), "--address is in --tenant-prefix"),
     ] {

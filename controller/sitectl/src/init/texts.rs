@@ -18,14 +18,11 @@ pub(super) const DPU_FILES: [(&str, &str); 4] = [
 ];
 
 /// For /etc/systemd/system. Kea tightens its umask, so its socket is opened once it is there.
-pub(super) const KEA_ACCESS: [(&str, &str); 2] = [
-    (
-        "systemd/kea-dhcp4-server.service.d/site-controller.conf",
-        "[Service]\nExecStartPre=/bin/rm -f /run/kea/kea4-ctrl-socket\n\
-         ExecStartPost=/bin/sh -c 'until chmod g+w /run/kea/kea4-ctrl-socket; do sleep 1; done'\n",
-    ),
-    ("systemd/site-controller.service.d/kea.conf", "[Service]\nSupplementaryGroups=_kea\n"),
-];
+pub(super) const KEA_ACCESS: (&str, &str) = (
+    "systemd/kea-dhcp4-server.service.d/site-controller.conf",
+    "[Service]\nExecStartPre=/bin/rm -f /run/kea/kea4-ctrl-socket\n\
+     ExecStartPost=/bin/sh -c 'until chmod g+w /run/kea/kea4-ctrl-socket; do sleep 1; done'\n",
+);
 
 /// A list as TOML and YAML both write it.
 fn list(values: impl IntoIterator<Item = impl Display>) -> String {

@@ -67,7 +67,9 @@ pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<Strin
     }
     if more.management_prefix.is_some() {
         let units = quoted(&dir.join("systemd"));
-        steps.push(format!("apt-get install kea-dhcp4-server && cp -r {units}/* /etc/systemd/system"));
+        let user = if is_packaged { "site-controller" } else { "\"$USER\"" };
+        steps.push(format!("apt-get install kea-dhcp4-server && adduser {user} _kea"));
+        steps.push(format!("cp -r {units}/* /etc/systemd/system"));
         steps.push("systemctl daemon-reload && systemctl restart kea-dhcp4-server".to_owned());
     }
     let user = if is_packaged { "runuser -u site-controller -- " } else { "" };
@@ -106,6 +108,9 @@ fn files(dir: &Path, answers: &Answers, state: &Path) -> Result<Vec<(String, Str
             return Err(unfit(&format!("--address is in --{name}-prefix, whose addresses the controller hands out")));
         }
     }
+    if answers.loopback.net().hosts().nth(1).is_none() {
+        return Err(unfit(&"--loopback-prefix needs an address for each DPU, and has only one"));
+    }
     fleet::Config::parse(CONFIG, &settings).map_err(|error| unfit(&error))?;
     app::SiteFile::parse(SITE_FILE, &site_file).map_err(|error| unfit(&error))?;
     // BIOSes differ in the signs and the length that they take.
@@ -116,9 +121,7 @@ fn files(dir: &Path, answers: &Answers, state: &Path) -> Result<Vec<(String, Str
         (UEFI_PASSWORD, password + "\n"),
         ("dpu-agent.toml", texts::agent(answers)),
     ];
-    files.extend(
-        answers.more.management_prefix.iter().flat_map(|_| KEA_ACCESS.map(|(name, text)| (name, text.to_owned()))),
-    );
+    files.extend(answers.more.management_prefix.map(|_| (KEA_ACCESS.0, KEA_ACCESS.1.to_owned())));
     let rules = ShippedPack::current().files().into_iter().filter(|_| !dir.join(RULES).exists());
     let rules = rules.map(|file| (format!("{RULES}/{}", file.path), file.text));
     Ok(files.into_iter().map(|(name, text)| (name.to_owned(), text)).chain(rules).collect())

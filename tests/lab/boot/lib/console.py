@@ -16,11 +16,11 @@ SEEN = Path("console-seen")
 COMMANDS = "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02 persist_sdr\nmc_enable 0x20\n"
 
 
-def start_bmc() -> None:
+def start_bmc(address: str = FACTS["bmc_address"]) -> None:
     settings = f"""name "bmc"
 set_working_mc 0x20
 startlan 1
-  addr {FACTS["bmc_address"]} 623
+  addr {address} 623
   priv_limit admin
   guid {"a" * 32}
 endlan
