@@ -11,14 +11,14 @@ never("A tenant's disks are erased")
 
 never("A tenant's running system is interrupted unasked")
     .interrupts()
-    .when(|h| tenant_has_host(h) && h.state.path == "Assigned/Ready")
+    .when(|h| tenant_has_host(h) && system_runs(h))
     .unless(|h| h.instance.reboot_requested || h.requests.maintenance_approved || h.instance.installing)
     // A requested restart that the BMC's log does not show is repeated.
     .unless(|h| h.bmc.restart_unverified.or(false) || h.dpus.any(|d| d.restart_unverified.or(false)));
 
 never("A tenant's host boots the discovery image in place of its system")
     .boots("discovery")
-    .when(|h| tenant_has_host(h) && h.state.path == "Assigned/Ready");
+    .when(|h| tenant_has_host(h) && system_runs(h));
 
 never("A tenant's disk is installed unasked")
     .boots("installer")
@@ -30,4 +30,8 @@ never("A tenant gets a host that is not wiped")
 
 fn tenant_has_host(h) {
     h.instance.present && !h.instance.deletion_requested && !h.host.use_admin_network
+}
+
+fn system_runs(h) {
+    h.state.path == "Assigned/Ready" || h.state.path.starts_with("Assigned/NetworkConfigUpdate")
 }

@@ -129,7 +129,7 @@ fn arms_count_in_every_state_that_reads_them() {
         let started = cpu_time();
         let faults = load(&rules).unwrap_err().to_string();
         assert_cpu_below(20, started, "loading");
-        assert!(faults.contains("the pack: its arms and guards have more than 200000 parts"), "{faults}");
+        assert!(faults.contains("the pack: its arms and guards have more than 1000000 parts"), "{faults}");
     }
 }
 

@@ -7,7 +7,7 @@ pub(crate) const GUARD_PARTS: usize = 10_000;
 /// Nesting depth of a guard: evaluation recurses on the stack.
 pub(crate) const GUARD_DEPTH: usize = 256;
 /// Parts of all arms and guards of a pack, counted in every state that uses them.
-pub(crate) const PACK_PARTS: usize = 200_000;
+pub(crate) const PACK_PARTS: usize = 1_000_000;
 /// Depth of calls, and of inlined functions.
 pub(crate) const CALL_DEPTH: usize = 8;
 /// Depth of an expression. A state's chain of arms is one expression, each verb a level.
