@@ -10,6 +10,44 @@ pub enum Sum {
     Sha512,
 }
 
+/// Why a text gives no checksum, in the words of `sitectl`.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum SumError {
+    /// It has none.
+    #[error("has no checksum of {digits} hex digits: `{name}sum IMAGE` prints it")]
+    Missing {
+        /// The wanted kind.
+        name: &'static str,
+        /// Its length.
+        digits: usize,
+    },
+    /// It has one of another kind.
+    #[error("has a checksum of {other}: `{name}sum IMAGE` prints the right one")]
+    OtherKind {
+        /// The wanted kind.
+        name: &'static str,
+        /// The kind that it has.
+        other: &'static str,
+    },
+    /// It has that of the image in another compression.
+    #[error("has the checksum of `{}`, not of `{}`", other.escape_debug(), file.escape_debug())]
+    OtherFile {
+        /// The image's file.
+        file: String,
+        /// The file that it names.
+        other: String,
+    },
+    /// It has several, and not one for the image.
+    #[error("has {count} checksums, and not exactly one for `{}`", file.escape_debug())]
+    Ambiguous {
+        /// The image's file.
+        file: String,
+        /// How many it has.
+        count: usize,
+    },
+}
+
 impl Sum {
     /// As in its option, and in the name of its program.
     #[must_use]
@@ -25,7 +63,7 @@ impl Sum {
     ///
     /// # Errors
     /// If there is not exactly one, or it is that of the same image with another compression.
-    pub fn find(self, text: &str, url: &str) -> Result<String, String> {
+    pub fn find(self, text: &str, url: &str) -> Result<String, SumError> {
         let file_name = url.split(['?', '#']).next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
         let (name, digits) = (self.name(), if matches!(self, Self::Sha256) { 64 } else { 128 });
         let lines: Vec<(&str, &str)> = text.lines().filter_map(|line| Some((line, hex_in(line, digits)?))).collect();
@@ -34,7 +72,7 @@ impl Sum {
             lines.iter().copied().filter(|(line, _)| !file_name.is_empty() && names_file(line)).collect();
         match (lines.as_slice(), named.as_slice()) {
             ([(line, _)], []) if let Some(other) = words(line).find(|word| unpacked(word) == unpacked(file_name)) => {
-                Err(format!("has the checksum of `{}`, not of `{}`", other.escape_debug(), file_name.escape_debug()))
+                Err(SumError::OtherFile { file: file_name.to_owned(), other: other.to_owned() })
             }
             ([(_, hex)], _) | (_, [(_, hex)]) => Ok(hex.to_ascii_lowercase()),
             ([], _) => {
@@ -45,11 +83,11 @@ impl Sum {
                     (32, "MD5"),
                 ];
                 Err(match others.iter().find(|(digits, _)| hex_in(text, *digits).is_some()) {
-                    Some((_, other)) => format!("has a checksum of {other}: `{name}sum IMAGE` prints the right one"),
-                    None => format!("has no checksum of {digits} hex digits: `{name}sum IMAGE` prints it"),
+                    Some((_, other)) => SumError::OtherKind { name, other },
+                    None => SumError::Missing { name, digits },
                 })
             }
-            _ => Err(format!("has {} checksums, and not exactly one for `{}`", lines.len(), file_name.escape_debug())),
+            _ => Err(SumError::Ambiguous { file: file_name.to_owned(), count: lines.len() }),
         }
     }
 }
@@ -76,7 +114,7 @@ mod tests {
     #[test]
     fn the_sum_of_the_image_in_another_compression_is_refused() {
         for (named, url) in [("os.img.xz", "http://a/os.img?x=1"), ("os.img", "http://a/os.img.zst")] {
-            let refusal = Sum::Sha256.find(&format!("{}  {named}", "ab".repeat(32)), url).unwrap_err();
+            let refusal = Sum::Sha256.find(&format!("{}  {named}", "ab".repeat(32)), url).unwrap_err().to_string();
             assert!(refusal.starts_with(&format!("has the checksum of `{named}`")), "{refusal}");
         }
     }
@@ -99,13 +137,13 @@ mod tests {
         }
         let list = format!("{other}{other}  other.img\n{right}{right}  os.img\n");
         assert_eq!(Sum::Sha512.find(&list, "os.img"), Ok(right.repeat(2)));
-        assert!(Sum::Sha512.find(&right, "os.img").unwrap_err().contains("which --sha256 takes"));
+        assert!(Sum::Sha512.find(&right, "os.img").unwrap_err().to_string().contains("which --sha256 takes"));
         for (text, error) in [
             (format!("{right}{right}  os.img"), "has a checksum of SHA-512"),
             (right[1..].to_owned(), "has no checksum"),
             (format!("{right}  a.img\n{other}  b.img"), "has 2 checksums, and not exactly one for `os.img`"),
         ] {
-            assert!(Sum::Sha256.find(&text, "os.img").unwrap_err().starts_with(error), "{text}");
+            assert!(Sum::Sha256.find(&text, "os.img").unwrap_err().to_string().starts_with(error), "{text}");
         }
     }
 }

@@ -15,6 +15,7 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::{OpError, invalid},
+    fencing::fenced_addresses,
     fields::{instance_id, machine_id, short_text},
     instance_config::{check_config, check_group, check_metadata, scope_config},
     instance_features::check_interfaces_serve,
@@ -161,7 +162,7 @@ impl Operations {
         let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
         scope_config(caller, &mut config, None)?;
         let tenant = check_config(&config)?;
-        normalize_os(&mut config)?;
+        normalize_os(&mut config, None)?;
         self.check_fulfilled(&config, None)?;
         let network = config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
         let metadata = check_metadata(request.metadata.unwrap_or_default())?;
@@ -235,7 +236,8 @@ impl Operations {
         let mut vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
         vpcs.retain(|vpc| caller.sees(&vpc.tenant));
         let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
-        let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
+        let in_use = &fenced_addresses(&self.store);
+        let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared, in_use };
         let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await?;
         let mut instance = Instance {
             id,

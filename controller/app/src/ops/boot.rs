@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     boot::{BootScript, BootService, Plan, Request, Route, ScriptError, has_no_tenant, plan},
-    interlocks::{Intent, Pass, fenced_dpu},
+    interlocks::{Intent, Pass},
 };
 
 /// Long enough for the image's download while a whole site boots.
@@ -40,8 +40,7 @@ impl Operations {
         let from = from.to_canonical();
         // A lost instance behind a fenced DPU may have the same address. Only the DPU knows whose request it is then.
         let is_ambiguous = |record: &HostRecord| {
-            self.permitted_boot(record) == Ok(Some(BootTarget::Discovery))
-                && site.all().iter().any(|other| fenced_dpu(other).is_some())
+            self.permitted_boot(record) == Ok(Some(BootTarget::Discovery)) && !site.hosts_with_fenced_dpus().is_empty()
         };
         if let Some((record, route)) = client_at(&site, from) {
             if route == Route::InstanceAddress && is_ambiguous(&record) {

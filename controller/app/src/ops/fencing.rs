@@ -1,6 +1,8 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
+use std::net::IpAddr;
+
 use fleet::{AppliedReport, ApplyMode, Dpu, FindingId, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
 use proto::{ConfigVersion, MachineId};
 use store::{Store, StoreError, Tx};
@@ -80,6 +82,14 @@ pub(super) async fn fence(
 /// Whether the host's fenced DPUs get its quarantine. One that only the backup has may have ended long ago.
 pub(super) fn is_quarantine_for_fenced(record: &HostRecord) -> bool {
     record.host.quarantine.is_some() && record.finding(&record.host.id, FindingId::FENCED_QUARANTINE).is_some()
+}
+
+/// The addresses that fenced DPUs give their hosts. The database may have them as free.
+pub(super) fn fenced_addresses(store: &Store) -> Vec<IpAddr> {
+    let hosts = store.cached_now().map(|site| site.hosts_with_fenced_dpus()).unwrap_or_default();
+    let reports = hosts.iter().flat_map(|record| record.observations.values());
+    let addresses = reports.flat_map(|seen| &seen.details.interfaces).flat_map(|interface| &interface.addresses);
+    addresses.filter_map(|address| address.split('/').next()?.parse().ok()).collect()
 }
 
 /// The error that a fenced DPU gets.

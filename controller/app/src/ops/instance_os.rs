@@ -13,7 +13,11 @@ use super::{
     install_setup::disk_choice,
     instance_features::check_features,
 };
-use crate::{ca_certificates::ca_certificates, checksum::Sum, facts, ssh_key, user_data};
+use crate::{
+    ca_certificates::ca_certificates,
+    checksum::{Sum, SumError},
+    facts, ssh_key, user_data,
+};
 
 /// SSH keys that an instance may have.
 const MAX_KEYS: usize = 100;
@@ -32,8 +36,12 @@ const WITH_BOOT_SERVICE: [OthersFulfil; 6] = [
 pub(super) const NO_RELAY: &str = "the host's DPU does not relay boot requests: the site's operators have to upgrade \
                                    its agent or turn on its metadata service";
 
-/// Checks the image, the SSH keys and the user data of a config, and writes them in their usual form.
-pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpError> {
+/// Checks the image, the SSH keys and the user data of a config, and writes them in their usual form. User
+/// data that an update leaves as it was `before` stays as it is.
+pub(super) fn normalize_os(
+    config: &mut forge::InstanceConfig,
+    before: Option<&forge::InstanceConfig>,
+) -> Result<(), OpError> {
     let Some(os) = &mut config.os else { return Ok(()) };
     if let Some(Variant::Image(image)) = &mut os.variant {
         normalize_image(image, "config.os.image.")?;
@@ -50,7 +58,9 @@ pub(super) fn normalize_os(config: &mut forge::InstanceConfig) -> Result<(), OpE
         }
         keys.items = all;
     }
-    os.user_data = os.user_data.as_deref().map(user_data::cleaned);
+    if before.and_then(|before| before.os.as_ref()).is_none_or(|before| before.user_data != os.user_data) {
+        os.user_data = os.user_data.as_deref().map(user_data::cleaned);
+    }
     os.ssh_keys.take_if(|keys| keys.items.is_empty());
     Ok(())
 }
@@ -70,11 +80,11 @@ pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Res
             ));
         }
     };
-    let wrong = |why: String| {
-        invalid(
-            &field,
-            if why.contains("--") || why.contains("sum IMAGE") { format!("must be {digits} hex digits") } else { why },
-        )
+    let wrong = |error: SumError| match error {
+        SumError::Missing { .. } | SumError::OtherKind { .. } => {
+            invalid(&field, format!("must be {digits} hex digits"))
+        }
+        _ => invalid(&field, error),
     };
     *sum = kind.find(sum, url.expose()).map_err(wrong)?;
     if !image.ca_pem.is_empty() {

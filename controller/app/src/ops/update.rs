@@ -11,6 +11,7 @@ use super::{
     caller::{Caller, Permission},
     context::Operations,
     error::{OpError, invalid},
+    fencing::fenced_addresses,
     fields::{instance_id, optional_version},
     instance_config::{check_config, check_group, check_metadata, scope_config},
     instance_features::check_interfaces_serve,
@@ -21,7 +22,7 @@ use super::{
     pending_update::{check_replacement, renew_host_network},
     tenant_view::tenant_view,
 };
-use crate::network::allocate_interfaces;
+use crate::network::{Wanted, allocate_sparing};
 
 impl Operations {
     /// Records a changed config. A changed network becomes a network update: its new addresses are allocated at once,
@@ -60,7 +61,7 @@ impl Operations {
             return Err(invalid("config.tenant.tenant_organization_id", "must stay as it is"));
         }
         keep_unsent_os(&mut config, &instance);
-        normalize_os(&mut config)?;
+        normalize_os(&mut config, Some(&instance.config))?;
         self.check_fulfilled(&config, Some(&instance.config))?;
         check_group(&mut tx, &mut config, &tenant).await?;
         if config.infiniband != instance.config.infiniband {
@@ -77,7 +78,9 @@ impl Operations {
             let record = tx.host_record(&instance.host).await?;
             let present = instance.interfaces_by_age();
             let wanted = self.admitted_interfaces(network, &vpcs, &tenant, &record, &present)?;
-            let interfaces = allocate_interfaces(&mut tx, site, &vpcs, id, &wanted, &present, now).await?;
+            let in_use = &fenced_addresses(&self.store);
+            let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[], in_use };
+            let interfaces = allocate_sparing(&mut tx, site, &vpcs, id, wanted, now).await?;
             let differs = interfaces != instance.target_interfaces();
             replaces_update = differs && instance.network_update.is_some();
             if replaces_update {

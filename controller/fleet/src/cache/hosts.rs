@@ -37,6 +37,8 @@ pub(super) struct CachedHosts {
     pub users: InstanceUsers,
     /// Hosts with open work orders.
     pub with_work: HashSet<MachineId>,
+    /// Hosts with a DPU that runs a version which the site never assigned.
+    pub with_fenced_dpu: HashSet<MachineId>,
     /// The host of each DPU's name and of each machine's address, by their hash, which takes less memory.
     unique: HashMap<u64, MachineId>,
     /// The IP addresses of all BMCs.
@@ -73,6 +75,7 @@ impl CachedHosts {
         if let Some(former) = &former {
             self.stats.count(former, -1);
             self.with_work.remove(host);
+            self.with_fenced_dpu.remove(host);
             if let Some(instance) = former.instance.as_ref().filter(|has| self.instances.get(&has.id) == Some(host)) {
                 self.instances.remove(&instance.id);
             }
@@ -109,6 +112,9 @@ impl CachedHosts {
         }
         if !record.work.is_empty() {
             self.with_work.insert(host.clone());
+        }
+        if record.dpus.iter().any(|dpu| record.numbers_of(&dpu.id).held.is_some()) {
+            self.with_fenced_dpu.insert(host.clone());
         }
         self.stats.count(&record, 1);
         let named = NamedHost { record: Arc::clone(&record), keys: SearchKeys::of(&record) };

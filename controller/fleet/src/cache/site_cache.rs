@@ -328,6 +328,12 @@ impl SiteCache {
         known.with_work.iter().filter_map(|host| known.records.get(host).cloned()).collect()
     }
 
+    /// The records of the hosts with a DPU that runs a version which the site never assigned, in any order.
+    pub fn hosts_with_fenced_dpus(&self) -> Vec<Arc<HostRecord>> {
+        let known = self.read();
+        known.with_fenced_dpu.iter().filter_map(|host| known.records.get(host).cloned()).collect()
+    }
+
     /// Ids of all hosts.
     pub fn host_ids(&self) -> Vec<MachineId> {
         self.read().records.keys().cloned().collect()

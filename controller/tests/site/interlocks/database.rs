@@ -8,7 +8,9 @@ use proto::{
 use tonic::{Code, Request};
 
 use super::{hold, overview, pass, settle};
-use crate::support::{DPUS, ManagedSite, config, dpu, eventually, healthy, host, settings, site_text, start};
+use crate::support::{
+    DPUS, ManagedSite, allocation, config, dpu, eventually, healthy, host, interface, settings, site_text, start,
+};
 
 /// A state in which the rules restart the host at once.
 const RESTARTS: &str = "WaitingForCleanup/CreateBossVolume/RebootHost";
@@ -267,4 +269,24 @@ async fn a_host_without_dpus_is_not_wiped_after_a_restore_until_an_operator_has_
     pass(&site, 1, "database").await.unwrap();
     settle(&site, 1).await;
     assert_eq!((hold(&site, 1).await, site.record(1).await.work.len()), (None, 1));
+}
+
+#[tokio::test]
+async fn the_address_of_a_lost_instance_goes_to_nobody_while_its_dpu_is_fenced() {
+    let site = ManagedSite::start(3, "Ready").await;
+    let vpc = site.create_vpc().await;
+    let served =
+        forge::InstanceInterfaceStatusObservation { addresses: vec!["10.20.0.2".into()], ..Default::default() };
+    site.report(forge::DpuNetworkStatus { interfaces: vec![served], ..serving(1, 7) }).await.unwrap();
+    let address = async |n| site.record(n).await.instance.unwrap().interfaces[0].address.to_string();
+
+    let named = forge::InstanceInterfaceConfig { ip_address: Some("10.20.0.2".into()), ..interface(&vpc.prefixes[0]) };
+    let refusal = site.allocate(allocation(2, vec![named])).await.unwrap_err();
+    assert!(refusal.message().contains("10.20.0.2 is held already"), "{refusal}");
+    site.create_instance(2, &vpc).await;
+    assert_eq!(address(2).await, "10.20.0.3");
+
+    accept(&site).await.unwrap();
+    site.create_instance(3, &vpc).await;
+    assert_eq!(address(3).await, "10.20.0.2");
 }
