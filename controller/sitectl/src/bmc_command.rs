@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use clap::Subcommand;
 use proto::site::{
-    AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, ListBmcKeysRequest, ListHostsRequest,
+    AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, HostSummary, ListBmcKeysRequest, ListHostsRequest,
 };
 use types::one_line;
 
@@ -86,13 +86,24 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
             format.answer(&answer, |login| format!("{}\n{}\n{}", login.url, login.username, login.password))
         }
         BmcCommand::Rotate { host, selector, what } => {
-            let mut hosts = Vec::from_iter(host);
-            if let Some(selector) = selector {
-                let request = ListHostsRequest { selector, ..Default::default() };
-                hosts.extend(controller.matching_hosts(&request).await?.into_iter().map(|host| host.name));
-                if hosts.is_empty() {
-                    return Err(Failure::NotFound(format!("no host matches `{}`", request.selector)));
+            let hosts = match (host, selector) {
+                (Some(host), _) => {
+                    let host = controller.site.get_host(HostRef { host }).await.map_err(failure)?.into_inner();
+                    Vec::from_iter(host.summary)
                 }
+                (None, selector) => {
+                    let request = ListHostsRequest { selector: selector.unwrap_or_default(), ..Default::default() };
+                    let hosts = controller.matching_hosts(&request).await?;
+                    if hosts.is_empty() {
+                        return Err(Failure::NotFound(format!("no host matches `{}`", request.selector)));
+                    }
+                    hosts
+                }
+            };
+            let stays = |host: &HostSummary| !host.state.starts_with("Decommissioning");
+            let hosts: Vec<_> = hosts.into_iter().filter(stays).map(|host| host.name).collect();
+            if hosts.is_empty() {
+                return Err(Failure::Refused("a host that leaves the site gets no new passwords".to_owned()));
             }
             for (host, what) in hosts.iter().flat_map(|host| what.iter().map(move |what| (host.clone(), what))) {
                 let (kind, failure) = (format!("credentials.{}", what.replace('-', "_")), controller.failure());

@@ -7,6 +7,7 @@ mod bulk;
 mod columns;
 mod csv_rows;
 mod discover;
+mod entry;
 mod expected;
 mod groups;
 mod hardware;
@@ -121,6 +122,11 @@ pub(crate) enum HostCommand {
     Wipes(wipes::WipesArgs),
     /// Records that a disk has left a host, so that its cleaning no longer fails for that disk
     ForgetDisk(wipes::ForgetDiskArgs),
+    /// Prints a host's entry for the site file or `host add --file`, without the BMCs' credentials
+    Entry {
+        /// Machine id or name
+        host: String,
+    },
     /// Prints a host's hardware inventory as a SKU for the site file
     Sku(hardware::SkuArgs),
     /// Shows what a host's last measured boot has shown, and how that differs from what is approved
@@ -230,6 +236,9 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         HostCommand::Request(request) => request.run(controller, terms.needs_reason, format).await,
         HostCommand::Wipes(wipes) => wipes.run(controller, format).await,
         HostCommand::ForgetDisk(disk) => disk.run(controller, format).await,
+        HostCommand::Entry { host } => {
+            entry::text(&site.get_host_entry(HostRef { host }).await.map_err(failure)?.into_inner(), format)
+        }
         HostCommand::Sku(sku) => sku.run(controller, format).await,
         HostCommand::Attestation { host } => {
             let answer = site.get_host_attestation(HostRef { host: host.clone() }).await.map_err(failure)?.into_inner();

@@ -13,7 +13,7 @@ use super::{
     error::ServeError,
     first_release, fit, identities, inputs, management_dhcp, missing_services,
     new_site::{self, NewSiteError},
-    rehearsal,
+    rehearsal, services,
     site_input::SiteInput,
     sockets::cannot_listen,
     standby,
@@ -76,6 +76,7 @@ pub(super) async fn check_with(
     let network = file.flatten().and_then(|file| file.network.as_ref());
     found.extend(boot_service::check(config, network).into_iter().map(|checked| ("boot", checked)));
     found.extend(fit::check(config));
+    found.extend(services::check(config).await);
     found.extend(management_dhcp::check(config, file.flatten().and_then(|file| file.network.as_ref())).await);
     let inspected = database(config, file.flatten()).await;
     let inspected = keep(&mut found, "database", inspected, |inspected| describe(config, inspected.as_ref()));

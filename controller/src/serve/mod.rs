@@ -23,6 +23,7 @@ mod only_leader;
 mod open_site;
 mod rehearsal;
 mod samples;
+mod services;
 mod site_input;
 mod sockets;
 mod standby;

@@ -9,7 +9,7 @@ use super::{command::Command, parts::clock, route::Route, view::View};
 
 const PRODUCT: &str = "Rackgate";
 
-const SECTIONS: [&str; 14] = [
+const SECTIONS: [&str; 15] = [
     "Fleet",
     "Attention",
     "Hosts",
@@ -20,6 +20,7 @@ const SECTIONS: [&str; 14] = [
     "Work",
     "Rules",
     "Rollout",
+    "Firmware",
     "Pools",
     "Events",
     "Certificates",

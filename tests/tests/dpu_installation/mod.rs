@@ -201,6 +201,7 @@ async fn only_its_bmc_gets_a_dpus_bundle() -> Result<()> {
             ("127.0.0.1", format!("{of_dpu}/{}.bfb", "0".repeat(32)), &[], "404"),
             ("127.0.0.1", url.clone(), &["--head"], "200"),
             ("127.0.0.2", format!("{}/dpu/files/hbn-image.tar", installing.boot_url), &["--range", "1-2"], "206"),
+            ("127.0.0.2", format!("{}/dpu/files/plain.bfb", installing.boot_url), &[], "200"),
             ("127.0.0.2", format!("{}/dpu/files/agent.toml", installing.boot_url), &[], "404"),
         ] {
             assert_eq!(status(from, &url, more)?, expected, "{from} {url} {more:?}");

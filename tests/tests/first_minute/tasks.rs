@@ -1,6 +1,6 @@
 //! Ordinary tasks run to their end on the simulated machines of `site-controller dev`.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use anyhow::{Result, ensure};
 use testbed::{DevSite, until};
@@ -61,6 +61,47 @@ async fn power_and_passwords_of_a_host_change() -> Result<()> {
     passes(&dev, "host-5", "RotatingBmc").await?;
     let after = logins()?;
     ensure!(first_passwords > 0 && after.matches("simulated-bmc").count() != first_passwords, "no password is new");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_hosts_entry_changes_nothing_and_its_login_is_shown_only_with_an_audit_event() -> Result<()> {
+    let dev = DevSite::start(&["--hosts", "3"]).await?;
+    let (entry, file) = (dev.must("host entry host-3")?, dev.directory().join("host-3.yaml"));
+    ensure!(entry.contains("name: host-3-dpu0") && !entry.contains("simulated-bmc"), "{entry}");
+    fs::write(&file, entry)?;
+    let added = dev.must(&format!("host add --file {}", file.display()))?;
+    ensure!(added.contains("0 changed, 1 unchanged"), "{added}");
+    for machine in ["host-3", "host-3-dpu0"] {
+        ensure!(dev.must(&format!("bmc login {machine}"))?.trim_end().ends_with("\nroot\nsimulated-bmc"));
+        ensure!(dev.must("events")?.contains(&format!("read the BMC's password of {machine}")));
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn new_firmware_reaches_the_dpus_of_free_hosts_and_a_bad_file_only_one() -> Result<()> {
+    let dev = DevSite::start(&["--hosts", "5"]).await?;
+    let publish = |version: &str, content: &str| {
+        let file = dev.directory().join(format!("firmware/{version}"));
+        fs::write(&file, content)?;
+        let sum = String::from_utf8(Command::new("sha256sum").arg(file).output()?.stdout)?;
+        let files = format!("{{bmc: {{name: {version}, sha256: '{sum:.64}'}}}}");
+        let catalogue = format!("directory: firmware\ndpus: [{{versions: {{bmc: {version}}}, files: {files}}}]\n");
+        anyhow::Ok(fs::write(dev.directory().join("firmware.yaml"), catalogue)?)
+    };
+    let updated = || {
+        let has_begun =
+            |host: &u8| dev.must(&format!("host history host-{host}")).is_ok_and(|it| it.contains("DPURepro"));
+        Vec::from_iter((1..=5).filter(has_begun))
+    };
+    publish("BF-25.01-1", "not signed")?;
+    shows(&dev, "firmware list", "stopped by host-").await?;
+    ensure!(updated().len() == 1, "{:?}", updated());
+
+    publish("BF-25.04-1", "BMC_Firmware BF-25.04-1\n")?;
+    shows(&dev, "firmware list", "BF-25.04-1   BF-25.04-1  3").await?;
+    ensure!(updated() == [3, 4, 5], "{:?}", updated());
     Ok(())
 }
 

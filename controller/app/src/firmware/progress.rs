@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet::{
-    HostRecord,
+    Dpu, Finding, HostRecord,
     hardware::{Installed, Standing},
 };
-use rules::UploadStatus;
+use rules::{UpdatePhase, UploadStatus};
 
-/// The state in which the shipped rules wait after a failed update of a host.
-const FAILED: &str = "HostReprovision/FailedFirmwareUpgrade";
+/// The states in which the shipped rules wait after a failed update of a host, and of a DPU's image.
+const FAILED: [&str; 2] = ["HostReprovision/FailedFirmwareUpgrade", "DPUReprovision/InstallDpuOs/InstallationError"];
 
 const MAX_REACHED: usize = 16;
 
@@ -37,12 +37,16 @@ pub(crate) fn follow(standing: &mut Standing, record: &HostRecord) {
         record.life.state.as_str().split('/').any(|part| part == top)
     };
     let begun: Vec<_> = standing.outdated().filter(is_begun).map(Installed::update).collect();
-    let upload = record.finding(&record.host.id, rules::Firmware::upload);
-    let is_refused = upload.is_some_and(|found| {
-        found.value == UploadStatus::Failed.as_str() && found.at.micros() > standing.read_at && !begun.is_empty()
-    });
+    let has_failed = |found: Option<&Finding>, word: &str| {
+        found.is_some_and(|found| found.value == word && found.at.micros() > standing.read_at && !begun.is_empty())
+    };
+    let of_dpu =
+        |dpu: &Dpu| has_failed(record.finding(&dpu.id, rules::Dpu::firmware_update), UpdatePhase::Failed.as_str());
+    let is_refused =
+        has_failed(record.finding(&record.host.id, rules::Firmware::upload), UploadStatus::Failed.as_str())
+            || record.dpus.iter().any(of_dpu);
     standing.tried.extend(begun);
-    if is_refused || record.life.state.as_str() == FAILED || record.life.failure.is_some() {
+    if is_refused || FAILED.contains(&record.life.state.as_str()) || record.life.failure.is_some() {
         standing.failed.extend(standing.tried.iter().cloned());
     }
 }

@@ -1,5 +1,5 @@
 //! Completes a description without a machine id from the host that it describes, once the site has that. So a delivery
-//! sheet can be read again, and a site file can keep its short entries.
+//! sheet can be read again, and a site file can keep its short entries. A BMC that is given no login keeps its own.
 
 use std::{borrow::Cow, collections::HashMap};
 
@@ -31,7 +31,7 @@ pub(crate) fn is_same_bmc(listed: &str, found: &str) -> bool {
 /// The descriptions, in which those of expected hosts that the site has are complete. What they leave out is kept.
 #[must_use]
 pub fn complete_known<'a>(specs: &'a [HostSpec], site: &SiteCache) -> Cow<'a, [HostSpec]> {
-    if !specs.iter().any(is_expected) {
+    if !specs.iter().any(|spec| is_expected(spec) || bmcs(spec).any(lacks_login)) {
         return Cow::Borrowed(specs);
     }
     let all = site.all();
@@ -50,14 +50,38 @@ pub(super) fn complete_from(specs: &[HostSpec], records: &[&HostRecord]) -> Vec<
     }
     known.remove("");
     let complete = |spec: &HostSpec| {
-        let record = if is_expected(spec) { described_by(spec, &known) } else { None };
-        record.map_or_else(|| spec.clone(), |record| completed(spec, record))
+        let whole = match spec.machine_id.as_ref().filter(|_| !is_expected(spec)) {
+            Some(id) => known.get(&id.id).map(|record| with_known_logins(spec.clone(), record)),
+            None => described_by(spec, &known).map(|record| completed(spec, record)),
+        };
+        whole.unwrap_or_else(|| spec.clone())
     };
     specs.iter().map(complete).collect()
 }
 
+fn bmcs(spec: &HostSpec) -> impl Iterator<Item = &BmcSpec> {
+    spec.bmc.iter().chain(spec.dpus.iter().filter_map(|dpu| dpu.bmc.as_ref()))
+}
+
+fn lacks_login(bmc: &BmcSpec) -> bool {
+    !bmc.url.is_empty() && bmc.username.is_empty() && bmc.password.is_empty()
+}
+
+fn with_known_logins(mut spec: HostSpec, record: &HostRecord) -> HostSpec {
+    let of_dpus = spec.dpus.iter_mut().filter_map(|given| {
+        let id = &given.machine_id.as_ref()?.id;
+        Some((&mut given.bmc, &record.dpus.iter().find(|dpu| dpu.id.as_str() == id)?.bmc))
+    });
+    for (given, known) in of_dpus.chain([(&mut spec.bmc, &record.host.bmc)]) {
+        if let Some(given) = given.as_mut().filter(|given| lacks_login(given)) {
+            (given.username, given.password) = (known.username.clone(), known.password.clone());
+        }
+    }
+    spec
+}
+
 /// The complete description of a host.
-pub(super) fn description_of(record: &HostRecord) -> HostSpec {
+pub(crate) fn description_of(record: &HostRecord) -> HostSpec {
     completed(&HostSpec::default(), record)
 }
 

@@ -24,7 +24,7 @@ use self::{
 use crate::{bmc_identity::note_description, change::ChangeContext, network::give_dpu_addresses};
 
 pub use completion::complete_known;
-pub(crate) use completion::{bmc_address, is_same_bmc};
+pub(crate) use completion::{bmc_address, description_of, is_same_bmc};
 pub use corrections::{Correction, corrections};
 pub(crate) use expected::expect_hosts_in;
 pub use expected::{ExpectedEntries, expect_hosts, plan_expected};

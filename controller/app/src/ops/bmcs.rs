@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use fleet::{Finding, FindingId};
 use proto::site;
-use store::BmcKey;
+use store::{BmcKey, StoreError};
 use types::Timestamp;
 
 use super::{
@@ -83,7 +83,8 @@ impl Operations {
         let mut tx = self.begin_even_if_paused(caller).await?;
         let id = match tx.find_dpu(machine).await {
             Ok(dpu) => dpu.id,
-            Err(_) => tx.find_host(machine).await?.id,
+            Err(StoreError::Missing { .. }) => tx.find_host(machine).await?.id,
+            Err(error) => return Err(error.into()),
         };
         let record = tx.record_of_machine(&id).await?;
         let (name, bmc) = record.dpu(&id).map_or((&record.host.name, &record.host.bmc), |dpu| (&dpu.name, &dpu.bmc));

@@ -14,8 +14,8 @@ use super::{
 };
 use crate::{
     inventory::{
-        AddedHosts, Correction, ExpectedEntries, add_hosts_in, complete_known, corrections, expect_hosts_in,
-        plan_expected, plan_hosts, state_hint, undone_by,
+        AddedHosts, Correction, ExpectedEntries, add_hosts_in, complete_known, corrections, description_of,
+        expect_hosts_in, plan_expected, plan_hosts, state_hint, undone_by,
     },
     site_file::{SiteFile, check_entries, check_new_addresses},
 };
@@ -44,6 +44,16 @@ impl Operations {
         let undone = self.undone_by_site_file(&corrected).await;
         let named = |Correction { name, .. }: &Correction| Some(format!("{name}: {}", undone.get(name)?));
         Ok(site::AddHostsResponse { added, changed, unchanged, warnings: corrected.iter().filter_map(named).collect() })
+    }
+
+    /// A host's description, without the logins of its BMCs.
+    pub async fn host_entry(&self, caller: &Caller, host: &str) -> Result<site::HostSpec, OpError> {
+        caller.require(Permission::Operate)?;
+        let mut entry = description_of(&self.host_record(host).await?);
+        for bmc in entry.bmc.iter_mut().chain(entry.dpus.iter_mut().filter_map(|dpu| dpu.bmc.as_mut())) {
+            (bmc.username, bmc.password) = Default::default();
+        }
+        Ok(entry)
     }
 
     /// Warnings by host. The file is read again, because the operator may have corrected it first.

@@ -29,10 +29,16 @@ impl ShippedPack {
         RELEASED.dirs().map(Self)
     }
 
-    /// The pack of the release with this name.
+    /// The pack of the release with this number or commit.
     #[must_use]
     pub fn of_release(name: &str) -> Option<Self> {
-        Self::released().find(|pack| pack.release() == Some(name))
+        let commit = match name {
+            "0.1.0" => "3892588",
+            "0.2.0" => "4a98ad9f",
+            "0.3.0" => "561a43b1",
+            commit => commit,
+        };
+        Self::released().find(|pack| pack.release() == Some(commit))
     }
 
     /// The shipped pack that `files` differ least from. `None` if they have less than a quarter of its rules' lines.

@@ -41,3 +41,24 @@ pub(super) fn image_log(log: &ImageLog) -> String {
     let lines = log.lines.iter().map(|line| format!("{}  {}  {}", clock(&line.at), line.source, line.text));
     if log.lines.is_empty() { "its image has sent no log".to_owned() } else { lines.collect::<Vec<_>>().join("\n") }
 }
+
+#[cfg(test)]
+mod tests {
+    use proto::site::{Act, Transition};
+
+    use super::*;
+
+    #[test]
+    fn entries_of_one_second_are_in_the_order_in_which_they_happened() {
+        let step = |at: &str, to: &str| Transition {
+            at: format!("2026-01-01T10:00:{at}Z"),
+            to: to.into(),
+            ..Default::default()
+        };
+        let act = Act { at: "2026-01-01T10:00:00.5Z".into(), what: "allocated".into(), ..Default::default() };
+        let steps = vec![step("00.75", "Assigned"), step("00.123456", "Ready"), step("00", "Validation")];
+        let text = transitions(&HostHistory { transitions: steps, acts: vec![act], ..Default::default() });
+        let places = ["Assigned", "allocated", "Ready", "Validation"].map(|word| text.find(word).unwrap());
+        assert!(places.is_sorted(), "{text}");
+    }
+}

@@ -19,7 +19,7 @@ use crate::{failure::Failure, output::Format};
 pub(crate) struct Upgrade {
     /// Directory of the pack
     dir: PathBuf,
-    /// Release whose shipped rules the pack is based on [default: the closest match]
+    /// Release whose shipped rules the pack is based on, such as 0.3.0 [default: the closest match]
     #[arg(long, value_name = "RELEASE")]
     from: Option<String>,
     /// Only show what would change
@@ -196,7 +196,7 @@ mod tests {
 
     fn first_release(edit: impl Fn(&str, String) -> Option<String>) -> tempfile::TempDir {
         let dir = tempfile::tempdir().unwrap();
-        for PackFile { path, text } in ShippedPack::of_release("3892588").unwrap().files() {
+        for PackFile { path, text } in ShippedPack::of_release("0.1.0").unwrap().files() {
             if let Some(text) = edit(&path, text) {
                 replace(&dir.path().join(path), Some(&text)).unwrap();
             }

@@ -36,6 +36,11 @@ impl KeyReader {
         Ok(Self { http: http.build()?, verifier })
     }
 
+    /// Whether the issuer gives its keys now.
+    pub(crate) async fn check(&self) -> Result<()> {
+        self.read().await.map(drop)
+    }
+
     async fn read(&self) -> Result<Keys> {
         let issuer = &self.verifier.settings.issuer;
         let document = self.get(&format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'))).await?;

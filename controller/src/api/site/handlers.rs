@@ -130,6 +130,11 @@ impl Site for SiteService {
         respond(hardware.map(|hardware| site::HostDetail { hardware, ..self.details_to_proto(details) }))
     }
 
+    async fn get_host_entry(&self, request: Request<site::HostRef>) -> SiteResult<site::HostSpec> {
+        let (caller, request) = self.split(request);
+        respond(self.ops.host_entry(&caller, &request.host).await)
+    }
+
     async fn list_wipes(&self, request: Request<site::ListWipesRequest>) -> SiteResult<site::Wipes> {
         let (caller, request) = self.split(request);
         respond(self.ops.wipe_records(&caller, &request).await.map(wipes_to_proto))

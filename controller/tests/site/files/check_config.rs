@@ -194,3 +194,22 @@ fn settings_that_new_hosts_would_wait_for_are_named() {
         assert_eq!((code, named), (0, [warns; 2]), "{said}");
     }
 }
+
+#[test]
+fn an_issuer_that_is_away_and_a_missing_program_are_warned_of() {
+    let dir = testbed::test_dir();
+    let more = "[consoles]\nenabled = true\n[oidc]\nissuer = 'http://127.0.0.1:9'\naudience = 'urn:rackgate'\n";
+    config(dir.path(), &format!("{more}operators = ['site-operators']"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_site-controller"));
+    command
+        .args(["check-config", "--new-site", "--config"])
+        .arg(dir.path().join("config.toml"))
+        .env("PATH", dir.path());
+    let done = command.output().unwrap();
+    let said = String::from_utf8([done.stdout, done.stderr].concat()).unwrap();
+    for line in
+        ["warning  oidc: nobody can sign in: ", "warning  consoles: most BMCs' consoles need the package ipmitool"]
+    {
+        assert!(done.status.success() && said.contains(line), "{line}\n{said}");
+    }
+}

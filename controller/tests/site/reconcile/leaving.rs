@@ -184,3 +184,20 @@ async fn a_boot_seen_too_early_counts_once_it_is_read_again() {
     site.evaluate(settings()).await;
     assert_eq!(site.state(1).await, "Decommissioning/DeconfiguringDpus/Complete");
 }
+
+#[tokio::test]
+async fn a_dpu_that_leaves_gets_the_plain_image_from_the_controller_if_that_installs_dpus() {
+    for (served, expected) in [
+        (Some("http://192.0.2.1:8080/"), "http://192.0.2.1:8080/dpu/files/plain.bfb"),
+        (None, "http://provisioning/images/preingestion.bfb"),
+    ] {
+        let site = ManagedSite::with_bluefield("Decommissioning/DeconfiguringDpus/InstallingBfb").await;
+        let running =
+            site.reconcile(controller::ReconcileSettings { dpu_install_url: served.map(Into::into), ..settings() });
+        let asked = || site.vendor().last_body("/redfish/v1/UpdateService/Actions/UpdateService.SimpleUpdate");
+        site.until(1, "the request for the image", |_| asked().is_some()).await;
+        running.stop().await;
+        let uri = asked().unwrap()["ImageURI"].as_str().unwrap().to_owned();
+        assert_eq!(uri.trim_start_matches("http://"), expected.trim_start_matches("http://"));
+    }
+}
