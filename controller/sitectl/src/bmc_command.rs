@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use clap::Subcommand;
 use proto::site::{
-    AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, HostSummary, ListBmcKeysRequest, ListHostsRequest,
+    AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, ListBmcKeysRequest, ListHostsRequest,
 };
 use types::one_line;
 
@@ -100,8 +100,10 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
                     hosts
                 }
             };
-            let stays = |host: &HostSummary| !host.state.starts_with("Decommissioning");
-            let hosts: Vec<_> = hosts.into_iter().filter(stays).map(|host| host.name).collect();
+            let (leaving, hosts): (Vec<_>, Vec<_>) =
+                hosts.into_iter().partition(|host| host.state.starts_with("Decommissioning"));
+            leaving.iter().for_each(|host| crate::terminal::warn(&format!("{} is left out", one_line(&host.name))));
+            let hosts: Vec<_> = hosts.into_iter().map(|host| host.name).collect();
             if hosts.is_empty() {
                 return Err(Failure::Refused("a host that leaves the site gets no new passwords".to_owned()));
             }

@@ -45,7 +45,8 @@ async fn the_spare_host_is_added() -> Result<()> {
 async fn a_dpu_is_replaced_by_the_spare_one() -> Result<()> {
     let dev = DevSite::start(&["--hosts", "3"]).await?;
     dev.must("dpu forget host-3-dpu0")?;
-    dev.must(&format!("host add --file {}", dev.directory().join("spare-dpu.yaml").display()))?;
+    let added = dev.must(&format!("host add --file {}", dev.directory().join("spare-dpu.yaml").display()))?;
+    ensure!(added.contains("the next start is refused"), "{added}");
     shows(&dev, "dpu status host-3 -o json", &format!("fm100ds{:0>52}", 5)).await?;
     shows(&dev, "host list --state Ready", "1/1").await
 }

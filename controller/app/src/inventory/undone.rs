@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, slice};
 
-use fleet::HostRecord;
+use fleet::{HostRecord, NewHost};
 use proto::site::{FieldChange, HostSpec};
 use rules::StatePath;
 
@@ -15,6 +15,9 @@ use crate::site_file::{check_entries, is_expected};
 
 const NOT_MATCHED: &str = "the site file's entry with this name no longer matches it, so the next start is refused: \
                            make the same change there";
+
+const OTHER_DPU: &str =
+    "the site file has another DPU in its place, so the next start is refused: make the same change there";
 
 /// A warning for each correction that the entries of the site file do not leave as it is, by the name of its host.
 pub(crate) fn undone_by(file: &[HostSpec], corrections: &[Correction]) -> HashMap<String, String> {
@@ -37,6 +40,7 @@ pub(crate) fn undone_by(file: &[HostSpec], corrections: &[Correction]) -> HashMa
         let Some(correction) = keys.iter().find_map(|key| by_key.get(key)) else { continue };
         let warning = match &correction.result {
             Corrected::Host(_) if is_expected(&spec) => Some(NOT_MATCHED.to_owned()),
+            Corrected::Host(record) if has_other_dpu(&entry, record) => Some(OTHER_DPU.to_owned()),
             Corrected::Host(record) => {
                 undone(correction, differences(&description_of(record), &description_of(&applied(record, &entry))))
             }
@@ -45,6 +49,11 @@ pub(crate) fn undone_by(file: &[HostSpec], corrections: &[Correction]) -> HashMa
         warnings.extend(warning.map(|warning| (correction.name.clone(), warning)));
     }
     warnings
+}
+
+fn has_other_dpu(entry: &NewHost, record: &HostRecord) -> bool {
+    let is_taken = |position, name: &str| record.dpus.iter().any(|dpu| dpu.position == position || dpu.name == name);
+    (0..).zip(&entry.dpus).any(|(position, dpu)| record.dpu(&dpu.id).is_none() && is_taken(position, &dpu.name))
 }
 
 /// What an entry of the site file can name a host by.

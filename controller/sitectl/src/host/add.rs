@@ -99,6 +99,9 @@ impl Add {
             (None, Some(path)) => app::SiteFile::read_hosts(path).map_err(|error| Failure::Usage(error.to_string()))?,
             (None, None) => vec![self.host()?],
         };
+        if hosts.is_empty() {
+            terminal::warn("the file has no hosts");
+        }
         let has_expected = hosts.iter().any(app::site_file::is_expected);
         let (request, failure) = (AddHostsRequest { hosts }, controller.failure());
         let located = |status| match (failure(status), &sheet) {

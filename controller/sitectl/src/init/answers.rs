@@ -4,6 +4,7 @@ use std::{
     fmt::Display,
     io::{self, BufRead as _, Write as _},
     net::Ipv4Addr,
+    num::NonZeroU32,
     path::PathBuf,
     str::FromStr,
 };
@@ -20,7 +21,7 @@ pub(super) struct Options {
     address: Option<Ipv4Addr>,
     /// AS number of the DPUs
     #[arg(long, requires = "address")]
-    asn: Option<u32>,
+    asn: Option<NonZeroU32>,
     /// Network of hosts without a tenant
     #[arg(long, requires = "address", value_name = "PREFIX")]
     admin_prefix: Option<Prefix>,
@@ -68,11 +69,25 @@ pub(super) struct More {
 
 pub(super) struct Answers {
     pub(super) address: Ipv4Addr,
-    pub(super) asn: u32,
+    pub(super) asn: NonZeroU32,
     pub(super) admin: Prefix,
     pub(super) loopback: Prefix,
     pub(super) tenants: Prefix,
     pub(super) more: More,
+}
+
+struct Yes(bool);
+
+impl FromStr for Yes {
+    type Err = &'static str;
+
+    fn from_str(answer: &str) -> Result<Self, Self::Err> {
+        match answer.to_lowercase().as_str() {
+            "y" | "yes" => Ok(Self(true)),
+            "n" | "no" => Ok(Self(false)),
+            _ => Err("expected yes or no"),
+        }
+    }
 }
 
 impl Options {
@@ -81,7 +96,7 @@ impl Options {
         let (mut more, asks_all) = (self.more, self.address.is_none());
         let first = "IPv4 address of the controller (none for an example that serves only this machine)";
         let Some(address) = (if asks_all { ask(first)?.pop() } else { self.address }) else { return Ok(None) };
-        let asn = needed(self.asn, "--asn", "AS number of the DPUs")?;
+        let asn = needed(self.asn, "--asn", "AS number of the DPUs, in digits")?;
         let admin = needed(self.admin_prefix, "--admin-prefix", "Prefix for hosts without a tenant")?;
         let loopback = needed(self.loopback_prefix, "--loopback-prefix", "Prefix with an address for each DPU")?;
         let tenants = needed(self.tenant_prefix, "--tenant-prefix", "Prefix that holds all VPCs")?;
@@ -89,8 +104,8 @@ impl Options {
             (more.dns, more.ntp) = (ask("Name servers")?, ask("Time servers")?);
             more.route_servers = ask("EVPN route servers (none if the top-of-rack switches carry EVPN)")?;
             more.management_prefix = ask("Prefix of the BMCs and DPUs (none if they have addresses already)")?.pop();
-            let has_own = ask::<String>("Does the controller install the DPUs? [Y/n]")?;
-            more.external_dpu_install = has_own.first().is_some_and(|answer| answer.starts_with(['n', 'N']));
+            more.external_dpu_install =
+                matches!(ask("Does the controller install the DPUs? [Y/n]")?.pop(), Some(Yes(false)));
         }
         if more.management_prefix.is_some() {
             let question = "Interface at which their DHCP requests arrive";

@@ -106,7 +106,8 @@ def login(watch: Watch) -> None:
     operate(wait)
     address = re.findall(r"10\.20\.1\.\d+", operate("sitectl instance list"))[0]
     watch.until("SSH answers", lambda: attempt(OUTSIDE, ssh("true", "tenant", address)).returncode == 0)
-    check(show(OUTSIDE, ssh("hostname", "tenant", address)).strip() == "web", "the tenant is logged in to their host")
+    serial = show(OUTSIDE, ssh("sudo cat /sys/class/nvme/*/serial", "tenant", address))
+    check("NVME0001" in serial, "the tenant is logged in to their host")
     restarts = debian.show("systemctl show --value --property NRestarts site-controller")
     check(restarts.strip() == "0", "the controller has run throughout")
 
