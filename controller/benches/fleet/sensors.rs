@@ -35,14 +35,14 @@ pub(crate) async fn measure(program: &Path, hosts: usize, minutes: u32) -> Resul
     daemon.start(true).await?;
     let metric = |name: &str| anyhow::Ok(daemon.metrics()?.get(name).copied().unwrap_or_default());
     let passes = || anyhow::Ok([metric("sensors_quick_passes_total")?, metric("sensors_full_passes_total")?]);
-    println!("{hosts} hosts\nminute  quick passes  full passes  cores  rows written  resident MiB");
+    println!("{hosts} hosts\nminute  quick passes  full passes  cores  bytes written  resident MiB");
     for minute in 1..=minutes {
         let (usage, before) = (daemon.usage()?, passes()?);
         bmcs.iter().for_each(|bmc| bmc.set_temperature(20.0 + f64::from(minute)));
         tokio::time::sleep(Duration::from_secs(60)).await;
         let (used, after, resident) = (daemon.usage()?.since(&usage), passes()?, daemon.resident_kib()? >> 10);
         let (quick, full, cores) = (after[0] - before[0], after[1] - before[1], used.cpu / used.seconds);
-        println!("{minute:6}  {quick:12}  {full:11}  {cores:5.2}  {:12}  {resident:12}", used.rows);
+        println!("{minute:6}  {quick:12}  {full:11}  {cores:5.2}  {:13}  {resident:12}", used.written);
     }
     let (began, leaks) = (Instant::now(), LEAKS.min(hosts));
     bmcs.iter().take(leaks).for_each(|bmc| bmc.set_leak(true));

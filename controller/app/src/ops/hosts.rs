@@ -48,7 +48,7 @@ impl Operations {
 
     /// A host's description, without the logins of its BMCs.
     pub async fn host_entry(&self, caller: &Caller, host: &str) -> Result<site::HostSpec, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::Read)?;
         let mut entry = description_of(&self.host_record(host).await?);
         for bmc in entry.bmc.iter_mut().chain(entry.dpus.iter_mut().filter_map(|dpu| dpu.bmc.as_mut())) {
             (bmc.username, bmc.password) = Default::default();
