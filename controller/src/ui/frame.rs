@@ -9,7 +9,7 @@ use super::{command::Command, parts::clock, route::Route, view::View};
 
 const PRODUCT: &str = "Rackgate";
 
-const SECTIONS: [&str; 15] = [
+const SECTIONS: [&str; 14] = [
     "Fleet",
     "Attention",
     "Hosts",
@@ -20,7 +20,6 @@ const SECTIONS: [&str; 15] = [
     "Work",
     "Rules",
     "Rollout",
-    "Firmware",
     "Pools",
     "Events",
     "Certificates",
