@@ -145,7 +145,8 @@ impl ControllerArgs {
         let endpoint = Endpoint::from_shared(url.clone())
             .map_err(|error| Failure::Usage(format!("--controller {url}: {error}")))?
             .connect_timeout(Duration::from_secs(5))
-            .timeout(Duration::from_secs(60));
+            // The controller's own limit for a call. A dry run of rules can take most of it.
+            .timeout(Duration::from_secs(120));
         let authorization = bearer::authorization(self.token_file.as_deref(), endpoint.uri())?;
         let has_token = authorization.is_some();
         let endpoint = match self.tls(&url)? {

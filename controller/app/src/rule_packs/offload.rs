@@ -15,6 +15,8 @@ use super::{
 /// Time limit for reading a pack, and for loading and testing it. The thread may continue, but ends because the size of
 /// packs is limited.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// A comparison is only advice, so it leaves the dry run time to answer.
+const COMPARISON_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// With this, the thread gets a tenth of a core that others need.
 #[cfg(target_os = "linux")]
@@ -51,7 +53,8 @@ pub(super) async fn offload<T: Send + 'static>(
 pub(super) async fn foresee(active: Arc<RuleSet>, new: Arc<RuleSet>) -> Vec<String> {
     let told =
         offload("comparing the packs", move || consequences_in_words(&active, &new, &compare_packs(&active, &new)));
-    told.await.unwrap_or_else(|why| vec![why])
+    let late = |_| Err("comparing the packs takes too long here: run `sitectl rules diff DIR`".to_owned());
+    timeout(COMPARISON_TIMEOUT, told).await.unwrap_or_else(late).unwrap_or_else(|why| vec![why])
 }
 
 /// Decides a pack's invariants with the site's times and limits. Returns the warnings.
