@@ -175,3 +175,26 @@ fn init_writes_nothing_for_values_that_are_missing_or_do_not_fit() -> Result<()>
     }
     Ok(())
 }
+
+#[test]
+fn a_prefix_that_does_not_fit_is_asked_for_again() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let answers =
+        "192.0.2.1\n65000\n10.1.0.0/24\n10.1.0.0/25\n10.2.0.0/24\n192.0.0.0/16\n10.3.0.0/16\n\n\n\n10.3.1.0/24\n\nn\n";
+    fs::write(folder.path().join("answers"), answers)?;
+    let line = format!("{} init site", Binaries::ready(false)?.path("sitectl").display());
+    let mut on_terminal = Command::new("script");
+    on_terminal.args(["-qec", &line, "/dev/null"]).current_dir(folder.path());
+    let done = on_terminal.stdin(fs::File::open(folder.path().join("answers"))?).output()?;
+    let shown = String::from_utf8(done.stdout)?;
+    for fault in [
+        "--loopback-prefix overlaps --admin-prefix",
+        "--address is in --tenant-prefix",
+        "--management-prefix overlaps --tenant-prefix",
+    ] {
+        assert!(done.status.success() && shown.contains(fault), "{fault}: {shown}");
+    }
+    let site = fs::read_to_string(folder.path().join("site/site.yaml"))?;
+    assert!(["10.1.0.0/24", "10.2.0.0/24", "10.3.0.0/16"].iter().all(|prefix| site.contains(prefix)), "{site}");
+    Ok(())
+}

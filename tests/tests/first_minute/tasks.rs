@@ -69,7 +69,8 @@ async fn power_and_passwords_of_a_host_change() -> Result<()> {
 async fn a_hosts_entry_changes_nothing_and_its_login_is_shown_only_with_an_audit_event() -> Result<()> {
     let dev = DevSite::start(&["--hosts", "3"]).await?;
     let (entry, file) = (dev.must("host entry host-3")?, dev.directory().join("host-3.yaml"));
-    ensure!(entry.contains("name: host-3-dpu0") && !entry.contains("simulated-bmc"), "{entry}");
+    ensure!(entry.starts_with("hosts:\n- name: host-3\n") && entry.contains("- name: host-3-dpu0"), "{entry}");
+    ensure!(!entry.contains("simulated-bmc"), "{entry}");
     fs::write(&file, entry)?;
     let added = dev.must(&format!("host add --file {}", file.display()))?;
     ensure!(added.contains("0 changed, 1 unchanged"), "{added}");

@@ -21,6 +21,10 @@ pub fn overview(records: &[Arc<HostRecord>]) -> FirmwareVersions {
     for record in records {
         let standing = Standing::of(record).unwrap_or_default();
         progress.add(record, &standing);
+        // Its BMCs are not read any more.
+        if record.life.state.is_within("Decommissioning") {
+            continue;
+        }
         table.unread += u32::from(standing.read_at == 0 || !standing.fault.is_empty());
         if !standing.fault.is_empty() && table.faults.len() < MAX_NAMED {
             table.faults.push(format!("{}: {}", record.host.name, standing.fault));

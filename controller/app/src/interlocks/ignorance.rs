@@ -1,13 +1,13 @@
 //! Whether a host can have a tenant of whom the database knows nothing. Only its DPUs can tell. Pure.
 
-use fleet::{Dpu, Finding, FindingId, HostRecord};
+use fleet::{Finding, FindingId, HostRecord};
 use types::Timestamp;
 
 use super::hold::Cause;
 
 /// Why the database may be ignorant of a host, if it may. It began empty at `undeclared_since`.
 pub(crate) fn ignorance(record: &HostRecord, undeclared_since: Option<Timestamp>) -> Option<Cause> {
-    if let Some(dpu) = fenced_dpu(record) {
+    if let Some(dpu) = record.fenced_dpu() {
         return Some(Cause::Fenced(dpu.name.clone()));
     }
     match vouched(record) {
@@ -16,11 +16,6 @@ pub(crate) fn ignorance(record: &HostRecord, undeclared_since: Option<Timestamp>
         None => (undeclared_since.is_some() && !has_reported_since(record, Timestamp::default()))
             .then_some(Cause::EmptyStart),
     }
-}
-
-/// A DPU of the host that runs a version which the site never assigned.
-pub(crate) fn fenced_dpu(record: &HostRecord) -> Option<&Dpu> {
-    record.dpus.iter().find(|dpu| record.numbers_of(&dpu.id).held.is_some())
 }
 
 /// Whether the host's primary DPU has reported after this time. Only that one carries every instance.

@@ -20,7 +20,7 @@ mod tenancy;
 pub(crate) use check::{Circumstances, Permitted, Refusal, check, tenant_hold};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
-pub(crate) use ignorance::{fenced_dpu, has_reported_since, ignorance, is_doubt_settled};
+pub(crate) use ignorance::{has_reported_since, ignorance, is_doubt_settled};
 pub(crate) use intent::{Effect, Intent};
 pub(crate) use pass::Pass;
 pub(crate) use tenancy::{Tenancy, is_handed_over, is_undisturbed};

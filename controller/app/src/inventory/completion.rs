@@ -69,8 +69,8 @@ fn lacks_login(bmc: &BmcSpec) -> bool {
 
 fn with_known_logins(mut spec: HostSpec, record: &HostRecord) -> HostSpec {
     let of_dpus = spec.dpus.iter_mut().filter_map(|given| {
-        let id = &given.machine_id.as_ref()?.id;
-        Some((&mut given.bmc, &record.dpus.iter().find(|dpu| dpu.id.as_str() == id)?.bmc))
+        let known = record.dpu(&given.machine_id.as_ref()?.id.parse().ok()?)?;
+        Some((&mut given.bmc, &known.bmc))
     });
     for (given, known) in of_dpus.chain([(&mut spec.bmc, &record.host.bmc)]) {
         if let Some(given) = given.as_mut().filter(|given| lacks_login(given)) {

@@ -33,7 +33,7 @@ impl KnownMachines {
         let (StoreError::Taken { id: name, .. }, Some(known)) = (&error, self.site.host(&new.id)) else { return error };
         let is_refused = |dpu: &NewDpu| dpu.name == *name && known.dpu(&dpu.id).is_none();
         let replaced = (0_u32..).zip(&new.dpus).find(|(_, dpu)| is_refused(dpu)).and_then(|(position, dpu)| {
-            let stored = known.dpus.iter().find(|stored| stored.name == dpu.name || stored.position == position)?;
+            let stored = known.dpu_in_place(position, &dpu.name)?;
             Some(StoreError::OtherDpu {
                 dpu: stored.name.clone(),
                 stored: stored.id.to_string(),

@@ -52,8 +52,8 @@ pub(crate) fn undone_by(file: &[HostSpec], corrections: &[Correction]) -> HashMa
 }
 
 fn has_other_dpu(entry: &NewHost, record: &HostRecord) -> bool {
-    let is_taken = |position, name: &str| record.dpus.iter().any(|dpu| dpu.position == position || dpu.name == name);
-    (0..).zip(&entry.dpus).any(|(position, dpu)| record.dpu(&dpu.id).is_none() && is_taken(position, &dpu.name))
+    let mut unknown = (0..).zip(&entry.dpus).filter(|(_, dpu)| record.dpu(&dpu.id).is_none());
+    unknown.any(|(position, dpu)| record.dpu_in_place(position, &dpu.name).is_some())
 }
 
 /// What an entry of the site file can name a host by.

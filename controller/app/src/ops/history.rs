@@ -69,9 +69,9 @@ impl Operations {
     /// A host by id or name. The error for a deleted one says so.
     pub async fn host_details(&self, caller: &Caller, host: &str) -> Result<HostDetails, OpError> {
         caller.require(Permission::Read)?;
-        let record = match self.store.cached().await?.find(host) {
+        let record = match self.host_record(host).await {
             Ok(record) => record,
-            Err(missing) => return Err(self.deleted_host_error(host).await.unwrap_or(missing.into())),
+            Err(missing) => return Err(self.deleted_host_error(host).await.unwrap_or(missing)),
         };
         let mut tx = self.store.read().await?;
         let actions = tx.actions(&record.host.id, MAX_LINES).await?;

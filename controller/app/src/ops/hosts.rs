@@ -23,6 +23,14 @@ use crate::{
 /// Limit for hosts in one request.
 const MAX_HOSTS: usize = 10_000;
 
+/// A warning of the host's BMCs that have an address, but no password.
+fn missing_logins(host: &NewHost) -> Option<String> {
+    let bmcs = std::iter::once((&host.name, &host.bmc)).chain(host.dpus.iter().map(|dpu| (&dpu.name, &dpu.bmc)));
+    let lacking = bmcs.filter(|(_, bmc)| !bmc.url.is_empty() && bmc.password.is_empty());
+    let names = Vec::from_iter(lacking.map(|(name, _)| name.as_str())).join(", ");
+    (!names.is_empty()).then(|| format!("the site has no password for the BMC of {names}: add the host again with one"))
+}
+
 impl Operations {
     /// Adds hosts, or updates known ones. Unknown ones without a machine id become expected hosts.
     pub async fn add_hosts(&self, caller: &Caller, specs: &[site::HostSpec]) -> Result<AddedHosts, OpError> {
@@ -31,7 +39,7 @@ impl Operations {
         self.add_checked(caller, &hosts, &expected).await
     }
 
-    /// [`Self::add_hosts`], with a warning for each correction that the site file will undo.
+    /// [`Self::add_hosts`], with a warning for each correction that the site file will undo, and for BMCs without a login.
     pub async fn add_hosts_with_warnings(
         &self,
         caller: &Caller,
@@ -43,7 +51,9 @@ impl Operations {
         let AddedHosts { added, changed, unchanged } = self.add_checked(caller, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let named = |Correction { name, .. }: &Correction| Some(format!("{name}: {}", undone.get(name)?));
-        Ok(site::AddHostsResponse { added, changed, unchanged, warnings: corrected.iter().filter_map(named).collect() })
+        let of_logins = hosts.iter().filter_map(|host| Some(format!("{}: {}", host.name, missing_logins(host)?)));
+        let warnings = corrected.iter().filter_map(named).chain(of_logins).collect();
+        Ok(site::AddHostsResponse { added, changed, unchanged, warnings })
     }
 
     /// A host's description, without the logins of its BMCs.
@@ -95,6 +105,8 @@ impl Operations {
         let corrected = corrections(&self.store, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let fields: HashMap<String, _> = corrected.into_iter().map(|one| (one.name, one.changes)).collect();
+        let of_logins: HashMap<_, _> =
+            hosts.iter().filter_map(|host| Some((host.name.clone(), missing_logins(host)?))).collect();
         let line = |name: String, serial, change, expected| {
             let change = match change {
                 Added::New => "add",
@@ -102,7 +114,7 @@ impl Operations {
                 Added::Unchanged => "none",
             };
             let changes = fields.get(&name).cloned().unwrap_or_default();
-            let warnings = Vec::from_iter(undone.get(&name).cloned());
+            let warnings = [&undone, &of_logins].iter().filter_map(|warnings| warnings.get(&name).cloned()).collect();
             site::HostPlan { name, serial, change: change.to_owned(), expected, changes, warnings }
         };
         let hosts =

@@ -242,3 +242,23 @@ pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_update_cleans_only_user_data_that_it_changes() {
+        let with = |text: &str| {
+            let os = forge::InstanceOperatingSystemConfig { user_data: Some(text.to_owned()), ..Default::default() };
+            forge::InstanceConfig { os: Some(os), ..Default::default() }
+        };
+        let stored = with("#!/bin/sh\r\na\r\n");
+        for (mut sent, expected) in
+            [(stored.clone(), stored.clone()), (with("#!/bin/sh\r\nb\r\n"), with("#!/bin/sh\nb\n"))]
+        {
+            normalize_os(&mut sent, Some(&stored)).unwrap();
+            assert_eq!(sent, expected);
+        }
+    }
+}

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     bmc_identity,
-    interlocks::{Circumstances, Held, Hold, Intent, Interlock, Pass, Tenancy, check, fenced_dpu, is_undisturbed},
+    interlocks::{Circumstances, Held, Hold, Intent, Interlock, Pass, Tenancy, check, is_undisturbed},
 };
 
 /// Held hosts that one response names.
@@ -65,7 +65,7 @@ impl Operations {
         match interlock {
             Interlock::Tenant | Interlock::Budget => give_pass(&mut tx, caller, &record, action, now).await?,
             Interlock::Database => {
-                if let Some(dpu) = fenced_dpu(&record) {
+                if let Some(dpu) = record.fenced_dpu() {
                     return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {}` lets it go on", dpu.name)));
                 }
                 tx.put_finding(&host.id, &Finding::new(FindingId::VOUCHED, true, now)).await?;
@@ -178,7 +178,7 @@ impl Operations {
 
 fn serves_lost_tenant(record: &HostRecord) -> bool {
     record.instance.is_none()
-        && fenced_dpu(record).is_some()
+        && record.fenced_dpu().is_some()
         && record.observations.values().any(|seen| seen.instance.is_some())
 }
 

@@ -104,7 +104,7 @@ fn decommission(record: &HostRecord) -> Option<String> {
     let unknown = unknown.collect::<Vec<_>>().join(" and ");
     (!unknown.is_empty()).then(|| {
         format!(
-            "cannot be decommissioned, since DHCP could not be stopped for all its MACs: the site file lacks the \
+            "cannot be decommissioned, since DHCP could not be stopped for all its MACs: its entry lacks the \
              {unknown} (`oob_macs`, `oob_mac`, `bmc.mac`)"
         )
     })

@@ -34,6 +34,14 @@ pub(super) async fn offload<T: Send + 'static>(
     doing: &str,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, String> {
+    offload_for(TIMEOUT, doing, work).await
+}
+
+async fn offload_for<T: Send + 'static>(
+    limit: Duration,
+    doing: &str,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, String> {
     let (answer, answered) = oneshot::channel();
     let started = thread::Builder::new().name("rule-pack".to_owned()).spawn(move || {
         // Elsewhere it would apply to the whole process. Without it, calls are only slower.
@@ -43,18 +51,17 @@ pub(super) async fn offload<T: Send + 'static>(
         let _ = answer.send(work());
     });
     started.map_err(|error| format!("{doing} could not be started: {error}"))?;
-    match timeout(TIMEOUT, answered).await {
+    match timeout(limit, answered).await {
         Ok(answer) => answer.map_err(|_| format!("{doing} failed unexpectedly")),
-        Err(_) => Err(format!("{doing} did not end within {} s", TIMEOUT.as_secs())),
+        Err(_) => Err(format!("{doing} did not end within {} s", limit.as_secs())),
     }
 }
 
 /// What a pack changes for any host, in words.
 pub(super) async fn foresee(active: Arc<RuleSet>, new: Arc<RuleSet>) -> Vec<String> {
-    let told =
-        offload("comparing the packs", move || consequences_in_words(&active, &new, &compare_packs(&active, &new)));
-    let late = |_| Err("comparing the packs takes too long here: run `sitectl rules diff DIR`".to_owned());
-    timeout(COMPARISON_TIMEOUT, told).await.unwrap_or_else(late).unwrap_or_else(|why| vec![why])
+    let compare = move || consequences_in_words(&active, &new, &compare_packs(&active, &new));
+    let told = offload_for(COMPARISON_TIMEOUT, "comparing the packs", compare).await;
+    told.unwrap_or_else(|why| vec![format!("{why}: run `sitectl rules diff DIR`")])
 }
 
 /// Decides a pack's invariants with the site's times and limits. Returns the warnings.

@@ -113,7 +113,7 @@ impl CachedHosts {
         if !record.work.is_empty() {
             self.with_work.insert(host.clone());
         }
-        if record.dpus.iter().any(|dpu| record.numbers_of(&dpu.id).held.is_some()) {
+        if record.fenced_dpu().is_some() {
             self.with_fenced_dpu.insert(host.clone());
         }
         self.stats.count(&record, 1);

@@ -94,6 +94,16 @@ impl HostRecord {
         self.dpus.iter().find(|dpu| dpu.id == *id)
     }
 
+    /// One of its DPUs that runs a version which the site never assigned.
+    pub fn fenced_dpu(&self) -> Option<&Dpu> {
+        self.dpus.iter().find(|dpu| self.numbers_of(&dpu.id).held.is_some())
+    }
+
+    /// Its DPU that has this place or name, which no other can have until it is forgotten.
+    pub fn dpu_in_place(&self, position: u32, name: &str) -> Option<&Dpu> {
+        self.dpus.iter().find(|dpu| dpu.position == position || dpu.name == name)
+    }
+
     /// Positions of its DPUs; `None` for a host without DPUs. One whose DPUs the site has forgotten still has them.
     pub fn dpu_positions(&self) -> Option<Vec<u32>> {
         let forgotten = self.finding(&self.host.id, FindingId::DPU_FORGOTTEN).is_some();

@@ -3,7 +3,7 @@
 use std::{
     fmt::Display,
     io::{self, BufRead as _, Write as _},
-    net::Ipv4Addr,
+    net::{IpAddr, Ipv4Addr},
     num::NonZeroU32,
     path::PathBuf,
     str::FromStr,
@@ -90,6 +90,53 @@ impl FromStr for Yes {
     }
 }
 
+const ADMIN: &str = "--admin-prefix";
+const LOOPBACK: &str = "--loopback-prefix";
+const TENANTS: &str = "--tenant-prefix";
+const MANAGEMENT: &str = "--management-prefix";
+
+/// The site's prefixes so far, by their options.
+struct Prefixes {
+    address: Ipv4Addr,
+    taken: Vec<(&'static str, Prefix)>,
+}
+
+impl Prefixes {
+    /// Adds a prefix, or says why it does not fit.
+    fn take(&mut self, option: &'static str, prefix: Prefix) -> Result<Prefix, String> {
+        let net = prefix.net();
+        let overlaps = |(_, other): &&(_, Prefix)| net.contains(&other.net()) || other.net().contains(&net);
+        if let Some((other, _)) = self.taken.iter().find(overlaps) {
+            Err(format!("{option} overlaps {other}"))
+        } else if option != MANAGEMENT && net.contains(&IpAddr::from(self.address)) {
+            Err(format!("--address is in {option}, whose addresses the controller hands out"))
+        } else if option == LOOPBACK && net.hosts().nth(1).is_none() {
+            Err(format!("{option} needs an address for each DPU, and has only one"))
+        } else {
+            self.taken.push((option, prefix));
+            Ok(prefix)
+        }
+    }
+
+    /// Asks until the answer fits or is empty.
+    fn ask(&mut self, option: &'static str, question: &str) -> Result<Option<Prefix>, Failure> {
+        while let Some(prefix) = ask(question)?.pop() {
+            match self.take(option, prefix) {
+                Ok(prefix) => return Ok(Some(prefix)),
+                Err(why) => terminal::warn(&why),
+            }
+        }
+        Ok(None)
+    }
+
+    fn needed(&mut self, given: Option<Prefix>, option: &'static str, question: &str) -> Result<Prefix, Failure> {
+        match given {
+            Some(prefix) => self.take(option, prefix).map_err(unfit),
+            None => self.ask(option, question)?.ok_or_else(|| missing(option)),
+        }
+    }
+}
+
 impl Options {
     /// `None` without an address. Whoever gives that as an option is asked only for what cannot be left out.
     pub(super) fn complete(self) -> Result<Option<Answers>, Failure> {
@@ -97,15 +144,19 @@ impl Options {
         let first = "IPv4 address of the controller (none for an example that serves only this machine)";
         let Some(address) = (if asks_all { ask(first)?.pop() } else { self.address }) else { return Ok(None) };
         let asn = needed(self.asn, "--asn", "AS number of the DPUs, in digits")?;
-        let admin = needed(self.admin_prefix, "--admin-prefix", "Prefix for hosts without a tenant")?;
-        let loopback = needed(self.loopback_prefix, "--loopback-prefix", "Prefix with an address for each DPU")?;
-        let tenants = needed(self.tenant_prefix, "--tenant-prefix", "Prefix that holds all VPCs")?;
+        let mut prefixes = Prefixes { address, taken: Vec::new() };
+        let admin = prefixes.needed(self.admin_prefix, ADMIN, "Prefix for hosts without a tenant")?;
+        let loopback = prefixes.needed(self.loopback_prefix, LOOPBACK, "Prefix with an address for each DPU")?;
+        let tenants = prefixes.needed(self.tenant_prefix, TENANTS, "Prefix that holds all VPCs")?;
         if asks_all {
             (more.dns, more.ntp) = (ask("Name servers")?, ask("Time servers")?);
             more.route_servers = ask("EVPN route servers (none if the top-of-rack switches carry EVPN)")?;
-            more.management_prefix = ask("Prefix of the BMCs and DPUs (none if they have addresses already)")?.pop();
+            more.management_prefix =
+                prefixes.ask(MANAGEMENT, "Prefix of the BMCs and DPUs (none if they have addresses already)")?;
             more.external_dpu_install =
                 matches!(ask("Does the controller install the DPUs? [Y/n]")?.pop(), Some(Yes(false)));
+        } else if let Some(prefix) = more.management_prefix {
+            prefixes.take(MANAGEMENT, prefix).map_err(unfit)?;
         }
         if more.management_prefix.is_some() {
             let question = "Interface at which their DHCP requests arrive";
@@ -117,7 +168,15 @@ impl Options {
 
 fn needed<T: FromStr<Err: Display>>(given: Option<T>, option: &str, question: &str) -> Result<T, Failure> {
     let answer = if given.is_some() { given } else { ask(question)?.pop() };
-    answer.ok_or_else(|| Failure::Usage(format!("{option} is missing: nothing was written")))
+    answer.ok_or_else(|| missing(option))
+}
+
+fn missing(option: &str) -> Failure {
+    Failure::Usage(format!("{option} is missing: nothing was written"))
+}
+
+pub(super) fn unfit(why: impl Display) -> Failure {
+    Failure::Usage(format!("these values do not fit, and nothing was written:\n{why}"))
 }
 
 /// The values of an answer, asked again until all are valid; none without a terminal.

@@ -11,7 +11,7 @@ use app::ShippedPack;
 use serde_json::json;
 
 use super::{
-    answers::Answers,
+    answers::{Answers, unfit},
     examples::{CONFIG, RULES, SITE_FILE},
     texts::{self, DPU_FILES, KEA_ACCESS, PACKAGED},
 };
@@ -91,28 +91,8 @@ pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<Strin
 /// The names and texts of the files, once the controller's own readers have accepted them.
 fn files(dir: &Path, answers: &Answers, state: &Path) -> Result<Vec<(String, String)>, Failure> {
     let (settings, site_file) = (texts::settings(answers, state), texts::site_file(answers));
-    let unfit = |error: &dyn std::fmt::Display| {
-        Failure::Usage(format!("these values do not fit, and nothing was written:\n{error}"))
-    };
-    let prefixes = [("admin", answers.admin), ("loopback", answers.loopback), ("tenant", answers.tenants)];
-    let prefixes: Vec<_> =
-        prefixes.into_iter().chain(answers.more.management_prefix.map(|prefix| ("management", prefix))).collect();
-    for (place, (name, prefix)) in prefixes.iter().enumerate() {
-        if let Some((other, _)) = prefixes
-            .iter()
-            .take(place)
-            .find(|(_, other)| prefix.net().contains(&other.net()) || other.net().contains(&prefix.net()))
-        {
-            return Err(unfit(&format!("--{name}-prefix overlaps --{other}-prefix")));
-        } else if *name != "management" && prefix.net().contains(&std::net::IpAddr::from(answers.address)) {
-            return Err(unfit(&format!("--address is in --{name}-prefix, whose addresses the controller hands out")));
-        }
-    }
-    if answers.loopback.net().hosts().nth(1).is_none() {
-        return Err(unfit(&"--loopback-prefix needs an address for each DPU, and has only one"));
-    }
-    fleet::Config::parse(CONFIG, &settings).map_err(|error| unfit(&error))?;
-    app::SiteFile::parse(SITE_FILE, &site_file).map_err(|error| unfit(&error))?;
+    fleet::Config::parse(CONFIG, &settings).map_err(unfit)?;
+    app::SiteFile::parse(SITE_FILE, &site_file).map_err(unfit)?;
     // BIOSes differ in the signs and the length that they take.
     let password = format!("Rg-{:.13}", uuid::Uuid::new_v4().simple().to_string().split_off(18));
     let mut files = vec![

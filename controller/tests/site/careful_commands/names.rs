@@ -138,3 +138,25 @@ async fn the_beginning_of_two_work_orders_is_refused() {
     desk.refuses(&format!("work fail {digit} jammed"), &[&[&ids[0]], &[&ids[1]]]);
     desk.succeed(&format!("work show {}", ids[0]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dpu_that_is_named_for_a_host_leads_to_its_host() {
+    let desk = Desk::start(1).await;
+    for command in ["host entry", "bmc rotate", "bmc retry"] {
+        let ended = desk.run(&format!("{command} host-1-dpu1"));
+        assert!(ended.code == 3 && ended.stderr.contains("that is a DPU of host-1"), "{command}: {ended:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_bmc_without_a_password_is_named() {
+    let (desk, dir) = (Desk::start(1).await, tempfile::tempdir().unwrap());
+    let (file, host, dpu) = (dir.path().join("hosts.yaml"), host(7), dpu(7, 0));
+    let dpus = format!("[{{name: new-dpu, machine_id: {dpu}, bmc: {{url: 'https://127.0.7.2'}}}}]");
+    let bmc = "{url: 'https://127.0.7.1', username: root, password: given}";
+    std::fs::write(&file, format!("hosts: [{{name: new, machine_id: {host}, bmc: {bmc}, dpus: {dpus}}}]")).unwrap();
+    for option in [" --dry-run", ""] {
+        let said = desk.succeed(&format!("host add --file {}{option}", file.display())).stderr;
+        assert!(said.contains("new: the site has no password for the BMC of new-dpu:"), "{said}");
+    }
+}

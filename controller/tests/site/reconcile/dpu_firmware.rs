@@ -1,10 +1,16 @@
 //! DPUs get firmware from the catalogue where their image did not bring it.
 
+use std::sync::Arc;
+
+use app::{drivers::Driver as _, updates::UpdateWatch};
 use controller::ReconcileSettings;
+use fleet::{Finding, FindingId, config::FirmwareUpdateSettings};
+use serde_json::json;
 use testbed::VendorFaults;
+use types::Timestamp;
 
 use super::firmware::{Shelf, until_reason, version};
-use crate::support::ManagedSite;
+use crate::support::{ManagedSite, host, settings};
 
 const PUSH: &str = "POST /redfish/v1/UpdateService/update-multipart";
 const INITIALIZING: &str = "DPUInit/WaitingForPlatformConfiguration";
@@ -89,4 +95,25 @@ async fn a_bmc_that_cannot_install_the_bundle_is_updated_first() {
     site.until_intended(1, INSTALL).await;
     assert_eq!(version(&bmc, "BMC_Firmware"), "BF-25.04-1");
     running.stop().await;
+}
+
+#[tokio::test]
+async fn a_failed_installation_stops_the_images_version_and_a_host_that_leaves_is_not_listed() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let nic = json!({ "of_dpu": true, "model": "dpu", "component": "nic", "version": "1", "wanted": "2", "is_outdated": true });
+    let standing = json!({ "read_at": 1, "installed": [nic] }).to_string();
+    let standing = Finding::new(FindingId::FIRMWARE_STANDING, standing, Timestamp::now());
+    site.write(async |tx| tx.put_finding(&host(1), &standing).await.unwrap()).await;
+    for (state, expected) in [
+        ("DPUReprovision/InstallDpuOs/InstallingBFB", Some("untried")),
+        ("DPUReprovision/InstallDpuOs/InstallationError", Some("stopped")),
+        ("Decommissioning/DeconfiguringDpus/InstallingBfb", None),
+    ] {
+        site.put_in_state(&host(1), state).await;
+        let bmc = Arc::new(bmc::Redfish::new(&bmc::RedfishSettings::default()).unwrap());
+        let firmware = site.reconciler(settings()).firmware();
+        UpdateWatch::new(&site.app, bmc, firmware, FirmwareUpdateSettings::default()).pass().await.unwrap();
+        let table = app::firmware::overview(&site.store.cached().await.unwrap().all());
+        assert_eq!(table.versions.first().map(|row| row.state.as_str()), expected, "{state}");
+    }
 }
