@@ -9,6 +9,7 @@ use std::{
     str::FromStr,
 };
 
+use fleet::network::overlap;
 use types::{HostName, Prefix};
 
 use crate::{failure::Failure, terminal};
@@ -105,8 +106,7 @@ impl Prefixes {
     /// Adds a prefix, or says why it does not fit.
     fn take(&mut self, option: &'static str, prefix: Prefix) -> Result<Prefix, String> {
         let net = prefix.net();
-        let overlaps = |(_, other): &&(_, Prefix)| net.contains(&other.net()) || other.net().contains(&net);
-        if let Some((other, _)) = self.taken.iter().find(overlaps) {
+        if let Some((other, _)) = self.taken.iter().find(|(_, other)| overlap(&net, &other.net())) {
             Err(format!("{option} overlaps {other}"))
         } else if option != MANAGEMENT && net.contains(&IpAddr::from(self.address)) {
             Err(format!("--address is in {option}, whose addresses the controller hands out"))
