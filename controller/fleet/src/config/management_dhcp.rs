@@ -11,7 +11,7 @@ use ipnet::{IpNet, Ipv4Net};
 use serde::{Deserialize, Deserializer, de::Error as _};
 use types::{Address, Prefix, Seconds};
 
-use crate::network::SiteNetwork;
+use crate::network::{SiteNetwork, overlap};
 
 /// DHCP for BMCs and DPUs, by a Kea server on the controller's machine.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
@@ -104,7 +104,7 @@ impl ManagementDhcp {
     /// The management prefix that overlaps another prefix.
     #[must_use]
     pub fn overlapping(&self, other: IpNet) -> Option<Ipv4Net> {
-        self.subnets.iter().map(|subnet| subnet.prefix).find(|own| overlap((*own).into(), other))
+        self.subnets.iter().map(|subnet| subnet.prefix).find(|own| overlap(&(*own).into(), &other))
     }
 
     /// Refuses prefixes from which the site assigns other addresses.
@@ -171,7 +171,7 @@ impl ManagementSubnet {
         if matches!(first, 0 | 224..) {
             return Err(format!("prefix: {prefix} has no unicast addresses"));
         }
-        if let Some(other) = earlier.iter().find(|other| overlap(other.prefix.into(), prefix.into())) {
+        if let Some(other) = earlier.iter().find(|other| overlap(&other.prefix.into(), &prefix.into())) {
             return Err(format!("prefix: {prefix} overlaps {}", other.prefix));
         }
         let ends = self.range.iter().flat_map(|range| [("range", *range.start()), ("range", *range.end())]);
@@ -184,10 +184,6 @@ impl ManagementSubnet {
             Err(format!("relays: {relay} is also a relay of {other}, so its requests would fit both"))
         })
     }
-}
-
-fn overlap(one: IpNet, other: IpNet) -> bool {
-    one.contains(&other.network()) || other.contains(&one.network())
 }
 
 fn ipv4(text: &str) -> Result<Ipv4Addr, String> {
