@@ -148,11 +148,7 @@ impl Operations {
 
     /// The record of the host with this machine id or name, for the same views.
     pub async fn host_record(&self, id_or_name: &str) -> Result<fleet::HostRecord, OpError> {
-        let site = self.cached().await?;
-        site.find(id_or_name).map_err(|unknown| match site.find_by_dpu(id_or_name) {
-            Some(record) => OpError::NotFound(format!("{unknown}: that is a DPU of {}", record.host.name)),
-            None => unknown.into(),
-        })
+        super::names::cached_host(&*self.cached().await?, id_or_name)
     }
 
     /// The site in memory, unless it has to be read from the database first.

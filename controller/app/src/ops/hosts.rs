@@ -51,9 +51,21 @@ impl Operations {
         let AddedHosts { added, changed, unchanged } = self.add_checked(caller, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let named = |Correction { name, .. }: &Correction| Some(format!("{name}: {}", undone.get(name)?));
-        let of_logins = hosts.iter().filter_map(|host| Some(format!("{}: {}", host.name, missing_logins(host)?)));
+        let of_logins =
+            self.login_warnings(&hosts).await?.into_iter().map(|(name, warning)| format!("{name}: {warning}"));
         let warnings = corrected.iter().filter_map(named).chain(of_logins).collect();
         Ok(site::AddHostsResponse { added, changed, unchanged, warnings })
+    }
+
+    /// [`missing_logins`] with the hosts' names. A host that has left management is meant to have none.
+    async fn login_warnings(&self, hosts: &[NewHost]) -> Result<Vec<(String, String)>, OpError> {
+        let (mut tx, mut warnings) = (self.store.read().await?, Vec::new());
+        for (host, warning) in hosts.iter().filter_map(|host| Some((host, missing_logins(host)?))) {
+            if !tx.logins_are_deleted(&host.id).await? {
+                warnings.push((host.name.clone(), warning));
+            }
+        }
+        Ok(warnings)
     }
 
     /// A host's description, without the logins of its BMCs.
@@ -105,8 +117,7 @@ impl Operations {
         let corrected = corrections(&self.store, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let fields: HashMap<String, _> = corrected.into_iter().map(|one| (one.name, one.changes)).collect();
-        let of_logins: HashMap<_, _> =
-            hosts.iter().filter_map(|host| Some((host.name.clone(), missing_logins(host)?))).collect();
+        let of_logins = HashMap::from_iter(self.login_warnings(&hosts).await?);
         let line = |name: String, serial, change, expected| {
             let change = match change {
                 Added::New => "add",
@@ -202,7 +213,7 @@ impl Operations {
         let set = Labels::new(request.set.iter().map(|(key, value)| (key.as_str(), value.as_str())));
         let set = set.map_err(|error| invalid("set", error))?;
         let mut tx = self.begin_even_if_paused(caller).await?;
-        let mut host = tx.find_host(&request.host).await?;
+        let mut host = super::names::stored_host(&mut tx, &request.host).await?;
         for key in &request.remove {
             Labels::check_word(key).map_err(|error| invalid("remove", error))?;
             match (host.operator_labels.get(key), host.labels.get(key)) {

@@ -54,7 +54,7 @@ impl Operations {
     /// What the image has written to a host's console.
     pub async fn image_log(&self, caller: &Caller, host: &str) -> Result<site::ImageLog, OpError> {
         caller.require(Permission::Read)?;
-        let record = self.store.cached().await?.find(host)?;
+        let record = self.host_record(host).await?;
         Ok(site::ImageLog { lines: self.store.read().await?.image_log(&record.host.id).await? })
     }
 }

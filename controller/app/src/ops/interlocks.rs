@@ -54,7 +54,7 @@ impl Operations {
             invalid("interlock", format_args!("is none of {}", Interlock::ALL.map(Interlock::name).join(", ")))
         })?;
         let mut tx = self.begin(caller).await?;
-        let host = tx.find_host(&request.host).await?;
+        let host = super::names::stored_host(&mut tx, &request.host).await?;
         let (record, now) = (tx.host_record(&host.id).await?, Timestamp::now());
         let refused = |why: &str| OpError::FailedPrecondition(format!("{} {why}", host.name));
         let held = Held::of(&record).ok_or_else(|| refused("is not held by an interlock"))?;
@@ -82,7 +82,7 @@ impl Operations {
     pub async fn return_host(&self, caller: &Caller, host: &str) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin(caller).await?;
-        let host = tx.find_host(host).await?;
+        let host = super::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
         let refused = |why: &str| Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
         let Some(Tenancy { state, .. }) = Tenancy::of(&record) else { return refused("has no tenant who has used it") };

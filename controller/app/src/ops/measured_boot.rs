@@ -85,7 +85,7 @@ impl Operations {
     /// A host's last evidence, and how it differs from what the site approves.
     pub async fn host_attestation(&self, caller: &Caller, host: &str) -> Result<site::HostAttestation, OpError> {
         let (site, policy) = (self.view(caller).await?, self.required_policy()?);
-        let record = site.find(host)?;
+        let record = super::names::cached_host(&site, host)?;
         let Some(verdict) = Verdict::of(&record, policy) else {
             return Ok(site::HostAttestation { verdict: "unmeasured".to_owned(), ..Default::default() });
         };
@@ -107,7 +107,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let policy = self.required_policy()?;
         let mut tx = self.begin(caller).await?;
-        let host = tx.find_host(host).await?;
+        let host = super::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
         let Some(verdict) = Verdict::of(&record, policy).filter(Verdict::tpm_changed) else {
             return Err(OpError::FailedPrecondition(format!("{} has shown no other TPM than its own", host.name)));

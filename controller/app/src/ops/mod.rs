@@ -103,5 +103,6 @@ pub use health::StoredReport;
 pub use history::HostDetails;
 pub use hosts::host_labels;
 pub use image_order::validation_id;
+pub(crate) use names::cached_host;
 pub use paging::{Page, PageSize, invalid_page_token};
 pub use work::{WorkDetails, names_segments, reportable_facts};

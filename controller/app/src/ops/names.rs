@@ -1,9 +1,34 @@
 //! Finds what an operator names, where one name can fit several things.
 
-use fleet::AmbiguousName;
-use store::{DeletedHost, ExpectedHost, Tx};
+use fleet::{AmbiguousName, Host, HostRecord, SiteCache};
+use store::{DeletedHost, ExpectedHost, StoreError, Tx};
 
 use super::error::OpError;
+
+/// A host by its machine id or name. The error for a DPU's names the host, so this is not for tenants or machines.
+pub(crate) fn cached_host(site: &SiteCache, typed: &str) -> Result<HostRecord, OpError> {
+    site.find(typed).map_err(|unknown| match site.find_by_dpu(typed) {
+        Some(record) => names_a_dpu(&unknown, &record.host),
+        None => unknown.into(),
+    })
+}
+
+/// [`cached_host`] within a transaction.
+pub(super) async fn stored_host(tx: &mut Tx, typed: &str) -> Result<Host, OpError> {
+    let unknown = match tx.find_host(typed).await {
+        Err(unknown @ StoreError::Missing { .. }) => unknown,
+        found => return Ok(found?),
+    };
+    match tx.find_dpu(typed).await {
+        Ok(dpu) => Err(names_a_dpu(&unknown, &tx.find_host(dpu.host.as_str()).await?)),
+        Err(StoreError::Missing { .. }) => Err(unknown.into()),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn names_a_dpu(unknown: &impl std::error::Error, host: &Host) -> OpError {
+    OpError::NotFound(format!("{unknown}: that is a DPU of {}", host.name))
+}
 
 /// A deleted host by its machine id or its former name, which several can have had.
 pub(super) fn deleted_host(all: Vec<DeletedHost>, id_or_name: &str) -> Result<Option<DeletedHost>, AmbiguousName> {

@@ -29,7 +29,7 @@ impl Operations {
             wanted.check("request", &arguments).map_err(|error| OpError::InvalidArgument(error.to_string()))?;
         }
         let mut tx = self.begin_even_if_paused(caller).await?;
-        let host = tx.find_host(&request.host).await?;
+        let host = super::names::stored_host(&mut tx, &request.host).await?;
         if let Some(plan) = plan {
             check_plan(plan, &tx.host_record(&host.id).await?)?;
         }

@@ -146,7 +146,7 @@ impl Operations {
     pub async fn waive_test(&self, caller: &Caller, request: &site::WaiveTestRequest) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin(caller).await?;
-        let (host, test) = (tx.find_host(&request.host).await?, request.test.trim());
+        let (host, test) = (super::names::stored_host(&mut tx, &request.host).await?, request.test.trim());
         let mut waivers = WAIVERS.of(&tx.host_record(&host.id).await?).map(|found| found.value).unwrap_or_default();
         if request.withdraw {
             waivers

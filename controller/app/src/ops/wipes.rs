@@ -168,7 +168,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let name = short_text("disk", request.disk.trim())?;
         let mut tx = self.begin(caller).await?;
-        let (host, now) = (tx.find_host(&request.host).await?, Timestamp::now());
+        let (host, now) = (super::names::stored_host(&mut tx, &request.host).await?, Timestamp::now());
         let mut hardware = tx.hardware(&host.id).await?.unwrap_or_default();
         let Some(disk) = hardware.forget_disk(&name) else {
             let known = shortened(hardware.disks.all().iter().rev().map(|known| disk_name(&known.disk)).collect());

@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::watch::pace;
 use crate::{
     bmc_identity,
-    ops::{Caller, OpError, Permission},
+    ops::{Caller, OpError, Permission, cached_host},
     site::Site,
 };
 
@@ -65,7 +65,7 @@ impl SensorQuery {
 
     async fn begin(&self, caller: &Caller, host: &str) -> Result<(HostRecord, Pace, SemaphorePermit<'_>), OpError> {
         caller.require(Permission::Read)?;
-        let record = self.store.cached().await?.find(host)?;
+        let record = cached_host(&*self.store.cached().await?, host)?;
         if let Some(doubt) = bmc_identity::doubt(&record, &record.host.id) {
             return Err(OpError::FailedPrecondition(format!("the BMC may be another machine's: {doubt}")));
         }

@@ -2,6 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use controller::{
+    Timestamp,
+    store::{Finding, FindingId},
+};
+
 use super::{Desk, has_line};
 use crate::support::{dpu, eventually, host, settings};
 
@@ -142,8 +147,16 @@ async fn the_beginning_of_two_work_orders_is_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dpu_that_is_named_for_a_host_leads_to_its_host() {
     let desk = Desk::start(1).await;
-    for command in ["host entry", "bmc rotate", "bmc retry"] {
-        let ended = desk.run(&format!("{command} host-1-dpu1"));
+    for command in [
+        "host entry DPU",
+        "bmc rotate DPU",
+        "bmc retry DPU",
+        "host image-log DPU",
+        "host label DPU a=b",
+        "host waive-test DPU pcie --reason riser",
+        "host forget-disk DPU S6CK --reason shredded",
+    ] {
+        let ended = desk.run(&command.replace("DPU", "host-1-dpu1"));
         assert!(ended.code == 3 && ended.stderr.contains("that is a DPU of host-1"), "{command}: {ended:?}");
     }
 }
@@ -159,4 +172,19 @@ async fn a_new_bmc_without_a_password_is_named() {
         let said = desk.succeed(&format!("host add --file {}{option}", file.display())).stderr;
         assert!(said.contains("new: the site has no password for the BMC of new-dpu:"), "{said}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_host_that_has_left_is_not_asked_for_a_password() {
+    let (desk, dir) = (Desk::start(1).await, tempfile::tempdir().unwrap());
+    let (file, host, dpu) = (dir.path().join("hosts.yaml"), host(7), dpu(7, 0));
+    let dpus = format!("[{{name: new-dpu, machine_id: {dpu}, bmc: {{url: 'https://127.0.7.2'}}}}]");
+    std::fs::write(&file, format!("hosts: [{{name: new, machine_id: {host}, dpus: {dpus}}}]")).unwrap();
+    let is_asked = |option: &str| {
+        desk.succeed(&format!("host add --file {}{option}", file.display())).stderr.contains("has no password")
+    };
+    assert!(is_asked(""));
+    let left = Finding::new(FindingId::LOGINS_DELETED, true, Timestamp::now());
+    desk.site.write(async |tx| tx.put_finding(&host, &left).await.unwrap()).await;
+    assert!(!is_asked(" --dry-run") && !is_asked(""));
 }
