@@ -15,9 +15,14 @@ use testbed::{
 };
 use tonic::{Code, Request, Status};
 
-use super::site::{HOSTS, Site, interface};
+use super::{
+    seeds::seeds,
+    site::{HOSTS, Site, interface},
+};
 
 const REQUESTS: usize = 24;
+/// Each kind of request that is admitted, a refused request and a refused site.
+const OUTCOMES: usize = 9;
 const NETWORKS: [&str; 3] = ["a", "b", "c"];
 
 /// Mostly one of the `usual` values, otherwise one at an edge, on either side of it.
@@ -161,9 +166,11 @@ async fn request(rng: &mut Rng, site: &Site, step: usize) -> Result<&'static str
 
 /// NVUE's files for the DPUs of all drawn sites, after the requests that were admitted.
 async fn rendered_files() -> BTreeSet<String> {
-    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
-    let (first, mut files, mut seen) = (number("PROPTEST_RNG_SEED", 1), BTreeSet::new(), BTreeSet::new());
-    for seed in first..first + number("PROPTEST_CASES", 40) {
+    let (mut files, mut seen) = (BTreeSet::new(), BTreeSet::new());
+    for (seed, is_spare) in seeds(40) {
+        if is_spare && seen.len() == OUTCOMES {
+            break;
+        }
         let rng = &mut Rng::with_seed(seed);
         let site = match Site::try_start(&settings(rng)).await {
             Ok(site) => site,
@@ -187,7 +194,7 @@ async fn rendered_files() -> BTreeSet<String> {
             }
         }
     }
-    assert_eq!(seen.len(), 9, "some kind of request was never admitted, or none refused: {seen:?}");
+    assert_eq!(seen.len(), OUTCOMES, "some kind of request was never admitted, or none refused: {seen:?}");
     files
 }
 

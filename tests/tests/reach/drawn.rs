@@ -177,9 +177,11 @@ fn by_overrides(response: &forge::ManagedHostNetworkConfigResponse, packet: &Pac
 
 #[tokio::test]
 async fn rendered_lists_equal_the_controllers_answer() {
-    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
-    let (first, mut seen) = (number("PROPTEST_RNG_SEED", 1), std::collections::BTreeSet::new());
-    for seed in first..first + number("PROPTEST_CASES", 24) {
+    let (verdicts, mut seen) = (7, std::collections::BTreeSet::new());
+    for (seed, is_spare) in super::seeds::seeds(24) {
+        if is_spare && seen.len() == verdicts {
+            break;
+        }
         let rng = &mut Rng::with_seed(seed);
         let site = Site::start(&settings(rng)).await;
         for (n, names) in (1..).zip(populate(rng, &site).await) {
@@ -214,5 +216,5 @@ async fn rendered_lists_equal_the_controllers_answer() {
             site.ports(n, check).await;
         }
     }
-    assert_eq!(seen.len(), 7, "some layer has never permitted or denied: {seen:?}");
+    assert_eq!(seen.len(), verdicts, "some layer has never permitted or denied: {seen:?}");
 }

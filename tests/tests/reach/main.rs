@@ -7,4 +7,5 @@ mod admitted;
 mod cases;
 mod drawn;
 mod limits;
+mod seeds;
 mod site;
