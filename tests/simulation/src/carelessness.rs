@@ -52,6 +52,8 @@ pub(crate) struct Rental {
     pub(crate) is_forgotten: bool,
     /// Its tenant has asked for a restart that has not happened yet.
     pub(crate) wants_restart: bool,
+    /// Further interruptions that its tenant's request covers while it is still open: the first was not the restart.
+    pub(crate) still_covered: u8,
     /// Its host has not booted since it was interrupted. What hits it meanwhile belongs to that interruption.
     pub(crate) is_down: bool,
     /// The same until this time, after an interruption of a DPU.

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use controller::store::RequestKind;
 use proto::{
     common::InstanceId,
     forge::{InstancesByIdsRequest, TenantState, forge_server::Forge as _},
@@ -14,6 +15,9 @@ use crate::{bmc::Change, carelessness::Rental, site::Site};
 
 /// The longest boot of a DPU.
 const DPU_BOOT: Duration = Duration::from_secs(150);
+
+/// Interruptions that can come before a requested restart without counting, as docs/interlocks.md says.
+const BEFORE_A_RESTART: u8 = 2;
 
 impl Site {
     /// The tenant that runs on a host.
@@ -61,6 +65,11 @@ impl Site {
             None => rental.is_down = true,
         }
         if std::mem::take(&mut rental.wants_restart) {
+            rental.still_covered = BEFORE_A_RESTART;
+            return Ok(());
+        }
+        if let Some(left) = rental.still_covered.checked_sub(1) {
+            rental.still_covered = left;
             return Ok(());
         }
         ensure!(careless.interruptions_left > 0, "{doing} at {bmc} interrupts {tenant} beyond the budget");
@@ -86,14 +95,18 @@ impl Site {
     /// Tenants look at their instances: none has ended unasked, and one that has booted is theirs once it is ready.
     async fn ask_tenants(&mut self) -> Result<()> {
         self.read_truth().await?;
-        let Some(careless) = &self.careless else { return Ok(()) };
+        let Some(careless) = &mut self.careless else { return Ok(()) };
         let mut booted = Vec::new();
-        for (id, rental) in &careless.rentals {
+        for (id, rental) in &mut careless.rentals {
             if !rental.is_granted || rental.is_given_up || rental.is_forgotten {
                 continue;
             }
             let host = &self.hosts[rental.host];
-            let stored = self.truth.host(&host.id).and_then(|record| record.instance.as_ref());
+            let record = self.truth.host(&host.id);
+            if record.is_none_or(|record| record.request(RequestKind::InstanceReboot).is_none()) {
+                rental.still_covered = 0;
+            }
+            let stored = record.and_then(|record| record.instance.as_ref());
             let exists = stored.is_some_and(|stored| stored.id.to_string() == *id);
             ensure!(exists, "the instance of {} on {} has ended unasked", rental.tenant, host.name);
             if rental.has_booted && !rental.is_handed_over {

@@ -101,6 +101,20 @@ async fn a_request_for_a_restart_is_good_for_one() {
 }
 
 #[tokio::test]
+async fn a_wrong_rule_does_not_cost_a_tenant_its_requested_restart() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let restart = forge::InstancePowerRequest { instance_id: rent(&site, 1).await.pop(), ..Default::default() };
+    activate(&site, &once("stray", "redfish.ac_power_cycle")).await;
+    site.forge.invoke_instance_power(Request::new(restart)).await.unwrap();
+    settle_with(&site, 1, budget(0)).await;
+    assert_eq!(interruptions(&site, 1), [1]);
+    settle_with(&site, 1, budget(0)).await;
+    assert_eq!((interruptions(&site, 1), site.record(1).await.requests), (vec![2], Vec::new()));
+    assert_eq!(site.bmc(1).resets().last().unwrap(), "ForceRestart");
+    assert_eq!(hold(&site, 1).await.as_deref(), Some("budget: redfish.ac_power_cycle"));
+}
+
+#[tokio::test]
 async fn a_restart_and_a_power_cycle_that_are_requested_together_are_both_free() {
     let site = ManagedSite::start(1, "Ready").await;
     let restart = forge::InstancePowerRequest { instance_id: rent(&site, 1).await.pop(), ..Default::default() };
