@@ -71,7 +71,7 @@ impl Agent {
         if fault.cause == Cause::FailedTrial {
             FailedTrials::note(target.change(), reason.clone(), &self.applied);
         }
-        if let Some(other) = is_refusal(&target, &fault).then(|| self.desired.last_resort()).flatten() {
+        if let Some(other) = is_refusal(&target, &fault).then(|| self.last_resort()).flatten() {
             let runs = self.plan_for(&other).is_empty()
                 || self.apply_in_any_form(other, is_controller_reachable).await.is_ok();
             if runs {
@@ -91,6 +91,10 @@ impl Agent {
         self.release.invalidate_if_unknown();
     }
 
+    fn last_resort(&self) -> Option<Target> {
+        self.desired.last_resort(self.dpu.marker().and_then(|marker| marker.versions.as_ref()))
+    }
+
     fn plan_for(&self, target: &Target) -> Plan {
         let known = KnownState {
             marker: self.dpu.marker(),
@@ -108,7 +112,7 @@ impl Agent {
             return false;
         };
         let is_edit = !target.cuts_off_host() && marker.versions == target.versions;
-        is_edit && self.desired.last_resort().is_some_and(|unedited| self.plan_for(&unedited).is_empty())
+        is_edit && self.last_resort().is_some_and(|unedited| self.plan_for(&unedited).is_empty())
     }
 
     /// Why a target is not even tried.

@@ -23,7 +23,19 @@ pub(super) fn with_former_rules(
             None => FlatInterfaceConfig { vpc_peer_prefixes: Vec::new(), vpc_peer_vnis: Vec::new(), ..former },
         }
     };
+    // A bridged DPU is not sent the settings of a routed one.
+    let same_kind = wanted.network_virtualization_type == runs.network_virtualization_type;
+    let routing = if same_kind { wanted } else { &runs }.clone();
     Some(ManagedHostNetworkConfigResponse {
+        network_virtualization_type: routing.network_virtualization_type,
+        asn: routing.asn,
+        common_internal_route_target: routing.common_internal_route_target,
+        additional_route_target_imports: routing.additional_route_target_imports,
+        tenant_host_asn: routing.tenant_host_asn,
+        site_global_vpc_vni: routing.site_global_vpc_vni,
+        bgp_leaf_session_password: routing.bgp_leaf_session_password,
+        routing_profile: routing.routing_profile,
+        site_fabric_null_routes: routing.site_fabric_null_routes,
         tenant_interfaces: runs.tenant_interfaces.into_iter().map(within_new_walls).collect(),
         vpc_vni: runs.vpc_vni,
         stateful_acls_enabled: runs.stateful_acls_enabled,

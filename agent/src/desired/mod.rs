@@ -16,7 +16,7 @@ use crate::{
     render::{
         self, Duties, Environment, HbnVersion, HostInterfaces, NetworkConfig, RenderedFiles, Templates, Underlay,
     },
-    state::{Digest, Intent, IntentFile},
+    state::{Digest, Intent, IntentFile, Versions},
 };
 use former_rules::with_former_rules;
 use render_guard::RenderGuard;
@@ -261,15 +261,18 @@ impl Desired {
     }
 
     /// What to try once NVUE has refused the target in every form: the built-in isolation for a quarantine, and for a
-    /// tenant's change the site's new policy around what the tenant had.
-    pub(crate) fn last_resort(&self) -> Option<Target> {
+    /// tenant's change the site's new policy around what the tenant had. That has to be the version of the instance that
+    /// the DPU has `acknowledged` last: the site may have given the addresses of an earlier one to others.
+    pub(crate) fn last_resort(&self, acknowledged: Option<&Versions>) -> Option<Target> {
         let (intent, rendered) = (self.intent.as_ref()?, self.target.as_ref()?);
         let other = if intent.cuts_off_host() {
             self.isolation(intent)?
         } else {
             let Intent::Config(runs) = IntentFile::of_running(&self.state_dir).read().ok()?? else { return None };
             let response = with_former_rules(intent.last()?, *runs)?;
-            self.target_of(&Intent::Config(Box::new(response)), &rendered.source).ok()?
+            let former = self.target_of(&Intent::Config(Box::new(response)), &rendered.source).ok()?;
+            let (own, last) = former.versions.as_ref().zip(acknowledged)?;
+            (own.instance_id == last.instance_id && own.instance_network == last.instance_network).then_some(former)?
         };
         (other.nvue != rendered.target.nvue).then_some(other)
     }

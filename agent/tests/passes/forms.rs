@@ -1,13 +1,13 @@
 //! HBN may refuse what only Cumulus Linux is known to take: then another form follows, and the DPU fails closed.
 
-use proto::forge::{DpuSafeguards, ManagedHostNetworkConfigResponse};
+use proto::forge::{DpuSafeguards, ManagedHostNetworkConfigResponse, VpcVirtualizationType};
 use serde_json::{Value, json};
 use testbed::{Fault, Refusal, Scenario, Step, Tree};
 
 use crate::{
     answers::answer,
     sim::{Dpu, new_dpu},
-    tenants::rented,
+    tenants::{quarantined, rented},
 };
 
 const ALL: [Refusal; 6] = [
@@ -97,15 +97,72 @@ async fn a_refused_rule_of_a_tenant_does_not_keep_an_ended_peering_open() {
     let is_peer_open = || format!("{:?}", dpu.running()).contains("10.21.6.0/24");
     assert!(is_peer_open());
 
-    let says = Some("Invalid config [rev_id: 2]".into());
-    let refusal = Fault { given: Some("31337".into()), says, ..Fault::on(Step::Apply) };
-    dpu.fails(Scenario { faults: vec![refusal], ..Scenario::default() });
+    refuse_port(&dpu);
     controller.wants(rented(2, &port(&[], 31_337)));
     agent.pass().await;
     let report = controller.last_report();
     assert!(!is_peer_open() && count(&dpu.running(), "443") == 1, "{report:?}");
     assert_ne!(report.instance_network_config_version.as_deref(), Some("V2-T2"));
     assert!(report.network_config_error().contains("isolation policy is up to date"), "{report:?}");
+}
+
+/// NVUE refuses the port 31337 of a group.
+fn refuse_port(dpu: &Dpu) {
+    let says = Some("Invalid config [rev_id: 2]".into());
+    let refusal = Fault { given: Some("31337".into()), says, ..Fault::on(Step::Apply) };
+    dpu.fails(Scenario { faults: vec![refusal], ..Scenario::default() });
+}
+
+#[tokio::test]
+async fn a_refused_move_to_a_bridged_vpc_leaves_the_routed_one_as_it_was() {
+    let (controller, dpu) = new_dpu();
+    let mut agent = dpu.agent();
+    let link = json!({ "is_l2_segment": false, "gateway": "10.20.0.2/31", "interface_prefix": "10.20.0.2/31" });
+    let network_virtualization_type = Some(VpcVirtualizationType::Fnn.into());
+    let routed = ManagedHostNetworkConfigResponse {
+        network_virtualization_type,
+        asn: 65_001,
+        routing_profile: Some(Default::default()),
+        datacenter_asn: 64_512,
+        ..rented(1, &link)
+    };
+    controller.wants(routed.clone());
+    agent.pass().await;
+    assert_eq!(dpu.status().error, None);
+    let before = dpu.running();
+
+    refuse_port(&dpu);
+    let bridged = rented(2, &json!({ "network_security_group": group(31_337, 31_337) }));
+    controller.wants(ManagedHostNetworkConfigResponse {
+        managed_host_config: routed.managed_host_config,
+        datacenter_asn: 64_512,
+        ..bridged
+    });
+    agent.pass().await;
+    let report = controller.last_report();
+    assert!(report.network_config_error().contains("isolation policy is up to date"), "{report:?}");
+    assert!(dpu.running() == before, "{:?}", dpu.running());
+}
+
+#[tokio::test]
+async fn a_network_that_was_given_up_in_quarantine_does_not_come_back() {
+    let (controller, dpu) = new_dpu();
+    let mut agent = dpu.agent();
+    controller.wants(rented(1, &json!({ "vni": 10_777 })));
+    agent.pass().await;
+    assert_eq!(count(&dpu.running(), "10777"), 1);
+
+    refuse_port(&dpu);
+    let moved = rented(2, &json!({ "network_security_group": group(31_337, 31_337) }));
+    controller.wants(quarantined(moved.clone()));
+    agent.pass().await;
+    assert_eq!(controller.last_report().instance_network_config_version(), "V2-T2");
+    let cut_off = dpu.running();
+
+    controller.wants(ManagedHostNetworkConfigResponse { managed_host_config_version: "V3-T3".into(), ..moved });
+    agent.pass().await;
+    let report = controller.last_report();
+    assert!(dpu.running() == cut_off && report.network_config_error().contains("Invalid config"), "{report:?}");
 }
 
 #[tokio::test]

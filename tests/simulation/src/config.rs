@@ -32,5 +32,7 @@ pub(crate) fn acknowledged(given: &[Config], said: &Versions) -> Option<(usize, 
     let is_former = |config: &&Config| versions(config).1 == said.1 && config.instance_id == of_host.instance_id;
     let (index, former) = given.iter().enumerate().find(|(_, config)| is_former(config))?;
     let tenant_interfaces = former.tenant_interfaces.clone();
-    Some((index, Arc::new(ManagedHostNetworkConfigResponse { tenant_interfaces, ..(**of_host).clone() })))
+    let asn =
+        if former.network_virtualization_type == of_host.network_virtualization_type { of_host } else { former }.asn;
+    Some((index, Arc::new(ManagedHostNetworkConfigResponse { tenant_interfaces, asn, ..(**of_host).clone() })))
 }
