@@ -54,7 +54,9 @@ impl Operations {
             tx.note_instance(&instance, &cause, OPERATOR, now).await?;
         }
         // A free host may have had a tenant that the database does not know of, unless it was taken over as it is.
+        // Unknown DPUs with tenants show a lost database. Its hosts may be released and not wiped, or their reports late.
         let is_taken_over = served.is_none()
+            && self.store.unknown_tenant_at().is_none()
             && record.host.quarantine.is_none()
             && self.store.paused_since().is_none()
             && held.observed_network_version.is_some_and(|runs| runs.micros() < record.host.added_at.micros());

@@ -87,6 +87,20 @@ async fn a_host_with_a_fenced_dpu_can_be_quarantined_and_deleted_by_force() {
 }
 
 #[tokio::test]
+async fn no_host_is_taken_over_unwiped_after_a_dpu_has_shown_an_unknown_tenant() {
+    for has_shown in [false, true] {
+        let site = ManagedSite::start(1, "Ready").await;
+        if has_shown {
+            site.report(serving(2, 4)).await.unwrap_err();
+        }
+        let free = forge::DpuNetworkStatus { network_config_version: Some("V7-T1".into()), ..healthy(&dpu(1, 0)) };
+        site.report(free).await.unwrap();
+        accept(&site).await.unwrap();
+        assert_eq!(site.record(1).await.finding(&host(1), rules::Host::cleaning_due).is_some(), has_shown);
+    }
+}
+
+#[tokio::test]
 async fn a_forced_resume_holds_silent_hosts_and_a_lost_tenants_host_is_wiped() {
     let site = ManagedSite::start(3, RESTARTS).await;
     let lost = serving(1, 2);
