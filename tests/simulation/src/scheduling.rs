@@ -50,7 +50,10 @@ impl Site {
         let who = format!("evaluation of {}", self.hosts[at].name);
         ensure!(self.busy.insert(who.clone()), "a second {who} starts while one runs");
         let (is_unprompted, interleavings) = (self.is_unprompted(at, &job), self.interleavings);
-        self.hosts[at].lost_events = Some(self.lost_events());
+        // Other evaluations can repeat the last decision with its timer, which knows nothing of a jump of the clock.
+        if job.swept_only || self.hosts[at].lost_events.is_none() {
+            self.hosts[at].lost_events = Some(self.lost_events());
+        }
         self.count(if job.swept_only { "evaluations by the sweep" } else { "evaluations" });
 
         let reconciler = self.controller.reconciler.clone();
