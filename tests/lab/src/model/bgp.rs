@@ -15,6 +15,9 @@ enum Stage {
     Members,
     Neighbors,
     Families,
+    /// Once bgpd knows a VRF's VNI, it imports by an automatic route target. Replacing that target withdraws and adds
+    /// the same routes at once, and zebra 8.4 is left without their router MAC address. So the VNIs come last.
+    Vnis,
 }
 
 /// A block of commands. The default VRF comes before the others, and all instances before any address family, which
@@ -103,7 +106,7 @@ fn translate<'a>(setting: &[&'a str], own: &Tree) -> Option<(Stage, Option<&'a s
             let stage = if kind == "neighbor" { Stage::Neighbors } else { Stage::Groups };
             Some((stage, None, format!("neighbor {peer} {}", of_peer(rest, own.at(&[kind, peer])?)?)))
         }
-        ["address-family", EVPN, "enable", "on"] => in_family(EVPN, "advertise-all-vni".into()),
+        ["address-family", EVPN, "enable", "on"] => Some((Stage::Vnis, Some(EVPN), "advertise-all-vni".into())),
         ["address-family", family, "route-export", "to-evpn", "enable", "on"] => {
             in_family(EVPN, format!("advertise {}", family.replace('-', " ")))
         }

@@ -169,6 +169,15 @@ fn each_daemon_gets_its_commands_with_definitions_first() {
 }
 
 #[test]
+fn bgpd_learns_the_vnis_after_the_route_targets() {
+    let routing = "{vrf: {
+        blue: {router: {bgp: {route-import: {from-evpn: {route-target: {'1:2': {}}}}}}},
+        default: {router: {bgp: {address-family: {l2vpn-evpn: {enable: on}}}}}}}";
+    let bgpd = model(&[ROUTED, routing]).unwrap().routing.bgpd;
+    assert_in_order(&bgpd, &["route-target import 1:2", "router bgp 65000", "advertise-all-vni"]);
+}
+
+#[test]
 fn a_policy_file_is_split_by_family() {
     let filters =
         Filters::of_policy("# why\n[iptables]\n-A INPUT -j DROP\n\n[ip6tables]\n-A INPUT -j ACCEPT\n").unwrap();
