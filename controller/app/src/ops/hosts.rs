@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use fleet::{Host, HostRecord, Labels, NewHost};
+use fleet::{FindingId, Host, HostRecord, Labels, NewHost, SiteCache};
 use proto::site;
 use store::{Added, ExpectedHost};
 use types::Timestamp;
@@ -31,6 +31,13 @@ fn missing_logins(host: &NewHost) -> Option<String> {
     (!names.is_empty()).then(|| format!("the site has no password for the BMC of {names}: add the host again with one"))
 }
 
+/// [`missing_logins`] with the hosts' names. A host that has left management is meant to have none.
+fn login_warnings(hosts: &[NewHost], site: &SiteCache) -> Vec<(String, String)> {
+    let has_left = |id| site.host(id).is_some_and(|record| record.finding(id, FindingId::LOGINS_DELETED).is_some());
+    let managed = hosts.iter().filter(|host| !has_left(&host.id));
+    managed.filter_map(|host| Some((host.name.clone(), missing_logins(host)?))).collect()
+}
+
 impl Operations {
     /// Adds hosts, or updates known ones. Unknown ones without a machine id become expected hosts.
     pub async fn add_hosts(&self, caller: &Caller, specs: &[site::HostSpec]) -> Result<AddedHosts, OpError> {
@@ -48,24 +55,13 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let (hosts, expected) = self.check_descriptions(specs).await?;
         let corrected = corrections(&self.store, &hosts, &expected).await?;
+        let of_logins = login_warnings(&hosts, &*self.store.cached().await?);
         let AddedHosts { added, changed, unchanged } = self.add_checked(caller, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let named = |Correction { name, .. }: &Correction| Some(format!("{name}: {}", undone.get(name)?));
-        let of_logins =
-            self.login_warnings(&hosts).await?.into_iter().map(|(name, warning)| format!("{name}: {warning}"));
+        let of_logins = of_logins.into_iter().map(|(name, warning)| format!("{name}: {warning}"));
         let warnings = corrected.iter().filter_map(named).chain(of_logins).collect();
         Ok(site::AddHostsResponse { added, changed, unchanged, warnings })
-    }
-
-    /// [`missing_logins`] with the hosts' names. A host that has left management is meant to have none.
-    async fn login_warnings(&self, hosts: &[NewHost]) -> Result<Vec<(String, String)>, OpError> {
-        let (mut tx, mut warnings) = (self.store.read().await?, Vec::new());
-        for (host, warning) in hosts.iter().filter_map(|host| Some((host, missing_logins(host)?))) {
-            if !tx.logins_are_deleted(&host.id).await? {
-                warnings.push((host.name.clone(), warning));
-            }
-        }
-        Ok(warnings)
     }
 
     /// A host's description, without the logins of its BMCs.
@@ -117,7 +113,7 @@ impl Operations {
         let corrected = corrections(&self.store, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let fields: HashMap<String, _> = corrected.into_iter().map(|one| (one.name, one.changes)).collect();
-        let of_logins = HashMap::from_iter(self.login_warnings(&hosts).await?);
+        let of_logins = HashMap::from_iter(login_warnings(&hosts, &*self.store.cached().await?));
         let line = |name: String, serial, change, expected| {
             let change = match change {
                 Added::New => "add",
