@@ -21,7 +21,11 @@ use self::{
     known::{KnownMachines, ToDo},
     shared_addresses::refuse_shared,
 };
-use crate::{bmc_identity::note_description, change::ChangeContext, network::give_dpu_addresses};
+use crate::{
+    bmc_identity::note_description,
+    change::{Change, ChangeContext},
+    network::give_dpu_addresses,
+};
 
 pub use completion::complete_known;
 pub(crate) use completion::{bmc_address, description_of, is_same_bmc};
@@ -90,18 +94,19 @@ pub async fn add_hosts_under(
     hosts: &[NewHost],
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
-    add_hosts_in(ChangeContext::new(store, author), rules, site, hosts, now).await
+    let changes = ChangeContext::new(store, author);
+    add_hosts_in(changes, changes.begin_alone().await?, rules, site, hosts, now).await
 }
 
-/// [`add_hosts_under`], with one change for each batch.
-pub(crate) async fn add_hosts_in(
-    changes: ChangeContext<'_, '_>,
+/// [`add_hosts_under`], with one change for each batch. The caller begins the first, with `begin_alone`.
+pub(crate) async fn add_hosts_in<'a>(
+    changes: ChangeContext<'a, '_>,
+    (mut tx, site_before): (Change<'a>, Arc<SiteCache>),
     rules: Option<RulesOf<'_>>,
     site: Option<&SiteNetwork>,
     hosts: &[NewHost],
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
-    let (mut tx, site_before) = changes.begin_alone().await?;
     // After a restore, DPUs that the backup lacks may still use the addresses that look free.
     let site = site.filter(|_| changes.store.paused_since().is_none());
     if let Some(rules) = rules {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use fleet::{FindingId, Host, HostRecord, Labels, NewHost, SiteCache};
 use proto::site;
-use store::{Added, ExpectedHost};
+use store::{Added, DeletedHost, ExpectedHost};
 use types::Timestamp;
 
 use super::{
@@ -36,6 +36,16 @@ fn login_warnings(hosts: &[NewHost], site: &SiteCache) -> Vec<(String, String)> 
     let has_left = |id| site.host(id).is_some_and(|record| record.finding(id, FindingId::LOGINS_DELETED).is_some());
     let managed = hosts.iter().filter(|host| !has_left(&host.id));
     managed.filter_map(|host| Some((host.name.clone(), missing_logins(host)?))).collect()
+}
+
+/// Refuses hosts that were deleted and not restored.
+fn refuse_deleted(deleted: &[DeletedHost], hosts: &[NewHost]) -> Result<(), OpError> {
+    match deleted.iter().find(|deleted| hosts.iter().any(|host| host.id == deleted.id)) {
+        Some(DeletedHost { id, name, at }) => Err(OpError::FailedPrecondition(format!(
+            "host {name} ({id}) was deleted at {at}: `sitectl host restore {name}` lets it come back"
+        ))),
+        None => Ok(()),
+    }
 }
 
 impl Operations {
@@ -96,7 +106,12 @@ impl Operations {
         let rules_of = |record: &HostRecord| self.queries.rules().of(record);
         let (changes, network) = (self.changes(caller)?, self.rollouts.network());
         let network = network.as_deref();
-        let mut counts = add_hosts_in(changes, Some(&rules_of), network, hosts, Timestamp::now()).await?;
+        let (mut tx, site) = changes.begin_alone().await?;
+        // A host can have been deleted since its description was checked.
+        if hosts.iter().any(|host| site.host(&host.id).is_none()) {
+            refuse_deleted(&tx.deleted_hosts().await?, hosts)?;
+        }
+        let mut counts = add_hosts_in(changes, (tx, site), Some(&rules_of), network, hosts, Timestamp::now()).await?;
         if !expected.is_empty() {
             expect_hosts_in(changes, expected).await?.into_iter().for_each(|one| counts.count(one));
         }
@@ -150,13 +165,7 @@ impl Operations {
             let error = format!("host `{}`: the rules have no state `{}` to start in{hint}", host.name, host.state);
             return Err(OpError::InvalidArgument(error));
         }
-        let deleted = self.store.read().await?.deleted_hosts().await?;
-        if let Some(host) = deleted.iter().find(|deleted| hosts.iter().any(|host| host.id == deleted.id)) {
-            return Err(OpError::FailedPrecondition(format!(
-                "host {} ({}) was deleted at {}: `sitectl host restore {}` lets it come back",
-                host.name, host.id, host.at, host.name
-            )));
-        }
+        refuse_deleted(&self.store.read().await?.deleted_hosts().await?, &hosts)?;
         let (hosts, expected) = ExpectedEntries::of(&specs, &hosts).split(hosts, &known)?;
         let mut tx = self.store.read().await?;
         for host in hosts.iter().filter(|host| host.has_logins()) {
