@@ -22,6 +22,7 @@ mod play;
 mod probe;
 mod prompt;
 mod rollout;
+mod routes;
 mod sandbox;
 mod scenario;
 mod site;

@@ -17,7 +17,7 @@ use crate::{
     netns::STATE,
     options::Options,
     probe::{count_losses, fire, last_arrival},
-    prompt,
+    prompt, routes,
     scenario::{Kind, Probe, Rollout, Scenario, Step},
     site::Product,
     table::{self, Row},
@@ -65,7 +65,11 @@ impl Play {
     fn steps(&mut self, steps: &[Step], last: Option<&str>) -> Result<()> {
         for step in steps {
             self.say(&format!("\n{}, {}: {}", self.kind.name(), step.name, step.title))?;
+            let wrong = self.wrong;
             self.step(step).with_context(|| format!("step {}", step.name))?;
+            if self.wrong > wrong {
+                routes::save(self.machines, &step.name)?;
+            }
             if last == Some(&step.name) {
                 break;
             }
