@@ -9,7 +9,10 @@ use super::{
     proof::{Baseline, await_sessions, prove},
 };
 use crate::{
-    apply::{ApplyFault, Cause, FormerState, KnownState, Plan, apply, drop_stale_startup, on_disk, plan, restore},
+    apply::{
+        ApplyFault, Cause, FormerState, KnownState, Plan, apply, dhcp_in_doubt, drop_stale_startup, on_disk, plan,
+        restore,
+    },
     desired::Target,
     hbn::applied_revision,
     state::FailedTrials,
@@ -100,6 +103,7 @@ impl Agent {
             marker: self.dpu.marker(),
             verified: self.dpu.is_verified(),
             dhcp_on_disk: on_disk(&self.settings, &target.files.dhcp),
+            dhcp_in_doubt: !self.dpu.is_verified() && dhcp_in_doubt(&self.applied, self.dpu.marker()),
             interfaces_recreated: self.dpu.interfaces_recreated(),
         };
         plan(target, &known)

@@ -64,6 +64,12 @@ impl DhcpBackup {
     }
 }
 
+/// Whether the DHCP server may run with other files than those on disk. A backup stays until the server has confirmed a
+/// change or its undoing.
+pub(crate) fn dhcp_in_doubt(applied: &AppliedDir, marker: Option<&Marker>) -> bool {
+    DhcpBackup::load(applied, marker).is_some()
+}
+
 /// The digest of files that all exist.
 fn digest(serves: bool, files: &[(PathBuf, Option<String>)]) -> Option<Digest> {
     let (first, beside) = files.split_first()?;

@@ -119,7 +119,7 @@ impl Change<'_> {
     pub(super) async fn undo(&self, replaced: NvueDone, backup: DhcpBackup, why: String) -> ApplyFault {
         let nvue = self.nvue_undone(replaced).await;
         let dhcp = match backup.is_empty() {
-            true => self.dhcp.repeat(&self.target.files.dhcp).await,
+            true => self.dhcp.repeat(&self.target.files.dhcp).await.inspect_err(|_| self.doubt_dhcp()),
             false => self.dhcp.restore(backup).await,
         };
         if dhcp.is_ok() {
@@ -139,6 +139,14 @@ impl Change<'_> {
             },
         };
         ApplyFault::new(format!("{why}; {end}"), former_runs)
+    }
+
+    /// Backs up the DHCP server's unchanged files, so that it has to read them again before any target counts as applied.
+    fn doubt_dhcp(&self) {
+        let FormerState { marker: marker @ Some(_), applied, .. } = *self.before else { return };
+        if let Err(error) = DhcpBackup::new(marker, self.dhcp.now(&self.target.files.dhcp)).save(applied) {
+            tracing::error!("the DHCP server's files cannot be backed up in the state directory: {error}");
+        }
     }
 
     /// Restores NVUE; this succeeds only if NVUE is known to run the marker's configuration.

@@ -36,6 +36,7 @@ use crate::{
     state::{AppliedDir, Marker, Note, timestamp},
 };
 
+pub(crate) use backup::dhcp_in_doubt;
 pub(crate) use dhcp::on_disk;
 pub(crate) use outcome::{ApplyFault, Cause, FormerState};
 pub(crate) use plan::{KnownState, Plan, plan};

@@ -9,6 +9,8 @@ pub(crate) struct KnownState<'a> {
     pub(crate) verified: bool,
     /// The DHCP server's files on disk are those of the target.
     pub(crate) dhcp_on_disk: bool,
+    /// A change was neither completed nor undone: the DHCP server may run with other files than those on disk.
+    pub(crate) dhcp_in_doubt: bool,
     /// HBN was unreachable, or the DPU booted: the DHCP server may listen on interfaces that no longer exist.
     pub(crate) interfaces_recreated: bool,
 }
@@ -57,7 +59,7 @@ impl Plan {
 
 /// What has to be done so that the DPU runs the target.
 pub(crate) fn plan(target: &Target, known: &KnownState<'_>) -> Plan {
-    let KnownState { marker, verified, dhcp_on_disk, interfaces_recreated } = *known;
+    let KnownState { marker, verified, dhcp_on_disk, dhcp_in_doubt, interfaces_recreated } = *known;
     let nvue = match marker {
         Some(marker) if marker.nvue == target.nvue => {
             if verified {
@@ -70,7 +72,7 @@ pub(crate) fn plan(target: &Target, known: &KnownState<'_>) -> Plan {
     };
     let differs = !dhcp_on_disk || marker.is_none_or(|marker| marker.dhcp != target.dhcp);
     let dhcp = match &target.files.dhcp {
-        Dhcp::Serve(_) if differs || interfaces_recreated => DhcpStep::Install,
+        Dhcp::Serve(_) if differs || dhcp_in_doubt || interfaces_recreated => DhcpStep::Install,
         // The files do not show whether somebody started a server that must not run.
         Dhcp::Stop(_) if differs || !verified => DhcpStep::Stop,
         _ => DhcpStep::Keep,
@@ -140,7 +142,13 @@ mod tests {
             ("not ours", target("a", Dhcp::Unmanaged, 1), None, true, true, (N::Replace, D::Keep, true)),
         ] {
             let marker = runs.map(marker);
-            let known = KnownState { marker: marker.as_ref(), verified, dhcp_on_disk, interfaces_recreated: false };
+            let known = KnownState {
+                marker: marker.as_ref(),
+                verified,
+                dhcp_on_disk,
+                dhcp_in_doubt: false,
+                interfaces_recreated: false,
+            };
             let (nvue, dhcp, acknowledge) = expected;
             assert_eq!(plan(&target, &known), Plan { nvue, dhcp, acknowledge }, "{case}");
         }
@@ -152,8 +160,13 @@ mod tests {
             [(target("a", serve("1"), 1), DhcpStep::Install), (target("a", Dhcp::Unmanaged, 1), DhcpStep::Keep)]
         {
             let marker = marker(&target);
-            let known =
-                KnownState { marker: Some(&marker), verified: false, dhcp_on_disk: true, interfaces_recreated: true };
+            let known = KnownState {
+                marker: Some(&marker),
+                verified: false,
+                dhcp_on_disk: true,
+                dhcp_in_doubt: false,
+                interfaces_recreated: true,
+            };
             assert_eq!(plan(&target, &known), Plan { nvue: NvueStep::Verify, dhcp, acknowledge: false });
         }
     }

@@ -149,6 +149,33 @@
           - supervisorctl restart kea-dhcp4
         reported: V2
 
+- scenario: a DHCP server that has not followed back must do so before the former version is acknowledged
+  cases:
+    - the same agent: { restart: false }
+      another agent: { restart: true }
+  steps:
+    - controller: V2
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      faults: [{ on: dhcp_start, complains: no such interface, given: 198.51.100.49 }]
+      then: { error: the DHCP server could not be restored, reported: nothing, dhcp: V2 }
+    - controller: V1
+      restart: $restart
+      then: { reported: nothing, dhcp: V2 }
+    - faults: []
+      then: { reported: V1, runs: V1, files: { state/applied/dhcp-before.json: null } }
+    - then: { ran: { supervisorctl restart kea-dhcp4: 0 } }
+
+- scenario: a DHCP server that has not listened again is asked again under the former version
+  steps:
+    - controller:
+        like: V1
+        change: { /managed_host_config/loopback_ip: 192.0.2.12, /managed_host_config_version: V2-T2 }
+      faults: [{ on: dhcp_start, complains: no such interface }]
+      then: { error: the DHCP server could not be restored, reported: nothing }
+    - controller: V1
+      faults: []
+      then: { reported: V1, ran: { supervisorctl restart kea-dhcp4: 1 } }
+
 - scenario: a DHCP server that is to stop goes on while the change is refused
   cases:
     - by NVUE: { fault: { on: apply, says: "Invalid config [rev_id: 8]\n" } }
