@@ -83,7 +83,7 @@ impl Product {
 
     /// Waits until a DPU has a change on trial.
     pub(crate) fn wait_for_trial(dpu: &str) -> Result<()> {
-        let is_on_trial = || last_command(dpu).contains("--confirm ");
+        let is_on_trial = || has_trial(&journal(dpu));
         until(Duration::from_millis(50), || Ok(Vec::from_iter((!is_on_trial()).then(|| format!("{dpu} has no trial")))))
     }
 
@@ -212,6 +212,11 @@ fn journal(name: &str) -> String {
     fs::read_to_string(directory(name).join("journal")).unwrap_or_default()
 }
 
+/// Whether a journal's last apply has begun a trial. Commands that only read come after it.
+fn has_trial(journal: &str) -> bool {
+    journal.lines().rfind(|line| line.contains(" config apply ")).is_some_and(|line| line.contains(" --confirm "))
+}
+
 /// What a DPU was asked last, which shows progress during a slow apply.
 fn last_command(name: &str) -> String {
     let journal = journal(name);
@@ -292,4 +297,17 @@ fn start_agent(site: &Site, dpu: Dpu, templates: Option<&Path>, changes: &Map<St
     let mut agent = Process::new(dpu.name, command, hbn.file("agent.log"));
     agent.start()?;
     Ok(agent)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::has_trial;
+
+    #[test]
+    fn a_trial_lasts_from_its_apply_to_the_next() {
+        let begun = "1 nv config apply --confirm 40s -y\n2 nv config revision -o json\n";
+        assert!(has_trial(begun));
+        assert!(!has_trial(&format!("{begun}3 nv config apply 6 --confirm-yes\n")));
+        assert!(!has_trial("1 nv config apply -y\n"));
+    }
 }
