@@ -197,3 +197,9 @@ pub(crate) fn converge(machines: Machines) -> Result<()> {
         Ok(missing)
     })
 }
+
+/// Makes the DPUs drop their EVPN routes and learn them again.
+pub(crate) fn reset_evpn_sessions(machines: Machines) -> Result<()> {
+    frr::ask_bgpd(ROUTE_SERVER.node, "clear bgp l2vpn evpn *")?;
+    converge(machines)
+}

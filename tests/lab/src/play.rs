@@ -16,11 +16,11 @@ use crate::{
     hosts::{Hosts, forget_neighbors},
     netns::STATE,
     options::Options,
-    probe::{count_losses, fire, last_arrival},
+    probe::{Shot, count_losses, fire, last_arrival},
     prompt, routes,
     scenario::{Kind, Probe, Rollout, Scenario, Step},
     site::Product,
-    table::{self, Row},
+    table::{self, Row, only_lacks},
     topology::{Dpu, Machines, Port},
 };
 
@@ -171,11 +171,8 @@ impl Play {
         let arrives = step.arrives.iter().map(|probe| (probe, true));
         let probes: Vec<(&Probe, bool)> = arrives.chain(step.blocked.iter().map(|probe| (probe, false))).collect();
         let shots = probes.iter().map(|(probe, should)| self.hosts.aim(probe, *should)).collect::<Result<Vec<_>>>()?;
-        shots
-            .iter()
-            .filter(|shot| shot.expected && shot.recipe.destination.is_ipv6())
-            .try_for_each(forget_neighbors)?;
-        for (((probe, should), shot), seen) in probes.into_iter().zip(&shots).zip(fire(&shots)?) {
+        let arrivals = self.arrivals(&shots, &step.name)?;
+        for (((probe, should), shot), seen) in probes.into_iter().zip(&shots).zip(arrivals) {
             let question = probe.reach_question().filter(|(host, _)| {
                 !step.unfiltered && self.states.get(*host).is_some_and(|state| state.starts_with("Assigned/"))
             });
@@ -184,6 +181,23 @@ impl Play {
             self.row(&Row { from, to, what: probe.to_string(), why, ..Row::default() }.judged(should, seen, reach))?;
         }
         Ok(())
+    }
+
+    /// Which shots arrive. FRR 8.4 can lose a route that is withdrawn and announced at once (its issue 12391), so if
+    /// shots are missing and none has leaked, all are fired once more, with new sessions and the same configuration.
+    fn arrivals(&mut self, shots: &[Shot], step: &str) -> Result<Vec<bool>> {
+        let round = || {
+            let mut for_ipv6 = shots.iter().filter(|shot| shot.expected && shot.recipe.destination.is_ipv6());
+            for_ipv6.try_for_each(forget_neighbors).and_then(|()| fire(shots))
+        };
+        let seen = round()?;
+        if !only_lacks(shots.iter().map(|shot| shot.expected).zip(seen.iter().copied())) {
+            return Ok(seen);
+        }
+        routes::save(self.machines, &format!("{step}-at-first"))?;
+        self.say("  probes are missing: the EVPN sessions are reset, and all probes are sent again")?;
+        fabric::reset_evpn_sessions(self.machines)?;
+        round()
     }
 
     fn row(&mut self, row: &Row) -> Result<()> {

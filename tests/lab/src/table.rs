@@ -35,6 +35,12 @@ impl Row {
     }
 }
 
+/// Whether some probes that should arrive have not, and no other has. Each pair is "should" and "seen".
+pub(crate) fn only_lacks(probes: impl Iterator<Item = (bool, bool)>) -> bool {
+    let mut seen_when_wrong = probes.filter(|(should, seen)| should != seen).map(|(_, seen)| seen).peekable();
+    seen_when_wrong.peek().is_some() && !seen_when_wrong.any(|seen| seen)
+}
+
 impl fmt::Display for Row {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (mark, reach) = (if self.agrees { "ok" } else { "WRONG" }, self.reach.as_deref().unwrap_or("-"));
@@ -49,6 +55,15 @@ fn line([mark, from, to, what, should, seen, reach, why]: [&str; 8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_leak_is_never_a_mere_lack() {
+        let (arrives, blocked, missing, leak) = ((true, true), (false, false), (true, false), (false, true));
+        assert!(only_lacks([arrives, missing, blocked].into_iter()));
+        for probes in [[arrives, blocked], [arrives, leak], [missing, leak], [leak, missing]] {
+            assert!(!only_lacks(probes.into_iter()), "{probes:?}");
+        }
+    }
 
     #[test]
     fn a_row_agrees_only_if_packet_and_answer_both_do() {
