@@ -254,6 +254,7 @@ impl SiteDir {
             config["log"] = json!({ "otlp": collector });
         }
         if let Some(secs) = plan.recovery_secs {
+            config["rule_timeouts"]["first_recovery_reboot"] = secs.into();
             config["rule_timeouts"]["failure_retry_time"] = secs.into();
         }
         if plan.tls {
