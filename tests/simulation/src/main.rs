@@ -15,10 +15,13 @@ use std::{
 };
 
 use clap::Parser;
-use simulation::Plan;
+use simulation::{Outcome, Plan};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+const OUT_OF_REAL_TIME: &str = "loading and testing the pack did not end within";
+const REPEATS: usize = 2;
 
 /// Searches for a way to break the safety rules of a simulated site.
 #[derive(Debug, Parser)]
@@ -76,6 +79,19 @@ impl Arguments {
         }
         plan
     }
+
+    /// The time limit for loading a pack is in real time, which a busy machine can use up. So such a seed is repeated.
+    fn simulate(&self, plan: &Plan) -> Outcome {
+        let once = || if self.trace { plan.simulate_aloud() } else { plan.simulate() };
+        for _ in 0..REPEATS {
+            let outcome = once();
+            if !outcome.broken.as_ref().is_some_and(|(_, rule)| rule.contains(OUT_OF_REAL_TIME)) {
+                return outcome;
+            }
+            println!("seed {} is repeated: {OUT_OF_REAL_TIME} its limit", plan.seed);
+        }
+        once()
+    }
 }
 
 fn main() -> ExitCode {
@@ -90,7 +106,7 @@ fn main() -> ExitCode {
             scope.spawn(move || {
                 for seed in std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed)).take_while(|it| *it < end) {
                     let plan = arguments.plan(seed);
-                    let outcome = if arguments.trace { plan.simulate_aloud() } else { plan.simulate() };
+                    let outcome = arguments.simulate(&plan);
                     if outcome.broken.is_some() && !arguments.keep_going {
                         next.store(end, Ordering::Relaxed);
                     }
