@@ -56,6 +56,13 @@ impl DhcpBackup {
         write_private(&applied.file(FILE), &serde_json::to_vec(self).map_err(io::Error::other)?)
     }
 
+    /// Saves the backup for a step that goes on without it, such as a cut-off.
+    pub(super) fn save_or_log(&self, applied: &AppliedDir) {
+        if let Err(error) = self.save(applied) {
+            tracing::error!("the DHCP server's files cannot be backed up in the state directory: {error}");
+        }
+    }
+
     /// Removes the backup, once the change is completed or undone.
     pub(super) fn discard(applied: &AppliedDir) {
         if let Err(error) = remove(&applied.file(FILE)) {

@@ -144,9 +144,7 @@ impl Change<'_> {
     /// Backs up the DHCP server's unchanged files, so that it has to read them again before any target counts as applied.
     fn doubt_dhcp(&self) {
         let FormerState { marker: marker @ Some(_), applied, .. } = *self.before else { return };
-        if let Err(error) = DhcpBackup::new(marker, self.dhcp.now(&self.target.files.dhcp)).save(applied) {
-            tracing::error!("the DHCP server's files cannot be backed up in the state directory: {error}");
-        }
+        DhcpBackup::new(marker, self.dhcp.now(&self.target.files.dhcp)).save_or_log(applied);
     }
 
     /// Restores NVUE; this succeeds only if NVUE is known to run the marker's configuration.

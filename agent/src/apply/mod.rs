@@ -131,9 +131,7 @@ pub(crate) async fn restore(
 async fn isolate(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault> {
     let Change { nvue, dhcp, before, target } = *change;
     let backup = change.backup(plan.dhcp);
-    if let Err(error) = backup.save(before.applied) {
-        tracing::error!("the DHCP server's files cannot be backed up in the state directory: {error}");
-    }
+    backup.save_or_log(before.applied);
     let stopped = match plan.dhcp {
         DhcpStep::Keep => Ok(()),
         DhcpStep::Install | DhcpStep::Stop => dhcp.stop(&target.files.dhcp).await,
@@ -160,9 +158,7 @@ async fn quarantine(plan: Plan, change: &Change<'_>) -> Result<Done, ApplyFault>
     })?;
     change.offload(Direction::Forward).await;
     let backup = change.backup(plan.dhcp);
-    if let Err(error) = backup.save(before.applied) {
-        tracing::error!("the DHCP server's files cannot be backed up in the state directory: {error}");
-    }
+    backup.save_or_log(before.applied);
     let followed = match plan.dhcp {
         DhcpStep::Install => match dhcp.check(&target.files.dhcp).await {
             Ok(()) => dhcp.install(&target.files.dhcp).await,
