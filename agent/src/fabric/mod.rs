@@ -4,12 +4,14 @@
 //! keeper                    one pass after the other
 //! opensm, ufm, simulated    the subnet managers
 //! partitions_file           renders OpenSM's file, and proves it
+//! hangup                    which processes may be signalled
 //! ledger                    what was read of each port, and which is next
 //! manager                   what a subnet manager can do
 //! wanted                    what the controller wants
 //! settings                  the configuration file
 //! ```
 
+mod hangup;
 mod keeper;
 mod ledger;
 mod manager;

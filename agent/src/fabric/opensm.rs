@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use types::infiniband::{Guid, KeyPool, Opening, PKey};
 
 use super::{
+    hangup,
     manager::{FabricFault, Manager, Survey, are_default_keys, number, with_tables, without_tables},
     partitions_file::{BUILT_IN, members_in, render},
     settings::OpenSmSettings,
@@ -134,18 +135,26 @@ impl OpenSm {
         if !self.owes_signal {
             return Ok(false);
         }
-        let failure = match run(&self.settings.reload, &[], COMMAND_LIMIT).await {
-            Ok(output) => (!output.success()).then(|| output.ending()),
-            Err(fault) => Some(fault.to_string()),
-        };
-        if let Some(failure) = failure {
-            return Err(FabricFault(format!(
-                "the subnet manager cannot be signalled: `opensm.reload` fails ({failure})"
-            )));
-        }
+        self.signal().await.map_err(|why| FabricFault(format!("the subnet manager cannot be signalled: {why}")))?;
         self.owes_signal = false;
         tracing::info!("the subnet manager reads its partitions again");
         Ok(true)
+    }
+
+    /// Has OpenSM read its partitions. One that is still starting reads them by itself.
+    async fn signal(&self) -> Result<(), String> {
+        let (name, command) = match &self.settings.reload {
+            Some(command) => ("opensm.reload", command.clone()),
+            None => match hangup::catchers("opensm") {
+                ids if ids.is_empty() => return Err("`opensm` does not run, or is still starting".to_owned()),
+                ids => ("kill", [vec!["kill".to_owned(), "-HUP".to_owned()], ids].concat()),
+            },
+        };
+        match run(&command, &[], COMMAND_LIMIT).await {
+            Ok(output) if output.success() => Ok(()),
+            Ok(output) => Err(format!("`{name}` fails ({})", output.ending())),
+            Err(fault) => Err(format!("`{name}` fails ({fault})")),
+        }
     }
 
     /// What OpenSM's settings leave open. They also have the M_Key, which reading needs.

@@ -51,8 +51,8 @@ pub(super) struct Period {
 pub(super) struct OpenSmSettings {
     pub(super) partitions_file: PathBuf,
     pub(super) config_file: PathBuf,
-    /// Makes OpenSM read its partitions.
-    pub(super) reload: Vec<String>,
+    /// Makes OpenSM read its partitions, instead of the agent's own SIGHUP.
+    pub(super) reload: Option<Vec<String>>,
     /// Comes before the programs of infiniband-diags.
     pub(super) diags_prefix: Vec<String>,
     /// Replaces the built-in template.
@@ -103,7 +103,7 @@ impl Default for OpenSmSettings {
         Self {
             partitions_file: "/etc/opensm/partitions.conf".into(),
             config_file: "/etc/opensm/opensm.conf".into(),
-            reload: ["pkill", "-HUP", "--exact", "opensm"].map(String::from).to_vec(),
+            reload: None,
             diags_prefix: Vec::new(),
             template: None,
             default_full: Vec::new(),
@@ -127,7 +127,9 @@ impl FabricSettings {
         let fault = match (&settings.opensm, &settings.ufm) {
             (Some(_), Some(_)) | (None, None) => "give either [opensm] or [ufm]",
             _ if settings.tls.token_file.is_some() => "`tls.token_file` is for DPUs: give `tls.cert` and `tls.key`",
-            (Some(opensm), _) if opensm.reload.is_empty() => "`opensm.reload` must name a command",
+            (Some(opensm), _) if opensm.reload.as_ref().is_some_and(Vec::is_empty) => {
+                "`opensm.reload` must name a command"
+            }
             (_, Some(ufm)) if !ufm.url.starts_with("http://") && !ufm.url.starts_with("https://") => {
                 "`ufm.url` must start with https://"
             }
@@ -161,6 +163,7 @@ mod tests {
         for (text, fault) in [
             ("", "either [opensm] or [ufm]"),
             ("[[opensm.fixed]]\npkey = 0x7fff", "is not a partition key"),
+            ("opensm.reload = []", "must name a command"),
             ("opensm.default_full = ['2c903']", "is not a port's GUID"),
             ("ufm = {url = 'https://ufm.example', secret_file = 't'}", "`ufm.certificate`"),
         ] {
