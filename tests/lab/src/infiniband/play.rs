@@ -221,7 +221,7 @@ impl Lab {
                 fs::remove_file(self.site.file("deaf"))?;
             }
             Step::RestartOpenSm => {
-                self.site.subnet.stop_manager();
+                self.site.subnet.stop_manager()?;
                 self.change_partition(host)?;
                 self.site.until_said(&explain, "the subnet manager")?;
                 ensure!(

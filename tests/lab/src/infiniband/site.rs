@@ -1,6 +1,13 @@
 //! A development site whose InfiniBand is the lab's subnet, with the real agent between them.
 
-use std::{collections::BTreeMap, fs, path::PathBuf, process::Command, time::Duration};
+use std::{
+    collections::BTreeMap,
+    fs,
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
 
 use anyhow::{Context as _, Result};
 use proto::{
@@ -25,6 +32,15 @@ pub(super) struct Site {
     pub(super) guids: BTreeMap<String, Vec<u64>>,
 }
 
+/// A `PATH` whose `kill` fails while the directory has a file named `deaf`.
+fn path_with_own_kill(directory: &Path) -> Result<String> {
+    let programs = directory.join("bin");
+    fs::create_dir(&programs)?;
+    fs::write(programs.join("kill"), "#!/bin/sh\ntest ! -e deaf && PATH=${PATH#*:} exec kill \"$@\"\n")?;
+    fs::set_permissions(programs.join("kill"), fs::Permissions::from_mode(0o755))?;
+    Ok(format!("{}:{}", programs.display(), std::env::var("PATH")?))
+}
+
 impl Site {
     /// `settings` are further lines for the agent.
     pub(super) async fn start(hosts: usize, settings: &str) -> Result<Self> {
@@ -46,12 +62,12 @@ impl Site {
         }
         let subnet = Subnet::start(&Vec::from_iter(guids.values().flatten().copied()))?;
         let (files, mut command) = (&subnet.files, Command::new(Binaries::ready(false)?.path("fabric-agent")));
-        command.args(["--config", "agent.toml"]).current_dir(&files.0);
+        command.args(["--config", "agent.toml"]).current_dir(&files.0).env("PATH", path_with_own_kill(&files.0)?);
         let agent = Process::new("fabric-agent", command, files.0.join("agent.log"));
         let mut site = Self { dev, subnet, agent, channel, guids };
-        let reload = ["sh", "-c", "test ! -e deaf && pkill -HUP --exact opensm"];
         let (files, prefix) = (&site.subnet.files, &site.subnet.prefix);
-        let opensm = json!({ "partitions_file": files.partitions(), "config_file": files.config(), "reload": reload, "diags_prefix": prefix });
+        let opensm =
+            json!({ "partitions_file": files.partitions(), "config_file": files.config(), "diags_prefix": prefix });
         site.configure(settings, json!({ "opensm": opensm }))?;
         site.until("all ports to be read", |site| Ok(site.json("ib status")?["port_counts"]["unread"] == 0))?;
         Ok(site)

@@ -39,10 +39,14 @@ impl Files {
         fs::read_to_string(self.0.join("opensm.log")).unwrap_or_default().matches("SUBNET UP").count()
     }
 
+    fn no_sweep_since(&self, sweeps: usize) -> Vec<String> {
+        Vec::from_iter((self.sweeps() == sweeps).then(|| "OpenSM sweeps".to_owned()))
+    }
+
     fn swept(&self, cause: impl FnOnce() -> Result<()>) -> Result<()> {
         let before = self.sweeps();
         cause()?;
-        until(PAUSE, || Ok(Vec::from_iter((self.sweeps() == before).then(|| "OpenSM sweeps".to_owned()))))
+        until(PAUSE, || Ok(self.no_sweep_since(before)))
     }
 
     /// Replaces or deletes the file of partitions, and waits until OpenSM has read it, or a later one.
@@ -114,8 +118,11 @@ impl Subnet {
         let prefix = ["env", &format!("LD_PRELOAD={}", preloaded_library()?.display()), "SIM_HOST=sm"]
             .map(String::from)
             .to_vec();
-        let mut opensm = Command::new("env");
-        opensm.args(&prefix[1..]).args(["opensm", "-F", "opensm.conf", "-P", "partitions.conf", "-f", "opensm.log"]);
+        // A slow start, in which SIGHUP ends the process `opensm`, as it does in the real one's first milliseconds.
+        std::os::unix::fs::symlink("/bin/sh", directory.join("opensm"))?;
+        let mut opensm = Command::new(directory.join("opensm"));
+        opensm.args(["-c", r#"sleep 0.5; exec "$@""#, "sh"]).args(&prefix);
+        opensm.args(["opensm", "-F", "opensm.conf", "-P", "partitions.conf", "-f", "opensm.log"]);
         opensm.env("OSM_CACHE_DIR", directory).env("OSM_TMP_DIR", directory).current_dir(directory);
         let opensm = Process::new("opensm", opensm, directory.join("opensm.out"));
         let mut subnet = Self { files, prefix, ibsim, opensm };
@@ -124,11 +131,23 @@ impl Subnet {
     }
 
     pub(super) fn start_manager(&mut self) -> Result<()> {
-        self.files.swept(|| self.opensm.start())
+        let before = self.files.sweeps();
+        self.opensm.start()?;
+        until(PAUSE, || {
+            if let Some(ending) = self.opensm.ending() {
+                anyhow::bail!("OpenSM has ended at its start ({ending})");
+            }
+            Ok(self.files.no_sweep_since(before))
+        })
     }
 
-    pub(super) fn stop_manager(&mut self) {
+    pub(super) fn stop_manager(&mut self) -> Result<()> {
         self.opensm.kill();
+        // `ibsim` notices the end only when a request is lost, which would otherwise be one for the next OpenSM.
+        let mut query = Command::new("env");
+        query.args(&self.prefix[1..]).args(["sminfo", "-t", "50"]).current_dir(&self.files.0);
+        anyhow::ensure!(!query.output()?.status.success(), "a killed OpenSM answers");
+        Ok(())
     }
 
     pub(super) fn set_link(&mut self, guid: u64, is_up: bool) -> Result<()> {
