@@ -242,3 +242,26 @@ impl Manager for OpenSm {
 fn without_process(message: &str) -> String {
     Vec::from_iter(message.split(' ').filter(|word| !(word.starts_with('[') && word.ends_with(']')))).join(" ")
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_sites_own_reload_is_repeated_until_it_succeeds() {
+        let directory = tempfile::tempdir().unwrap();
+        let [partitions_file, marker] = ["opensm-partitions", "marker"].map(|name| directory.path().join(name));
+        fs::write(directory.path().join("partitions.conf"), "Default=0x7fff : ALL=limited, SELF=full ;\n").unwrap();
+        let reload = Some(vec!["rm".to_owned(), marker.display().to_string()]);
+        let settings = OpenSmSettings { partitions_file, reload, ..Default::default() };
+        let mut manager = OpenSm::open(settings, directory.path()).unwrap();
+        let fault = manager.restore().await.unwrap_err().to_string();
+        assert!(fault.contains("cannot be signalled: `opensm.reload` fails"), "{fault}");
+
+        fs::write(&marker, "").unwrap();
+        assert_eq!((manager.restore().await, marker.exists()), (Ok(true), false));
+        assert_eq!(manager.restore().await, Ok(false));
+    }
+}
