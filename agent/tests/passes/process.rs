@@ -133,6 +133,8 @@ async fn people_see_what_runs_and_since_when() {
     assert_eq!(code, 2);
     assert!(stderr.contains("another dpu-agent runs with the state directory"), "{stderr}");
     child.kill().await.unwrap();
+    let state_dir = dpu.path().join("state");
+    until("the lock to be free", || !agent::StateDirLock::is_taken(&state_dir).unwrap()).await;
     let odd = dpu.read("state/status.json").unwrap().replace("run V1-T1", "\\u001b[31mrun\\nV1");
     dpu.write("state/status.json", &odd);
     let (code, stdout, _) = output(&dpu, &["status"]).await;
