@@ -2,9 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs::{self, Permissions},
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
-    os::unix::fs::PermissionsExt as _,
     time::Duration,
 };
 
@@ -17,6 +15,7 @@ use crate::{
     netns::{STATE, inside, ip, run},
     packet::{Recipe, Wrapping},
     probe::Shot,
+    sandbox::write_script,
     scenario::{Kind, Probe, Tunnel},
     topology::{Dpu, Port, SERVERS},
     wait::until,
@@ -45,8 +44,7 @@ pub(crate) struct Hosts {
 impl Hosts {
     pub(crate) fn new(kind: Kind, loopbacks: BTreeMap<String, Ipv4Addr>) -> Result<Self> {
         let script = format!("{STATE}/lease");
-        fs::write(&script, "#!/bin/sh\n[ \"$1\" != bound ] || echo \"$ip/$mask $router\"\n")?;
-        fs::set_permissions(&script, Permissions::from_mode(0o755))?;
+        write_script(script.as_ref(), "#!/bin/sh\n[ \"$1\" != bound ] || echo \"$ip/$mask $router\"\n")?;
         Ok(Self { kind, loopbacks, addresses: BTreeMap::new() })
     }
 

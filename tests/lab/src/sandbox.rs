@@ -139,7 +139,7 @@ fn emulate(mut sandbox: Command, files: &str, interactive: bool) -> Result<()> {
     Ok(guest.wait().map(drop)?)
 }
 
-fn write_script(file: &Path, text: &str) -> Result<()> {
+pub(crate) fn write_script(file: &Path, text: &str) -> Result<()> {
     fs::write(file, text)?;
     Ok(fs::set_permissions(file, Permissions::from_mode(0o755))?)
 }

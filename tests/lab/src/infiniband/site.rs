@@ -3,7 +3,6 @@
 use std::{
     collections::BTreeMap,
     fs,
-    os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
     process::Command,
     time::Duration,
@@ -19,7 +18,7 @@ use testbed::{Binaries, DevSite, Process};
 use tonic::transport::Channel;
 
 use super::subnet::Subnet;
-use crate::wait::until;
+use crate::{sandbox::write_script, wait::until};
 
 pub(super) const PAUSE: Duration = Duration::from_millis(150);
 
@@ -36,8 +35,7 @@ pub(super) struct Site {
 fn path_with_own_kill(directory: &Path) -> Result<String> {
     let programs = directory.join("bin");
     fs::create_dir(&programs)?;
-    fs::write(programs.join("kill"), "#!/bin/sh\ntest ! -e deaf && PATH=${PATH#*:} exec kill \"$@\"\n")?;
-    fs::set_permissions(programs.join("kill"), fs::Permissions::from_mode(0o755))?;
+    write_script(&programs.join("kill"), "#!/bin/sh\ntest ! -e deaf && PATH=${PATH#*:} exec kill \"$@\"\n")?;
     Ok(format!("{}:{}", programs.display(), std::env::var("PATH")?))
 }
 

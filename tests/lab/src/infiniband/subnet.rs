@@ -5,7 +5,7 @@ use std::{
     fs::{self, File},
     io::Write as _,
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Child, Command, Output, Stdio},
     time::Duration,
 };
 
@@ -144,9 +144,7 @@ impl Subnet {
     pub(super) fn stop_manager(&mut self) -> Result<()> {
         self.opensm.kill();
         // `ibsim` notices the end only when a request is lost, which would otherwise be one for the next OpenSM.
-        let mut query = Command::new("env");
-        query.args(&self.prefix[1..]).args(["sminfo", "-t", "50"]).current_dir(&self.files.0);
-        anyhow::ensure!(!query.output()?.status.success(), "a killed OpenSM answers");
+        anyhow::ensure!(!self.ask("sm", &["sminfo", "-t", "50"])?.status.success(), "a killed OpenSM answers");
         Ok(())
     }
 
@@ -155,12 +153,18 @@ impl Subnet {
         self.files.swept(|| Ok(writeln!(console, "{} \"h{guid:x}\"[1]", if is_up { "ReLink" } else { "Unlink" })?))
     }
 
+    /// Runs a program of infiniband-diags on a node of the fabric.
+    fn ask(&self, node: &str, words: &[&str]) -> Result<Output> {
+        let mut query = Command::new("env");
+        query.args(&self.prefix[1..]).arg(format!("SIM_HOST={node}")).current_dir(&self.files.0);
+        Ok(query.args(words).output()?)
+    }
+
     /// Whether OpenSM gives the first port a path to the second.
     pub(super) fn has_path(&self, from: u64, to: u64) -> Result<bool> {
         let gid = |guid: u64| std::net::Ipv6Addr::from(0xfe80 << 112 | u128::from(guid));
-        let mut query = Command::new("env");
-        query.args(&self.prefix[1..]).arg(format!("SIM_HOST=h{from:x}")).current_dir(&self.files.0);
-        let answer = query.args(["saquery", "--sgid-to-dgid", &format!("{}-{}", gid(from), gid(to))]).output()?;
+        let ends = format!("{}-{}", gid(from), gid(to));
+        let answer = self.ask(&format!("h{from:x}"), &["saquery", "--sgid-to-dgid", &ends])?;
         let said = String::from_utf8_lossy(&answer.stderr);
         anyhow::ensure!(answer.status.success() || said.contains("NO_RECORDS"), "OpenSM does not answer: {said}");
         Ok(String::from_utf8_lossy(&answer.stdout).contains("PathRecord"))
