@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 
 from .programs import get
 from .rpc import call, decoded, field, protocol
-from .site import Site, machine_id
+from .site import ROLLED_OUT_PREFIX, Site, machine_id
 
 # Commands of sitectl, `poll N` for the configuration of the DPU of host N, and `GET PATH` for the HTTP API.
 QUESTIONS = [
@@ -21,6 +21,9 @@ QUESTIONS = [
     *(f"GET /{path}" for path in ("hosts", "hosts/host-1", "hosts/host-1/history", "deleted-hosts", "expected-hosts")),
     *(f"GET /{path}" for path in ("instances", "vpcs", "vpcs/blue", "security-groups", "extension-services", "dpus")),
     *(f"GET /{path}" for path in ("addresses", "pools", "racks/r7/health-reports", "search?query=host-2")),
+    *(f"{what} list" for what in ("tenant", "server", "image", "ssh-key", "ib")),
+    *("tenant usage --from 2020-01-01", "ib status", "rollout status", "host show host-7"),
+    *(f"GET /{path}" for path in ("tenants", "tenants/beta", "servers", "images", "ssh-keys", "infiniband", "rollout")),
 ]
 # Lists of which a client may hold the token of the second page during an upgrade.
 PAGED = ("hosts", "dpus", "instances", "vpcs", "addresses", "pools", "tokens")
@@ -50,6 +53,12 @@ def ask(site: Site, questions: Iterable[str]) -> dict[str, Any]:
     return {question: answer(question) for question in questions}
 
 
+def reached_by_rollout(site: Site) -> list[str]:
+    """Returns the polls whose answers have the rollout's change."""
+    polls = ask(site, (question for question in QUESTIONS if question.startswith("poll ")))
+    return [question for question, answer in polls.items() if ROLLED_OUT_PREFIX in json.dumps(answer)]
+
+
 def second_pages(site: Site) -> list[str]:
     """Questions with the tokens that this build gives out."""
     first = ask(site, (f"GET /{path}?page_size=1" for path in PAGED))
@@ -73,6 +82,14 @@ def without_volatile(question: str, value: Any, key: str = "") -> Any:
         volatile |= {"status"}
     if question.startswith("instance") and not key or key == "instances":
         volatile |= {"state", "host_state", "synced", "network_synced"}
+    if question in ("server list", "GET /servers"):
+        volatile |= {"state", "details", "power"}
+    if question in ("ib status", "GET /infiniband"):
+        volatile |= {"reported_at"}
+    if "usage" in question:
+        volatile |= {"seconds"}
+    if "rollout" in question:
+        volatile |= {"good_dpus", "waiting", "worse"}
     return {name: ANY if name in volatile else without_volatile(question, one, name) for name, one in value.items()}
 
 

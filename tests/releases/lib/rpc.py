@@ -37,9 +37,22 @@ def fields(data: bytes) -> Fields:
     return found
 
 
+def as_varint(value: int) -> bytes:
+    if value < 128:
+        return bytes([value])
+    return bytes([value & 127 | 128]) + as_varint(value >> 7)
+
+
 def field(number: int, data: bytes) -> bytes:
-    assert len(data) < 128
-    return bytes([number << 3 | 2, len(data)]) + data
+    return as_varint(number << 3 | 2) + as_varint(len(data)) + data
+
+
+def number_field(number: int, value: int) -> bytes:
+    return as_varint(number << 3) + as_varint(value)
+
+
+def fixed64_field(number: int, value: int) -> bytes:
+    return as_varint(number << 3 | 1) + value.to_bytes(8, "little")
 
 
 def frame(kind: int, flags: int, stream: int, data: bytes) -> bytes:

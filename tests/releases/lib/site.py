@@ -11,11 +11,14 @@ from pathlib import Path
 from typing import Any, Self
 
 from .databases import Postgres, Sqlite
+from .failing_bmc import FailingBmc
 from .programs import BIN, ENV, TIMEOUT, Done, Failed, parsed, run, succeeded, until
 
 HOSTS = range(1, 7)
 # The login that simulated BMCs ask for.
 BMC_LOGIN = {"username": "root", "password": "canary-Zq7-bmc"}
+# The paused rollout of a frozen site adds this to `deny_prefixes`.
+ROLLED_OUT_PREFIX = "203.0.113.0/24"
 
 
 def machine_id(kind: str, host: int) -> str:
@@ -51,6 +54,7 @@ class Site:
         self.database = Postgres(postgres) if postgres else Sqlite(self.dir / "site.db")
         self.grpc, self.metrics, self.page = free_addresses(3)
         self.bmcs: dict[str, str] = {}
+        self.failing_bmc = FailingBmc()
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
     def __enter__(self) -> Self:
@@ -60,6 +64,8 @@ class Site:
         for process in self.processes.values():
             process.kill()
             process.wait()
+        self.failing_bmc.shutdown()
+        self.failing_bmc.server_close()
         # A command that an agent has started can still be writing.
         shutil.rmtree(self.dir, ignore_errors=True)
 
@@ -97,7 +103,11 @@ class Site:
         (self.dir / "sim-host.toml").write_text(toml(settings | more))
         self.spawn("hosts", "sim-host", "--config", self.dir / "sim-host.toml")
         self.wait_for_file("hosts", self.dir / "bmc.addresses")
-        self.bmcs = json.loads((self.dir / "bmc.addresses").read_text())
+        self.bmcs = json.loads((self.dir / "bmc.addresses").read_text()) | {"host-7": self.failing_bmc.url}
+
+    def has_fabric(self) -> bool:
+        site_file = self.dir / "site.yaml"
+        return site_file.exists() and "pkey_pool" in site_file.read_text()
 
     def start_controller(self, *args: str) -> None:
         (self.dir / "controller.address").unlink(missing_ok=True)
@@ -134,6 +144,9 @@ class Site:
 
     def states(self) -> dict[str, str]:
         return {host["name"]: host["state"] for host in rows(self.json("host list"))}
+
+    def has_failing_drive(self) -> bool:
+        return "host-7" in self.do("host list --alert CriticalPart")
 
     def wait_for_states(self, wanted: dict[str, str | None]) -> None:
         """None stands for a host that is gone."""

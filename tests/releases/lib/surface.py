@@ -11,7 +11,7 @@ from .site import Site
 
 PAGES = ["fleet", "attention", "hosts", "hosts/host-1", "rules", "rules/source", "instances", "pools", "events"]
 PAGES += ["certificates", "dpus", "racks", "vpcs", "vpcs/blue", "security-groups", "security-groups/web", "work"]
-PAGES += ["instances/web", "search"]
+PAGES += ["instances/web", "search", "rollout", "firmware", "infiniband", "drivers"]
 # They have no series on a frozen site, so only the program can show that they exist.
 IDLE_METRICS = ("hosts_above_sla", "work_orders_open", "dpu_certificate_expires_in_seconds")
 

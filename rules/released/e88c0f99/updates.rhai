@@ -1,0 +1,29 @@
+// Automatic updates: a free host whose firmware is behind the catalogue requests its own update.
+
+// A request that still waits for its slot is taken back when the window closes or a failure stops its version.
+steps("automatic_updates")
+    .wait("The automatic update of the host is put off")
+        .when(|h| h.updates.host_requested && !(h.updates.host_may_begin && in_update_window(h)))
+        .does("db.clear_host_reprovision_request")
+    .wait("The automatic update of the DPUs is put off")
+        .when(|h| h.updates.dpus_requested && !(h.updates.dpus_may_begin && in_update_window(h)))
+        .does("db.clear_dpu_reprovision_request")
+    .wait("The host's firmware is outdated: its update is requested")
+        .when(|h| h.updates.host_may_begin && !update_requested(h) && in_update_window(h))
+        .does("db.request_update", #{ kind: "host_reprovision" })
+    .wait("The DPUs are outdated: their update is requested")
+        .when(|h| h.updates.dpus_may_begin && !update_requested(h) && in_update_window(h))
+        .does("db.request_update", #{ kind: "dpu_reprovision" });
+
+// A window may span midnight.
+fn in_update_window(h) {
+    if timeout("update_window_opens") <= timeout("update_window_closes") {
+        h.site.local_time >= timeout("update_window_opens") && h.site.local_time < timeout("update_window_closes")
+    } else {
+        h.site.local_time >= timeout("update_window_opens") || h.site.local_time < timeout("update_window_closes")
+    }
+}
+
+fn firmware_is_outdated(h) {
+    !h.updates.host_outdated.is_empty() || !h.updates.dpus_outdated.is_empty()
+}
