@@ -20,7 +20,7 @@
 //! bmc_keys                which TLS keys of BMCs are trusted
 //! dpu_install             renders what is appended to a DPU's bundle
 //! templates               reads and renders the templates of scripts, `bf.cfg` and Kea
-//! fabric                  what the InfiniBand fabric's agent is told and has said
+//! infiniband              what the InfiniBand fabric's agent is told and has said
 //! management              the leases of BMCs and DPUs, and which BMCs are being explored
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
@@ -31,19 +31,15 @@ pub mod act;
 mod bmc_identity;
 mod bmc_keys;
 pub mod boot;
-pub mod ca_certificates;
 mod change;
-pub mod checksum;
 pub mod consoles;
-mod cycles;
-pub mod dpu_health;
 pub mod dpu_install;
 pub mod drivers;
-pub mod explanation;
 pub mod explore;
-pub mod fabric;
 pub mod facts;
 pub mod firmware;
+pub mod infiniband;
+mod input;
 mod interlocks;
 pub mod inventory;
 pub mod leaf_certificate;
@@ -52,26 +48,22 @@ pub mod management;
 pub mod management_dhcp;
 pub mod network;
 pub mod ops;
-pub mod pending;
-mod power;
 pub mod reconcile;
 pub mod rollout;
 pub mod rule_packs;
 pub mod sensors;
 pub mod site;
 pub mod site_file;
-pub mod ssh_key;
 pub mod state_map;
+mod status;
 mod supernics;
 mod templates;
-pub mod trouble;
 pub mod updates;
-pub mod user_data;
 
 pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
 pub use bmc_keys::BmcKeys;
-pub use explanation::explanation;
 pub use firmware::Catalogue;
+pub use input::{ca_certificates, checksum, ssh_key, user_data};
 pub use interlocks::{Held, Interlock};
 pub use inventory::{AddedHosts, add_hosts};
 pub use leaf_certificate::{leaf_certificate, set_validity};
@@ -88,4 +80,10 @@ pub use rule_packs::{Proofs, compare_packs, consequences_in_words};
 pub use site::Site;
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts, read_security_group};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
-pub use trouble::Trouble;
+pub use status::{dpu_health, explanation, pending, trouble};
+pub use status::{explanation::explanation, trouble::Trouble};
+
+/// The released name of [`infiniband`].
+pub mod fabric {
+    pub use crate::infiniband::{Exchange, quarantine_wait};
+}

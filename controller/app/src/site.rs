@@ -9,7 +9,7 @@ use store::{DirtyHosts, Store};
 
 use crate::{
     boot::BootService,
-    fabric::Exchange,
+    infiniband::Exchange,
     management::ManagementNetwork,
     ops::Operations,
     reconcile::{ReconcileSettings, Reconciler},

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     boot::BootService,
     change::{self, ChangeContext},
-    fabric::Exchange,
+    infiniband::Exchange,
     management::ManagementNetwork,
     rollout::{FleetConfig, Rollouts},
     rule_packs::RuleQueries,

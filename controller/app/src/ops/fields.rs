@@ -3,12 +3,15 @@
 use std::fmt::Display;
 
 use fleet::InstanceId;
-use proto::{ConfigVersion, MachineId, MachineKind, common};
+use proto::{ConfigVersion, MachineId, MachineKind, common, forge};
 
 use super::error::{OpError, invalid};
 
 /// Limit for names, ids and sources, in bytes.
 const MAX_NAME_BYTES: usize = 256;
+
+/// Labels that an instance may have.
+const MAX_LABELS: usize = 64;
 
 /// Limit for descriptions, in bytes.
 const MAX_DESCRIPTION_BYTES: usize = 4_096;
@@ -78,4 +81,28 @@ pub(super) fn check_name(field: &str, text: &str) -> Result<(), OpError> {
         ));
     }
     Ok(())
+}
+
+/// Checks the name, the description and the labels of an instance or a partition.
+pub(super) fn check_metadata(metadata: forge::Metadata) -> Result<forge::Metadata, OpError> {
+    short_text("metadata.name", &metadata.name)?;
+    if metadata.labels.len() > MAX_LABELS {
+        return Err(invalid("metadata.labels", format_args!("more than {MAX_LABELS} labels")));
+    }
+    check_description("metadata.description", &metadata.description)?;
+    for (index, label) in metadata.labels.iter().enumerate() {
+        required_text(&format!("metadata.labels[{index}].key"), &label.key)?;
+        short_text(&format!("metadata.labels[{index}].value"), label.value.as_deref().unwrap_or_default())?;
+    }
+    Ok(metadata)
+}
+
+/// A host's text as one line of at most so many characters.
+pub(super) fn cut(text: &str, characters: usize) -> String {
+    one_line(text).chars().take(characters).collect()
+}
+
+/// Devices pad their texts with spaces or zeros, and some have garbage in them, which must not keep a host from working.
+pub(super) fn one_line(text: &str) -> String {
+    types::one_line(text.trim_matches(|letter: char| letter.is_whitespace() || letter == '\0'))
 }

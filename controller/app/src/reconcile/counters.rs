@@ -14,7 +14,7 @@ use rules::StatePath;
 use types::Timestamp;
 
 use super::gauges::{HostGauges, Observed};
-use crate::{cycles, trouble::Trouble};
+use crate::status::{cycles, trouble::Trouble};
 
 /// What the reconciler has done since it started, for metrics.
 #[derive(Debug, Default)]

@@ -8,10 +8,12 @@ use rules::{RuleSet, Snapshot, StatePath};
 use types::Timestamp;
 
 use crate::{
-    dpu_health::silent_dpus,
-    power::is_stopped,
     rule_packs::{Blocker, unallocatable},
-    trouble::{Conditions, Trouble},
+    status::{
+        dpu_health::silent_dpus,
+        power::is_stopped,
+        trouble::{Conditions, Trouble},
+    },
 };
 
 /// Alerts of this classification ask that nobody be paged about their host.

@@ -8,7 +8,7 @@ use std::{
 use rules::{Decision, RuleSet};
 use types::Timestamp;
 
-use crate::dpu_health::silence_classifications;
+use crate::status::dpu_health::silence_classifications;
 
 /// Several periods of an agent, so that it can fail to connect more than once.
 const GRACE_PERIOD: Duration = Duration::from_secs(120);

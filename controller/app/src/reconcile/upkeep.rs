@@ -13,7 +13,7 @@ use super::{commit, context::Context, counters::ReconcileEvent, observe::Questio
 use crate::{
     act, facts,
     interlocks::{Circumstances, Hold, Intent, Refusal, check},
-    pending::obsolete_requests,
+    status::pending::obsolete_requests,
 };
 
 /// A host's record, without timestamps in the future or anything that has expired; `None` if the host is gone.

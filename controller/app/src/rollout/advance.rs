@@ -26,7 +26,7 @@ use super::{
 use crate::{
     inventory::give_missing_addresses,
     network::{AdoptError, check_settings, note_adopted},
-    power::is_stopped,
+    status::power::is_stopped,
 };
 
 /// Hosts that one transaction moves, so that other writers get their turn.

@@ -4,7 +4,7 @@ use fleet::HostRecord;
 use rules::{Decision, Prevented, RuleSet, Snapshot};
 use types::HealthAlert;
 
-use crate::dpu_health::silence_classifications;
+use crate::status::dpu_health::silence_classifications;
 
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";

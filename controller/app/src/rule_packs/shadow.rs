@@ -14,7 +14,7 @@ use super::{
     share::HostCount,
     views::{AlikeStates, reworded_detail, view_changes},
 };
-use crate::{dpu_health::silence_classifications, facts};
+use crate::{facts, status::dpu_health::silence_classifications};
 
 /// Effects of new rules on the site as it is now.
 #[derive(Debug, Default)]

@@ -6,7 +6,7 @@ use proto::site::HostSummary;
 use rules::StatePath;
 use serde::Serialize;
 
-use crate::trouble::Trouble;
+use crate::status::trouble::Trouble;
 
 impl Trouble {
     /// What follows a number of hosts.

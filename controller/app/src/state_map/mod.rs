@@ -216,7 +216,8 @@ mod tests {
 
     fn counts() -> StateCounts {
         let mut counts = StateCounts::default();
-        for (state, trouble) in [("Top/A", None), ("Top/A", Some(crate::trouble::Trouble::AboveLimit)), ("Top/B", None)]
+        for (state, trouble) in
+            [("Top/A", None), ("Top/A", Some(crate::status::trouble::Trouble::AboveLimit)), ("Top/B", None)]
         {
             counts.add(state, trouble);
         }

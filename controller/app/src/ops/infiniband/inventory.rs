@@ -10,7 +10,7 @@ use types::Timestamp;
 
 use crate::ops::{
     error::{OpError, invalid},
-    hardware_report::cut,
+    fields::cut,
 };
 
 /// Ports of one host.

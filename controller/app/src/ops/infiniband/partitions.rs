@@ -10,8 +10,7 @@ use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
     error::{OpError, invalid},
-    fields::{check_name, optional_version},
-    instance_config::check_metadata,
+    fields::{check_metadata, check_name, optional_version},
 };
 
 const TENANT: &str = "config.tenantOrganizationId";

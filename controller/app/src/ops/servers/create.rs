@@ -15,13 +15,15 @@ use super::{
     request::{digest, instance_type, names, template},
 };
 use crate::ops::{
-    allocate::InstanceNames,
     caller::{Caller, Permission},
-    capacity::{count_of, hosts_of},
     context::Operations,
     error::OpError,
     fields::{required_text, short_text},
-    tenants::{check_known, check_quota},
+    instances::allocate::InstanceNames,
+    tenants::{
+        accounts::{check_known, check_quota},
+        capacity::{count_of, hosts_of},
+    },
 };
 
 /// Hosts that look free and may refuse a request before it fails: each try takes the writer.
@@ -111,7 +113,7 @@ fn earlier(
     let is_of_request = |one: &Instance| {
         let user_data = one.config.os.as_ref().and_then(|os| os.user_data.as_deref());
         label(one, REQUEST) == Some(&digest)
-            && user_data.unwrap_or_default() == crate::user_data::cleaned(&request.user_data)
+            && user_data.unwrap_or_default() == crate::input::user_data::cleaned(&request.user_data)
     };
     let id_of =
         |name: &String| present.iter().find(|one| one.metadata.name == *name && is_of_request(one)).map(|one| one.id);

@@ -12,16 +12,20 @@ use tokio::time::{Instant, sleep};
 use types::Timestamp;
 
 use super::{IMAGE, ORDER, RESERVED, label};
-use crate::ops::{
-    caller::{Caller, Permission},
-    capacity::{rented_hosts, type_of},
-    context::Operations,
-    error::{OpError, invalid},
-    named_items::unknown,
-    paging::{Page, PageSize},
-    tenants::check_known,
+use crate::{
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::{OpError, invalid},
+        instances::named_items::unknown,
+        paging::{Page, PageSize},
+        tenants::{
+            accounts::check_known,
+            capacity::{rented_hosts, type_of},
+        },
+    },
+    status::power::Power,
 };
-use crate::power::Power;
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
 /// Less than a call may take.

@@ -9,10 +9,10 @@ use fleet::{HostRecord, SiteCache};
 use proto::{MachineId, forge};
 
 use crate::ops::{
-    capacity::is_vacant,
     context::Operations,
     error::{OpError, invalid},
     infiniband::has_ports_for,
+    tenants::capacity::is_vacant,
     vacancies::host_type,
 };
 

@@ -10,9 +10,9 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         error::OpError,
-        instances::known_instance,
+        instances::lookup::known_instance,
     },
-    power::Power,
+    status::power::Power,
 };
 
 impl Operations {

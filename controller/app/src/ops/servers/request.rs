@@ -13,10 +13,12 @@ use sha2::{Digest as _, Sha256};
 
 use super::{IMAGE, ORDER, REQUEST, check_unreserved, new_label};
 use crate::ops::{
-    allocate::MAX_BATCH_SIZE,
     caller::Caller,
     error::{OpError, invalid},
-    named_items::{content_of, unknown},
+    instances::{
+        allocate::MAX_BATCH_SIZE,
+        named_items::{content_of, unknown},
+    },
     scope::meanings,
     vacancies::host_type,
 };

@@ -1,0 +1,109 @@
+//! Stores what a DPU reports: the versions that it runs, and its health.
+
+use fleet::{
+    AppliedReport, ApplyMode, HostRecord, Instance, Observation, UpdateStage,
+    network::{runs_instance, runs_its_part},
+};
+use proto::health;
+use store::{StoreError, Tx};
+use types::HealthReport;
+
+use crate::{
+    facts::AGENT_SOURCE,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::OpError,
+        hosts::health_report::{LongTexts, parse_report},
+        instances::services::drop_ended_services,
+        restore::fencing::{RunningVersions, fence},
+    },
+};
+
+/// Characters of a DPU's error that are kept.
+const MAX_ERROR_CHARS: usize = 500;
+
+impl Operations {
+    /// Stores a DPU's report. One that repeats the last changes only a time in memory.
+    pub async fn report_dpu_status(
+        &self,
+        caller: &Caller,
+        observation: Observation,
+        health: health::HealthReport,
+    ) -> Result<(), OpError> {
+        caller.require(Permission::RunDpuAgent)?;
+        caller.authorize_for(&observation.dpu)?;
+        let now = observation.observed_at;
+        let (cache, runs) = (self.store.cached().await?, RunningVersions::of_report(&observation));
+        let record = cache.host_of_dpu(&observation.dpu);
+        let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(&observation.dpu)?)))
+        else {
+            return Err(self.unknown_dpu(&observation.dpu, runs).await);
+        };
+        let stored = record.health.get(&dpu.id).into_iter().flatten().map(|entry| &entry.report);
+        let former = stored.into_iter().find(|former| former.source == AGENT_SOURCE);
+        let mut report = parse_report("dpu_health", health, AGENT_SOURCE.to_owned(), former, now, LongTexts::Truncate)?;
+        report.observed_at = Some(now);
+        let held = runs.never_assigned(&self.store, dpu, record, now);
+        let same = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last));
+        if held.is_none() && same && former.is_some_and(|former| repeats(&report, former)) {
+            cache.reported(dpu.id.as_str(), now);
+            self.dirty.mark_reported(&dpu.host);
+            return Ok(());
+        }
+        let mut tx = self.begin_even_if_paused(caller).await?.batched();
+        if tx.dpu(&dpu.id).await?.is_none() {
+            drop(tx);
+            return Err(self.unknown_dpu(&dpu.id, runs).await);
+        }
+        if let Some(held) = held {
+            fence(&mut tx, dpu, &held, self.queries.fencing_classifications(record)).await?;
+        }
+        note_answer(&mut tx, record, &observation).await?;
+        tx.put_observation(&observation).await?;
+        tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report }).await?;
+        let services = record.instance.as_ref().and_then(|instance| instance.services.as_ref());
+        if services.is_some_and(|services| !services.removed.is_empty()) {
+            drop_ended_services(&mut tx, &dpu.host).await?;
+        }
+        tx.commit().await
+    }
+}
+
+/// Whether a report says the same as the one before it.
+fn repeats(report: &HealthReport, former: &HealthReport) -> bool {
+    let HealthReport { source, observed_at: _, expires_at: _, successes, alerts, triggered_by } = report;
+    (source, successes, alerts, triggered_by)
+        == (&former.source, &former.successes, &former.alerts, &former.triggered_by)
+}
+
+/// Adds to an instance's history that its DPUs have confirmed a version, or that one could not apply it, before the
+/// report is stored. `known` is the host as the caller found it in memory.
+async fn note_answer(tx: &mut Tx, known: &HostRecord, seen: &Observation) -> Result<(), StoreError> {
+    fn applied(seen: &Observation) -> impl PartialEq {
+        (seen.observed_instance_version, seen.observed_instance_config_version, &seen.network_error)
+    }
+    if known.instance.is_none() || known.observations.get(&seen.dpu).is_some_and(|last| applied(last) == applied(seen))
+    {
+        return Ok(());
+    }
+    // Another DPU's report can be in this transaction.
+    let mut record = tx.host_record(&known.host.id).await?;
+    record.observations.insert(seen.dpu.clone(), Box::new(seen.clone()));
+    let instance = record.instance.as_ref().filter(|instance| is_sent(&record, instance));
+    let (Some(instance), Some(dpu)) = (instance, record.dpu(&seen.dpu)) else { return Ok(()) };
+    if runs_instance(&record, instance) {
+        return tx.note_answer(instance, "confirmed", "its DPUs", seen.observed_at).await;
+    }
+    let Some(error) = seen.network_error.as_ref().filter(|_| !runs_its_part(&record, dpu, instance)) else {
+        return Ok(());
+    };
+    let answer = format!("not applied: {}", error.chars().take(MAX_ERROR_CHARS).collect::<String>());
+    tx.note_answer(instance, &answer, &format!("DPU {}", dpu.name), seen.observed_at).await
+}
+
+/// Whether DPUs get the network that the instance's config asks for.
+fn is_sent(record: &HostRecord, instance: &Instance) -> bool {
+    let waits = instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Requested);
+    !record.host.use_admin_network && !waits
+}

@@ -1,0 +1,206 @@
+//! Lists the hosts that interlocks hold, lets them through, and asks the interlocks for other operations.
+
+use std::{sync::Arc, time::Duration};
+
+use fleet::{Finding, FindingId, HostRecord, Installation, natural_key};
+use proto::site;
+use rules::{BootTarget, RuleSet};
+use types::Timestamp;
+
+use crate::{
+    bmc_identity,
+    interlocks::{Circumstances, Held, Hold, Intent, Interlock, Pass, Tenancy, check, is_undisturbed},
+    ops::{
+        caller::{Caller, Permission},
+        context::{Change, Operations},
+        error::{OpError, invalid},
+        evidence::waiver::waive_wipe,
+    },
+};
+
+/// Held hosts that one response names.
+const MAX_LISTED_HOSTS: usize = 1_000;
+
+/// How long the call of an unknown DPU with a tenant shows that it is still there.
+const RECENT_CALL: Duration = Duration::from_secs(600);
+
+impl Operations {
+    /// The held hosts, and what the rules have used of their budget.
+    pub async fn list_interlocks(&self, caller: &Caller) -> Result<site::Interlocks, OpError> {
+        caller.require(Permission::Read)?;
+        let mut held = self.held_hosts().await?;
+        held.sort_by_cached_key(|record| natural_key(&record.host.name));
+        let listed = held.iter().take(MAX_LISTED_HOSTS).filter_map(|record| Held::of(record));
+        let (count, window) = (self.store.interruptions(), self.interlocks.window());
+        Ok(site::Interlocks {
+            hosts: listed.map(Held::to_proto).collect(),
+            held_hosts: u32::try_from(held.len()).unwrap_or(u32::MAX),
+            interruptions: u32::try_from(count.within(window, Timestamp::now()).count()).unwrap_or(u32::MAX),
+            max_interruptions: self.interlocks.max_interruptions.into(),
+            window_seconds: window.as_secs(),
+            stopped_at: count.stopped_at.map(|at| at.to_string()).unwrap_or_default(),
+            undeclared: self.store.undeclared_since().is_some(),
+        })
+    }
+
+    /// Lets a host through the interlock that holds it now, for what it holds back now.
+    pub async fn pass_interlock(
+        &self,
+        caller: &Caller,
+        request: &site::PassInterlockRequest,
+    ) -> Result<site::HeldHost, OpError> {
+        caller.require(Permission::Operate)?;
+        let interlock = Interlock::named(request.interlock.trim()).ok_or_else(|| {
+            invalid("interlock", format_args!("is none of {}", Interlock::ALL.map(Interlock::name).join(", ")))
+        })?;
+        let mut tx = self.begin(caller).await?;
+        let host = crate::ops::names::stored_host(&mut tx, &request.host).await?;
+        let (record, now) = (tx.host_record(&host.id).await?, Timestamp::now());
+        let refused = |why: &str| OpError::FailedPrecondition(format!("{} {why}", host.name));
+        let held = Held::of(&record).ok_or_else(|| refused("is not held by an interlock"))?;
+        let action = held.action();
+        if held.interlock() != interlock || !["", action].contains(&request.action.as_str()) {
+            return Err(refused(&format!("is held for something else. {}", record.life.outcome.reason)));
+        }
+        match interlock {
+            Interlock::Tenant | Interlock::Budget => give_pass(&mut tx, caller, &record, action, now).await?,
+            Interlock::Database => {
+                if let Some(dpu) = record.fenced_dpu() {
+                    return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {}` lets it go on", dpu.name)));
+                }
+                tx.put_finding(&host.id, &Finding::new(FindingId::VOUCHED, true, now)).await?;
+            }
+            Interlock::Machine => bmc_identity::accept(&mut tx, &record, now).await?,
+            Interlock::Wipe => waive_wipe(&mut tx, caller, &record, now).await?,
+        }
+        tx.describe(format!("let {action} through the interlock `{interlock}`"));
+        tx.commit().await?;
+        Ok(held.to_proto())
+    }
+
+    /// Has a host go back to the state in which its tenant got it.
+    pub async fn return_host(&self, caller: &Caller, host: &str) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        let mut tx = self.begin(caller).await?;
+        let host = crate::ops::names::stored_host(&mut tx, host).await?;
+        let record = tx.host_record(&host.id).await?;
+        let refused = |why: &str| Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
+        let Some(Tenancy { state, .. }) = Tenancy::of(&record) else { return refused("has no tenant who has used it") };
+        if state == record.life.state {
+            return refused(&format!("is in {state} already"));
+        }
+        if host.use_admin_network && !record.dpus.is_empty() {
+            return refused("has left its tenant's network: release the instance");
+        }
+        if !self.queries.rules().of(&record).has_state(&state) {
+            return refused(&format!("cannot go back: the rules have no state {state}"));
+        }
+        tx.put_finding(&host.id, &Finding::new(FindingId::RETURN, true, Timestamp::now())).await?;
+        tx.describe(format!("returned the host from {} to {state}", record.life.state));
+        tx.commit().await
+    }
+
+    /// Gives the rules a new budget of interruptions.
+    pub async fn resume_interruptions(&self, caller: &Caller) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        let mut tx = self.begin(caller).await?;
+        let before = tx.interruptions().await?;
+        if before.stopped_at.is_none() {
+            return Err(OpError::FailedPrecondition("interruptions are not stopped".to_owned()));
+        }
+        let count = before.resumed();
+        tx.put_interruptions(&count).await?;
+        tx.describe("resumed interruptions of tenants that nobody has requested");
+        tx.commit().await?;
+        self.store.remember_interruptions(count);
+        self.wake_held().await
+    }
+
+    /// Says that a database which began empty has lost no tenants.
+    pub async fn declare_new_site(&self, caller: &Caller) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        if self.store.undeclared_since().is_none() {
+            return Err(OpError::FailedPrecondition("the site does not wait for that declaration".to_owned()));
+        }
+        let has_called = self.store.unknown_tenant_at().is_some_and(|at| Timestamp::now().since(at) < RECENT_CALL);
+        if has_called || self.store.cached().await?.all().iter().any(|record| serves_lost_tenant(record)) {
+            return Err(OpError::FailedPrecondition(
+                "the site is not new: DPUs serve tenants that this database does not know. Restore the right one, or let \
+                 hosts through one by one"
+                    .to_owned(),
+            ));
+        }
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        tx.declare_new_site().await?;
+        tx.describe("declared the site new");
+        tx.commit().await?;
+        self.store.remember_declaration();
+        self.wake_held().await
+    }
+
+    async fn held_hosts(&self) -> Result<Vec<Arc<HostRecord>>, OpError> {
+        let mut hosts = self.store.cached().await?.all();
+        hosts.retain(|record| Held::of(record).is_some());
+        Ok(hosts)
+    }
+
+    async fn wake_held(&self) -> Result<(), OpError> {
+        self.dirty.mark_many(self.held_hosts().await?.iter().map(|held| held.host.id.clone()));
+        Ok(())
+    }
+
+    /// The hold on what the host's rules have asked for, if there is one. It needs no statement.
+    pub(in crate::ops) fn hold_on(
+        &self,
+        record: &HostRecord,
+        intent: impl FnOnce(&RuleSet) -> Option<Intent>,
+    ) -> Option<Hold> {
+        let rules = self.queries.rules().of(record);
+        let intent = intent(&rules)?;
+        let site = Circumstances::of(&self.store, &rules, &self.queries.snapshot(record, Timestamp::now()));
+        check(record, &intent, &site).err()?.hold()
+    }
+
+    /// Whether the host boots its disk although its rules choose something else, or nothing.
+    #[must_use]
+    pub fn boots_disk_instead(&self, record: &HostRecord) -> bool {
+        self.permitted_boot(record) == Ok(Some(BootTarget::Disk))
+            && self.queries.boots(record).is_none_or(|choice| choice.target != BootTarget::Disk)
+    }
+
+    /// What a host boots: what its rules choose, unless that is held. A host that its tenant uses boots its disk
+    /// then, and also if they choose nothing.
+    pub(in crate::ops) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
+        let choice = self.queries.boots(record).map(|choice| choice.target);
+        match self.hold_on(record, |_| Intent::boot(choice?)) {
+            None => Ok(choice.or(is_undisturbed(record).then_some(BootTarget::Disk))),
+            Some(hold) if hold.interlock() == Interlock::Tenant => Ok(Some(BootTarget::Disk)),
+            Some(hold) => Err(hold),
+        }
+    }
+}
+
+fn serves_lost_tenant(record: &HostRecord) -> bool {
+    record.instance.is_none()
+        && record.fenced_dpu().is_some()
+        && record.observations.values().any(|seen| seen.instance.is_some())
+}
+
+/// An installation that is let through becomes a requested one, which ends like any other.
+async fn give_pass(
+    tx: &mut Change<'_>,
+    caller: &Caller,
+    record: &HostRecord,
+    action: &str,
+    now: Timestamp,
+) -> Result<(), OpError> {
+    let refused = |why: &str| OpError::FailedPrecondition(format!("{} {why}", record.host.name));
+    let instance = record.instance.as_ref().ok_or_else(|| refused("has no instance any more"))?;
+    if Intent::boot(BootTarget::Installer).is_some_and(|installer| installer.name == action) {
+        let next = Installation::requested(instance, now).ok_or_else(|| refused("has nothing to install"))?;
+        tx.begin_or_end_installation(record, &next, now).await?;
+    } else {
+        tx.put_finding(&record.host.id, &Pass::finding(instance.id, action, now)).await?;
+    }
+    Ok(tx.note_instance(instance, &format!("{action} was let through an interlock"), &caller.to_string(), now).await?)
+}

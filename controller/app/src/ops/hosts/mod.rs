@@ -1,0 +1,17 @@
+//! What operators and external services ask of hosts, and report about them.
+
+mod arguments;
+mod bmcs;
+mod consoles;
+mod event;
+mod firmware;
+pub(super) mod health;
+pub(super) mod health_report;
+pub(super) mod history;
+pub(super) mod interlocks;
+pub(super) mod inventory;
+mod quarantine;
+pub(super) mod request;
+mod request_refusal;
+mod search;
+pub(super) mod work;

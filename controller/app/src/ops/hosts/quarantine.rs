@@ -1,0 +1,80 @@
+//! Sets, shows and clears the quarantine of a host, which blocks all its traffic.
+
+use fleet::{Finding, FindingId, Quarantine};
+use proto::MachineId;
+use types::Timestamp;
+
+use crate::{
+    interlocks::ignorance,
+    ops::{
+        caller::{Caller, Permission},
+        context::{Change, Operations},
+        error::OpError,
+        fields::short_text,
+    },
+};
+
+impl Operations {
+    /// The quarantine that a host is in.
+    pub async fn quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
+        caller.require(Permission::Read)?;
+        let record = self.store.cached().await?.host(host).ok_or_else(|| unknown(host))?;
+        Ok(record.host.quarantine.clone())
+    }
+
+    /// Blocks all traffic of a host with a new version of its network, and returns its former quarantine. The rules
+    /// decide what that means for tenants.
+    pub async fn set_quarantine(
+        &self,
+        caller: &Caller,
+        host: &MachineId,
+        reason: Option<&str>,
+    ) -> Result<Option<Quarantine>, OpError> {
+        caller.require(Permission::Operate)?;
+        let reason = reason.map(|text| short_text("quarantine_state.reason", text)).transpose()?;
+        let record = self.store.cached().await?.current(host);
+        let may_be_fenced = self.store.paused_since().is_some()
+            || record.is_some_and(|record| ignorance(&record, self.store.undeclared_since()).is_some());
+        let tx = self.begin_even_if_paused(caller).await?;
+        change_quarantine(tx, host, Some(Quarantine { reason }), may_be_fenced).await
+    }
+
+    /// Lets a host's traffic pass again, and returns its former quarantine.
+    pub async fn clear_quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
+        caller.require(Permission::Operate)?;
+        change_quarantine(self.begin(caller).await?, host, None, false).await
+    }
+}
+
+async fn change_quarantine(
+    mut tx: Change<'_>,
+    id: &MachineId,
+    wanted: Option<Quarantine>,
+    for_fenced: bool,
+) -> Result<Option<Quarantine>, OpError> {
+    let now = Timestamp::now();
+    let host = tx.host(id).await?.ok_or_else(|| unknown(id))?;
+    if host.quarantine == wanted && !for_fenced {
+        tx.confirm().await?;
+        return Ok(host.quarantine);
+    }
+    if wanted.is_some() && tx.host_record(id).await?.dpu_positions().is_none() {
+        return Err(OpError::FailedPrecondition(format!(
+            "host {} has no DPUs that could block its traffic: cut it off in the site's own network",
+            host.name
+        )));
+    }
+    tx.set_host_network(id, host.desired_network_version, host.use_admin_network, wanted.as_ref(), now).await?;
+    if for_fenced {
+        tx.put_finding(id, &Finding::new(FindingId::FENCED_QUARANTINE, true, now)).await?;
+    } else if wanted.is_none() {
+        tx.remove_finding(id, FindingId::FENCED_QUARANTINE).await?;
+    }
+    tx.describe(if wanted.is_some() { "quarantined the host" } else { "ended the quarantine" });
+    tx.commit().await?;
+    Ok(host.quarantine)
+}
+
+fn unknown(host: &MachineId) -> OpError {
+    OpError::NotFound(format!("the site does not know host {host}"))
+}

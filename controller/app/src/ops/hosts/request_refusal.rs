@@ -1,0 +1,147 @@
+//! Why a request is refused: the rules would not carry it out, now or later. Each text follows the host's name.
+
+use fleet::{HostRecord, Request, RequestKind};
+use rules::{Decision, RuleSet};
+
+use crate::{facts, rule_packs::RuleQueries};
+
+/// The action by which rules end a request.
+const CLEAR_REQUEST: &str = "db.clear_request";
+
+pub(in crate::ops) fn refusal(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
+    if asked.kind == RequestKind::ForceDelete {
+        return None;
+    }
+    of_kind(queries, record, asked).or_else(|| {
+        let (state, kind) = (&record.life.state, asked.kind);
+        queries.never_serves(record, asked).then(|| format!("is in {state}, from where the rules do no `{kind}`"))
+    })
+}
+
+fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
+    let (rules, switches) = (queries.rules().of(record), queries.switches());
+    // A switch would not help a host whose lifecycle is ending.
+    let depends_on =
+        |fact: &str| !rules.is_ending(&record.life.state) && rules.states().any(|state| rules.state_reads(state, fact));
+    match asked.kind {
+        RequestKind::Retry => retry(queries, record, asked),
+        RequestKind::CustomIpxe | RequestKind::InstanceReboot => match &record.instance {
+            None => Some("has no instance that could boot into an iPXE script".to_owned()),
+            Some(instance) => {
+                instance.deletion_requested_at.map(|_| "has an instance that is being released".to_owned())
+            }
+        },
+        RequestKind::DpuReprovision => dpu_reprovision(record, asked),
+        RequestKind::DpuReprovisionRestart => {
+            (queries.decision_with(record, asked) == queries.decision_without(record, asked.kind)).then(|| {
+                let state = &record.life.state;
+                format!("has no reprovisioning of DPUs that can be restarted in {state}: `dpu_reprovision` starts one")
+            })
+        }
+        RequestKind::Reset => {
+            let why = queries.ignores(record, |requests, asked| requests.reset = asked)?;
+            Some(format!("cannot be reset: {why}"))
+        }
+        RequestKind::Decommission => decommission(record),
+        // Otherwise it would end a later wait at once.
+        RequestKind::ManualUpgradeDone => {
+            let why = queries.ignores(record, |requests, asked| requests.manual_upgrade_done = asked)?;
+            Some(format!("waits for no upgrade by hand: {why}"))
+        }
+        RequestKind::MachineValidation => {
+            // It is also the way out of a validation that failed before the site turned them off.
+            let has_failed = record.life.failure.as_ref().is_some_and(|failure| failure.cause == "MachineValidation");
+            (!switches.machine_validation && !has_failed && depends_on("site.machine_validation"))
+                .then(|| turned_off("machine_validation"))
+        }
+        RequestKind::BomValidation => (switches.bom_validation.known() != Some(&true)
+            && depends_on("site.bom_validation"))
+        .then(|| turned_off("bom_validation")),
+        RequestKind::Maintenance => maintenance(&rules, record, asked),
+        RequestKind::ForceDelete | RequestKind::HostReprovision | RequestKind::BootConfiguration => None,
+    }
+}
+
+fn turned_off(switch: &str) -> String {
+    format!("cannot be validated: the controller's configuration does not set `{switch} = true` in [site]")
+}
+
+fn retry(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
+    let Some(failure) = &record.life.failure else {
+        // It also ends the wait of a release for a DPU.
+        let moves = matches!(queries.decision_with(record, asked), Decision::Go(_))
+            && !matches!(queries.decision_without(record, asked.kind), Decision::Go(_));
+        return (!moves)
+            .then(|| format!("has no recorded failure to retry from: it is in state {}", record.life.state));
+    };
+    let Decision::Wait(wait) = queries.decision_with(record, asked) else { return None };
+    let is_only_dropped = matches!(wait.actions.as_slice(), [only] if &*only.name == CLEAR_REQUEST);
+    is_only_dropped.then(|| match queries.decision_without(record, asked.kind) {
+        Decision::Wait(idle) => format!("cannot retry after {}. {}", failure.cause, idle.reason),
+        _ => format!("cannot retry after {}", failure.cause),
+    })
+}
+
+fn dpu_reprovision(record: &HostRecord, asked: &Request) -> Option<String> {
+    if record.dpus.is_empty() {
+        return Some("has no DPUs".to_owned());
+    }
+    let mut named = asked.argument("dpus").into_iter().flat_map(|names| names.split(','));
+    if let Some(unknown) = named.find(|name| !record.dpus.iter().any(|dpu| dpu.is_named(name))) {
+        let known: Vec<&str> = record.dpus.iter().map(|dpu| dpu.name.as_str()).collect();
+        return Some(format!("has no DPU `{}`{}", unknown.escape_default(), types::did_you_mean(unknown, &known)));
+    }
+    // The end of the running one would end this request, too.
+    let is_other = record.request(asked.kind).is_some_and(|running| running.argument("dpus") != asked.argument("dpus"));
+    (is_other && record.life.state.is_within("DPUReprovision"))
+        .then(|| "is reprovisioning other DPUs: request this again when that has ended".to_owned())
+}
+
+fn decommission(record: &HostRecord) -> Option<String> {
+    let (oob, bmc) = facts::unknown_macs(record);
+    let of = |what: &str, names: Vec<String>| (!names.is_empty()).then(|| format!("{what} of {}", names.join(", ")));
+    let unknown = [of("out-of-band MACs", oob), of("BMC MACs", bmc)].into_iter().flatten();
+    let unknown = unknown.collect::<Vec<_>>().join(" and ");
+    (!unknown.is_empty()).then(|| {
+        format!(
+            "cannot be decommissioned, since DHCP could not be stopped for all its MACs: its entry lacks the \
+             {unknown} (`oob_macs`, `oob_mac`, `bmc.mac`)"
+        )
+    })
+}
+
+/// A power operation on a tenant's host happens now or not at all: later it would surprise somebody.
+fn maintenance(rules: &RuleSet, record: &HostRecord, asked: &Request) -> Option<String> {
+    let state = &record.life.state;
+    let fact = match &record.instance {
+        Some(instance) if !asked.is_approved() => {
+            return Some(format!(
+                "has an instance of {}, which this can interrupt: confirm with `sitectl host power {} … --force` \
+                 (the argument `approved=true`)",
+                instance.tenant, record.host.name
+            ));
+        }
+        Some(_) => "requests.maintenance_approved",
+        None if asked.argument("immediate") == Some("true") => "requests.maintenance",
+        None => return None,
+    };
+    if !rules.state_reads(state, fact) {
+        let states: Vec<_> =
+            rules.states().filter(|state| rules.state_reads(state, fact)).map(ToString::to_string).collect();
+        let instead = match states.as_slice() {
+            [] => "Update the rules with `sitectl rules upgrade`".to_owned(),
+            states => format!("Wait until it is in {}", states.join(" or ")),
+        };
+        let bmc =
+            Some(&record.host.bmc.url).filter(|url| !url.is_empty()).map(|url| format!(", or use its BMC at {url}"));
+        return Some(format!(
+            "is in {state}, where the rules take no power request. {instead}{}",
+            bmc.unwrap_or_default()
+        ));
+    }
+    // One from before the host's state has failed, or was kept for later.
+    let running = record.request(asked.kind).filter(|_| state.is_within("Maintenance") || record.instance.is_some());
+    let other = running.filter(|running| record.instance.is_none() || running.is_approved())?.argument("operation")?;
+    (Some(other) != asked.argument("operation"))
+        .then(|| format!("has not finished `{other}`: wait for that, or withdraw the request `maintenance`"))
+}

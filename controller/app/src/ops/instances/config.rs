@@ -1,0 +1,73 @@
+//! Checks of an instance's config, for allocations and updates.
+
+use prost::Message as _;
+use proto::forge;
+use store::Tx;
+
+use crate::{
+    network::{SecurityGroupError, check_security_group},
+    ops::{
+        caller::Caller,
+        error::{OpError, invalid},
+        fields::required_text,
+        networks::security_group::group_of,
+    },
+};
+
+/// Limit for a whole config in bytes, as it is stored, and sent with each list of instances.
+const MAX_CONFIG_BYTES: usize = 128 << 10;
+
+/// Checks the tenant part of a config, and returns the tenant.
+pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<String, OpError> {
+    let size = config.encoded_len();
+    if size > MAX_CONFIG_BYTES {
+        return Err(invalid("config", format_args!("{size} bytes are more than {MAX_CONFIG_BYTES}")));
+    }
+    let tenant = config.tenant.as_ref().ok_or_else(|| invalid("config.tenant", "is missing"))?;
+    let organization = required_text("config.tenant.tenant_organization_id", &tenant.tenant_organization_id)?;
+    if let Some(hostname) = tenant.hostname.as_deref().filter(|hostname| !hostname.is_empty()) {
+        let is_allowed = |character| matches!(character, b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-');
+        if hostname.len() > 63
+            || !hostname.bytes().all(is_allowed)
+            || hostname.starts_with('-')
+            || hostname.ends_with('-')
+        {
+            let error =
+                format!("`{}` is not a host name", hostname.chars().take(80).collect::<String>().escape_default());
+            return Err(invalid("config.tenant.hostname", error));
+        }
+    }
+    Ok(organization)
+}
+
+/// Fills in the tenant of a caller that is bound to one, and refuses what it may not choose, unless it has that `before`.
+pub(super) fn scope_config(
+    caller: &Caller,
+    config: &mut forge::InstanceConfig,
+    before: Option<&forge::InstanceConfig>,
+) -> Result<(), OpError> {
+    if caller.tenant().is_none() {
+        return Ok(());
+    }
+    let named = &mut config.tenant.get_or_insert_default().tenant_organization_id;
+    *named = caller.tenant_for("config.tenant.tenant_organization_id", named)?;
+    let had = before.and_then(|before| before.network.as_ref());
+    let Some(network) = config.network.as_ref().filter(|network| Some(*network) != had) else { return Ok(()) };
+    caller.leave_to_operators("config.network.auto", network.auto, "the site's own network")?;
+    let has_profile = network.interfaces.iter().any(|interface| interface.routing_profile.is_some());
+    caller.leave_to_operators("config.network.interfaces", has_profile, "choosing a routing profile")
+}
+
+/// Refuses a config that names a security group which its tenant does not have, and gives that its stored name.
+pub(super) async fn check_group(tx: &mut Tx, config: &mut forge::InstanceConfig, tenant: &str) -> Result<(), OpError> {
+    if let Some(name) = config.network_security_group_id.as_mut().filter(|name| !name.is_empty())
+        && let Some(group) = group_of(tx, tenant, name).await?
+    {
+        *name = group.name;
+        return Ok(());
+    }
+    check_security_group(tx, config.network_security_group_id.as_deref(), tenant).await.map_err(|error| match error {
+        SecurityGroupError::Unknown { .. } => invalid("config.network_security_group_id", error),
+        error => error.into(),
+    })
+}

@@ -1,0 +1,20 @@
+//! The life of an instance, from its allocation to its release.
+
+pub(super) mod allocate;
+pub(super) mod config;
+mod extension_service;
+mod features;
+pub(super) mod install_setup;
+pub(super) mod install_view;
+mod interface_view;
+pub(super) mod lookup;
+pub(super) mod named_items;
+mod os;
+mod pending_update;
+pub(super) mod placement;
+pub(super) mod power;
+mod release;
+mod repeats;
+pub(super) mod services;
+mod tenant_view;
+mod update;

@@ -1,0 +1,171 @@
+//! Stores, lists and deletes images and SSH keys by name.
+
+use std::sync::Arc;
+
+use fleet::{ImageUrl, ItemContent, NamedItem, SiteCache};
+use proto::{forge::DiskImage, tenants};
+
+use super::os::normalize_image;
+use crate::{
+    input::ssh_key::check_key,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::{OpError, invalid},
+        fields::check_name,
+        tenants::accounts::stored_tenant,
+    },
+};
+
+/// Limit for the images and keys of a tenant together.
+const MAX_ITEMS: usize = 500;
+
+impl Operations {
+    /// Stores an image of a tenant, or of the site.
+    pub async fn put_image(&self, caller: &Caller, request: tenants::Image) -> Result<tenants::Image, OpError> {
+        caller.require(Permission::ManageBelongings)?;
+        let tenants::Image { name, tenant, url, sha256, sha512 } = request;
+        if url.contains("***") {
+            return Err(invalid("url", "has `***` as in a response: give all of it"));
+        }
+        let mut image = DiskImage { url, sha256, sha512, ..DiskImage::default() };
+        normalize_image(&mut image, "")?;
+        let item = self.put_item(caller, &tenant, name, ItemContent::Image(image.clone())).await?;
+        Ok(image_view(caller, &item, &image))
+    }
+
+    /// Stores a public key of a tenant.
+    pub async fn put_ssh_key(&self, caller: &Caller, request: tenants::SshKey) -> Result<tenants::SshKey, OpError> {
+        caller.require(Permission::ManageBelongings)?;
+        let public_key = check_key(&request.public_key).map_err(|error| invalid("public_key", error))?;
+        if caller.tenant_for("tenant", &request.tenant)?.is_empty() {
+            return Err(invalid("tenant", "is missing"));
+        }
+        let item =
+            self.put_item(caller, &request.tenant, request.name, ItemContent::SshKey(public_key.clone())).await?;
+        Ok(tenants::SshKey { name: item.name, tenant: item.tenant, public_key })
+    }
+
+    async fn put_item(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+        name: String,
+        content: ItemContent,
+    ) -> Result<NamedItem, OpError> {
+        check_name("name", &name)?;
+        // A request tells a key from the name of one by that.
+        if name.contains(' ') {
+            return Err(invalid("name", "must not have a space"));
+        }
+        let item = NamedItem::new(caller.tenant_for("tenant", tenant)?, name, content);
+        let mut tx = self.begin(caller).await?;
+        if !item.tenant.is_empty() {
+            stored_tenant(&mut tx, &item.tenant).await?;
+        }
+        let others =
+            tx.items_of(&item.tenant).await?.iter().filter(|it| !is(it, item.content.kind(), &item.name)).count();
+        caller.check_room(|| others, MAX_ITEMS, "images and keys")?;
+        tx.put_item(&item).await?;
+        tx.describe(format!("set {}", describe(&item)));
+        tx.commit().await?;
+        Ok(item)
+    }
+
+    /// Deletes an image or a key. `kind` is one of [`ItemContent`].
+    pub async fn delete_item(&self, caller: &Caller, kind: &str, request: &tenants::NamedRef) -> Result<(), OpError> {
+        caller.require(Permission::ManageBelongings)?;
+        let tenant = caller.tenant_for("tenant", &request.tenant)?;
+        crate::ops::fields::short_text("tenant", &tenant)?;
+        let mut tx = self.begin(caller).await?;
+        let owner = if tenant.is_empty() { "the site" } else { "the tenant" };
+        let missing = || OpError::NotFound(format!("{owner} has no {kind} `{}`", request.name.escape_default()));
+        let item =
+            tx.items_of(&tenant).await?.into_iter().find(|it| is(it, kind, &request.name)).ok_or_else(missing)?;
+        tx.remove_item(&item).await?;
+        tx.describe(format!("deleted {}", describe(&item)));
+        tx.commit().await
+    }
+
+    /// The images that a tenant can use, or all.
+    pub async fn images(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::Image>, OpError> {
+        let view = |item: &Arc<NamedItem>| match &item.content {
+            ItemContent::Image(image) => Some(image_view(caller, item, image)),
+            _ => None,
+        };
+        Ok(self.items(caller, tenant).await?.iter().filter_map(view).collect())
+    }
+
+    /// The keys of a tenant, or all.
+    pub async fn ssh_keys(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::SshKey>, OpError> {
+        let view = |item: &Arc<NamedItem>| match &item.content {
+            ItemContent::SshKey(key) => {
+                Some(tenants::SshKey { name: item.name.clone(), tenant: item.tenant.clone(), public_key: key.clone() })
+            }
+            _ => None,
+        };
+        Ok(self.items(caller, tenant).await?.iter().filter_map(view).collect())
+    }
+
+    async fn items(&self, caller: &Caller, tenant: &str) -> Result<Vec<Arc<NamedItem>>, OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let (tenant, site) = (caller.tenant_for("tenant", tenant)?, self.store.cached().await?);
+        Ok(if tenant.is_empty() { site.items.all() } else { usable(&site, &tenant) })
+    }
+}
+
+/// What a name of a tenant's request stands for. `field` has the name.
+pub(in crate::ops) fn content_of(
+    site: &SiteCache,
+    tenant: &str,
+    kind: &str,
+    field: &str,
+    name: &str,
+) -> Result<ItemContent, OpError> {
+    let mut all = usable(site, tenant);
+    all.retain(|item| item.content.kind() == kind);
+    let found = all.iter().find(|item| item.name == name).map(|item| item.content.clone());
+    found.ok_or_else(|| unknown(field, kind, name, all.iter().map(|item| item.name.as_str())))
+}
+
+/// The refusal of a name that is none of the known ones.
+pub(in crate::ops) fn unknown<'a>(
+    field: &str,
+    kind: &str,
+    name: &str,
+    known: impl Iterator<Item = &'a str>,
+) -> OpError {
+    let (known, name) = (Vec::from_iter(known), format!("{:.80}", name.escape_default().to_string()));
+    let error = match (name.as_str(), known.as_slice()) {
+        (_, []) => format!("there is no {kind} yet"),
+        ("", _) => format!("is missing: give one of {}", known.join(", ")),
+        _ => format!("there is no {kind} `{name}`{}", types::did_you_mean(&name, &known)),
+    };
+    invalid(field, error).because("unknown_name")
+}
+
+/// A tenant's own, and then the site's.
+fn usable(site: &SiteCache, tenant: &str) -> Vec<Arc<NamedItem>> {
+    [site.items.get(tenant), site.items.get("")].concat()
+}
+
+fn is(item: &NamedItem, kind: &str, name: &str) -> bool {
+    item.content.kind() == kind && item.name == name
+}
+
+fn describe(item: &NamedItem) -> String {
+    let owner = if item.tenant.is_empty() { "the site" } else { &item.tenant };
+    format!("{} {} of {owner}", item.content.kind(), item.name)
+}
+
+/// A URL's path can be a secret too, which a viewer does not get.
+fn image_view(caller: &Caller, item: &NamedItem, image: &DiskImage) -> tenants::Image {
+    let may_use = caller.role().has(Permission::ManageInstances);
+    tenants::Image {
+        name: item.name.clone(),
+        tenant: item.tenant.clone(),
+        url: if may_use { ImageUrl::masked(&image.url) } else { ImageUrl::outline(&image.url) },
+        sha256: image.sha256.clone(),
+        sha512: image.sha512.clone(),
+    }
+}

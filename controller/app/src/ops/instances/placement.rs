@@ -1,0 +1,237 @@
+//! Allocates any host: chooses a free one, or says in one sentence why there is none.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet, VecDeque},
+};
+
+use fleet::{HostRecord, hardware::HardwareSummary};
+use proto::forge::{self, instance_operating_system_config::Variant};
+use store::Author;
+
+use super::{allocate::MAX_BATCH_SIZE, lookup::tenant_in};
+use crate::{
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::OpError,
+        infiniband::has_ports_for,
+        vacancies::host_type,
+    },
+    rule_packs::Availability,
+};
+
+/// Hosts that look free and may refuse the request before the search ends: each try takes the writer.
+const MAX_REFUSALS: usize = 100;
+
+/// Causes that an answer names.
+const MAX_CAUSES: usize = 5;
+
+/// The hosts that are free but were not allocated.
+#[derive(Default)]
+struct SkippedHosts {
+    states: BTreeSet<String>,
+    causes: BTreeMap<String, usize>,
+}
+
+impl Operations {
+    /// Allocates the first host by name that fits the request and that a tenant can get. For an image, hosts
+    /// without a disk for usual images come last.
+    pub async fn allocate_any_host(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceAllocationRequest,
+    ) -> Result<forge::Instance, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        caller.leave_to_operators("instance_id", request.instance_id.is_some(), "choosing an id")?;
+        self.search_host(caller, request).await
+    }
+
+    /// The same with an id that the caller may not have chosen itself.
+    pub(super) async fn search_host(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceAllocationRequest,
+    ) -> Result<forge::Instance, OpError> {
+        caller.leave_to_operators(
+            "allow_unhealthy_machine",
+            request.allow_unhealthy_machine,
+            "taking an unhealthy host",
+        )?;
+        // These would be the refusals of each host.
+        self.store.check_pause()?;
+        caller.author().into_iter().try_for_each(Author::check_reason)?;
+        let site = self.store.cached().await?;
+        let id = request.instance_id.as_ref().and_then(|id| id.value.parse().ok());
+        if let Some(id) = id.filter(|id| site.host_of_instance(*id).is_some()) {
+            return Err(OpError::AlreadyExists(format!("instance_id: there is an instance {id} already")));
+        }
+        let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
+        let os = request.config.as_ref().and_then(|config| config.os.as_ref());
+        let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
+        let (mut by_name, mut last, mut full) = (site.after(""), VecDeque::new(), BTreeMap::new());
+        while let Some((stored, is_last)) =
+            by_name.next().map(|one| (one, false)).or_else(|| Some((last.pop_front()?, true)))
+        {
+            // DPUs must not wait for a long search.
+            tokio::task::consume_budget().await;
+            let id = &stored.host.id;
+            let fits = fits(&stored, &request)
+                && !full.contains_key(host_type(&stored))
+                && has_ports_for(&stored, self.queries.switches(), request.config.as_ref());
+            let Some(record) = fits.then(|| site.current(id)).flatten() else { continue };
+            if has_image && !is_last && HardwareSummary::cached(&record).only_4k_sectors {
+                last.push_back(stored);
+                continue;
+            }
+            let cause = match self.queries.availability_for(
+                &record,
+                tenant_of(caller, &request),
+                request.allow_unhealthy_machine,
+            ) {
+                Availability::Busy(_) => continue,
+                Availability::Unallocatable(blocker) => blocker.cause(),
+                Availability::Free => {
+                    let Some(_claim) = self.claims.claim(id) else { continue };
+                    let named = forge::InstanceAllocationRequest { machine_id: Some(id.into()), ..request.clone() };
+                    let refusal = match self.allocate_chosen(caller, named).await {
+                        Err(OpError::HostTaken { .. }) => continue,
+                        Err(refusal @ (OpError::Unallocatable { .. } | OpError::FailedPrecondition(_))) => refusal,
+                        // The tenant may have room for a host of another type.
+                        Err(refusal @ OpError::Because { reason: "quota_exceeded", .. }) => {
+                            full.insert(host_type(&stored).to_owned(), refusal);
+                            continue;
+                        }
+                        done => return done,
+                    };
+                    refusals += 1;
+                    if refusals == MAX_REFUSALS {
+                        return Err(match refusal {
+                            OpError::Unallocatable { reason, .. } if caller.tenant().is_some() => {
+                                OpError::FailedPrecondition(reason)
+                            }
+                            refusal => refusal,
+                        });
+                    }
+                    match refusal {
+                        OpError::Unallocatable { reason, .. } => format!("the host cannot be allocated: {reason}"),
+                        other => other.to_string(),
+                    }
+                }
+            };
+            skipped.states.insert(record.life.state.to_string());
+            *skipped.causes.entry(cause).or_default() += 1;
+        }
+        if let Some(refusal) = full.into_values().next() {
+            return Err(refusal);
+        }
+        // States and numbers of hosts are the operators'.
+        let skipped = if caller.role().is_for_tenants() { SkippedHosts::default() } else { skipped };
+        Err(OpError::FailedPrecondition(skipped.describe(&request)))
+    }
+
+    /// Allocates all instances or none, and chooses a free host for each request that names none.
+    pub async fn allocate_any_hosts(
+        &self,
+        caller: &Caller,
+        requests: Vec<forge::InstanceAllocationRequest>,
+    ) -> Result<Vec<forge::Instance>, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        if caller.tenant().is_some() || requests.len() > MAX_BATCH_SIZE || !requests.iter().any(takes_any_host) {
+            return self.allocate_instances(caller, requests).await;
+        }
+        let _placing = self.placing.lock().await;
+        let mut refused = BTreeSet::new();
+        loop {
+            let named = self.with_hosts(caller, &requests, &refused).await?;
+            let hosts = Vec::from_iter(named.iter().map(|one| one.machine_id.clone().unwrap_or_default().id));
+            match self.allocate_instances(caller, named).await {
+                Err(OpError::InBatch { index, error })
+                    if matches!(*error, OpError::HostTaken { .. } | OpError::Unallocatable { .. })
+                        && requests.get(index).is_some_and(takes_any_host)
+                        && refused.len() < MAX_REFUSALS =>
+                {
+                    refused.extend(hosts.get(index).cloned());
+                }
+                done => return done,
+            }
+        }
+    }
+
+    /// The requests of a batch, each with a host of its own that looks free.
+    async fn with_hosts(
+        &self,
+        caller: &Caller,
+        requests: &[forge::InstanceAllocationRequest],
+        refused: &BTreeSet<String>,
+    ) -> Result<Vec<forge::InstanceAllocationRequest>, OpError> {
+        let (site, mut named) = (self.store.cached().await?, requests.to_vec());
+        let taken = BTreeSet::from_iter(requests.iter().filter_map(|one| Some(one.machine_id.as_ref()?.id.as_str())));
+        let is_taken =
+            |record: &HostRecord| [record.host.id.as_str(), &record.host.name].iter().any(|it| taken.contains(it));
+        for record in site.after("").filter(|record| !is_taken(record) && !refused.contains(record.host.id.as_str())) {
+            tokio::task::consume_budget().await;
+            let mut open = named.iter_mut().filter(|one| takes_any_host(one)).peekable();
+            if open.peek().is_none() {
+                break;
+            }
+            let is_for = |one: &&mut forge::InstanceAllocationRequest| {
+                let availability =
+                    |it| self.queries.availability_for(&it, tenant_of(caller, one), one.allow_unhealthy_machine);
+                fits(&record, one)
+                    && has_ports_for(&record, self.queries.switches(), one.config.as_ref())
+                    && site.current(&record.host.id).map(availability) == Some(Availability::Free)
+            };
+            if let Some(one) = open.find(is_for) {
+                one.machine_id = Some((&record.host.id).into());
+            }
+        }
+        let Some((index, unmet)) = named.iter().enumerate().find(|(_, one)| takes_any_host(one)) else {
+            return Ok(named);
+        };
+        Err(OpError::InBatch {
+            index,
+            error: Box::new(OpError::FailedPrecondition(SkippedHosts::default().describe(unmet))),
+        })
+    }
+}
+
+pub(super) fn takes_any_host(request: &forge::InstanceAllocationRequest) -> bool {
+    request.machine_id.as_ref().is_some_and(|host| host.id == proto::ANY_HOST)
+}
+
+/// The tenant that a request is for.
+pub(super) fn tenant_of<'a>(caller: &'a Caller, request: &'a forge::InstanceAllocationRequest) -> &'a str {
+    caller.tenant().or(request.config.as_ref().map(tenant_in)).unwrap_or_default()
+}
+
+/// Whether a host has no instance, and has the type and the DPUs that a request needs.
+fn fits(record: &HostRecord, request: &forge::InstanceAllocationRequest) -> bool {
+    let network = request.config.as_ref().and_then(|config| config.network.as_ref());
+    let positions = network.iter().flat_map(|network| &network.interfaces).map(|one| one.device_instance as usize);
+    record.instance.is_none()
+        && wanted_type(request).is_none_or(|wanted| record.host.instance_type.as_deref() == Some(wanted))
+        && record.dpu_positions().is_none() == network.is_some_and(|network| network.auto)
+        && positions.max().is_none_or(|last| last == 0 || last < record.dpus.len())
+}
+
+fn wanted_type(request: &forge::InstanceAllocationRequest) -> Option<&str> {
+    request.instance_type_id.as_deref().filter(|wanted| !wanted.is_empty())
+}
+
+impl SkippedHosts {
+    fn describe(self, request: &forge::InstanceAllocationRequest) -> String {
+        let of_type = if wanted_type(request).is_some() { " of that type" } else { "" };
+        let hosts: usize = self.causes.values().sum();
+        if hosts == 0 {
+            return format!("no host{of_type} that fits the request is free");
+        }
+        let mut causes = Vec::from_iter(self.causes);
+        causes.sort_by_key(|(_, hosts)| Reverse(*hosts));
+        let more = if causes.len() > MAX_CAUSES { ", …" } else { "" };
+        let causes: Vec<_> =
+            causes.iter().take(MAX_CAUSES).map(|(cause, hosts)| format!("{hosts} × {cause}")).collect();
+        let states = Vec::from_iter(self.states).join(" or ");
+        format!("none of {hosts} {states} hosts{of_type} can be allocated: {}{more}", causes.join(", "))
+    }
+}

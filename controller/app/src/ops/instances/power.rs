@@ -1,0 +1,96 @@
+//! A tenant's request to restart its host, to install it again, or to let pending updates run.
+
+use std::collections::BTreeMap;
+
+use fleet::{HostRecord, Instance, Request, RequestKind};
+use proto::forge;
+use store::Tx;
+use types::Timestamp;
+
+use super::{lookup::known_instance, tenant_view::unapproved_updates};
+use crate::ops::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::{OpError, invalid},
+    fields::{instance_id, machine_id},
+};
+
+impl Operations {
+    /// Stores the request, which the rules carry out. Consent to updates counts only for those that are pending now.
+    pub async fn restart_instance(&self, caller: &Caller, request: forge::InstancePowerRequest) -> Result<(), OpError> {
+        caller.require(Permission::ManageInstances)?;
+        if request.operation != forge::instance_power_request::Operation::PowerReset as i32 {
+            return Err(invalid("operation", "must be POWER_RESET"));
+        }
+        let now = Timestamp::now();
+        let mut tx = self.begin(caller).await?;
+        let instance = named_instance(&mut tx, caller, &request).await?;
+        let record = tx.host_record(&instance.host).await?;
+        let refuse = |why: &str| Err(OpError::FailedPrecondition(format!("instance {} {why}", instance.id)));
+        let state = &record.life.state;
+        if instance.deletion_requested_at.is_some() {
+            return refuse("is being deleted");
+        }
+        if state.as_str() != "Assigned/Ready" && !state.is_within("Assigned/NetworkConfigUpdate") {
+            return refuse("cannot be restarted while the site works on its host: try again later");
+        }
+        let asked = |kind| Request { kind, at: now, author: caller.name(), arguments: BTreeMap::new() };
+        let mut causes = Vec::new();
+        if request.boot_with_custom_ipxe {
+            if instance.config.os.as_ref().is_none_or(|os| os.variant.is_none()) {
+                return refuse("has neither an image nor an iPXE script to install");
+            }
+            tx.put_request(&instance.host, &self.reinstallation(&record, asked(RequestKind::CustomIpxe))?).await?;
+            causes.push("reinstallation requested");
+        }
+        let updates = unapproved_updates(&record, self.queries.switches());
+        if request.apply_updates_on_reboot && !updates.is_empty() {
+            for (mut update, _) in updates {
+                update.arguments.remove(Request::AUTOMATIC);
+                update.arguments.insert("approved".to_owned(), "true".to_owned());
+                tx.put_request(&instance.host, &update).await?;
+            }
+            causes.push("pending updates approved");
+        }
+        // Each of the others restarts the host.
+        if causes.is_empty() {
+            let rules = self.queries.rules().of(&record);
+            if !rules.states().any(|state| rules.state_reads(state, "instance.reboot_requested")) {
+                return refuse("cannot be restarted until the site's operators have run `sitectl rules upgrade`");
+            }
+            tx.put_request(&instance.host, &asked(RequestKind::InstanceReboot)).await?;
+            causes.push("restart requested");
+        }
+        let cause = causes.join(", ");
+        tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
+        tx.describe(format!("instance {}: {cause}", instance.id_and_name()));
+        tx.commit().await
+    }
+
+    /// Completes a request `custom_ipxe`: it is for the boot service if that installs the host's instance.
+    pub(in crate::ops) fn reinstallation(&self, record: &HostRecord, mut request: Request) -> Result<Request, OpError> {
+        if let Some(instance) = record.instance.as_ref().filter(|instance| self.installs(instance)) {
+            self.check_installable(record, instance)?;
+            request.arguments.insert(Request::FOR_BOOT_SERVICE.to_owned(), "true".to_owned());
+        }
+        Ok(request)
+    }
+}
+
+/// The instance that a request names by its id, its host, or both.
+async fn named_instance(
+    tx: &mut Tx,
+    caller: &Caller,
+    request: &forge::InstancePowerRequest,
+) -> Result<Instance, OpError> {
+    let host = request.machine_id.as_ref().map(|host| machine_id("machine_id", Some(host))).transpose()?;
+    if let (None, Some(host)) = (&request.instance_id, &host) {
+        let found = tx.instance_on(host).await?.filter(|instance| caller.sees(&instance.tenant));
+        return found.ok_or_else(|| OpError::NotFound(format!("there is no instance on {host}")));
+    }
+    let instance = known_instance(tx, caller, instance_id("instance_id", request.instance_id.as_ref())?).await?;
+    if host.is_some_and(|host| host != instance.host) {
+        return Err(invalid("machine_id", format_args!("is not the host of instance {}", instance.id)));
+    }
+    Ok(instance)
+}

@@ -1,0 +1,165 @@
+//! Changes a running instance; its DPUs have to confirm it.
+
+use fleet::{
+    Instance, NetworkUpdate, UpdateStage,
+    network::{requested_prefixes, settles_for_tenant},
+};
+use proto::forge;
+use types::Timestamp;
+
+use super::{
+    config::{check_config, check_group, scope_config},
+    features::check_interfaces_serve,
+    lookup::known_instance,
+    os::{follow_update, keep_unsent_os, normalize_os},
+    pending_update::{check_replacement, renew_host_network},
+    services::{change_services, wanted_services},
+    tenant_view::tenant_view,
+};
+use crate::{
+    network::{Wanted, allocate_sparing},
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::{OpError, invalid},
+        fields::{check_metadata, instance_id, optional_version},
+        networks::limits::check_size,
+        restore::fencing::fenced_addresses,
+    },
+};
+
+impl Operations {
+    /// Records a changed config. A changed network becomes a network update: its new addresses are allocated at once,
+    /// in addition to the current ones; the rules activate the update and release the former addresses. It replaces
+    /// an update that is under way.
+    pub async fn update_instance(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceConfigUpdateRequest,
+    ) -> Result<forge::Instance, OpError> {
+        caller.require(Permission::ManageInstances)?;
+        let id = instance_id("instance_id", request.instance_id.as_ref())?;
+        let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
+        let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        if let Some(own) = caller.tenant() {
+            let site = self.store.cached().await?;
+            let record = site.host_of_instance(id).and_then(|host| site.host(&host));
+            let present = record.as_ref().and_then(|record| record.instance.as_ref()).filter(|one| one.tenant == own);
+            scope_config(caller, &mut config, present.map(|instance| &instance.config))?;
+        }
+        let tenant = check_config(&config)?;
+        let network = &config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
+        let metadata = request.metadata.map(check_metadata).transpose()?;
+        let site = &*self.active_network()?;
+        let now = Timestamp::now();
+        let mut tx = self.begin(caller).await?;
+        let mut instance = known_instance(&mut tx, caller, id).await?;
+        let refuse = |error: String| Err(OpError::FailedPrecondition(error));
+        if let Some(wanted) = wanted_version.filter(|wanted| *wanted != instance.config_version) {
+            return refuse(format!("instance {id} is at config version {}, not {wanted}", instance.config_version));
+        }
+        if instance.deletion_requested_at.is_some() {
+            return refuse(format!("instance {id} is being deleted"));
+        }
+        if tenant != instance.tenant {
+            return Err(invalid("config.tenant.tenant_organization_id", "must stay as it is"));
+        }
+        keep_unsent_os(&mut config, &instance);
+        normalize_os(&mut config, Some(&instance.config))?;
+        self.check_fulfilled(&config, Some(&instance.config))?;
+        check_group(&mut tx, &mut config, &tenant).await?;
+        if config.infiniband != instance.config.infiniband {
+            let record = tx.host_record(&instance.host).await?;
+            self.admit_infiniband(&mut tx, &mut config, &tenant, &record).await?;
+        }
+        let mut prefixes = requested_prefixes(network);
+        prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
+        let mut vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
+        vpcs.retain(|vpc| caller.sees(&vpc.tenant));
+        let before = instance.clone();
+        let (mut replaces_update, mut is_deferred) = (false, false);
+        if instance.config.network.as_ref() != Some(network) {
+            let record = tx.host_record(&instance.host).await?;
+            let present = instance.interfaces_by_age();
+            let wanted = self.admitted_interfaces(network, &vpcs, &tenant, &record, &present)?;
+            let in_use = &fenced_addresses(&self.store);
+            let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[], in_use };
+            let interfaces = allocate_sparing(&mut tx, site, &vpcs, id, wanted, now).await?;
+            let differs = interfaces != instance.target_interfaces();
+            replaces_update = differs && instance.network_update.is_some();
+            if replaces_update {
+                check_replacement(&record, &instance, &interfaces, self.queries.has_segment_service())?;
+                instance.replace_update(interfaces, now);
+            } else if differs {
+                instance.network_update =
+                    Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
+            }
+        }
+        check_interfaces_serve(&config, &instance, Some(&before), self.queries.switches())?;
+        if instance.config.dpu_extension_services != config.dpu_extension_services {
+            let record = tx.host_record(&instance.host).await?;
+            change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);
+        }
+        let metadata = metadata.unwrap_or_else(|| instance.metadata.clone());
+        let changed = instance.config != config || instance.metadata != metadata;
+        let (read_config_version, read_instance_version) = (instance.config_version, instance.desired_instance_version);
+        if changed {
+            let reaches_dpus = confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config);
+            // A new version would put off the host's first restart.
+            let defers =
+                reaches_dpus && !replaces_update && settles_for_tenant(&tx.host_record(&instance.host).await?, now);
+            if replaces_update || reaches_dpus && !defers {
+                instance.desired_instance_version = read_instance_version.next(now.micros());
+            }
+            let cause = format!("changed {}", changed_fields(&instance, &config, &metadata).join(", "));
+            instance.config = config;
+            instance.metadata = metadata;
+            instance.config_version = read_config_version.next(now.micros());
+            check_size(&mut tx, site, &instance, Some(&before)).await?;
+            tx.store_instance(&instance, read_config_version, read_instance_version).await?;
+            if defers {
+                tx.renew_or_defer(vec![instance.clone()], &cause, &caller.to_string(), now).await?;
+                is_deferred = true;
+            }
+            if replaces_update {
+                renew_host_network(&mut tx, &instance.host, now).await?;
+            }
+            if before.config.os != instance.config.os {
+                self.check_keys_served(&tx.host_record(&instance.host).await?, &instance, Some(&before))?;
+                follow_update(&mut tx, &before, now).await?;
+            }
+            tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
+        }
+        let record = tx.host_record(&instance.host).await?;
+        let is_due = is_deferred || self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
+        let [before, after] = [read_config_version, instance.config_version].map(|version| version.number());
+        tx.describe(format!("changed instance {}: config V{before} → V{after}", instance.id_and_name()));
+        tx.commit().await?;
+        Ok(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
+    }
+}
+
+/// Names of what differs from the present instance.
+fn changed_fields(
+    instance: &Instance,
+    config: &forge::InstanceConfig,
+    metadata: &forge::Metadata,
+) -> Vec<&'static str> {
+    let before = &instance.config;
+    let fields = [
+        ("tenant", before.tenant != config.tenant),
+        ("os", before.os != config.os),
+        ("network", before.network != config.network),
+        ("infiniband", before.infiniband != config.infiniband),
+        ("network_security_group_id", before.network_security_group_id != config.network_security_group_id),
+        ("dpu_extension_services", before.dpu_extension_services != config.dpu_extension_services),
+        ("metadata", instance.metadata != *metadata),
+    ];
+    fields.into_iter().filter(|(_, differs)| *differs).map(|(field, _)| field).collect()
+}
+
+/// The parts of a config, besides its interfaces, that DPUs apply and therefore have to confirm.
+fn confirmed_by_dpus(config: &forge::InstanceConfig) -> (Option<&str>, Option<&str>) {
+    let hostname = config.tenant.as_ref().and_then(|tenant| tenant.hostname.as_deref());
+    (config.network_security_group_id.as_deref(), hostname.filter(|name| !name.is_empty()))
+}

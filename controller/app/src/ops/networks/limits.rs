@@ -1,0 +1,103 @@
+//! Refuses requests and changes that a DPU could not run.
+
+use fleet::{
+    HostRecord, Instance, InstanceInterface, PortFunction, Used, Vpc, VpcId,
+    network::{DesiredInterface, Excess, NetworkSizes, SiteNetwork, address_in, desired_interfaces, missing_functions},
+};
+use proto::forge;
+use store::Tx;
+
+use crate::ops::{
+    context::Operations,
+    error::{OpError, invalid, invalid_fields},
+};
+
+impl Operations {
+    /// The interfaces that a tenant asks for, if the host's DPUs can have them.
+    pub(in crate::ops) fn admitted_interfaces(
+        &self,
+        network: &forge::InstanceNetworkConfig,
+        vpcs: &[Vpc],
+        tenant: &str,
+        host: &HostRecord,
+        in_use: &[InstanceInterface],
+    ) -> Result<Vec<DesiredInterface>, OpError> {
+        let site = self.active_network()?;
+        let wanted = desired_interfaces(&site, network, vpcs, tenant, host).map_err(|all| invalid_fields(&all))?;
+        // A host boots by the first port of its primary DPU.
+        let boots_by = wanted.iter().find(|one| one.dpu_position == 0 && one.function == PortFunction::Physical);
+        let vpc = boots_by
+            .and_then(|port| vpcs.iter().find(|vpc| vpc.prefixes.iter().any(|prefix| prefix.id == port.prefix)));
+        let server = self.boot_service().and_then(|boot| address_in(boot.url())).or_else(|| site.boot_server());
+        if let Some((vpc, server)) = vpc.filter(|vpc| in_use.iter().all(|port| port.vpc != vpc.id)).zip(server)
+            && !site.may_route(vpc, server)
+        {
+            let why = format_args!(
+                "the routing profile of VPC `{}` gives the host no route to the boot server {server}, so it could never be \
+                 released: add that to `accepted_leaks_from_underlay`",
+                vpc.name
+            );
+            return Err(invalid("config.network.interfaces", why));
+        }
+        let missing = missing_functions(&wanted, in_use, self.virtual_functions.count());
+        if missing.is_empty() { Ok(wanted) } else { Err(invalid_fields(&missing)) }
+    }
+
+    /// Refuses a change of VPCs or groups, made in `tx`, that takes a DPU of one of these instances past a limit, or
+    /// further past it. `field` names the change in the error.
+    pub(super) async fn check_change(&self, tx: &mut Tx, field: &str, users: &[Instance]) -> Result<(), OpError> {
+        let Some(site) = &self.rollouts.network() else { return Ok(()) };
+        for (instance, excess) in excesses(tx, site, users).await? {
+            let before = self.store.cached_now().and_then(|cache| {
+                let networks = cache.networks();
+                let (vpcs, groups) = networks.of(instance);
+                NetworkSizes::new(site, &vpcs, &groups).excess(instance)
+            });
+            if before.is_none_or(|before| before.rules < excess.rules) {
+                let id = instance.id;
+                return Err(OpError::FailedPrecondition(format!(
+                    "{field}: a DPU of instance {id} would have {excess}"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// [`Self::check_change`] for the instances in VPCs.
+    pub(super) async fn check_change_of(&self, tx: &mut Tx, field: &str, vpcs: &[VpcId]) -> Result<(), OpError> {
+        let mut users = Vec::new();
+        for vpc in vpcs {
+            users.extend(tx.instances_using(Used::Vpc(*vpc)).await?);
+        }
+        self.check_change(tx, field, &users).await
+    }
+}
+
+/// Refuses an instance whose DPUs could not run the interfaces that it has or is to have, unless it was no better
+/// `before`.
+pub(in crate::ops) async fn check_size(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    instance: &Instance,
+    before: Option<&Instance>,
+) -> Result<(), OpError> {
+    let Some((_, excess)) = excesses(tx, site, std::slice::from_ref(instance)).await?.pop() else { return Ok(()) };
+    let former = excesses(tx, site, before.map(std::slice::from_ref).unwrap_or_default()).await?.pop();
+    if former.is_some_and(|(_, former)| former.rules >= excess.rules) {
+        return Ok(());
+    }
+    let keeps_network = before.is_some_and(|before| before.config.network == instance.config.network);
+    let field = if keeps_network { "config.network_security_group_id" } else { "config.network.interfaces" };
+    Err(invalid(field, format_args!("a DPU would have {excess}")))
+}
+
+async fn excesses<'a>(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    instances: &'a [Instance],
+) -> Result<Vec<(&'a Instance, Excess)>, OpError> {
+    let (vpcs, groups) = tx.networks_of(instances).await?;
+    let (vpcs, groups) = (Vec::from_iter(&vpcs), Vec::from_iter(&groups));
+    let mut sizes = NetworkSizes::new(site, &vpcs, &groups);
+    Ok(instances.iter().filter_map(|instance| Some((instance, sizes.excess(instance)?))).collect())
+}

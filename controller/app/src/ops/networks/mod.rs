@@ -1,0 +1,7 @@
+//! Tenants' networks on Ethernet: VPCs, security groups, addresses, and who reaches whom.
+
+mod addresses;
+pub(super) mod limits;
+mod reach;
+pub(super) mod security_group;
+pub(super) mod vpc;

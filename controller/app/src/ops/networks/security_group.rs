@@ -1,0 +1,148 @@
+//! Stores, finds, deletes and attaches security groups.
+
+use fleet::{SecurityGroup, Used, network::parse_rules};
+use proto::{ConfigVersion, site};
+use store::{StoreError, Tx};
+use types::Timestamp;
+
+use super::vpc::known_vpc;
+use crate::{
+    network::{attach_security_group, delete_security_group, put_security_group},
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::{OpError, invalid},
+        fields::{check_name, check_version},
+        paging::Page,
+        scope::meanings,
+    },
+};
+
+/// Limit for the groups that a tenant creates itself.
+const MAX_OF_TENANT: usize = 256;
+
+impl Operations {
+    /// A group by name.
+    pub async fn security_group(&self, caller: &Caller, name: &str) -> Result<SecurityGroup, OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let site = self.store.cached().await?;
+        let networks = site.networks();
+        let found =
+            caller.meanings(name).iter().filter_map(|name| networks.group(name)).find(|it| caller.sees(&it.tenant));
+        found.map(|group| shown(caller, group.clone())).ok_or_else(|| missing(name))
+    }
+
+    /// A page of the groups by name, with the token of the next.
+    pub async fn security_groups(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+        page: Page<'_>,
+    ) -> Result<(Vec<SecurityGroup>, String), OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let site = self.store.cached().await?;
+        let networks = site.networks();
+        let seen = networks.groups().filter(|group| caller.lists(tenant, &group.tenant));
+        let (groups, next) = page.select(seen, |group| group.name.clone())?;
+        Ok((groups.into_iter().map(|group| shown(caller, group.clone())).collect(), next))
+    }
+
+    /// Creates or replaces a group. The instances that have it get new versions.
+    pub async fn put_security_group(
+        &self,
+        caller: &Caller,
+        request: site::SecurityGroup,
+    ) -> Result<SecurityGroup, OpError> {
+        caller.require(Permission::ManageBelongings)?;
+        let now = Timestamp::now();
+        let (sent_version, field) = (request.version.clone(), "tenant_organization_id");
+        let tenant_organization_id = caller.tenant_for(field, &request.tenant_organization_id)?;
+        let mut group = parse_group(site::SecurityGroup { tenant_organization_id, ..request }, now)?;
+        let (mut tx, site) = self.begin_counting(caller).await?;
+        self.admit_tenant(&mut tx, caller, &group.tenant).await?;
+        match group_of(&mut tx, &group.tenant, &group.name).await? {
+            Some(known) => {
+                check_version(&sent_version, known.version)?;
+                group.name = known.name;
+            }
+            None => {
+                let has = || site.networks().groups().filter(|other| other.tenant == group.tenant).count();
+                caller.check_room(has, MAX_OF_TENANT, "security groups")?;
+                group.name = caller.new_name(&group.name)?;
+            }
+        }
+        let group = put_security_group(&mut tx, group, now).await?;
+        let users = tx.instances_using(Used::Group(&group.name)).await?;
+        self.check_change(&mut tx, "rules", &users).await?;
+        let vpcs: Vec<_> = tx.vpcs_with_group(&group.name).await?.iter().map(|vpc| vpc.id).collect();
+        self.check_change_of(&mut tx, "rules", &vpcs).await?;
+        tx.describe(format!("set security group {} (V{})", group.name, group.version.number()));
+        tx.commit().await?;
+        Ok(shown(caller, group))
+    }
+
+    /// Deletes a group that nothing uses.
+    pub async fn delete_security_group(&self, caller: &Caller, name: &str) -> Result<(), OpError> {
+        caller.require(Permission::ManageBelongings)?;
+        let mut tx = self.begin(caller).await?;
+        let name = &match caller.tenant() {
+            Some(tenant) => group_of(&mut tx, tenant, name).await?.ok_or_else(|| missing(name))?.name,
+            None => name.to_owned(),
+        };
+        delete_security_group(&mut tx, name).await?;
+        tx.describe(format!("deleted security group {name}"));
+        tx.commit().await
+    }
+
+    /// Attaches a group to a VPC, or detaches the one that it has.
+    pub async fn attach_security_group(&self, caller: &Caller, vpc: &str, group: Option<&str>) -> Result<(), OpError> {
+        caller.require(Permission::ManageBelongings)?;
+        let mut tx = self.begin(caller).await?;
+        let vpc = &known_vpc(&mut tx, caller, vpc).await?;
+        let stored = match group {
+            Some(name) => group_of(&mut tx, &vpc.tenant, name).await?,
+            None => None,
+        };
+        let group = stored.as_ref().map(|stored| stored.name.as_str()).or(group);
+
+        attach_security_group(&mut tx, vpc, group, Timestamp::now()).await?;
+        self.check_change_of(&mut tx, "group", &[vpc.id]).await?;
+        tx.describe(match group {
+            Some(group) => format!("attached security group {group} to VPC {}", vpc.name),
+            None => format!("detached the security group of VPC {}", vpc.name),
+        });
+        tx.commit().await
+    }
+}
+
+/// The group that a name stands for within a tenant.
+pub(in crate::ops) async fn group_of(tx: &mut Tx, tenant: &str, name: &str) -> Result<Option<SecurityGroup>, OpError> {
+    for name in meanings(name, tenant) {
+        if let Some(group) = tx.security_group(&name).await?.filter(|group| group.tenant == tenant) {
+            return Ok(Some(group));
+        }
+    }
+    Ok(None)
+}
+
+fn shown(caller: &Caller, group: SecurityGroup) -> SecurityGroup {
+    SecurityGroup { name: caller.shown(&group.name).to_owned(), ..group }
+}
+
+fn missing(name: &str) -> OpError {
+    StoreError::missing("security group", name.escape_default()).into()
+}
+
+fn parse_group(group: site::SecurityGroup, now: Timestamp) -> Result<SecurityGroup, OpError> {
+    check_name("name", &group.name)?;
+    check_name("tenant_organization_id", &group.tenant_organization_id)?;
+    let rules = parse_rules("rules", group.rules).map_err(|error| invalid(&error.field, error.fault))?;
+    Ok(SecurityGroup {
+        name: group.name,
+        tenant: group.tenant_organization_id,
+        version: ConfigVersion::first(now.micros()),
+        stateful_egress: group.stateful_egress,
+        rules,
+        created_at: now,
+    })
+}

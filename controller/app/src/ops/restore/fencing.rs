@@ -1,0 +1,131 @@
+//! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
+//! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
+
+use std::net::IpAddr;
+
+use fleet::{AppliedReport, ApplyMode, Dpu, FindingId, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
+use proto::{ConfigVersion, MachineId};
+use store::{Store, StoreError, Tx};
+use types::{HealthAlert, HealthReport, Timestamp};
+
+use crate::ops::error::OpError;
+
+/// The versions that a DPU reports as running.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RunningVersions {
+    /// That of the host's network.
+    pub network: Option<ConfigVersion>,
+    /// An instance, and the version of its network.
+    pub instance: Option<(InstanceId, ConfigVersion)>,
+}
+
+impl RunningVersions {
+    pub(in crate::ops) fn of_report(seen: &Observation) -> Self {
+        Self { network: seen.observed_network_version, instance: seen.instance.zip(seen.observed_instance_version) }
+    }
+
+    /// The versions that the site never assigned, if there are any. An instance that the host does not have is ignored:
+    /// it may have been released.
+    pub(in crate::ops) fn never_assigned(
+        &self,
+        store: &Store,
+        dpu: &Dpu,
+        record: &HostRecord,
+        now: Timestamp,
+    ) -> Option<HeldVersions> {
+        let (desired, instance) = (record.host.desired_network_version, record.instance.as_ref());
+        let is_lost = |observed| observed != desired && store.is_lost(&dpu.id, observed);
+        let observed_network_version =
+            self.network.filter(|observed| is_foreign(*observed, desired) || is_lost(*observed));
+        let of_instance = self.instance.zip(instance).filter(|((id, _), instance)| *id == instance.id);
+        let observed_instance_version = of_instance
+            .filter(|((_, observed), instance)| is_foreign(*observed, instance.desired_instance_version))
+            .map(|((_, observed), _)| observed);
+        let foreign = observed_network_version.is_some() || observed_instance_version.is_some();
+        foreign.then_some(HeldVersions { observed_network_version, observed_instance_version, since: now })
+    }
+}
+
+/// Version numbers rise by one, and the desired version is the newest: no other version of this site has its number or
+/// a higher one.
+fn is_foreign(observed: ConfigVersion, desired: ConfigVersion) -> bool {
+    observed != desired && observed.number() >= desired.number()
+}
+
+/// Fences a DPU at what it runs, and raises an alert with the `classifications` of the host's rules.
+pub(in crate::ops) async fn fence(
+    tx: &mut Tx,
+    dpu: &Dpu,
+    held: &HeldVersions,
+    classifications: Vec<String>,
+) -> Result<(), StoreError> {
+    tx.hold(&dpu.id, held).await?;
+    let alert = HealthAlert {
+        id: "NeverGivenVersion".to_owned(),
+        target: Some(describe_versions(held)),
+        in_alert_since: Some(held.since),
+        message: why(&dpu.name, held),
+        tenant_message: None,
+        classifications,
+    };
+    let report = HealthReport {
+        source: HELD_SOURCE.to_owned(),
+        observed_at: Some(held.since),
+        alerts: vec![alert],
+        ..HealthReport::default()
+    };
+    tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report }).await?;
+    tracing::warn!(dpu = %dpu.name, runs = describe_versions(held), "a DPU runs an unknown version and gets no configuration");
+    Ok(())
+}
+
+/// Whether the host's fenced DPUs get its quarantine. One that only the backup has may have ended long ago.
+pub(in crate::ops) fn is_quarantine_for_fenced(record: &HostRecord) -> bool {
+    record.host.quarantine.is_some() && record.finding(&record.host.id, FindingId::FENCED_QUARANTINE).is_some()
+}
+
+/// The addresses that fenced DPUs give their hosts. The database may have them as free.
+pub(in crate::ops) fn fenced_addresses(store: &Store) -> Vec<IpAddr> {
+    let hosts = store.cached_now().map(|site| site.hosts_with_fenced_dpus()).unwrap_or_default();
+    let reports = hosts.iter().flat_map(|record| record.observations.values());
+    let addresses = reports.flat_map(|seen| &seen.details.interfaces).flat_map(|interface| &interface.addresses);
+    addresses.filter_map(|address| address.split('/').next()?.parse().ok()).collect()
+}
+
+/// The error that a fenced DPU gets.
+pub(in crate::ops) fn fenced(dpu: &MachineId, name: &str, held: &HeldVersions) -> OpError {
+    OpError::FailedPrecondition(format!("DPU {dpu}: {}", why(name, held)))
+}
+
+fn why(name: &str, held: &HeldVersions) -> String {
+    format!(
+        "it runs {}, which this site never gave: the database may be another one or a former one. It keeps what it runs \
+         until `sitectl dpu accept {name}`",
+        describe_versions(held)
+    )
+}
+
+fn describe_versions(held: &HeldVersions) -> String {
+    let of = |what: &str, version: Option<ConfigVersion>| version.map(|version| format!("{what}{version}"));
+    let all = [of("", held.observed_network_version), of("instance network ", held.observed_instance_version)];
+    all.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_own_version_or_a_lower_number_can_have_been_given() {
+        for (runs, own, foreign) in [
+            ("V3-T30", "V3-T30", false),
+            ("V2-T20", "V3-T30", false),
+            ("V2-T99", "V3-T30", false),
+            ("V4-T20", "V3-T30", true),
+            ("V3-T29", "V3-T30", true),
+            ("V3-T31", "V3-T30", true),
+        ] {
+            assert_eq!(is_foreign(runs.parse().unwrap(), own.parse().unwrap()), foreign, "{runs} {own}");
+        }
+    }
+}

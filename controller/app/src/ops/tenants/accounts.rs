@@ -1,0 +1,308 @@
+//! Creates, changes and lists tenants, and keeps them to their quotas and blocks.
+
+use std::collections::{BTreeMap, HashMap};
+
+use fleet::{Instance, SiteCache, Tenant, Used, hardware::HardwareSummary, network::overlap};
+use ipnet::IpNet;
+use proto::tenants;
+use store::Tx;
+use types::Timestamp;
+
+use super::capacity::{hosts_of, type_of};
+use crate::ops::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::{OpError, invalid},
+    fields::{check_name, check_version, required_text},
+    paging::Page,
+};
+
+/// Limit for the blocks of a tenant, and for the types in its quota.
+const MAX_ENTRIES: usize = 64;
+
+impl Operations {
+    /// Creates a tenant.
+    pub async fn create_tenant(
+        &self,
+        caller: &Caller,
+        request: tenants::CreateTenantRequest,
+    ) -> Result<tenants::Tenant, OpError> {
+        caller.require(Permission::Operate)?;
+        check_name("name", &request.name)?;
+        if request.name.trim() != request.name || request.name.contains('@') {
+            return Err(invalid("name", "must have no `@`, and no space at an end"));
+        }
+        let (site, mut tenant) = (self.store.cached().await?, Tenant::new(request.name, Timestamp::now()));
+        let mut tx = self.begin(caller).await?;
+        if tx.tenant(&tenant.name).await?.is_some() {
+            let error = OpError::AlreadyExists(format!("name: there is a tenant `{}` already", tenant.name));
+            return Err(error.because("name_taken"));
+        }
+        set_quota(&mut tenant, request.quota)?;
+        add_blocks(&mut tx, &mut tenant, "blocks", &request.blocks).await?;
+        tx.put_tenant(&tenant).await?;
+        tx.describe(format!("created tenant {}", describe(&tenant)));
+        tx.commit().await?;
+        Ok(view(&site, &tenant))
+    }
+
+    /// Changes what a request names of a tenant. It keeps the hosts and VPCs that it has.
+    pub async fn update_tenant(
+        &self,
+        caller: &Caller,
+        request: tenants::UpdateTenantRequest,
+    ) -> Result<tenants::Tenant, OpError> {
+        caller.require(Permission::Operate)?;
+        let site = self.store.cached().await?;
+        let mut tx = self.begin(caller).await?;
+        let mut tenant = stored_tenant(&mut tx, &request.tenant).await?;
+        check_version(&request.version, tenant.version)?;
+        if request.clear_quota {
+            tenant.quota.clear();
+        }
+        set_quota(&mut tenant, request.quota)?;
+        for text in &request.remove_blocks {
+            let block = parse_block("remove_blocks", text)?;
+            let place = tenant.blocks.iter().position(|own| *own == block);
+            tenant.blocks.remove(place.ok_or_else(|| invalid("remove_blocks", format!("the tenant has no {block}")))?);
+        }
+        add_blocks(&mut tx, &mut tenant, "add_blocks", &request.add_blocks).await?;
+        tenant.version = tenant.version.next(Timestamp::now().micros());
+        tx.put_tenant(&tenant).await?;
+        tx.describe(format!("changed tenant {}", describe(&tenant)));
+        tx.commit().await?;
+        Ok(view(&site, &tenant))
+    }
+
+    /// Deletes a tenant that has nothing but images and keys.
+    pub async fn delete_tenant(&self, caller: &Caller, name: &str) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        self.store.check_pause()?;
+        let (tx, site) = self.changes(caller)?.begin_alone().await?;
+        let mut tx = tx.with_error::<OpError>();
+        stored_tenant(&mut tx, name).await?;
+        if let Some(what) = belonging(&site, name) {
+            return Err(OpError::FailedPrecondition(format!("tenant `{name}` still has {what}")).because("in_use"));
+        }
+        tx.remove_tenant(name).await?;
+        tx.describe(format!("deleted tenant {name}"));
+        tx.commit().await
+    }
+
+    /// One tenant.
+    pub async fn tenant(&self, caller: &Caller, name: &str) -> Result<tenants::Tenant, OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let site = self.store.cached().await?;
+        let tenant = site.tenants.get(name).pop().filter(|_| caller.sees(name)).ok_or_else(|| missing(name))?;
+        Ok(view(&site, &tenant))
+    }
+
+    /// A page of the tenants, by name.
+    pub async fn tenants(
+        &self,
+        caller: &Caller,
+        request: &tenants::ListTenantsRequest,
+    ) -> Result<tenants::Tenants, OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let site = self.store.cached().await?;
+        let all = caller.tenant().map_or_else(|| site.tenants.all(), |own| site.tenants.get(own));
+        let page = Page::new("tenants", &request.page_token, request.page_size);
+        let (page, next_page_token) = page.select(all, |tenant| tenant.name.clone())?;
+        let mut tenants = Vec::new();
+        for tenant in page {
+            tokio::task::consume_budget().await;
+            tenants.push(view(&site, &tenant));
+        }
+        Ok(tenants::Tenants { tenants, next_page_token })
+    }
+
+    /// The warning for a request that will create the tenant that it names.
+    #[must_use]
+    pub fn new_tenant_warning(&self, caller: &Caller, name: &str) -> Option<String> {
+        let is_new = !name.is_empty() && caller.tenant().is_none() && self.cached_now()?.tenants.get(name).is_empty();
+        is_new.then(|| format!("`{}` is a new tenant, without a quota", name.escape_default()))
+    }
+
+    /// The warning for blocks in which the site's usual kind of VPC would be refused.
+    #[must_use]
+    pub fn block_warning(&self, blocks: &[String]) -> Option<String> {
+        let (site, mut blocks) =
+            (self.active_network().ok()?, blocks.iter().filter_map(|text| parse_block("", text).ok()));
+        let block = blocks.find(|block| site.exposes(site.virtualization, *block))?;
+        Some(format!("VPCs in {block} are refused until `network.site_fabric_prefixes` in the site file contains it"))
+    }
+
+    /// The tenant that something new is for. An unknown one is created, unless the site forbids that.
+    pub(in crate::ops) async fn admit_tenant(
+        &self,
+        tx: &mut Tx,
+        caller: &Caller,
+        name: &str,
+    ) -> Result<Tenant, OpError> {
+        if let Some(known) = tx.tenant(name).await? {
+            return Ok(known);
+        }
+        // A certificate must not bring a deleted tenant back without its quota.
+        if self.tenants_must_exist || caller.tenant().is_some() {
+            return Err(missing(name).because("unknown_tenant"));
+        }
+        let tenant = Tenant::new(name, Timestamp::now());
+        tx.put_tenant(&tenant).await?;
+        Ok(tenant)
+    }
+
+    /// Refuses instances that `tx` has added, if their tenant now has more of their type than it may.
+    pub(in crate::ops) async fn check_quotas(
+        &self,
+        tx: &mut Tx,
+        caller: &Caller,
+        added: impl Iterator<Item = &Instance>,
+    ) -> Result<(), OpError> {
+        let mut counts = BTreeMap::<_, usize>::new();
+        added.for_each(|one| *counts.entry((one.tenant.as_str(), type_of(one))).or_default() += 1);
+        for ((name, instance_type), count) in counts {
+            let tenant = match tx.committed_tenant(name).await? {
+                Some(tenant) => tenant,
+                None => self.admit_tenant(tx, caller, name).await?,
+            };
+            if tenant.limit(instance_type).is_some() {
+                let all = tx.instances_using(Used::Tenant(name)).await?;
+                let has = all.iter().filter(|one| type_of(one) == instance_type).count();
+                check_quota(&tenant, instance_type, has.saturating_sub(count), count)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Refuses `more` hosts of a type for a tenant that `has` some.
+pub(in crate::ops) fn check_quota(
+    tenant: &Tenant,
+    instance_type: &str,
+    has: usize,
+    more: usize,
+) -> Result<(), OpError> {
+    let Some(limit) = tenant.limit(instance_type).filter(|limit| has + more > *limit as usize) else { return Ok(()) };
+    let name = &tenant.name;
+    let why =
+        format!("tenant `{name}` may have {limit} hosts of type `{instance_type}`, has {has}, and asks for {more}");
+    Err(OpError::Exhausted(why).because("quota_exceeded"))
+}
+
+/// Refuses prefixes of a tenant's VPC in another's block and, if the caller is bound to the tenant, outside its own.
+pub(in crate::ops) async fn check_blocks(
+    tx: &mut Tx,
+    caller: &Caller,
+    tenant: &str,
+    prefixes: &[IpNet],
+) -> Result<(), OpError> {
+    if caller.tenant().is_some() {
+        let blocks = stored_tenant(tx, tenant).await?.blocks;
+        let outside = prefixes.iter().find(|prefix| !blocks.iter().any(|block| block.contains(*prefix)));
+        return outside.map_or(Ok(()), |it| Err(invalid("prefixes", format!("{it} is outside the tenant's blocks"))));
+    }
+    let mut others = tx.tenants().await?;
+    others.retain(|other| other.name != tenant);
+    prefixes.iter().try_for_each(|prefix| check_in_no_block("prefixes", prefix, &others))
+}
+
+fn check_in_no_block(field: &str, prefix: &IpNet, tenants: &[Tenant]) -> Result<(), OpError> {
+    let mut blocks = tenants.iter().flat_map(|tenant| tenant.blocks.iter().map(move |block| (block, &tenant.name)));
+    let Some((block, name)) = blocks.find(|(block, _)| overlap(block, prefix)) else { return Ok(()) };
+    Err(OpError::AlreadyExists(format!("{field}: {prefix} overlaps with the block {block} of tenant `{name}`")))
+}
+
+/// A tenant that has to exist.
+pub(in crate::ops) async fn stored_tenant(tx: &mut Tx, name: &str) -> Result<Tenant, OpError> {
+    required_text("tenant", name)?;
+    let Some(tenant) = tx.tenant(name).await? else { return Err(missing(name)) };
+    Ok(tenant)
+}
+
+/// Refuses a name in a request that is no tenant's. For a caller that is bound to a tenant, others have nothing anyway.
+pub(in crate::ops) fn check_known(site: &SiteCache, caller: &Caller, name: &str) -> Result<(), OpError> {
+    let is_unknown = !name.is_empty() && caller.tenant().is_none() && site.tenants.get(name).is_empty();
+    if is_unknown { Err(missing(name).because("unknown_tenant")) } else { Ok(()) }
+}
+
+fn missing(name: &str) -> OpError {
+    OpError::NotFound(format!("there is no tenant `{}`", name.escape_default()))
+}
+
+fn set_quota(tenant: &mut Tenant, quota: HashMap<String, u32>) -> Result<(), OpError> {
+    quota.keys().try_for_each(|instance_type| required_text("quota", instance_type).map(drop))?;
+    tenant.quota.extend(quota);
+    if tenant.quota.len() > MAX_ENTRIES {
+        return Err(invalid("quota", format_args!("more than {MAX_ENTRIES} types")));
+    }
+    Ok(())
+}
+
+fn parse_block(field: &str, text: &str) -> Result<IpNet, OpError> {
+    let block = types::Prefix::with_host_bits(text).map_err(|error| invalid(field, error.about(text)))?;
+    if block.trunc() == block { Ok(block) } else { Err(invalid(field, format!("{block} has bits beyond its length"))) }
+}
+
+async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[String]) -> Result<(), OpError> {
+    if texts.is_empty() {
+        return Ok(());
+    }
+    if tenant.blocks.len() + texts.len() > MAX_ENTRIES {
+        return Err(invalid(field, format_args!("more than {MAX_ENTRIES} blocks")));
+    }
+    let (mut others, mut vpcs) = (tx.tenants().await?, tx.vpcs().await?);
+    others.retain(|other| other.name != tenant.name);
+    vpcs.retain(|vpc| vpc.tenant != tenant.name);
+    for text in texts {
+        let block = parse_block(field, text)?;
+        if tenant.blocks.contains(&block) {
+            continue;
+        }
+        check_in_no_block(field, &block, &others)?;
+        check_in_no_block(field, &block, std::slice::from_ref(tenant))?;
+        let is_inside =
+            |vpc: &&fleet::Vpc| vpc.prefixes.iter().flat_map(|one| one.nets()).any(|net| overlap(&net, &block));
+        if let Some(vpc) = vpcs.iter().find(is_inside) {
+            let why = format!("{field}: {block} overlaps with VPC `{}` of tenant `{}`", vpc.name, vpc.tenant);
+            return Err(OpError::AlreadyExists(why));
+        }
+        tenant.blocks.push(block);
+    }
+    Ok(())
+}
+
+/// Something that keeps a tenant from being deleted.
+fn belonging(site: &SiteCache, name: &str) -> Option<String> {
+    let (hosts, tokens) = (hosts_of(site, name), site.api_tokens.all());
+    let (partitions, services, networks) = (site.partitions.all(), site.services.all(), site.networks());
+    let instances = hosts.iter().filter_map(|host| host.instance.as_ref()).map(|one| format!("instance {}", one.id));
+    let vpcs = networks.vpcs().filter(|one| one.tenant == name).map(|one| format!("VPC `{}`", one.name));
+    let groups = networks.groups().filter(|one| one.tenant == name).map(|one| format!("security group `{}`", one.name));
+    let partitions = partitions.iter().filter(|one| one.tenant == name).map(|one| format!("partition {}", one.id));
+    let services = services.iter().filter(|one| one.tenant == name).map(|one| format!("service `{}`", one.name));
+    let tokens =
+        tokens.iter().filter(|one| one.tenant.as_deref() == Some(name)).map(|one| format!("token `{}`", one.name));
+    instances.chain(vpcs).chain(groups).chain(partitions).chain(services).chain(tokens).next()
+}
+
+fn describe(tenant: &Tenant) -> String {
+    let quota = tenant.quota.iter().map(|(instance_type, count)| format!(", {count} × {instance_type}"));
+    let blocks = tenant.blocks.iter().map(|block| format!(", {block}"));
+    format!("{}{}", tenant.name, String::from_iter(quota.chain(blocks)))
+}
+
+fn view(site: &SiteCache, tenant: &Tenant) -> tenants::Tenant {
+    let (records, mut hosts) = (hosts_of(site, &tenant.name), HashMap::new());
+    for instance in records.iter().filter_map(|record| record.instance.as_ref()) {
+        *hosts.entry(type_of(instance).to_owned()).or_default() += 1;
+    }
+    tenants::Tenant {
+        name: tenant.name.clone(),
+        quota: tenant.quota.clone().into_iter().collect(),
+        blocks: tenant.blocks.iter().map(ToString::to_string).collect(),
+        version: tenant.version.to_string(),
+        created_at: tenant.created_at.to_string(),
+        hosts,
+        gpus: records.iter().filter_map(|record| HardwareSummary::gpus_of(record)).sum(),
+    }
+}

@@ -1,0 +1,109 @@
+//! How many hosts of each type are free, and how many a tenant has.
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use fleet::{HostRecord, Instance, SiteCache, Tenant, Used};
+use proto::tenants::InstanceType;
+
+use crate::{
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::OpError,
+        vacancies::Vacancies,
+    },
+    rule_packs::{Availability, Blocker},
+};
+
+/// A count is used again for this many times as long as it took, so that callers cannot keep a core busy.
+const REUSE: u32 = 20;
+/// A count that takes less is not worth keeping.
+const CHEAP: Duration = Duration::from_millis(50);
+/// A tenant that no rule names.
+const STRANGER: &str = "@";
+
+impl Operations {
+    /// The types of the site's hosts by name, with what is left of a tenant's quota if one is meant.
+    pub async fn instance_types(&self, caller: &Caller, tenant: &str) -> Result<Vec<InstanceType>, OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let (name, site) = (caller.tenant_for("tenant", tenant)?, self.store.cached().await?);
+        let mut counted = self.vacancies(&site).await;
+        for record in std::mem::take(&mut counted.restricted).iter().filter_map(|host| site.host(host)) {
+            tokio::task::consume_budget().await;
+            counted.add(&record, self.is_free(&site, &record, &name));
+        }
+        let mut types = counted.into_types();
+        if let Some(tenant) = site.tenants.get(&name).pop() {
+            for one in &mut types {
+                let has = u32::try_from(count_of(&site, &name, &one.name)).unwrap_or(u32::MAX);
+                one.quota_left = tenant.limit(&one.name).map(|limit| limit.saturating_sub(has));
+            }
+        }
+        Ok(types)
+    }
+
+    /// The hosts that any tenant can get, and those about which each has to ask.
+    async fn vacancies(&self, site: &SiteCache) -> Vacancies {
+        let mut last = self.capacity.lock().await;
+        if let Some((_, counted)) = last.as_ref().filter(|(until, _)| Instant::now() < *until) {
+            return counted.clone();
+        }
+        let (began, mut counted) = (Instant::now(), Vacancies::default());
+        for record in site.after("") {
+            tokio::task::consume_budget().await;
+            let availability = self.vacancy(site, &record, STRANGER);
+            if matches!(availability, Some(Availability::Unallocatable(Blocker::Rules(_)))) {
+                counted.restricted.push(record.host.id.clone());
+            }
+            counted.add(&record, availability == Some(Availability::Free));
+        }
+        let took = began.elapsed();
+        *last = (took > CHEAP).then(|| (Instant::now() + took * REUSE, counted.clone()));
+        counted
+    }
+
+    /// Whether a tenant can get a host as a server now.
+    pub(in crate::ops) fn is_free(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> bool {
+        self.vacancy(site, stored, tenant) == Some(Availability::Free)
+    }
+
+    fn vacancy(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> Option<Availability> {
+        let record = is_vacant(stored).then(|| site.current(&stored.host.id))??;
+        Some(self.queries.availability_for(&record, tenant, false))
+    }
+}
+
+/// Whether a host has no instance, and a DPU, without which it cannot be in a VPC.
+pub(in crate::ops) fn is_vacant(record: &HostRecord) -> bool {
+    record.instance.is_none() && record.dpu_positions().is_some()
+}
+
+/// The type that an instance counts as.
+pub(in crate::ops) fn type_of(instance: &Instance) -> &str {
+    instance.instance_type_id.as_deref().unwrap_or(Tenant::UNTYPED)
+}
+
+/// The hosts of a tenant's instances, in any order.
+pub(in crate::ops) fn hosts_of(site: &SiteCache, tenant: &str) -> Vec<Arc<HostRecord>> {
+    let mut hosts = site.hosts_using(Used::Tenant(tenant));
+    hosts.retain(|record| record.instance.as_ref().is_some_and(|instance| instance.tenant == tenant));
+    hosts
+}
+
+/// The hosts of the instances that a caller sees, or only those of a tenant, in any order.
+pub(in crate::ops) fn rented_hosts(site: &SiteCache, caller: &Caller, tenant: Option<&str>) -> Vec<Arc<HostRecord>> {
+    match tenant.or(caller.tenant()) {
+        Some(tenant) if caller.sees(tenant) => hosts_of(site, tenant),
+        Some(_) => Vec::new(),
+        None => site.all().into_iter().filter(|record| record.instance.is_some()).collect(),
+    }
+}
+
+/// How many hosts of a type a tenant has, including those that it is releasing.
+pub(in crate::ops) fn count_of(site: &SiteCache, tenant: &str, instance_type: &str) -> usize {
+    let hosts = hosts_of(site, tenant);
+    hosts.iter().filter_map(|record| record.instance.as_ref()).filter(|one| type_of(one) == instance_type).count()
+}

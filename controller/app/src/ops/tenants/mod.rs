@@ -1,0 +1,6 @@
+//! Tenants, with their tokens, quotas and usage.
+
+pub(super) mod accounts;
+mod api_tokens;
+pub(super) mod capacity;
+mod usage;

@@ -1,0 +1,85 @@
+//! Lists for how long tenants have had hosts.
+
+use fleet::{InstanceId, Usage, hardware::HardwareSummary};
+use proto::tenants::{ListUsageRequest, UsageRecord, UsageRecords};
+use types::Timestamp;
+
+use super::{accounts::check_known, capacity::rented_hosts};
+use crate::ops::{
+    caller::{Caller, Permission},
+    context::Operations,
+    error::{OpError, invalid},
+    fields::short_text,
+    paging::{Page, PageSize},
+};
+
+const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
+
+impl Operations {
+    /// A page of the instances that existed in a period, oldest first.
+    pub async fn usage(&self, caller: &Caller, request: &ListUsageRequest) -> Result<UsageRecords, OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let tenant = short_text("tenant", &caller.tenant_for("tenant", &request.tenant)?)?;
+        let (from, to, now) =
+            (time("from", &request.from)?.unwrap_or_default(), time("to", &request.to)?, Timestamp::now());
+        if to.is_some_and(|to| to <= from) {
+            return Err(invalid("to", "is not after `from`"));
+        }
+        let (site, to) = (self.store.cached().await?, to.map_or(now, |to| to.min(now)));
+        let page = Page::new("usage", &request.page_token, PAGE.of(request.page_size));
+        let mut after: Option<(Timestamp, InstanceId)> = page.after()?;
+        if let Some(own) = caller.tenant() {
+            // A deleted tenant can have had its name.
+            let since = site.tenants.get(own).pop().map_or(now, |tenant| tenant.created_at);
+            after = after.max(Some((since.before(std::time::Duration::from_micros(1)), InstanceId::at(since))));
+        }
+        // Memory first: an instance that ends meanwhile is then found twice, instead of not at all.
+        let hosts = rented_hosts(&site, caller, Some(tenant.as_str()).filter(|tenant| !tenant.is_empty()));
+        let mut present = Vec::from_iter(hosts.iter().filter_map(|host| Some((host, host.instance.as_ref()?))));
+        present.retain(|(_, one)| {
+            Some((one.created_at, one.id)) > after
+                && one.created_at < to
+                && one.deletion_requested_at.unwrap_or(to) > from
+        });
+        present.sort_unstable_by_key(|(_, one)| (one.created_at, one.id));
+        let present = present.into_iter().take(page.rows() as usize);
+        let present = Vec::from_iter(
+            present.map(|(host, one)| Usage::of(one, HardwareSummary::gpus_of(host).unwrap_or_default())),
+        );
+        let mut all = self.store.read_for_list().await?.ended_usage(&tenant, (from, to), after, page.rows()).await?;
+        all.extend(present);
+        // A deleted tenant keeps its usage.
+        if all.is_empty() {
+            check_known(&site, caller, &tenant)?;
+        }
+        all.sort_by_key(|one| (one.created_at, one.id));
+        all.dedup_by_key(|one| (one.created_at, one.id));
+        let next_page_token = page.end(&mut all, |last| (last.created_at, last.id));
+        Ok(UsageRecords { records: all.into_iter().map(|one| view(one, from, to)).collect(), next_page_token })
+    }
+}
+
+fn time(field: &str, text: &str) -> Result<Option<Timestamp>, OpError> {
+    let full = match text.trim() {
+        "" => return Ok(None),
+        date if date.len() == "2026-11-01".len() => format!("{date}T00:00:00Z"),
+        time => time.to_owned(),
+    };
+    let time = full
+        .parse::<prost_types::Timestamp>()
+        .map_err(|_| invalid(field, "expected e.g. 2026-11-01 or 2026-11-01T08:00:00Z"))?;
+    Ok(Some(time.into()))
+}
+
+fn view(usage: Usage, from: Timestamp, to: Timestamp) -> UsageRecord {
+    UsageRecord {
+        seconds: usage.between(from, to).as_secs(),
+        instance_id: usage.id.to_string(),
+        name: usage.name,
+        tenant: usage.tenant,
+        r#type: usage.instance_type,
+        gpus: usage.gpus,
+        created_at: usage.created_at.to_string(),
+        released_at: usage.released_at.map(|at| at.to_string()).unwrap_or_default(),
+    }
+}

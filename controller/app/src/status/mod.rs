@@ -1,0 +1,8 @@
+//! Derives from a host's records what people are told about it.
+
+pub(crate) mod cycles;
+pub mod dpu_health;
+pub mod explanation;
+pub mod pending;
+pub(crate) mod power;
+pub mod trouble;
