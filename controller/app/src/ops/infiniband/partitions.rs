@@ -48,7 +48,11 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         self.admit_tenant(&mut tx, caller, &tenant).await?;
         let all = tx.partitions().await?;
-        caller.check_room(|| all.iter().filter(|one| one.tenant == tenant).count(), MAX_OF_TENANT, "partitions")?;
+        caller.check_tenant_limit(
+            || all.iter().filter(|one| one.tenant == tenant).count(),
+            MAX_OF_TENANT,
+            "partitions",
+        )?;
         if all.iter().any(|other| other.id == id) {
             return Err(OpError::AlreadyExists(format!("id: there is a partition {id} already")));
         }

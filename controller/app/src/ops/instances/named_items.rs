@@ -65,7 +65,7 @@ impl Operations {
         }
         let others =
             tx.items_of(&item.tenant).await?.iter().filter(|it| !is(it, item.content.kind(), &item.name)).count();
-        caller.check_room(|| others, MAX_ITEMS, "images and keys")?;
+        caller.check_tenant_limit(|| others, MAX_ITEMS, "images and keys")?;
         tx.put_item(&item).await?;
         tx.describe(format!("set {}", describe(&item)));
         tx.commit().await?;

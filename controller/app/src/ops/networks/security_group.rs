@@ -14,7 +14,7 @@ use crate::{
         error::{OpError, invalid},
         fields::{check_name, check_version},
         paging::Page,
-        scope::meanings,
+        scope::candidate_names,
     },
 };
 
@@ -27,8 +27,11 @@ impl Operations {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let networks = site.networks();
-        let found =
-            caller.meanings(name).iter().filter_map(|name| networks.group(name)).find(|it| caller.sees(&it.tenant));
+        let found = caller
+            .candidate_names(name)
+            .iter()
+            .filter_map(|name| networks.group(name))
+            .find(|it| caller.sees(&it.tenant));
         found.map(|group| shown(caller, group.clone())).ok_or_else(|| missing(name))
     }
 
@@ -67,8 +70,8 @@ impl Operations {
             }
             None => {
                 let has = || site.networks().groups().filter(|other| other.tenant == group.tenant).count();
-                caller.check_room(has, MAX_OF_TENANT, "security groups")?;
-                group.name = caller.new_name(&group.name)?;
+                caller.check_tenant_limit(has, MAX_OF_TENANT, "security groups")?;
+                group.name = caller.name_to_store(&group.name)?;
             }
         }
         let group = put_security_group(&mut tx, group, now).await?;
@@ -117,7 +120,7 @@ impl Operations {
 
 /// The group that a name stands for within a tenant.
 pub(in crate::ops) async fn group_of(tx: &mut Tx, tenant: &str, name: &str) -> Result<Option<SecurityGroup>, OpError> {
-    for name in meanings(name, tenant) {
+    for name in candidate_names(name, tenant) {
         if let Some(group) = tx.security_group(&name).await?.filter(|group| group.tenant == tenant) {
             return Ok(Some(group));
         }

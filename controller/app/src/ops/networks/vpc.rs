@@ -74,13 +74,17 @@ impl Operations {
         };
         let (mut tx, cache) = self.begin_counting(caller).await?;
         let blocks = self.admit_tenant(&mut tx, caller, tenant).await?.blocks;
-        let name = caller.new_name(&request.name)?;
+        let name = caller.name_to_store(&request.name)?;
         if caller.tenant().is_some() && find_vpc(&mut tx, caller, &request.name).await?.is_some() {
             return Err(OpError::AlreadyExists(format!("name: there is a VPC `{}` already", request.name)));
         }
         let has =
             || cache.networks().vpcs().filter(|vpc| vpc.tenant == *tenant).map(|vpc| vpc.prefixes.len()).sum::<usize>();
-        caller.check_room(|| has() + prefixes.len().saturating_sub(1), MAX_OF_TENANT, "prefixes in its VPCs")?;
+        caller.check_tenant_limit(
+            || has() + prefixes.len().saturating_sub(1),
+            MAX_OF_TENANT,
+            "prefixes in its VPCs",
+        )?;
         let check_unmanaged = |prefixes: &[IpNet]| {
             self.check_no_management_network_in(prefixes).and_then(|()| check_no_bmc_in(prefixes, &cache))
         };
@@ -270,7 +274,7 @@ pub(super) async fn known_vpc(tx: &mut Tx, caller: &Caller, id_or_name: &str) ->
 }
 
 async fn find_vpc(tx: &mut Tx, caller: &Caller, id_or_name: &str) -> Result<Option<Vpc>, OpError> {
-    for name in caller.meanings(id_or_name) {
+    for name in caller.candidate_names(id_or_name) {
         if let Some(vpc) = tx.find_vpc(&name).await?.filter(|vpc| caller.sees(&vpc.tenant)) {
             return Ok(Some(vpc));
         }
@@ -280,7 +284,11 @@ async fn find_vpc(tx: &mut Tx, caller: &Caller, id_or_name: &str) -> Result<Opti
 
 /// The same in memory.
 pub(in crate::ops) fn cached_vpc<'a>(networks: &'a Networks, caller: &Caller, id_or_name: &str) -> Option<&'a Vpc> {
-    caller.meanings(id_or_name).iter().filter_map(|name| networks.find_vpc(name)).find(|vpc| caller.sees(&vpc.tenant))
+    caller
+        .candidate_names(id_or_name)
+        .iter()
+        .filter_map(|name| networks.find_vpc(name))
+        .find(|vpc| caller.sees(&vpc.tenant))
 }
 
 /// A VPC with the names that a caller knows, and with those of the peers that it sees.

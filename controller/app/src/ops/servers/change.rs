@@ -1,4 +1,20 @@
 //! Changes and releases servers.
+//!
+//! # Invariant
+//!
+//! An update changes only the fields that its request names.
+//!
+//! # The failure that it prevents
+//!
+//! The update of an instance replaces its whole config. If two clients changed one server at once, the second could
+//! write back the security group that the first has just replaced.
+//!
+//! # Order of steps
+//!
+//! 1. Find the server among those that the caller sees, and check the request's version if it has one.
+//! 2. Apply the request to a copy of the config and the labels.
+//! 3. Update the instance on condition that it still has the version that step 1 has read.
+//! 4. If that is refused and the version has changed, report a stale version, so that the client reads again.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +24,10 @@ use proto::{
 };
 
 use super::{
-    check_unreserved, flattened,
-    list::find,
-    new_label,
-    request::{group, infiniband},
+    errors::with_server_field,
+    find::find_server,
+    labels::{check_unreserved, new_label},
+    request::{resolve_partition, resolve_security_group},
 };
 use crate::ops::{
     caller::{Caller, Permission},
@@ -21,45 +37,56 @@ use crate::ops::{
 };
 
 impl Operations {
-    /// Changes what a request names of a server.
+    /// Changes the security group, the partition or the labels of a server. What the request leaves out stays.
     pub async fn update_server(&self, caller: &Caller, request: &UpdateServerRequest) -> Result<Server, OpError> {
         caller.require(Permission::ManageInstances)?;
         check_unreserved("labels", request.labels.keys())?;
         check_unreserved("remove_labels", request.remove_labels.iter())?;
-        let site = self.store.cached().await?;
-        let instance = find(&site, caller, &request.tenant, &request.server)?;
+        let cache = self.store.cached().await?;
+        let instance = find_server(&cache, caller, &request.tenant, &request.server)?;
         check_version(&request.version, instance.config_version)?;
-        let (mut config, mut metadata) = (instance.config, instance.metadata);
-        if let Some(named) = &request.security_group {
-            config.network_security_group_id = group(&site, caller, &instance.tenant, named)?;
+
+        let mut config = instance.config;
+        if let Some(name) = &request.security_group {
+            config.network_security_group_id = resolve_security_group(&cache, caller, &instance.tenant, name)?;
         }
-        if let Some(named) = &request.partition {
-            config.infiniband = infiniband(&site, &instance.tenant, named)?;
+        if let Some(name) = &request.partition {
+            config.infiniband = resolve_partition(&cache, &instance.tenant, name)?;
         }
-        metadata
-            .labels
-            .retain(|one| !request.labels.contains_key(&one.key) && !request.remove_labels.contains(&one.key));
-        metadata.labels.extend(BTreeMap::from_iter(&request.labels).iter().map(|(key, value)| new_label(key, value)));
+        let mut metadata = instance.metadata;
+        change_labels(&mut metadata.labels, request);
+
+        let read_version = instance.config_version.to_string();
         let update = forge::InstanceConfigUpdateRequest {
             instance_id: Some(instance.id.into()),
-            if_version_match: Some(instance.config_version.to_string()),
+            if_version_match: Some(read_version.clone()),
             config: Some(config),
             metadata: Some(metadata),
         };
-        let updated = Box::pin(self.update_instance(caller, update)).await;
-        let now = find(&site, caller, "", &instance.id.to_string())?;
-        if let Err(refusal) = updated {
-            // Another change has come between the reading and this one.
-            check_version(&instance.config_version.to_string(), now.config_version)?;
-            return Err(flattened(refusal));
+        let outcome = Box::pin(self.update_instance(caller, update)).await;
+        // The cache is live, so this reads the instance as it is after the update.
+        let current = find_server(&cache, caller, "", &instance.id.to_string())?;
+        if let Err(refusal) = outcome {
+            check_version(&read_version, current.config_version)?;
+            return Err(with_server_field(refusal));
         }
         self.server(caller, &ServerRef { server: instance.id.to_string(), tenant: instance.tenant }).await
     }
 
-    /// Releases a server.
+    /// Requests the release of a server, which the rules carry out.
     pub async fn delete_server(&self, caller: &Caller, request: &ServerRef) -> Result<(), OpError> {
         caller.require(Permission::ManageInstances)?;
-        let id = find(&*self.store.cached().await?, caller, &request.tenant, &request.server)?.id;
-        self.release_instance(caller, forge::InstanceReleaseRequest { id: Some(id.into()), ..Default::default() }).await
+        let cache = self.store.cached().await?;
+        let id = find_server(&cache, caller, &request.tenant, &request.server)?.id;
+        let release = forge::InstanceReleaseRequest { id: Some(id.into()), ..Default::default() };
+        self.release_instance(caller, release).await
+    }
+}
+
+/// Removes the labels that the request removes or sets, and appends those that it sets, sorted by key.
+fn change_labels(labels: &mut Vec<forge::Label>, request: &UpdateServerRequest) {
+    labels.retain(|label| !request.labels.contains_key(&label.key) && !request.remove_labels.contains(&label.key));
+    for (key, value) in BTreeMap::from_iter(&request.labels) {
+        labels.push(new_label(key, value));
     }
 }

@@ -1,4 +1,23 @@
-//! Creates servers, all or none, or finds that the request has been fulfilled before.
+//! Creates servers.
+//!
+//! # Invariant
+//!
+//! A request creates all its servers or none. While they exist, the same request returns them and creates no more.
+//!
+//! # The failure that it prevents
+//!
+//! A client that has lost a response sends its request again, perhaps after a restart of the controller. Its tenant must
+//! not get the hosts twice, nor be left with a part of a cluster.
+//!
+//! # Order of steps
+//!
+//! 1. Check the permission, the tenant and the names.
+//! 2. Take the `placing` lock, so that two requests for servers neither choose the same hosts nor both look new.
+//! 3. Look for servers that have the names already. Return them if this request created them, and refuse otherwise.
+//! 4. Build the config and check the quota, to refuse early what no host would accept.
+//! 5. Choose hosts from the cache, and allocate them in one transaction. Not every allocation takes the lock,
+//!    so the transaction checks the hosts, the names and the quota again.
+//! 6. If one host refuses, the transaction stores nothing. Repeat step 5 without that host.
 
 use std::collections::BTreeSet;
 
@@ -7,26 +26,29 @@ use proto::{
     MachineId, forge,
     tenants::{CreateServersRequest, Server},
 };
-use store::Author;
 
 use super::{
-    ORDER, REQUEST, flattened, label,
+    errors::with_server_field,
+    labels::{REQUEST_DIGEST, REQUEST_NAME, label},
     placement::Demand,
-    request::{digest, instance_type, names, template},
+    request::{allocation_template, request_digest, resolve_instance_type, server_names},
 };
-use crate::ops::{
-    caller::{Caller, Permission},
-    context::Operations,
-    error::OpError,
-    fields::{required_text, short_text},
-    instances::allocate::InstanceNames,
-    tenants::{
-        accounts::{check_known, check_quota},
-        capacity::{count_of, hosts_of},
+use crate::{
+    input::user_data,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::OpError,
+        fields::{instance_id, required_text, short_text},
+        instances::allocate::InstanceNames,
+        tenants::{
+            accounts::{check_known, check_quota},
+            capacity::{count_of, hosts_of},
+        },
     },
 };
 
-/// Hosts that look free and may refuse a request before it fails: each try takes the writer.
+/// How many placements are tried before the request fails. Each try holds the database's writer.
 const MAX_TRIES: usize = 20;
 
 impl Operations {
@@ -37,96 +59,134 @@ impl Operations {
         request: &CreateServersRequest,
     ) -> Result<Vec<Server>, OpError> {
         caller.require(Permission::ManageInstances)?;
-        let (tenant, names) =
-            (required_text("tenant", &caller.tenant_for("tenant", &request.tenant)?)?, names(request)?);
+        let tenant = caller.tenant_for("tenant", &request.tenant)?;
+        required_text("tenant", &tenant)?;
+        let names = server_names(request)?;
         short_text("same", &request.same)?;
+
         let placing = self.placing.lock().await;
-        let site = self.store.cached().await?;
-        check_known(&site, caller, &tenant)?;
-        let ids = match earlier(&site, &tenant, &names, request)? {
+        let cache = self.store.cached().await?;
+        check_known(&cache, caller, &tenant)?;
+        let ids = match find_already_created(&cache, &tenant, &names, request)? {
             Some(ids) => ids,
-            None => Box::pin(self.allocate_servers(&site, caller, &tenant, &names, request)).await?,
+            None => Box::pin(self.allocate_servers(&cache, caller, &tenant, &names, request)).await?,
         };
         drop(placing);
-        let site = self.store.cached().await?;
-        Ok(ids.into_iter().filter_map(|id| self.server_view(&site, caller, &site.host_of_instance(id)?)).collect())
+
+        let cache = self.store.cached().await?;
+        let hosts = ids.into_iter().filter_map(|id| cache.host_of_instance(id));
+        Ok(hosts.filter_map(|host| self.server_view(&cache, caller, &host)).collect())
     }
 
+    /// Allocates one host for each name, and returns the instances' ids in the order of the names.
     async fn allocate_servers(
         &self,
-        site: &SiteCache,
+        cache: &SiteCache,
         caller: &Caller,
         tenant: &str,
         names: &[String],
         request: &CreateServersRequest,
     ) -> Result<Vec<InstanceId>, OpError> {
-        // These would be the refusals of each host.
+        // A paused site or a missing audit reason would fail on every host, so no host is tried.
         self.store.check_pause()?;
-        caller.author().into_iter().try_for_each(Author::check_reason)?;
-        let instance_type = &instance_type(site, &request.r#type)?;
-        let template = template(site, caller, tenant, instance_type, request)?;
-        if let Some(record) = site.tenants.get(tenant).pop() {
-            check_quota(&record, instance_type, count_of(site, tenant, instance_type), names.len())?;
+        if let Some(author) = caller.author() {
+            author.check_reason()?;
         }
-        let (count, config) = (names.len(), template.config.as_ref());
-        let mut demand = Demand { tenant, count, instance_type, same: &request.same, config, refused: BTreeSet::new() };
-        // It says more than that no further host is free.
+        let instance_type = &resolve_instance_type(cache, &request.r#type)?;
+        let template = allocation_template(cache, caller, tenant, instance_type, request)?;
+        if let Some(record) = cache.tenants.get(tenant).pop() {
+            let rented = count_of(cache, tenant, instance_type);
+            check_quota(&record, instance_type, rented, names.len())?;
+        }
+
+        let mut demand = Demand {
+            tenant,
+            count: names.len(),
+            instance_type,
+            same: &request.same,
+            config: template.config.as_ref(),
+            excluded_hosts: BTreeSet::new(),
+        };
+        // If the hosts run out, the reason why the last one refused tells the client more than "no capacity".
         let mut last_refusal = None;
         for _ in 0..MAX_TRIES {
-            let hosts = match self.place(site, &demand).await {
+            let hosts = match self.place(cache, &demand).await {
                 Ok(hosts) => hosts,
-                Err(unmet) => return Err(last_refusal.unwrap_or(unmet)),
+                Err(error) => return Err(last_refusal.unwrap_or(error)),
             };
-            let requests = hosts.iter().zip(names).map(|(host, name)| allocation(&template, host, name)).collect();
-            let (index, error) = match self.allocate_together(caller, requests, InstanceNames::Unique).await {
-                Ok(instances) => {
-                    return instances.iter().map(|one| crate::ops::instance_id("id", one.id.as_ref())).collect();
-                }
-                Err(OpError::InBatch { index, error }) => (index, *error),
-                Err(error) => return Err(flattened(error)),
+            let requests = hosts.iter().zip(names).map(|(host, name)| allocation_for(&template, host, name)).collect();
+            let refusal = match self.allocate_together(caller, requests, InstanceNames::Unique).await {
+                Ok(instances) => return instance_ids(&instances),
+                Err(refusal) => refusal,
             };
-            match error {
+            let OpError::InBatch { index, error } = &refusal else { return Err(with_server_field(refusal)) };
+            demand.excluded_hosts.extend(hosts.get(*index).cloned());
+            match **error {
+                // These errors name the host, of which a tenant is told nothing.
                 OpError::HostTaken { .. } | OpError::Unallocatable { .. } => {}
-                OpError::FailedPrecondition(_) => last_refusal = Some(flattened(error)),
-                error => return Err(flattened(error)),
+                // This host cannot fulfil the config, but another one may.
+                OpError::FailedPrecondition(_) => last_refusal = Some(with_server_field(refusal)),
+                _ => return Err(with_server_field(refusal)),
             }
-            demand.refused.extend(hosts.get(index).cloned());
         }
-        Err(last_refusal.unwrap_or_else(|| demand.unmet()))
+        Err(last_refusal.unwrap_or_else(|| demand.no_capacity()))
     }
 }
 
-/// The servers that this request has created before, if it has. Those that are being released hold no name.
-fn earlier(
-    site: &SiteCache,
+/// Returns the servers that this request has created before, or `None` if its names are free. The request is refused if
+/// a different request has one of the names, or if only some of its own servers are left.
+fn find_already_created(
+    cache: &SiteCache,
     tenant: &str,
     names: &[String],
     request: &CreateServersRequest,
 ) -> Result<Option<Vec<InstanceId>>, OpError> {
-    let (hosts, digest) = (hosts_of(site, tenant), digest(request));
-    let is_asked = |name: &str| name == request.name || names.iter().any(|one| one.eq_ignore_ascii_case(name));
-    let is_in_the_way = |one: &&Instance| {
-        one.deletion_requested_at.is_none() && (is_asked(&one.metadata.name) || label(one, ORDER).is_some_and(is_asked))
+    let hosts = hosts_of(cache, tenant);
+    let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
+    let holders: Vec<&Instance> = instances.filter(|instance| holds_a_name(instance, &request.name, names)).collect();
+    let Some(first_holder) = holders.first() else { return Ok(None) };
+
+    let digest = request_digest(request);
+    let mut ids = Vec::new();
+    for name in names {
+        let created =
+            holders.iter().find(|holder| holder.metadata.name == *name && was_created_by(holder, request, &digest));
+        if let Some(instance) = created {
+            ids.push(instance.id);
+        }
+    }
+    if ids.len() == names.len() {
+        return Ok(Some(ids));
+    }
+
+    let why = if was_created_by(first_holder, request, &digest) {
+        format!("{} of the {} servers `{}` are left", holders.len(), names.len(), request.name)
+    } else {
+        format!("`{}` is taken by a different request", request.name)
     };
-    let present = Vec::from_iter(hosts.iter().filter_map(|record| record.instance.as_ref()).filter(is_in_the_way));
-    let Some(first) = present.first() else { return Ok(None) };
-    let is_of_request = |one: &Instance| {
-        let user_data = one.config.os.as_ref().and_then(|os| os.user_data.as_deref());
-        label(one, REQUEST) == Some(&digest)
-            && user_data.unwrap_or_default() == crate::input::user_data::cleaned(&request.user_data)
-    };
-    let id_of =
-        |name: &String| present.iter().find(|one| one.metadata.name == *name && is_of_request(one)).map(|one| one.id);
-    names.iter().map(id_of).collect::<Option<Vec<_>>>().map(Some).ok_or_else(|| {
-        let why = match is_of_request(first) {
-            true => format!("name: {} of the {} servers `{}` are left", present.len(), names.len(), request.name),
-            false => format!("name: `{}` is taken by a different request", request.name),
-        };
-        OpError::AlreadyExists(why).because("name_taken")
-    })
+    Err(OpError::AlreadyExists(format!("name: {why}")).because("name_taken"))
 }
 
-fn allocation(
+/// Returns true if an instance, or the request that created it, has a name that a new request wants. An instance that
+/// is being released holds no name.
+fn holds_a_name(instance: &Instance, request_name: &str, server_names: &[String]) -> bool {
+    if instance.deletion_requested_at.is_some() {
+        return false;
+    }
+    let is_wanted =
+        |name: &str| name == request_name || server_names.iter().any(|wanted| wanted.eq_ignore_ascii_case(name));
+    is_wanted(&instance.metadata.name) || label(instance, REQUEST_NAME).is_some_and(is_wanted)
+}
+
+/// Returns true if an equal request created the instance. The digest leaves the user data out, so that is compared too.
+fn was_created_by(instance: &Instance, request: &CreateServersRequest, digest: &str) -> bool {
+    let user_data = instance.config.os.as_ref().and_then(|os| os.user_data.as_deref());
+    label(instance, REQUEST_DIGEST) == Some(digest)
+        && user_data.unwrap_or_default() == user_data::cleaned(&request.user_data)
+}
+
+/// Completes the template for one server, whose name is also its host name.
+fn allocation_for(
     template: &forge::InstanceAllocationRequest,
     host: &MachineId,
     name: &str,
@@ -135,4 +195,8 @@ fn allocation(
     name.clone_into(&mut request.metadata.get_or_insert_default().name);
     request.config.get_or_insert_default().tenant.get_or_insert_default().hostname = Some(name.to_owned());
     request
+}
+
+fn instance_ids(instances: &[forge::Instance]) -> Result<Vec<InstanceId>, OpError> {
+    instances.iter().map(|instance| instance_id("id", instance.id.as_ref())).collect()
 }

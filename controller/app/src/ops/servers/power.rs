@@ -1,10 +1,26 @@
-//! Stops and starts servers.
+//! Stops and starts servers. This module only stores a maintenance request; the rules switch the power.
+//!
+//! # Invariant
+//!
+//! A request is stored only while the rules of the host's state read it, and it never replaces an approved request that
+//! was made during this instance's life.
+//!
+//! # The failure that it prevents
+//!
+//! A request that no rule reads would wait, and switch the host off at some later time. A host has only one maintenance
+//! request, so a tenant's could overwrite the one that an operator's work depends on.
+//!
+//! # Order of steps
+//!
+//! 1. Find the server among those that the caller sees, and read it again in the transaction.
+//! 2. Refuse if it is being released, if its host is busy, or if the rules are too old to follow the power state.
+//! 3. Store the request, unless it is pending already or would stop a server that is off.
 
-use fleet::{Request, RequestKind};
+use fleet::{HostRecord, Instance, Request, RequestKind};
 use proto::tenants::{Server, ServerRef};
 use types::Timestamp;
 
-use super::list::find;
+use super::find::find_server;
 use crate::{
     ops::{
         caller::{Caller, Permission},
@@ -19,40 +35,54 @@ impl Operations {
     /// Stores the request to power a server on or off, which the rules carry out. A repeat changes nothing.
     pub async fn set_server_power(&self, caller: &Caller, request: &ServerRef, is_on: bool) -> Result<Server, OpError> {
         caller.require(Permission::ManageInstances)?;
-        let id = find(&*self.store.cached().await?, caller, &request.tenant, &request.server)?.id;
-        let (mut tx, now) = (self.begin(caller).await?, Timestamp::now());
+        let cache = self.store.cached().await?;
+        let id = find_server(&cache, caller, &request.tenant, &request.server)?.id;
+        let mut tx = self.begin(caller).await?;
+        let now = Timestamp::now();
         let instance = known_instance(&mut tx, caller, id).await?;
         let record = tx.host_record(&instance.host).await?;
-        let (rules, state) = (self.queries.rules().of(&record), &record.life.state);
-        let (operation, cause) = if is_on { ("power_on", "start requested") } else { ("power_off", "stop requested") };
-        let refuse = |why: &str| Err(OpError::FailedPrecondition(format!("the server {why}")));
-        let open = record
-            .request(RequestKind::Maintenance)
-            .filter(|open| open.is_approved() && open.at >= instance.created_at);
+        let rules = self.queries.rules().of(&record);
+        let state = &record.life.state;
+        let operation = if is_on { "power_on" } else { "power_off" };
+
         if instance.deletion_requested_at.is_some() {
-            return refuse("is being deleted");
+            return Err(OpError::FailedPrecondition("the server is being deleted".to_owned()));
         }
-        if !rules.state_reads(state, "requests.maintenance_approved")
-            || open.is_some_and(|it| it.argument("operation") != Some(operation))
-        {
-            return Err(OpError::FailedPrecondition("the site works on the server's host: try again later".to_owned())
-                .because("try_again"));
+        let pending = pending_maintenance(&record, &instance);
+        let is_other_pending = pending.is_some_and(|pending| pending.argument("operation") != Some(operation));
+        if is_other_pending || !rules.state_reads(state, "requests.maintenance_approved") {
+            let why = "the site works on the server's host: try again later";
+            return Err(OpError::FailedPrecondition(why.to_owned()).because("try_again"));
         }
         if !rules.state_reads(state, rules::Bmc::power.name()) {
-            return refuse("cannot be stopped or started until the site's operators have run `sitectl rules upgrade`");
+            let why = "the server cannot be stopped or started until the site's operators have run \
+                       `sitectl rules upgrade`";
+            return Err(OpError::FailedPrecondition(why.to_owned()));
         }
-        if open.is_none() && (is_on || Power::of(&record, &rules, now) != Power::Off) {
-            let arguments = [("operation", operation), ("approved", "true")]
-                .map(|(name, value)| (name.to_owned(), value.to_owned()));
-            let asked =
-                Request { kind: RequestKind::Maintenance, at: now, author: caller.name(), arguments: arguments.into() };
-            tx.put_request(&instance.host, &asked).await?;
+
+        let stops_stopped_server = !is_on && Power::of(&record, &rules, now) == Power::Off;
+        if pending.is_some() || stops_stopped_server {
+            drop(tx);
+        } else {
+            let cause = if is_on { "start requested" } else { "stop requested" };
+            tx.put_request(&instance.host, &approved_maintenance(caller, operation, now)).await?;
             tx.note_instance(&instance, cause, &caller.to_string(), now).await?;
             tx.describe(format!("instance {id}: {cause}"));
             tx.commit().await?;
-        } else {
-            drop(tx);
         }
         self.server(caller, &ServerRef { server: id.to_string(), tenant: instance.tenant }).await
     }
+}
+
+/// Returns the host's maintenance request if it is approved and not older than the instance.
+fn pending_maintenance<'a>(record: &'a HostRecord, instance: &Instance) -> Option<&'a Request> {
+    record
+        .request(RequestKind::Maintenance)
+        .filter(|request| request.is_approved() && request.at >= instance.created_at)
+}
+
+/// Builds a maintenance request that does not wait for the tenant's approval, since it is made on the tenant's behalf.
+fn approved_maintenance(caller: &Caller, operation: &str, now: Timestamp) -> Request {
+    let arguments = [("operation".to_owned(), operation.to_owned()), ("approved".to_owned(), "true".to_owned())];
+    Request { kind: RequestKind::Maintenance, at: now, author: caller.name(), arguments: arguments.into() }
 }

@@ -1,9 +1,28 @@
 //! Turns a request for servers into the config of their instances.
+//!
+//! # Invariant
+//!
+//! The name of a VPC, a security group, a partition or a key is looked up only among the resources of the tenant that
+//! the servers are for, whoever the caller is. An image can also be the site's.
+//!
+//! # The failure that it prevents
+//!
+//! A server must not join another tenant's network because the names are equal. The refusal of an unknown name suggests
+//! known ones, and must not suggest another tenant's.
+//!
+//! # Order of steps
+//!
+//! 1. [`server_names`] derives the servers' names, and [`resolve_instance_type`] the type of their hosts.
+//! 2. [`allocation_template`] adds the reserved labels, and resolves the VPC, the security group, the partition, the
+//!    image and the keys. The first unknown name refuses the request.
+//!
+//! These steps read the cache. The allocation checks the owners of the VPC, the group and the partition again in its
+//! transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
-use fleet::{ItemContent, SiteCache, Tenant};
+use fleet::{ItemContent, SiteCache, Tenant, Vpc};
 use proto::{
     common,
     forge::{self, instance_interface_config::NetworkDetails, instance_operating_system_config::Variant},
@@ -11,7 +30,7 @@ use proto::{
 };
 use sha2::{Digest as _, Sha256};
 
-use super::{IMAGE, ORDER, REQUEST, check_unreserved, new_label};
+use super::labels::{IMAGE_NAME, REQUEST_DIGEST, REQUEST_NAME, check_unreserved, new_label};
 use crate::ops::{
     caller::Caller,
     error::{OpError, invalid},
@@ -19,15 +38,17 @@ use crate::ops::{
         allocate::MAX_BATCH_SIZE,
         named_items::{content_of, unknown},
     },
-    scope::meanings,
+    scope::candidate_names,
     vacancies::host_type,
 };
 
-/// Leaves room for `-256` in a host name.
+/// A host name has 63 bytes at most. This limit leaves room for the longest suffix, `-256`.
 const MAX_NAME_BYTES: usize = 59;
+/// A request's digest keeps this many bytes of the SHA-256 hash.
+const DIGEST_BYTES: usize = 16;
 
-/// The names of a request's servers.
-pub(super) fn names(request: &CreateServersRequest) -> Result<Vec<String>, OpError> {
+/// Returns the names of a request's servers: `web` for a single one, and `web-1`, `web-2` and so on for several.
+pub(super) fn server_names(request: &CreateServersRequest) -> Result<Vec<String>, OpError> {
     let name = &request.name;
     let is_valid = (1..=MAX_NAME_BYTES).contains(&name.len())
         && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
@@ -43,8 +64,10 @@ pub(super) fn names(request: &CreateServersRequest) -> Result<Vec<String>, OpErr
     }
 }
 
-/// Equal for a repeated request. Viewers read it, so it leaves out the user data, whose secrets could be guessed.
-pub(super) fn digest(request: &CreateServersRequest) -> String {
+/// Returns a digest that is equal for a repeated request. Instances store it, so its input must not change between
+/// releases. It leaves out the user data, because viewers read the digest and could test guesses of secrets against it.
+pub(super) fn request_digest(request: &CreateServersRequest) -> String {
+    // The pattern has no `..`, so that a new field cannot be forgotten.
     let CreateServersRequest {
         name,
         count,
@@ -59,129 +82,171 @@ pub(super) fn digest(request: &CreateServersRequest) -> String {
         user_data: _,
         tenant: _,
     } = request;
-    let (labels, keys) = (BTreeMap::from_iter(labels), BTreeSet::from_iter(ssh_keys));
-    let all = serde_json::json!([
+    let count = count.unwrap_or(1);
+    let sorted_keys = BTreeSet::from_iter(ssh_keys);
+    let sorted_labels = BTreeMap::from_iter(labels);
+    let fields = serde_json::json!([
         name,
-        count.unwrap_or(1),
+        count,
         r#type,
         same,
         vpc,
         security_group,
         partition,
         image,
-        keys,
-        labels
+        sorted_keys,
+        sorted_labels
     ]);
-    HEXLOWER.encode(&Sha256::digest(all.to_string())[..16])
+    HEXLOWER.encode(&Sha256::digest(fields.to_string())[..DIGEST_BYTES])
 }
 
-/// The type of the hosts: the one that is named, or the site's only one.
-pub(super) fn instance_type(site: &SiteCache, named: &str) -> Result<String, OpError> {
-    let hosts = site.all();
-    let known = BTreeSet::from_iter(hosts.iter().map(|record| host_type(record)));
-    let found = known.iter().find(|one| **one == named || (named.is_empty() && known.len() == 1));
-    found.map(|one| (*one).to_owned()).ok_or_else(|| unknown("type", "type", named, known.iter().copied()))
+/// Returns the type of the hosts. A request may leave it out if the site has only one.
+pub(super) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<String, OpError> {
+    let hosts = cache.all();
+    let known: BTreeSet<&str> = hosts.iter().map(|record| host_type(record)).collect();
+    let found = if name.is_empty() && known.len() == 1 { known.first() } else { known.get(name) };
+    match found {
+        Some(instance_type) => Ok((*instance_type).to_owned()),
+        None => Err(unknown("type", "type", name, known.iter().copied())),
+    }
 }
 
-/// The allocation of each server, but for its host and its name.
-pub(super) fn template(
-    site: &SiteCache,
+/// Returns what the allocations of a request's servers have in common, which is all but the host and the name.
+pub(super) fn allocation_template(
+    cache: &SiteCache,
     caller: &Caller,
     tenant: &str,
     instance_type: &str,
     request: &CreateServersRequest,
 ) -> Result<forge::InstanceAllocationRequest, OpError> {
-    check_unreserved("labels", request.labels.keys())?;
-    let mut labels =
-        Vec::from_iter(BTreeMap::from_iter(&request.labels).iter().map(|(key, value)| new_label(key, value)));
-    labels.extend([new_label(ORDER, &request.name), new_label(REQUEST, &digest(request))]);
-    labels.extend((!request.image.is_empty()).then(|| new_label(IMAGE, &request.image)));
+    let labels = instance_labels(request)?;
     let config = forge::InstanceConfig {
         tenant: Some(forge::TenantConfig { tenant_organization_id: tenant.to_owned(), ..Default::default() }),
-        network: Some(network(site, caller, tenant, &request.vpc)?),
-        network_security_group_id: group(site, caller, tenant, &request.security_group)?,
-        infiniband: infiniband(site, tenant, &request.partition)?,
-        os: operating_system(site, tenant, request)?,
+        network: Some(resolve_network(cache, caller, tenant, &request.vpc)?),
+        network_security_group_id: resolve_security_group(cache, caller, tenant, &request.security_group)?,
+        infiniband: resolve_partition(cache, tenant, &request.partition)?,
+        os: resolve_operating_system(cache, tenant, request)?,
         ..Default::default()
     };
+    let instance_type_id = if instance_type == Tenant::UNTYPED { None } else { Some(instance_type.to_owned()) };
     Ok(forge::InstanceAllocationRequest {
         config: Some(config),
         metadata: Some(forge::Metadata { labels, ..Default::default() }),
-        instance_type_id: (instance_type != Tenant::UNTYPED).then(|| instance_type.to_owned()),
+        instance_type_id,
         ..Default::default()
     })
 }
 
-/// One interface, in the first prefix of the VPC that is named, or of the tenant's only one.
-fn network(
-    site: &SiteCache,
+/// Returns the request's labels, sorted by key, and after them the reserved ones.
+fn instance_labels(request: &CreateServersRequest) -> Result<Vec<forge::Label>, OpError> {
+    check_unreserved("labels", request.labels.keys())?;
+    let mut labels = Vec::new();
+    for (key, value) in BTreeMap::from_iter(&request.labels) {
+        labels.push(new_label(key, value));
+    }
+    labels.push(new_label(REQUEST_NAME, &request.name));
+    labels.push(new_label(REQUEST_DIGEST, &request_digest(request)));
+    if !request.image.is_empty() {
+        labels.push(new_label(IMAGE_NAME, &request.image));
+    }
+    Ok(labels)
+}
+
+/// Returns a network of one interface in the VPC's first prefix. A request may leave the VPC out if the tenant has only
+/// one.
+fn resolve_network(
+    cache: &SiteCache,
     caller: &Caller,
     tenant: &str,
-    named: &str,
+    vpc_name: &str,
 ) -> Result<forge::InstanceNetworkConfig, OpError> {
-    let networks = site.networks();
-    let own = Vec::from_iter(networks.vpcs().filter(|vpc| vpc.tenant == tenant));
-    let by_name =
-        || meanings(named, tenant).iter().filter_map(|name| networks.find_vpc(name)).find(|it| it.tenant == tenant);
-    let vpc = match own[..] {
-        [only] if named.is_empty() => only,
-        _ => by_name().ok_or_else(|| unknown("vpc", "VPC", named, own.iter().map(|vpc| caller.shown(&vpc.name))))?,
+    let networks = cache.networks();
+    let own_vpcs: Vec<&Vpc> = networks.vpcs().filter(|vpc| vpc.tenant == tenant).collect();
+    let found = if vpc_name.is_empty() && own_vpcs.len() == 1 {
+        own_vpcs.first().copied()
+    } else {
+        let candidates = candidate_names(vpc_name, tenant);
+        candidates.iter().filter_map(|stored| networks.find_vpc(stored)).find(|vpc| vpc.tenant == tenant)
     };
-    let prefix =
-        vpc.prefixes.iter().find(|prefix| prefix.name.is_none()).ok_or_else(|| invalid("vpc", "has no prefix"))?;
+    let Some(vpc) = found else {
+        return Err(unknown("vpc", "VPC", vpc_name, own_vpcs.iter().map(|vpc| caller.shown(&vpc.name))));
+    };
+    // A prefix with a name is a segment, which servers do not use.
+    let Some(prefix) = vpc.prefixes.iter().find(|prefix| prefix.name.is_none()) else {
+        return Err(invalid("vpc", "has no prefix"));
+    };
     let details = NetworkDetails::VpcPrefixId(common::VpcPrefixId { value: prefix.id.to_string() });
     let interface = forge::InstanceInterfaceConfig { network_details: Some(details), ..Default::default() };
     Ok(forge::InstanceNetworkConfig { interfaces: vec![interface], auto: false })
 }
 
-/// The stored name of a tenant's security group, if one is named.
-pub(super) fn group(site: &SiteCache, caller: &Caller, tenant: &str, named: &str) -> Result<Option<String>, OpError> {
-    if named.is_empty() {
-        return Ok(None);
-    }
-    let networks = site.networks();
-    let is_own = |name: &String| networks.group(name).is_some_and(|group| group.tenant == tenant);
-    let own = networks.groups().filter(|group| group.tenant == tenant).map(|group| caller.shown(&group.name));
-    let found = meanings(named, tenant).into_iter().find(is_own);
-    found.map(Some).ok_or_else(|| unknown("security_group", "security group", named, own))
-}
-
-/// All cabled ports in a tenant's partition, if one is named.
-pub(super) fn infiniband(
-    site: &SiteCache,
+/// Returns the stored name of a tenant's security group, or `None` for an empty name.
+pub(super) fn resolve_security_group(
+    cache: &SiteCache,
+    caller: &Caller,
     tenant: &str,
-    named: &str,
-) -> Result<Option<forge::InstanceInfinibandConfig>, OpError> {
-    if named.is_empty() {
+    name: &str,
+) -> Result<Option<String>, OpError> {
+    if name.is_empty() {
         return Ok(None);
     }
-    let mut own = site.partitions.all();
-    own.retain(|one| one.tenant == tenant && !one.is_terminating);
-    let missing = || unknown("partition", "partition", named, own.iter().map(|one| one.metadata.name.as_str()));
-    let id = own.iter().find(|one| one.metadata.name == named).ok_or_else(missing)?.id;
-    Ok(Some(forge::InstanceInfinibandConfig { all_ports_partition_id: Some(id.into()), ib_interfaces: Vec::new() }))
+    let networks = cache.networks();
+    for stored in candidate_names(name, tenant) {
+        if networks.group(&stored).is_some_and(|group| group.tenant == tenant) {
+            return Ok(Some(stored));
+        }
+    }
+    let own_groups = networks.groups().filter(|group| group.tenant == tenant);
+    Err(unknown("security_group", "security group", name, own_groups.map(|group| caller.shown(&group.name))))
 }
 
-fn operating_system(
-    site: &SiteCache,
+/// Returns a config that puts all cabled ports into a tenant's partition, or `None` for an empty name.
+pub(super) fn resolve_partition(
+    cache: &SiteCache,
+    tenant: &str,
+    name: &str,
+) -> Result<Option<forge::InstanceInfinibandConfig>, OpError> {
+    if name.is_empty() {
+        return Ok(None);
+    }
+    let mut usable = cache.partitions.all();
+    usable.retain(|partition| partition.tenant == tenant && !partition.is_terminating);
+    let Some(partition) = usable.iter().find(|partition| partition.metadata.name == name) else {
+        let known = usable.iter().map(|partition| partition.metadata.name.as_str());
+        return Err(unknown("partition", "partition", name, known));
+    };
+    let all_ports_partition_id = Some(partition.id.into());
+    Ok(Some(forge::InstanceInfinibandConfig { all_ports_partition_id, ib_interfaces: Vec::new() }))
+}
+
+/// Returns the image, the keys and the user data of a request, or `None` if it has none of them.
+fn resolve_operating_system(
+    cache: &SiteCache,
     tenant: &str,
     request: &CreateServersRequest,
 ) -> Result<Option<forge::InstanceOperatingSystemConfig>, OpError> {
     let mut os = forge::InstanceOperatingSystemConfig::default();
     if !request.image.is_empty()
-        && let ItemContent::Image(image) = content_of(site, tenant, ItemContent::IMAGE, "image", &request.image)?
+        && let ItemContent::Image(image) = content_of(cache, tenant, ItemContent::IMAGE, "image", &request.image)?
     {
         os.variant = Some(Variant::Image(image));
     }
-    for given in &request.ssh_keys {
-        let content = match given.contains(' ') {
-            true => ItemContent::SshKey(given.clone()),
-            false => content_of(site, tenant, ItemContent::SSH_KEY, "ssh_keys", given)?,
+    for key_or_name in &request.ssh_keys {
+        // A public key has a space, and the name of a stored key has none.
+        let content = if key_or_name.contains(' ') {
+            ItemContent::SshKey(key_or_name.clone())
+        } else {
+            content_of(cache, tenant, ItemContent::SSH_KEY, "ssh_keys", key_or_name)?
         };
         if let ItemContent::SshKey(key) = content {
             os.ssh_keys.get_or_insert_default().items.push(key);
         }
     }
-    os.user_data = Some(request.user_data.clone()).filter(|data| !data.is_empty());
-    Ok(Some(os).filter(|os| *os != Default::default()))
+    if !request.user_data.is_empty() {
+        os.user_data = Some(request.user_data.clone());
+    }
+    if os == forge::InstanceOperatingSystemConfig::default() {
+        return Ok(None);
+    }
+    Ok(Some(os))
 }
