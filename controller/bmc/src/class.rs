@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use nv_redfish::quirks::{BmcQuirks, RootEvidence};
+use nv_redfish_quirks::{BmcQuirks, RootEvidence};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -130,7 +130,7 @@ impl FromStr for Class {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let known = Self::ALL.iter().find(|(name, _)| *name == text).map(|(_, class)| *class);
         known.ok_or_else(|| {
-            let name: String = text.chars().take(80).collect();
+            let name = types::excerpt(text);
             let hint = types::did_you_mean(&name, &Self::ALL.map(|(name, _)| name));
             UnknownClass { name: name.escape_default().to_string(), hint }
         })

@@ -1,6 +1,6 @@
 //! Progress of Redfish tasks and iDRAC jobs.
 
-use nv_redfish::core::ModificationResponse;
+use nv_redfish_core::ModificationResponse;
 use serde_json::Value;
 
 use crate::{BmcError, transport::Call, words};

@@ -11,10 +11,8 @@ use std::{
     time::Duration,
 };
 
-use nv_redfish::{
-    bmc_http::{BmcCredentials, CacheSettings, HttpBmc, HttpClient},
-    core::{Bmc, EntityTypeRef, ModificationResponse, NoRepair, ODataETag, ODataId, Raw},
-};
+use nv_redfish_bmc_http::{BmcCredentials, CacheSettings, HttpBmc, HttpClient};
+use nv_redfish_core::{Bmc, EntityTypeRef, ModificationResponse, NoRepair, ODataETag, ODataId, Raw};
 use reqwest::{
     Certificate, Client, ClientBuilder, Method, StatusCode, Url,
     header::{self, HeaderMap},

@@ -7,12 +7,10 @@ mod pause;
 mod response;
 mod session;
 
-use nv_redfish::{
-    bmc_http::{BmcCredentials, HttpClient, ModificationDecodeError, decode_modification, decode_poll},
-    core::{
-        BoxTryStream, HttpPushUriUpdateRequest, ModificationResponse, MultipartUpdateRequest, ODataETag, Repair,
-        SessionCreateResponse, UploadReader, repair,
-    },
+use nv_redfish_bmc_http::{BmcCredentials, HttpClient, ModificationDecodeError, decode_modification, decode_poll};
+use nv_redfish_core::{
+    BoxTryStream, HttpPushUriUpdateRequest, ModificationResponse, MultipartUpdateRequest, ODataETag, Repair,
+    SessionCreateResponse, UploadReader, repair,
 };
 use reqwest::{Method, RequestBuilder, Url, header, header::HeaderMap};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};

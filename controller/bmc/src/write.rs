@@ -2,10 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use nv_redfish::{
-    core::{Bmc, ModificationResponse},
-    quirks::CompatBmc,
-};
+use nv_redfish_core::{Bmc, ModificationResponse};
+use nv_redfish_quirks::CompatBmc;
 use reqwest::{Method, header::HeaderMap};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};

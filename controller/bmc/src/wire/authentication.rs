@@ -3,7 +3,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use nv_redfish::bmc_http::BmcCredentials;
+use nv_redfish_bmc_http::BmcCredentials;
 use reqwest::{Method, Request, RequestBuilder, StatusCode, Url, header};
 use serde_json::json;
 use types::Timestamp;

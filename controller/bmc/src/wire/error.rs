@@ -1,9 +1,7 @@
 //! Why a request to a BMC failed, before it is worded for operators.
 
-use nv_redfish::{
-    bmc_http::{CacheableError, ModificationDecodeError, RejectedUriReferenceError, RequestError},
-    core::RepairError,
-};
+use nv_redfish_bmc_http::{CacheableError, ModificationDecodeError, RejectedUriReferenceError, RequestError};
+use nv_redfish_core::RepairError;
 use reqwest::{StatusCode, Url};
 use types::Timestamp;
 
@@ -53,7 +51,7 @@ impl WireError {
     }
 }
 
-impl nv_redfish::core::BmcError for WireError {}
+impl nv_redfish_core::BmcError for WireError {}
 
 impl From<RepairError<Self>> for WireError {
     fn from(error: RepairError<Self>) -> Self {
