@@ -1,6 +1,9 @@
 //! Compiles the .proto files with a compiler written in Rust, so that no protoc has to be installed.
 use std::{env, error::Error, fmt::Write as _, fs, path::PathBuf};
 
+use heck::{ToSnakeCase as _, ToUpperCamelCase as _};
+use protox::prost_reflect::MessageDescriptor;
+
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=.");
     let enabled = |feature: &str| env::var_os(format!("CARGO_FEATURE_{feature}")).is_some();
@@ -13,6 +16,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     // Unlike `file_descriptor_set`, this keeps the HTTP bindings, which are extensions.
     fs::write(out.join("descriptors.bin"), compiler.encode_file_descriptor_set())?;
     fs::write(out.join("permissions.rs"), permissions(&compiler)?)?;
+    fs::write(out.join("calls.rs"), calls(&compiler)?)?;
     tonic_prost_build::configure()
         .build_client(enabled("CLIENT"))
         .build_server(enabled("SERVER"))
@@ -62,6 +66,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("quarantine_waits_for", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.ApiToken.tenant", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.HostSummary.instance_name", "#[serde(skip_serializing_if = \"String::is_empty\")]")
+        .field_attribute("site.HostSummary.purposes", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("site.Wipe.boot", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.Wipe.tpm", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
@@ -91,4 +96,41 @@ fn permissions(compiler: &protox::Compiler) -> Result<String, Box<dyn Error>> {
         "/// The variant of the enum `$permission` that the rpc at a path declares, if there is such an rpc.\n\
          #[macro_export]\nmacro_rules! permission_of {{ ($path:expr, $permission:ident) => {{ match $path {{\n{arms}_ => None }} }} }}"
     ))
+}
+
+/// Returns a macro for each service that lists its calls, so that a server can implement all of them in one way.
+fn calls(compiler: &protox::Compiler) -> Result<String, Box<dyn Error>> {
+    let mut code = String::new();
+    for service in compiler.descriptor_pool().services() {
+        writeln!(
+            code,
+            "/// Expands `$each!($server, method, Request, Response)` for each call of `{}`.",
+            service.name()
+        )?;
+        writeln!(code, "#[doc(hidden)]\n#[macro_export]")?;
+        writeln!(
+            code,
+            "macro_rules! for_each_{}_call {{ ($each:ident, $server:ty) => {{",
+            service.name().to_snake_case()
+        )?;
+        for rpc in service.methods() {
+            let method = rpc.name().to_snake_case();
+            let request = rust_type(&rpc.input());
+            let mut response = rust_type(&rpc.output());
+            if rpc.is_server_streaming() {
+                response = format!("::tonic::codegen::BoxStream<{response}>");
+            }
+            writeln!(code, "$each!($server, {method}, {request}, {response});")?;
+        }
+        writeln!(code, "}} }}")?;
+    }
+    Ok(code)
+}
+
+/// Returns the path, within a macro, of the type that prost generates for a top-level message.
+fn rust_type(message: &MessageDescriptor) -> String {
+    if message.full_name() == "google.protobuf.Empty" {
+        return "()".to_owned();
+    }
+    format!("$crate::{}::{}", message.package_name(), message.name().to_upper_camel_case())
 }

@@ -71,6 +71,8 @@ pub mod site {
 
 #[cfg(feature = "server")]
 include!(concat!(env!("OUT_DIR"), "/permissions.rs"));
+#[cfg(feature = "server")]
+include!(concat!(env!("OUT_DIR"), "/calls.rs"));
 
 /// Metadata of [`forge::MachineCertificateRenewRequest`] on a connection without a client certificate: the caller's
 /// expired certificate, DER. The deployed protocol has no such key, and a server that does not know it refuses the

@@ -3,8 +3,13 @@
 
 mod call;
 pub(crate) mod forge;
+mod forward;
+mod guarded;
 mod health_reports;
 mod issuer;
+mod routes;
 pub(crate) mod site;
 
 pub(crate) use call::{as_viewer, site_status, viewer};
+pub(crate) use guarded::Guarded;
+pub(crate) use routes::add_services;

@@ -1,0 +1,92 @@
+//! The calls on instances.
+
+use app::ops::instance_id;
+use proto::{common, forge};
+use tonic::Request;
+
+use super::convert::{ForgeResult, parse_machine, respond};
+use crate::api::{
+    call::{Callers as _, forge_status, warned},
+    forge::service::ForgeService,
+};
+
+pub(super) async fn allocate_instance(
+    service: &ForgeService,
+    request: Request<forge::InstanceAllocationRequest>,
+) -> ForgeResult<forge::Instance> {
+    let key =
+        request.metadata().get(proto::IDEMPOTENCY_KEY).map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
+    let (caller, request) = service.split(request);
+    let warning = service.ops.allocation_warning(&caller, &request);
+    warned(warning, respond(service.ops.allocate_once(&caller, key.as_deref(), request).await))
+}
+
+pub(super) async fn allocate_instances(
+    service: &ForgeService,
+    request: Request<forge::BatchInstanceAllocationRequest>,
+) -> ForgeResult<forge::BatchInstanceAllocationResponse> {
+    let (caller, request) = service.split(request);
+    let instances = service.ops.allocate_any_hosts(&caller, request.instance_requests).await;
+    respond(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances }))
+}
+
+pub(super) async fn release_instance(
+    service: &ForgeService,
+    request: Request<forge::InstanceReleaseRequest>,
+) -> ForgeResult<forge::InstanceReleaseResult> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.release_instance(&caller, request).await.map(|()| forge::InstanceReleaseResult {}))
+}
+
+pub(super) async fn update_instance_config(
+    service: &ForgeService,
+    request: Request<forge::InstanceConfigUpdateRequest>,
+) -> ForgeResult<forge::Instance> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.update_instance(&caller, request).await)
+}
+
+pub(super) async fn invoke_instance_power(
+    service: &ForgeService,
+    request: Request<forge::InstancePowerRequest>,
+) -> ForgeResult<forge::InstancePowerResult> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.restart_instance(&caller, request).await.map(|()| forge::InstancePowerResult {}))
+}
+
+pub(super) async fn find_instance_ids(
+    service: &ForgeService,
+    request: Request<forge::InstanceSearchFilter>,
+) -> ForgeResult<forge::InstanceIdList> {
+    let (caller, request) = service.split(request);
+    let ids = service.ops.find_instance_ids(&caller, &request).await;
+    respond(ids.map(|ids| forge::InstanceIdList { instance_ids: ids.into_iter().map(Into::into).collect() }))
+}
+
+pub(super) async fn find_instances_by_ids(
+    service: &ForgeService,
+    request: Request<forge::InstancesByIdsRequest>,
+) -> ForgeResult<forge::InstanceList> {
+    let (caller, request) = service.split(request);
+    let instances = service.ops.find_instances(&caller, &request.instance_ids).await;
+    respond(instances.map(|instances| forge::InstanceList { instances }))
+}
+
+pub(super) async fn update_instance_phone_home_last_contact(
+    service: &ForgeService,
+    request: Request<forge::InstancePhoneHomeLastContactRequest>,
+) -> ForgeResult<forge::InstancePhoneHomeLastContactResponse> {
+    let (caller, request) = service.split(request);
+    let id = instance_id("instance_id", request.instance_id.as_ref()).map_err(forge_status)?;
+    let at = service.ops.phone_home(&caller, id).await;
+    respond(at.map(|at| forge::InstancePhoneHomeLastContactResponse { timestamp: Some(at.into()) }))
+}
+
+pub(super) async fn find_instance_by_machine_id(
+    service: &ForgeService,
+    request: Request<common::MachineId>,
+) -> ForgeResult<forge::InstanceList> {
+    let (caller, request) = service.split(request);
+    let instance = service.ops.instance_of_machine(&caller, &parse_machine("id", Some(&request))?).await;
+    respond(instance.map(|instance| forge::InstanceList { instances: instance.into_iter().collect() }))
+}

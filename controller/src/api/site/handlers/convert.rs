@@ -1,0 +1,16 @@
+//! The conversions that the handlers share.
+
+use app::ops::OpError;
+use tonic::{Response, Status};
+
+use crate::api::call::{reasoned_status, site_status};
+
+pub(super) type SiteResult<T> = Result<Response<T>, Status>;
+
+pub(super) fn respond<T>(result: Result<T, OpError>) -> SiteResult<T> {
+    result.map(Response::new).map_err(site_status)
+}
+
+pub(super) fn reasoned<T>(result: Result<T, OpError>) -> SiteResult<T> {
+    result.map(Response::new).map_err(reasoned_status)
+}

@@ -1,0 +1,128 @@
+//! The calls on VPCs, segments and addresses.
+
+use app::ops::Page;
+use proto::site;
+use tonic::{Request, Response};
+
+use super::convert::{SiteResult, respond};
+use crate::api::{
+    call::{Callers as _, site_status, warned},
+    site::{
+        addresses::{address_page, all_addresses, parse_address},
+        service::SiteService,
+        vpcs::{peered_vpc_to_proto, segment_to_proto},
+    },
+};
+
+pub(super) async fn create_vpc(
+    service: &SiteService,
+    request: Request<site::CreateVpcRequest>,
+) -> SiteResult<site::Vpc> {
+    let (caller, request) = service.split(request);
+    let warning = service.ops.new_tenant_warning(&caller, &request.tenant_organization_id);
+    warned(
+        warning,
+        respond(service.ops.create_vpc(&caller, &request).await.map(|vpc| peered_vpc_to_proto((vpc, Vec::new())))),
+    )
+}
+
+pub(super) async fn list_vpcs(
+    service: &SiteService,
+    request: Request<site::ListVpcsRequest>,
+) -> SiteResult<site::ListVpcsResponse> {
+    let (caller, request) = service.split(request);
+    let page =
+        service.ops.vpcs(&caller, &request.tenant, Page::new("vpcs", &request.page_token, request.page_size)).await;
+    respond(page.map(|(vpcs, next_page_token)| site::ListVpcsResponse {
+        vpcs: vpcs.into_iter().map(peered_vpc_to_proto).collect(),
+        next_page_token,
+    }))
+}
+
+pub(super) async fn get_vpc(service: &SiteService, request: Request<site::VpcRef>) -> SiteResult<site::Vpc> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.vpc(&caller, &request.vpc).await.map(peered_vpc_to_proto))
+}
+
+pub(super) async fn delete_vpc(service: &SiteService, request: Request<site::DeleteVpcRequest>) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.delete_vpc(&caller, &request.vpc).await)
+}
+
+pub(super) async fn peer_vpcs(service: &SiteService, request: Request<site::PeerVpcsRequest>) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.peer_vpcs(&caller, &request).await)
+}
+
+pub(super) async fn set_vpc_source_check(
+    service: &SiteService,
+    request: Request<site::SetVpcSourceCheckRequest>,
+) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.set_source_check(&caller, &request).await)
+}
+
+pub(super) async fn explain_reach(
+    service: &SiteService,
+    request: Request<site::ReachRequest>,
+) -> SiteResult<site::Reach> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.explain_reach(&caller, request).await)
+}
+
+pub(super) async fn create_segment(
+    service: &SiteService,
+    request: Request<site::CreateSegmentRequest>,
+) -> SiteResult<site::Segment> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.create_segment(&caller, &request).await.map(|segment| segment_to_proto(&segment)))
+}
+
+pub(super) async fn delete_segment(
+    service: &SiteService,
+    request: Request<site::DeleteSegmentRequest>,
+) -> SiteResult<site::DeleteSegmentResponse> {
+    let (caller, request) = service.split(request);
+    let held = service.ops.delete_segment(&caller, request).await;
+    respond(held.map(|held| site::DeleteSegmentResponse { held: held.unwrap_or_default() }))
+}
+
+pub(super) async fn list_addresses(
+    service: &SiteService,
+    request: Request<site::ListAddressesRequest>,
+) -> SiteResult<site::ListAddressesResponse> {
+    Ok(Response::new(all_addresses(&service.for_reader(request).await?.0)))
+}
+
+pub(super) async fn list_address_page(
+    service: &SiteService,
+    request: Request<site::AddressPageRequest>,
+) -> SiteResult<site::AddressPage> {
+    let (cache, request) = service.for_reader(request).await?;
+    respond(address_page(&cache, &request))
+}
+
+pub(super) async fn list_leases(
+    service: &SiteService,
+    request: Request<site::ListLeasesRequest>,
+) -> SiteResult<site::ListLeasesResponse> {
+    let (cache, request) = service.for_reader(request).await?;
+    respond(service.leases(&cache, &request))
+}
+
+pub(super) async fn list_pools(
+    service: &SiteService,
+    request: Request<site::ListPoolsRequest>,
+) -> SiteResult<site::ListPoolsResponse> {
+    let (cache, request) = service.for_reader(request).await?;
+    respond(service.pools(&cache, &request))
+}
+
+pub(super) async fn release_address(
+    service: &SiteService,
+    request: Request<site::ReleaseAddressRequest>,
+) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    let address = parse_address(&request.address).map_err(site_status)?;
+    respond(service.ops.release_address(&caller, address).await)
+}

@@ -1,0 +1,66 @@
+//! The calls on tenants' servers.
+
+use proto::tenants;
+use tonic::Request;
+
+use super::convert::{SiteResult, reasoned};
+use crate::api::{call::Callers as _, site::service::SiteService};
+
+pub(super) async fn create_servers(
+    service: &SiteService,
+    request: Request<tenants::CreateServersRequest>,
+) -> SiteResult<tenants::Servers> {
+    let (caller, request) = service.split(request);
+    reasoned(
+        service
+            .ops
+            .create_servers(&caller, &request)
+            .await
+            .map(|servers| tenants::Servers { servers, ..Default::default() }),
+    )
+}
+
+pub(super) async fn list_servers(
+    service: &SiteService,
+    request: Request<tenants::ListServersRequest>,
+) -> SiteResult<tenants::Servers> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.list_servers(&caller, &request).await)
+}
+
+pub(super) async fn get_server(
+    service: &SiteService,
+    request: Request<tenants::ServerRef>,
+) -> SiteResult<tenants::Server> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.server(&caller, &request).await)
+}
+
+pub(super) async fn update_server(
+    service: &SiteService,
+    request: Request<tenants::UpdateServerRequest>,
+) -> SiteResult<tenants::Server> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.update_server(&caller, &request).await)
+}
+
+pub(super) async fn stop_server(
+    service: &SiteService,
+    request: Request<tenants::ServerRef>,
+) -> SiteResult<tenants::Server> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.set_server_power(&caller, &request, false).await)
+}
+
+pub(super) async fn start_server(
+    service: &SiteService,
+    request: Request<tenants::ServerRef>,
+) -> SiteResult<tenants::Server> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.set_server_power(&caller, &request, true).await)
+}
+
+pub(super) async fn delete_server(service: &SiteService, request: Request<tenants::ServerRef>) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.delete_server(&caller, &request).await)
+}
