@@ -57,7 +57,7 @@ fn newest_restart(page: &Value) -> Option<String> {
     };
     let newest = entries.iter().filter(is_restart).max_by_key(|entry| place(entry))?;
     let told = format!("entry {} of {}: {}", text(newest, "Id"), text(newest, "Created"), text(newest, "Message"));
-    Some(told.chars().take(200).collect())
+    Some(types::first_chars(&told, 200))
 }
 
 #[cfg(test)]

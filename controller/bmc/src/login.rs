@@ -81,7 +81,7 @@ impl Logins {
             Some(short) => self.first_rest.min(*short),
             None => {
                 let doublings = login.failures - short.len() as u32;
-                self.first_rest.saturating_mul(1_u32.checked_shl(doublings).unwrap_or(u32::MAX)).min(MAX_BACKOFF)
+                types::doubled_pause(self.first_rest, doublings, MAX_BACKOFF)
             }
         };
         login.failures += 1;

@@ -38,9 +38,7 @@ macro_rules! id {
             type Err = IdError;
 
             fn from_str(text: &str) -> Result<Self, Self::Err> {
-                Uuid::try_parse(text)
-                    .map(Self)
-                    .map_err(|_| IdError { text: text.chars().take(80).collect(), kind: $kind })
+                Uuid::try_parse(text).map(Self).map_err(|_| IdError { text: types::excerpt(text), kind: $kind })
             }
         }
     };

@@ -220,8 +220,8 @@ impl Gatekeeper {
     /// Logs a refused call, with limits for the number and length of lines.
     pub(super) fn log(&self, path: &str, peer: Option<&PeerInfo>, refusal: &Status) {
         if let Some(times) = self.refusals.now() {
-            let call: String = path.chars().take(80).collect();
-            let refusal: String = refusal.message().chars().take(200).collect();
+            let call = types::excerpt(path);
+            let refusal = types::first_chars(refusal.message(), 200);
             let client = peer.and_then(|peer| peer.names.as_ref()).map(|names| format!("{:.200}", names.owner()));
             let address = peer.map(|peer| peer.address.to_string());
             info!(call, client, address, refusal, times, "a call was refused");

@@ -42,7 +42,7 @@ fn author_of<Q>(role: &Role, credentials: Option<&Credentials>, request: &http::
     let metadata = MetadataMap::from_headers(request.headers().clone());
     let text = |name| {
         let bytes = metadata.get_bin(name)?.to_bytes().ok()?;
-        Some(String::from_utf8_lossy(&bytes).chars().take(MAX_TEXT_CHARS).collect::<String>())
+        Some(types::first_chars(&String::from_utf8_lossy(&bytes), MAX_TEXT_CHARS))
     };
     let certified = credentials.and_then(Credentials::owner);
     let name = certified.or_else(|| text(proto::AUTHOR)).unwrap_or_else(|| role.to_string());

@@ -77,7 +77,7 @@ impl FromStr for ConfigVersion {
     type Err = ConfigVersionError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let fault = || ConfigVersionError(text.chars().take(80).collect());
+        let fault = || ConfigVersionError(crate::excerpt::excerpt(text));
         let (number, micros) = text.trim().split_once('-').ok_or_else(fault)?;
         let part = |text: &str, letter| text.strip_prefix(letter).and_then(|digits| digits.parse().ok());
         match (part(number, 'V'), part(micros, 'T')) {

@@ -3,8 +3,10 @@
 //! Every crate may depend on this one, which depends on none of them. Texts are parsed here, once, into types that
 //! cannot hold invalid values.
 
+mod backoff;
 mod clock;
 mod config_version;
+mod excerpt;
 mod health;
 pub mod infiniband;
 pub mod installer;
@@ -20,10 +22,12 @@ mod timestamp;
 pub mod validation;
 mod value;
 
+pub use backoff::doubled_pause;
 #[cfg(feature = "simulated-clock")]
 pub use clock::simulate;
 pub use clock::{steady_now, system_now};
 pub use config_version::{ConfigVersion, ConfigVersionError};
+pub use excerpt::{excerpt, first_chars};
 pub use health::{HealthAlert, HealthReport, HealthSuccess};
 pub use machine_id::{MachineId, MachineIdError, MachineKind};
 pub use nearest::{did_you_mean, nearest};

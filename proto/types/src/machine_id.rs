@@ -70,7 +70,7 @@ impl FromStr for MachineId {
     type Err = MachineIdError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let refuse = |fault| Err(MachineIdError { text: text.chars().take(80).collect(), fault });
+        let refuse = |fault| Err(MachineIdError { text: crate::excerpt::excerpt(text), fault });
         let Some(rest) = text.strip_prefix(PREFIX) else { return refuse("it must start with fm100") };
         if text.len() != LENGTH {
             return refuse("it must be 59 characters long");

@@ -24,8 +24,7 @@ impl Backoff {
     /// Delay after the last of `failures` in a row. `seed` takes off up to a quarter as jitter, so that hosts that
     /// failed together are not tried again together.
     pub(super) fn rest(self, failures: u32, seed: impl Hash) -> Duration {
-        let doubled = 1_u32.checked_shl(failures.saturating_sub(1)).unwrap_or(u32::MAX);
-        let rest = self.first.saturating_mul(doubled).min(MAX_DELAY);
+        let rest = types::doubled_pause(self.first, failures.saturating_sub(1), MAX_DELAY);
         let mut hasher = DefaultHasher::new();
         seed.hash(&mut hasher);
         let part = u32::try_from(hasher.finish() % 256).unwrap_or_default();

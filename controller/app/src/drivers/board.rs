@@ -101,7 +101,7 @@ impl Record {
         self.due = is_repeated.then(|| self.due.filter(|_| !was_steady).unwrap_or(now));
         self.status.state = DriverState::Failing;
         self.status.failures += 1;
-        self.status.last_error = Some((Timestamp::now(), error.chars().take(MAX_ERROR_CHARS).collect()));
+        self.status.last_error = Some((Timestamp::now(), types::first_chars(error, MAX_ERROR_CHARS)));
     }
 
     fn status(&self, now: Instant) -> DriverStatus {

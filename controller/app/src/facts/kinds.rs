@@ -71,7 +71,7 @@ impl<K: Copy + Display> Signature<K> {
     pub fn check(&self, what: &'static str, arguments: &BTreeMap<String, String>) -> Result<(), ArgumentFault> {
         let kind = || self.kind.to_string();
         if let Some(name) = arguments.keys().find(|name| !self.parameters.iter().any(|known| known.name == **name)) {
-            let name: String = name.chars().take(80).collect();
+            let name = types::excerpt(name);
             let known: Vec<&str> = self.parameters.iter().map(|known| known.name).collect();
             let hint = if known.is_empty() { ": it has none".to_owned() } else { did_you_mean(&name, &known) };
             return Err(ArgumentFault::Unknown { what, kind: kind(), name: name.escape_default().to_string(), hint });
@@ -79,7 +79,7 @@ impl<K: Copy + Display> Signature<K> {
         for Parameter { name, needed, values } in self.parameters {
             let hint = match arguments.get(*name) {
                 Some(value) if !values.is_empty() && !values.contains(&value.as_str()) => {
-                    let short: String = value.chars().take(80).collect();
+                    let short = types::excerpt(value);
                     format!(
                         " to be {}, not `{}`{}",
                         values.join(" or "),

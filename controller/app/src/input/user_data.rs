@@ -23,7 +23,7 @@ pub fn cleaned(text: &str) -> String {
 /// Why cloud-init would do nothing with it.
 #[must_use]
 pub fn doubt(text: &str) -> Option<String> {
-    let start = text.trim_start().chars().take(30).collect::<String>().to_lowercase();
+    let start = types::first_chars(text.trim_start(), 30).to_lowercase();
     if !start.is_empty() && !BEGINNINGS.iter().any(|known| start.starts_with(known)) {
         return Some("cloud-init ignores it unless its first line is `#cloud-config` or `#!`".to_owned());
     }

@@ -37,7 +37,7 @@ pub enum SecurityGroupError {
 pub async fn check_security_group(tx: &mut Tx, name: Option<&str>, tenant: &str) -> Result<(), SecurityGroupError> {
     let Some(name) = name.filter(|name| !name.is_empty()) else { return Ok(()) };
     let known = tx.security_group(name).await?.is_some_and(|group| group.tenant == tenant);
-    let unknown = || SecurityGroupError::Unknown { name: name.chars().take(80).collect(), tenant: tenant.to_owned() };
+    let unknown = || SecurityGroupError::Unknown { name: types::excerpt(name), tenant: tenant.to_owned() };
     if known { Ok(()) } else { Err(unknown()) }
 }
 

@@ -182,7 +182,7 @@ impl<'a> Section<'a> {
             .or_else(|error| canonical_spellings(text).find_map(|canonical| canonical.parse().ok()).ok_or(error))
             .map_err(|error| {
                 // A line that is indented too far continues the value before it.
-                let shown: String = text.split("password").next().unwrap_or_default().chars().take(80).collect();
+                let shown = types::excerpt(text.split("password").next().unwrap_or_default());
                 self.fault(key, format_args!("`{}`: {error}", shown.escape_default()));
             })
             .ok()

@@ -158,7 +158,7 @@ impl Edge {
     /// The beginning of its first condition, and how many others it has.
     fn label(&self, most: usize) -> String {
         let first = self.conditions.first().map_or("", String::as_str);
-        let mut label: String = first.chars().take(most).collect();
+        let mut label = types::first_chars(first, most);
         if label.len() < first.len() {
             label.push('…');
         }

@@ -58,7 +58,7 @@ impl Trouble {
     /// A message with the nearest or all names.
     pub fn named(name: &str) -> Result<Self, String> {
         Self::ALL.into_iter().find(|trouble| trouble.name() == name).ok_or_else(|| {
-            let name: String = name.chars().take(80).collect();
+            let name = types::excerpt(name);
             format!("no trouble `{}`{}", name.escape_default(), types::did_you_mean(&name, &Self::ALL.map(Self::name)))
         })
     }

@@ -17,7 +17,7 @@ pub(super) struct Survey {
 }
 
 fn short(text: &str) -> String {
-    types::one_line(text.trim()).chars().take(MAX_TEXT_LENGTH).collect()
+    types::first_chars(&types::one_line(text.trim()), MAX_TEXT_LENGTH)
 }
 
 fn installed(model: &str, component: &str, version: &str, wanted: &str) -> Installed {

@@ -119,7 +119,7 @@ pub struct Part {
 
 /// A BMC's text as one short line.
 pub(super) fn line(value: &Value, length: usize) -> String {
-    types::one_line(value.as_str().unwrap_or_default().trim()).chars().take(length).collect()
+    types::first_chars(&types::one_line(value.as_str().unwrap_or_default().trim()), length)
 }
 
 impl Part {

@@ -19,7 +19,7 @@ pub(super) fn heading<'a>(header: &Header<'a>, column: usize) -> &'a str {
 }
 
 pub(super) fn column_name(header: &Header<'_>, column: usize) -> String {
-    let heading: String = trimmed(heading(header, column)).chars().take(MAX_HEADING).collect();
+    let heading = types::first_chars(trimmed(heading(header, column)), MAX_HEADING);
     format!("column {} ({})", letters(column), heading.replace('\n', " "))
 }
 

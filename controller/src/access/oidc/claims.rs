@@ -61,7 +61,7 @@ impl SignIn {
             }
         };
         let name = [settings.name_claim.as_str(), "sub"].into_iter().find_map(|name| claim(claims, name)?.as_str());
-        let name = types::one_line(&name.unwrap_or_default().chars().take(MAX_NAME_CHARS).collect::<String>());
+        let name = types::one_line(&types::first_chars(name.unwrap_or_default(), MAX_NAME_CHARS));
         let end = claims["exp"].as_f64().and_then(|end| Duration::try_from_secs_f64(end).ok()).unwrap_or_default();
         Ok(Self { name: format!("oidc:{name}"), role, end, key })
     }

@@ -13,6 +13,6 @@ impl ValueError {
     /// The whole sentence, with the text shortened and escaped.
     #[must_use]
     pub fn about(&self, text: &str) -> String {
-        format!("`{}` {self}", text.chars().take(80).collect::<String>().escape_default())
+        format!("`{}` {self}", crate::excerpt::excerpt(text).escape_default())
     }
 }

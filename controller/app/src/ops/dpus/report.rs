@@ -98,7 +98,7 @@ async fn note_answer(tx: &mut Tx, known: &HostRecord, seen: &Observation) -> Res
     let Some(error) = seen.network_error.as_ref().filter(|_| !runs_its_part(&record, dpu, instance)) else {
         return Ok(());
     };
-    let answer = format!("not applied: {}", error.chars().take(MAX_ERROR_CHARS).collect::<String>());
+    let answer = format!("not applied: {}", types::first_chars(error, MAX_ERROR_CHARS));
     tx.note_answer(instance, &answer, &format!("DPU {}", dpu.name), seen.observed_at).await
 }
 

@@ -21,7 +21,7 @@ pub(super) fn signature_of<K: FromStr + PartialEq + Copy + Display>(
 ) -> Result<Signature<K>, OpError> {
     let kind = name.parse().ok();
     all.iter().find(|known| Some(known.kind) == kind).copied().ok_or_else(|| {
-        let short: String = name.chars().take(80).collect();
+        let short = types::excerpt(name);
         let names: Vec<String> = all.iter().map(|known| known.kind.to_string()).collect();
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
         OpError::InvalidArgument(format!(

@@ -59,7 +59,7 @@ impl Operations {
         if let Some(run) = arguments.remove("run") {
             let life = tx.life(&host.id).await?;
             if run != life.version.to_string() {
-                let (state, run) = (life.state.to_string(), run.chars().take(80).collect());
+                let (state, run) = (life.state.to_string(), types::excerpt(&run));
                 return Err(OpError::StaleEvent { host: host.name, state, version: life.version, run });
             }
         }
@@ -214,7 +214,7 @@ async fn end_work(
     {
         return Ok(());
     }
-    let short: String = action.chars().take(80).collect();
+    let short = types::excerpt(action);
     let (name, state) = (&record.host.name, &record.life.state);
     let error = format!("no work `{}` of {name} is open in state {state}", short.escape_default());
     Err(OpError::FailedPrecondition(error))

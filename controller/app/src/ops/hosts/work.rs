@@ -207,7 +207,7 @@ async fn finding(
     let invalid_fact = |error: String| invalid("facts", error);
     let allowed = reportable_facts(order);
     if !allowed.contains(&fact.name.as_str()) {
-        let name: String = fact.name.chars().take(80).collect();
+        let name = types::excerpt(&fact.name);
         let hint = if allowed.is_empty() { ": it tells none".to_owned() } else { types::did_you_mean(&name, &allowed) };
         return Err(invalid_fact(format!("`{}` does not tell `{}`{hint}", order.line.name, name.escape_default())));
     }

@@ -32,8 +32,7 @@ pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<String, OpE
             || hostname.starts_with('-')
             || hostname.ends_with('-')
         {
-            let error =
-                format!("`{}` is not a host name", hostname.chars().take(80).collect::<String>().escape_default());
+            let error = format!("`{}` is not a host name", types::excerpt(hostname).escape_default());
             return Err(invalid("config.tenant.hostname", error));
         }
     }
