@@ -3,7 +3,8 @@
 //! Operations store requests and reports. Only the reconciler moves hosts from state to state, as the rules decide.
 //!
 //! ```text
-//! drivers                 background work, and its runner
+//! drivers                 the list of all background work, and its runner
+//! database_upkeep         the drivers that write what calls have left for later
 //! management_dhcp         drives the DHCP server of BMCs and DPUs
 //! site                    the wiring of all this
 //! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
@@ -24,6 +25,8 @@
 //! management              the leases of BMCs and DPUs, and which BMCs are being explored
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
+//! findings                typed findings that several layers read
+//! driver                  what a driver is; each lives with its topic
 //! change                  the transaction in which operations, the inventory and rule packs commit
 //! ```
 
@@ -33,10 +36,13 @@ mod bmc_keys;
 pub mod boot;
 mod change;
 pub mod consoles;
+mod database_upkeep;
 pub mod dpu_install;
+mod driver;
 pub mod drivers;
 pub mod explore;
 pub mod facts;
+mod findings;
 pub mod firmware;
 pub mod infiniband;
 mod input;

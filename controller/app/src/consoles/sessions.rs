@@ -18,7 +18,7 @@ use super::{
     viewer::{Seat, Tickets, Viewer},
 };
 use crate::{
-    drivers::{Driver, Needs, PassError, Schedule},
+    driver::{Driver, Needs, PassError, Schedule},
     ops::{Caller, OpError, Permission},
     site::Site,
 };

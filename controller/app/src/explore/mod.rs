@@ -2,6 +2,7 @@
 //! complete.
 //!
 //! ```text
+//! driver    the driver `discovery`, which repeats the runs
 //! round     one run: probes addresses, logs in, adds hosts
 //! targets   the addresses that are queried
 //! listed    expected hosts by what identifies them
@@ -11,6 +12,7 @@
 //! pairing   from what was found to the description of a host, or the reason against it
 //! ```
 
+mod driver;
 mod listed;
 mod logins;
 mod offers;
@@ -37,6 +39,7 @@ use crate::{
 };
 
 pub use crate::machine_ids::{dpu_id, host_id};
+pub(crate) use driver::DiscoveryDriver;
 pub use round::Progress;
 pub use targets::Lease;
 

@@ -1,6 +1,7 @@
 //! DHCP for BMCs and DPUs: the controller configures a Kea server, reads its leases, and reports what it has refused.
 //!
 //! ```text
+//! driver        the driver `management_dhcp`, which repeats the poll
 //! manager       one poll: leases, configuration, evidence
 //! machines      the ports of all hosts, kept up to date
 //! plan          which MAC gets which address, and which gets none
@@ -9,6 +10,7 @@
 //! request_log   refused requests, from Kea's log
 //! ```
 
+mod driver;
 mod kea;
 mod lease_time;
 mod local_addresses;

@@ -8,8 +8,10 @@
 mod active_rules;
 mod availability;
 mod canary;
+mod canary_watch;
 mod choice;
 mod decision_log;
+mod decision_writer;
 mod difference;
 mod draw;
 mod files;
@@ -49,10 +51,11 @@ use self::{
 };
 
 pub use active_rules::{ActiveRules, Offers};
-pub(crate) use availability::FREE_STATE;
 pub use availability::{Availability, Blocker, unallocatable};
 pub(crate) use canary::CanaryError;
+pub use canary_watch::CanaryWatch;
 pub use decision_log::DecisionLog;
+pub(crate) use decision_writer::DecisionWriter;
 pub use difference::{Aspect, Changed, Reworded};
 pub use draw::draw_faults;
 pub use files::{PackReadError, load_pack_dir, load_pack_files, read_pack_dir, tests_digest};
@@ -90,7 +93,7 @@ impl RulePacks {
     /// [`StoreError::Missing`] if no pack with that hash is stored.
     pub async fn files_of(&self, hash: &str) -> Result<Vec<PackFile>, StoreError> {
         let mut tx = self.store.read().await?;
-        let missing = || StoreError::Missing { what: "rule pack", id: hash.chars().take(80).collect() };
+        let missing = || StoreError::Missing { what: "rule pack", id: types::excerpt(hash) };
         Ok(tx.pack(hash).await?.ok_or_else(missing)?.files)
     }
 

@@ -5,6 +5,7 @@ mod attestation;
 mod bmc_url;
 mod document;
 mod firmware;
+pub(crate) mod firmware_reload;
 mod group;
 mod host_spec;
 mod hosts;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::driver::{Driver, Needs, PassError, Schedule};
-use crate::management_dhcp::DhcpManager;
+use super::manager::DhcpManager;
+use crate::driver::{Driver, Needs, PassError, Schedule};
 
 #[async_trait]
 impl Driver for DhcpManager {

@@ -8,8 +8,8 @@ use std::{
 use async_trait::async_trait;
 use types::steady_now;
 
-use super::driver::{Driver, Needs, PassError, Schedule};
-use crate::rule_packs::RulePacks;
+use super::handle::RulePacks;
+use crate::driver::{Driver, Needs, PassError, Schedule};
 
 /// A longer time without a look was an outage, or this process was paused.
 const MAX_GAP: Duration = Duration::from_secs(10);

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::driver::{Driver, Needs, PassError, Schedule};
-use crate::explore::Explorer;
+use super::Explorer;
+use crate::driver::{Driver, Needs, PassError, Schedule};
 
 /// The interval doubles from the first to the last while nothing is new, because each pass reads the waiting BMCs again.
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
@@ -14,27 +14,27 @@ const LAST_INTERVAL: Duration = Duration::from_secs(120);
 const TIME_LIMIT: Duration = Duration::from_secs(4 * 3600);
 
 /// Looks for expected hosts at their listed addresses and at those of the management DHCP's leases.
-pub(super) struct Discovery {
+pub(crate) struct DiscoveryDriver {
     explorer: Explorer,
     /// Since the last news.
     passes: u32,
 }
 
-impl Discovery {
-    pub(super) fn new(explorer: Explorer) -> Self {
+impl DiscoveryDriver {
+    pub(crate) fn new(explorer: Explorer) -> Self {
         Self { explorer, passes: 0 }
     }
 }
 
 #[async_trait]
-impl Driver for Discovery {
+impl Driver for DiscoveryDriver {
     fn name(&self) -> &'static str {
         "discovery"
     }
 
     fn schedule(&self) -> Schedule {
-        let interval = FIRST_INTERVAL.saturating_mul(2_u32.saturating_pow(self.passes.saturating_sub(1)));
-        Schedule::every(interval.min(LAST_INTERVAL)).with_needs(Needs::Lead).with_time_limit(TIME_LIMIT)
+        let interval = types::doubled_pause(FIRST_INTERVAL, self.passes.saturating_sub(1), LAST_INTERVAL);
+        Schedule::every(interval).with_needs(Needs::Lead).with_time_limit(TIME_LIMIT)
     }
 
     async fn pass(&mut self) -> Result<(), PassError> {

@@ -1,15 +1,14 @@
 //! The drivers that write to the database, or beside it, what calls have left for later.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use store::{DirtyHosts, Store};
 
-use super::driver::{Driver, Needs, PassError, Schedule};
-use crate::rule_packs::DecisionLog;
+use crate::driver::{Driver, Needs, PassError, Schedule};
 
 /// Copies SQLite's log to the database's file while writers go on.
-pub(super) struct Checkpoint {
+pub(crate) struct Checkpoint {
     store: Store,
     /// The count of commits at the last pass, and at the last copy.
     seen: u64,
@@ -22,7 +21,7 @@ impl Checkpoint {
     /// Otherwise so many are copied together, as most of them change the same pages.
     const COMMITS: u64 = 256;
 
-    pub(super) fn new(store: Store) -> Self {
+    pub(crate) fn new(store: Store) -> Self {
         Self { seen: store.load().commits(), copied: 0, store }
     }
 }
@@ -48,30 +47,8 @@ impl Driver for Checkpoint {
     }
 }
 
-/// Writes the decisions that were recorded for replays.
-pub(super) struct Decisions(pub(super) Arc<DecisionLog>);
-
-#[async_trait]
-impl Driver for Decisions {
-    fn name(&self) -> &'static str {
-        "decisions"
-    }
-
-    fn schedule(&self) -> Schedule {
-        // A crash loses the records of this time.
-        Schedule::every(Duration::from_secs(5)).with_needs(Needs::Lead)
-    }
-
-    async fn pass(&mut self) -> Result<(), PassError> {
-        // In a task of its own, which a shutdown does not cut off between taking the records and writing them.
-        let log = Arc::clone(&self.0);
-        let is_written = tokio::spawn(async move { log.flush().await }).await.map_err(PassError::other)?;
-        is_written.then_some(()).ok_or_else(|| PassError::other("decisions cannot be written to the database"))
-    }
-}
-
 /// Rewrites the login file if it is removed or changed, while its passwords are still in memory.
-pub(super) struct LoginFile(pub(super) Store);
+pub(crate) struct LoginFile(pub(crate) Store);
 
 #[async_trait]
 impl Driver for LoginFile {
@@ -94,14 +71,14 @@ impl Driver for LoginFile {
 }
 
 /// Marks how far the database has come, so that a start knows an older copy of it.
-pub(super) struct Progress {
+pub(crate) struct Progress {
     store: Store,
     /// The count of commits that the last mark covers, with its own.
     marked: Option<u64>,
 }
 
 impl Progress {
-    pub(super) fn new(store: Store) -> Self {
+    pub(crate) fn new(store: Store) -> Self {
         Self { store, marked: None }
     }
 }
@@ -128,7 +105,7 @@ impl Driver for Progress {
 
 /// At this interval, writes when DPUs last reported and when API tokens were last used, which calls record only in
 /// memory, and compares a sample of hosts with the database.
-pub(super) struct Memory(pub(super) Store, pub(super) Duration);
+pub(crate) struct Memory(pub(crate) Store, pub(crate) Duration);
 
 #[async_trait]
 impl Driver for Memory {
@@ -149,7 +126,7 @@ impl Driver for Memory {
 }
 
 /// Gives instances their new versions, where a change of networks has touched too many to do it at once.
-pub(super) struct Renewals(pub(super) Store, pub(super) DirtyHosts);
+pub(crate) struct Renewals(pub(crate) Store, pub(crate) DirtyHosts);
 
 #[async_trait]
 impl Driver for Renewals {

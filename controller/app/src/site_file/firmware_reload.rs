@@ -1,4 +1,4 @@
-//! Driver `firmware`.
+//! Driver `firmware`, which parses the catalogue again when its file changes.
 
 use std::{
     sync::Arc,
@@ -8,10 +8,10 @@ use std::{
 use async_trait::async_trait;
 use fleet::Firmware;
 
-use super::driver::{Driver, PassError, Schedule};
+use super::document::SiteFileError;
 use crate::{
+    driver::{Driver, PassError, Schedule},
     firmware::{Catalogue, FirmwareUpdates},
-    site_file::SiteFileError,
 };
 
 /// Reads the catalogue that the configuration names.
@@ -24,7 +24,7 @@ pub fn read_catalogue(configured: &Firmware) -> Result<Catalogue, SiteFileError>
 }
 
 /// Reloads the firmware catalogue when its file changes.
-pub(super) struct FirmwareReload {
+pub(crate) struct FirmwareReload {
     configured: Firmware,
     updates: Arc<FirmwareUpdates>,
     /// The file's time when it was last read, if it had one.
@@ -34,7 +34,7 @@ pub(super) struct FirmwareReload {
 }
 
 impl FirmwareReload {
-    pub(super) fn new(configured: Firmware, updates: Arc<FirmwareUpdates>) -> Self {
+    pub(crate) fn new(configured: Firmware, updates: Arc<FirmwareUpdates>) -> Self {
         Self { configured, updates, read: None, refusal: None }
     }
 }

@@ -1,11 +1,14 @@
 //! What a driver is, and when it wants to run.
+//!
+//! Each topic implements its own driver, and [`crate::drivers`] lists them all. This module lies below both, so that they
+//! do not import each other.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 use store::StoreError;
 
-/// Background work, as one pass that the [`Runner`](super::Runner) repeats.
+/// Background work, as one pass that the [`Runner`](crate::drivers::Runner) repeats.
 #[async_trait]
 pub trait Driver: Send + 'static {
     /// Its name in `sitectl driver list`, and the label `task` of its metrics.
@@ -61,10 +64,10 @@ pub enum Needs {
 #[derive(Debug, Clone, Copy)]
 pub struct Schedule {
     /// `None` if it runs only when it is woken.
-    pub(super) interval: Option<Duration>,
+    pub(crate) interval: Option<Duration>,
     /// `None` for a server.
-    pub(super) time_limit: Option<Duration>,
-    pub(super) needs: Needs,
+    pub(crate) time_limit: Option<Duration>,
+    pub(crate) needs: Needs,
     longest_backoff: Duration,
 }
 
@@ -105,9 +108,9 @@ impl Schedule {
     }
 
     /// The pause after so many failures in a row.
-    pub(super) fn pause(&self, failures: u32) -> Option<Duration> {
+    pub(crate) fn pause(&self, failures: u32) -> Option<Duration> {
         let interval = self.interval?;
-        Some(interval.saturating_mul(2_u32.saturating_pow(failures)).min(self.longest_backoff).max(interval))
+        Some(types::doubled_pause(interval, failures, self.longest_backoff).max(interval))
     }
 }
 

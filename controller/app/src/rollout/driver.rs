@@ -1,11 +1,11 @@
-//! Driver `rollout`.
+//! The driver `rollout` takes an open rollout one step on each second.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::driver::{Driver, Needs, PassError, Schedule};
-use crate::rollout::Rollouts;
+use super::rollouts::Rollouts;
+use crate::driver::{Driver, Needs, PassError, Schedule};
 
 /// Watches the DPUs that a rollout has reached, and takes it on or back.
 #[async_trait]

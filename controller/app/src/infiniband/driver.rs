@@ -1,0 +1,406 @@
+//! The driver `infiniband` assigns each port its partition, stores what `fabric-agent` has read, and frees the keys of
+//! deleted partitions.
+//!
+//! # Invariant
+//!
+//! An assignment is stored before the agent hears of it. A deleted partition's key is freed only when neither a host's
+//! record nor a complete reading of the fabric has it.
+//!
+//! # The failure that it prevents
+//!
+//! If the agent heard first, a crash could leave a key on a port that the database takes for clean, and the host's next
+//! tenant would be in the former tenant's partition. A key that was freed too early would join two tenants likewise.
+//!
+//! # Order of a pass
+//!
+//! 1. Each host's ports get their assignments, and then the agent's readings. A reading from before a new assignment is
+//!    thus ignored. If a host may have a tenant that the database does not know, its ports keep what they have, unless
+//!    the host is quarantined or being deleted by force.
+//! 2. The state of the whole fabric is worked out and copied to each host.
+//! 3. The hosts that have changed are stored. If another writer was faster, the pass ends and the next one starts over.
+//! 4. The configuration is published to the agent.
+//! 5. Keys are freed, if the agent's report is of exactly that configuration.
+//!
+//! # Findings that cannot be read
+//!
+//! The ports of a host with any unreadable finding keep what they have, as in step 1. If the list of ports itself is
+//! unreadable, it is never stored, the agent is told the GUIDs that the host has claimed, and no key is freed.
+//!
+//! # Limits
+//!
+//! A restored backup lacks the assignments that were made after it. The driver does not check whether a key that it
+//! assigns is on other ports already.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use async_trait::async_trait;
+use fleet::{
+    HostRecord, IbPartition, SiteCache,
+    infiniband::{FabricState, HostPorts, Membership, Standing},
+};
+use prost::Message as _;
+use proto::{
+    MachineId,
+    fabric::{FabricConfig, FabricStatus, PortReading, WantedPort},
+};
+use sha2::{Digest as _, Sha256};
+use store::{DirtyHosts, Store, StoreError, Tx};
+use types::{
+    Timestamp,
+    infiniband::{KeyPool, Opening, PKey},
+};
+
+use super::exchange::Exchange;
+use crate::{
+    change::ChangeContext,
+    driver::{Driver, Needs, PassError, Schedule},
+    facts,
+    interlocks::{Unreadable, is_declared_in_use, is_undisturbed, unknown_tenant_risk},
+    rule_packs::RulePacks,
+};
+
+/// The driver checks this often whether the site or the agent's report has changed.
+const PASS_INTERVAL: Duration = Duration::from_millis(100);
+/// The fabric gets a fault if the agent has not reported for this long.
+const MAX_AGENT_SILENCE: Duration = Duration::from_secs(90);
+/// All hosts are examined at least this often, because new rules and the passing of time can change a membership too.
+const FULL_SCAN_INTERVAL: Duration = Duration::from_secs(5);
+/// One transaction changes at most this many hosts, so that other writers get their turn.
+const HOSTS_PER_COMMIT: usize = 100;
+/// The agent's fault is cut to this many characters.
+const MAX_FAULT_LENGTH: usize = 300;
+/// This key tells the agent to take a port out of all partitions of the pool.
+const NO_PARTITION: u32 = 0;
+/// A configuration's version consists of this many bytes of its SHA-256.
+const VERSION_BYTES: usize = 8;
+
+/// A host with ports, and what a pass has decided for them.
+struct ExaminedHost {
+    record: Arc<HostRecord>,
+    /// `record` has these ports.
+    stored: HostPorts,
+    /// The pass stores these ports in their place.
+    next: HostPorts,
+    /// The database may be wrong about the host, so the agent must leave its ports as they are.
+    keeps_keys: bool,
+    /// The stored ports cannot be read, so `stored` and `next` are empty.
+    is_unreadable: bool,
+}
+
+/// The inputs and results of the last complete pass, with which the next pass skips what has not changed.
+struct LastPass {
+    full_scan_at: Instant,
+    cache_revision: u64,
+    report: Option<Arc<FabricStatus>>,
+    hosts: HashMap<MachineId, ExaminedHost>,
+}
+
+impl LastPass {
+    /// Returns true if no full scan is due and the agent has sent no report since.
+    fn is_reusable(&self, report: Option<&Arc<FabricStatus>>) -> bool {
+        let is_same_report = self.report.as_ref().map(Arc::as_ptr) == report.map(Arc::as_ptr);
+        is_same_report && self.full_scan_at.elapsed() < FULL_SCAN_INTERVAL
+    }
+}
+
+/// The driver that keeps hosts' stored ports current. Apart from it, only inventories and repairs change them.
+pub struct Infiniband {
+    store: Store,
+    dirty: DirtyHosts,
+    packs: Arc<RulePacks>,
+    exchange: Exchange,
+    pool: KeyPool,
+    started_at: Timestamp,
+    last_pass: Option<LastPass>,
+}
+
+#[async_trait]
+impl Driver for Infiniband {
+    fn name(&self) -> &'static str {
+        "infiniband"
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::every(PASS_INTERVAL).with_needs(Needs::Lead)
+    }
+
+    fn held_back(&mut self) {
+        // Another controller may lead now, so the agent must not be served this one's configuration.
+        self.last_pass = None;
+        self.exchange.publish(None);
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        let cache = self.store.cached().await?;
+        let cache_revision = cache.revision();
+        let (report, reported_at) = self.exchange.report().unzip();
+
+        // `last_pass` is taken out, so that a pass that fails or is overtaken is followed by a full scan.
+        let mut full_scan_at = Instant::now();
+        let mut reusable = HashMap::new();
+        if let Some(last) = self.last_pass.take()
+            && last.is_reusable(report.as_ref())
+        {
+            if last.cache_revision == cache_revision {
+                self.last_pass = Some(last);
+                return Ok(());
+            }
+            full_scan_at = last.full_scan_at;
+            reusable = last.hosts;
+        }
+
+        // The partitions are read before the hosts, so that no key is freed by records older than its deletion.
+        let mut deleted = cache.partitions.all();
+        deleted.retain(|partition| partition.is_terminating);
+        let mut hosts = self.examine_hosts(&cache, report.as_deref(), reusable).await;
+
+        let fabric = fabric_state(&hosts, report.as_deref(), reported_at.unwrap_or(self.started_at));
+        for host in &mut hosts {
+            host.next.fabric.clone_from(&fabric);
+        }
+        self.exchange.set_state(fabric);
+
+        if !self.store_changed_hosts(&hosts).await? {
+            return Ok(());
+        }
+
+        let config = self.agent_config(&hosts).await?;
+        let conclusive_report = report.as_deref().filter(|report| self.is_conclusive(report, &config));
+        self.exchange.publish(Some(config));
+        if let Some(report) = conclusive_report {
+            self.free_keys(&deleted, &hosts, report).await?;
+        }
+
+        let hosts = hosts.into_iter().map(|host| (host.record.host.id.clone(), host)).collect();
+        self.last_pass = Some(LastPass { full_scan_at, cache_revision, report, hosts });
+        Ok(())
+    }
+}
+
+impl Infiniband {
+    /// Returns `None` on a site without a fabric agent.
+    pub(crate) fn new(store: Store, dirty: DirtyHosts, packs: Arc<RulePacks>, exchange: Exchange) -> Option<Self> {
+        let pool = packs.switches().fabric.as_ref()?.pool;
+        Some(Self { store, dirty, packs, exchange, pool, started_at: Timestamp::now(), last_pass: None })
+    }
+
+    /// Examines every host that has reported ports. A result in `reusable` is kept if the host's record is unchanged.
+    async fn examine_hosts(
+        &self,
+        cache: &SiteCache,
+        report: Option<&FabricStatus>,
+        mut reusable: HashMap<MachineId, ExaminedHost>,
+    ) -> Vec<ExaminedHost> {
+        let readings = match report {
+            Some(report) if report.is_read => report.ports.iter().map(|reading| (reading.guid, reading)).collect(),
+            _ => HashMap::new(),
+        };
+        let mut hosts = Vec::new();
+        // Every host's name sorts after the empty one.
+        for record in cache.after("") {
+            if record.finding(&record.host.id, HostPorts::FINDING.id()).is_none() {
+                continue;
+            }
+            tokio::task::consume_budget().await;
+            if let Some(host) = reusable.remove(&record.host.id)
+                && Arc::ptr_eq(&host.record, &record)
+            {
+                hosts.push(host);
+            } else if let Some(host) = self.examine(cache, record, &readings) {
+                hosts.push(host);
+            }
+        }
+        hosts
+    }
+
+    /// Assigns a host's ports their partitions and applies `readings`, which are keyed by GUID. Nothing is stored yet.
+    /// Returns `None` if the host turns out to be deleted.
+    fn examine(
+        &self,
+        cache: &SiteCache,
+        record: Arc<HostRecord>,
+        readings: &HashMap<u64, &PortReading>,
+    ) -> Option<ExaminedHost> {
+        let now = Timestamp::now();
+        let standing = Standing::of(&record, self.packs.switches())?;
+        let may_have_unknown_tenant = self.store.paused_since().is_some()
+            || unknown_tenant_risk(&record, self.store.undeclared_since()).is_some();
+        let is_held = may_have_unknown_tenant || Unreadable::first(&record).is_some();
+        let keeps_keys = is_held && !standing.is_cut_off;
+        let is_member = self.should_be_member(cache, &record, &standing, now)?;
+
+        let mut next = standing.stored.clone();
+        for port in next.ports.iter_mut().filter(|port| port.taken_by.is_none()) {
+            if !keeps_keys {
+                let asked = if is_member { standing.asked.get(&port.guid) } else { None };
+                let partition = asked.and_then(|id| cache.partitions.get(&id.to_string()).pop());
+                port.want(partition.as_deref().map(Membership::of), now);
+            }
+            if let Some(reading) = readings.get(&port.guid.number()) {
+                port.take(reading, self.pool);
+            }
+        }
+        next.drop_gone();
+        Some(ExaminedHost { record, stored: standing.stored, next, keeps_keys, is_unreadable: standing.is_unreadable })
+    }
+
+    /// Decides whether the host belongs in the partitions that its instance asks for. Returns `None` if the host turns
+    /// out to be deleted.
+    fn should_be_member(
+        &self,
+        cache: &SiteCache,
+        record: &HostRecord,
+        standing: &Standing<'_>,
+        now: Timestamp,
+    ) -> Option<bool> {
+        if standing.is_cut_off || standing.asked.is_empty() {
+            return Some(false);
+        }
+        let current = cache.current(&record.host.id)?;
+        let rules = self.packs.rules().of(record);
+        let snapshot = facts::snapshot(&current, self.packs.switches(), now);
+        let was_member = standing.stored.ports.iter().any(|port| port.wanted.is_some());
+        let is_member = match rules.is_infiniband_member(&snapshot) {
+            Some(true) => true,
+            // No rule can take InfiniBand from a tenant who is using the host.
+            Some(false) => was_member && is_undisturbed(record, is_declared_in_use(&rules, &snapshot)),
+            // The rules give no answer, so the host stays as it is.
+            None => was_member,
+        };
+        Some(is_member)
+    }
+
+    /// Stores the ports that have changed. Returns false if a host was deleted, or its ports were changed, since it was
+    /// read. That host is skipped, the rest of its batch is committed, and later batches are left to the next pass.
+    async fn store_changed_hosts(&self, hosts: &[ExaminedHost]) -> Result<bool, StoreError> {
+        let changed: Vec<&ExaminedHost> =
+            hosts.iter().filter(|host| !host.is_unreadable && host.next != host.stored).collect();
+        for batch in changed.chunks(HOSTS_PER_COMMIT) {
+            let mut tx = ChangeContext::new(&self.store, None).with_dirty(&self.dirty).begin().await?;
+            let mut has_skipped_host = false;
+            for host in batch {
+                if are_ports_outdated(&mut tx, &host.record).await? {
+                    has_skipped_host = true;
+                } else {
+                    store_ports(&mut tx, host).await?;
+                }
+            }
+            tx.commit().await?;
+            if has_skipped_host {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns the configuration for the agent. Its version is a digest of its content.
+    async fn agent_config(&self, hosts: &[ExaminedHost]) -> Result<FabricConfig, StoreError> {
+        let mut ports = Vec::new();
+        for host in hosts {
+            if host.is_unreadable {
+                // The agent takes the keys from a port that is not listed. No reading is stored, so any version does.
+                let pkey = if host.keeps_keys { None } else { Some(NO_PARTITION) };
+                let guids = self.store.read().await?.guids_of(&host.record.host.id).await?;
+                ports.extend(guids.iter().map(|guid| WantedPort { guid: guid.number(), pkey, version: 0 }));
+            }
+            for port in host.next.ports.iter().filter(|port| port.taken_by.is_none()) {
+                let assigned = port.wanted.map_or(NO_PARTITION, |membership| membership.pkey.number().into());
+                // A port that is listed without any key keeps what it has.
+                let pkey = if host.keeps_keys { None } else { Some(assigned) };
+                ports.push(WantedPort { guid: port.guid.number(), pkey, version: port.version });
+            }
+        }
+        ports.sort_by_key(|port| port.guid);
+        let (first_key, last_key) = self.pool.ends();
+        let mut config = FabricConfig {
+            version: String::new(),
+            first_pkey: first_key.number().into(),
+            last_pkey: last_key.number().into(),
+            ports,
+            // After a restore or an empty start, the database may lack whole hosts that tenants are using.
+            keeps_unlisted: self.store.paused_since().is_some() || self.store.undeclared_since().is_some(),
+        };
+        let digest = Sha256::digest(config.encode_to_vec());
+        config.version = data_encoding::HEXLOWER.encode(&digest[..VERSION_BYTES]);
+        Ok(config)
+    }
+
+    /// Returns true if keys may be freed by this report: the agent has applied `config` and has read every port at
+    /// least once, and the site is not paused after a restore.
+    fn is_conclusive(&self, report: &FabricStatus, config: &FabricConfig) -> bool {
+        report.is_read && report.is_complete && report.version == config.version && self.store.paused_since().is_none()
+    }
+
+    /// Removes the deleted partitions whose keys neither a host's record nor the fabric has.
+    async fn free_keys(
+        &self,
+        deleted: &[Arc<IbPartition>],
+        hosts: &[ExaminedHost],
+        report: &FabricStatus,
+    ) -> Result<(), StoreError> {
+        // A port whose record cannot be read may have any key.
+        if deleted.is_empty() || hosts.iter().any(|host| host.is_unreadable) {
+            return Ok(());
+        }
+        let mut in_use: BTreeSet<PKey> = report.pkeys_in_use.iter().filter_map(|key| key.parse().ok()).collect();
+        for port in hosts.iter().flat_map(|host| &host.next.ports) {
+            in_use.extend(port.keys());
+        }
+        for partition in deleted {
+            if in_use.contains(&partition.pkey) {
+                continue;
+            }
+            let mut tx = self.store.write().await?;
+            tx.remove_partition(partition.id).await?;
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the state of the whole fabric. While the agent cannot read the fabric, the stored openings stay.
+fn fabric_state(hosts: &[ExaminedHost], report: Option<&FabricStatus>, silent_since: Timestamp) -> FabricState {
+    // A host that has just reported its first ports has an empty copy, which must not hide a known opening.
+    let mut stored_copies = hosts.iter().map(|host| &host.stored.fabric);
+    let mut state = stored_copies.find(|copy| **copy != FabricState::default()).cloned().unwrap_or_default();
+    if let Some(report) = report {
+        state.fault = types::one_line(&report.fault).chars().take(MAX_FAULT_LENGTH).collect();
+        if report.is_read {
+            state.openings = report.openings.iter().filter_map(|name| name.parse::<Opening>().ok()).collect();
+            for port in hosts.iter().flat_map(|host| &host.next.ports) {
+                state.openings.extend(&port.openings);
+            }
+        }
+    }
+    if Timestamp::now().since(silent_since) > MAX_AGENT_SILENCE {
+        state.fault = "`fabric-agent` does not report".to_owned();
+    }
+    state
+}
+
+/// Returns true if the host was deleted, or its stored ports were changed, since `record` was read.
+async fn are_ports_outdated(tx: &mut Tx, record: &HostRecord) -> Result<bool, StoreError> {
+    let id = &record.host.id;
+    if tx.host(id).await?.is_none() {
+        return Ok(true);
+    }
+    let current = tx.host_record(id).await?;
+    Ok(HostPorts::stored(&current) != HostPorts::stored(record))
+}
+
+/// Stores a host's ports, and releases the GUIDs of forgotten ports so that another host can claim them.
+async fn store_ports(tx: &mut Tx, host: &ExaminedHost) -> Result<(), StoreError> {
+    let id = &host.record.host.id;
+    for port in &host.stored.ports {
+        let is_kept = host.next.ports.iter().any(|kept| kept.guid == port.guid);
+        if !is_kept {
+            tx.release_guid(id, port.guid).await?;
+        }
+    }
+    tx.put_finding(id, &host.next.finding(Timestamp::now())).await?;
+    Ok(())
+}
