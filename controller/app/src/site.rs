@@ -11,7 +11,7 @@ use crate::{
     boot::BootService,
     infiniband::Exchange,
     management::ManagementNetwork,
-    ops::Operations,
+    ops::{OperationSettings, Operations},
     reconcile::{ReconcileSettings, Reconciler},
     rollout::{Inspector, Rollouts},
     rule_packs::{RulePackError, RulePacks, RuleQueries, RuleSettings},
@@ -25,13 +25,7 @@ pub struct Site {
     network: Option<Arc<SiteNetwork>>,
     packs: Arc<RulePacks>,
     dirty: DirtyHosts,
-    boot: Option<Arc<BootService>>,
-    file: Option<PathBuf>,
-    management: ManagementNetwork,
-    interlocks: InterlockSettings,
-    rollouts: Rollouts,
-    wipe: Arc<WipeSettings>,
-    fabric: Exchange,
+    ops: Operations,
 }
 
 impl Site {
@@ -46,7 +40,7 @@ impl Site {
     ) -> Result<Self, RulePackError> {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await?);
-        Ok(Self::of(store, network, packs, dirty))
+        Ok(Self::new(store, network, packs, dirty))
     }
 
     /// Starts with rules that are loaded already, and neither reads nor writes the store for that.
@@ -59,50 +53,62 @@ impl Site {
     ) -> Self {
         let dirty = DirtyHosts::default();
         let packs = Arc::new(RulePacks::resume(store.clone(), dirty.clone(), settings, rules));
-        Self::of(store, network, packs, dirty)
+        Self::new(store, network, packs, dirty)
     }
 
-    fn of(store: Store, network: Option<Arc<SiteNetwork>>, packs: Arc<RulePacks>, dirty: DirtyHosts) -> Self {
-        let (management, interlocks, wipe, fabric) = Default::default();
+    fn new(store: Store, network: Option<Arc<SiteNetwork>>, packs: Arc<RulePacks>, dirty: DirtyHosts) -> Self {
         let queries = RuleQueries::new(Arc::clone(packs.rules()), packs.switches().clone());
-        let rollouts = Rollouts::new(store.clone(), dirty.clone(), queries, network.clone());
-        Self { store, network, packs, dirty, boot: None, file: None, management, interlocks, rollouts, wipe, fabric }
+        let ops = Operations::new(store.clone(), network.clone(), queries, dirty.clone());
+        Self { store, network, packs, dirty, ops }
+    }
+
+    /// Replaces all settings of the operations. Call it before any part is made from the site: a part that was made
+    /// earlier keeps the former settings.
+    #[must_use]
+    pub fn with_settings(mut self, settings: OperationSettings) -> Self {
+        self.ops.settings = Arc::new(settings);
+        self
     }
 
     /// Gives the operations and drivers that are made from now on these stages, and an inspector for plans.
     #[must_use]
-    pub fn with_rollouts(self, settings: RolloutSettings, inspector: Option<Arc<dyn Inspector>>) -> Self {
-        Self { rollouts: self.rollouts.configured(settings, inspector), ..self }
+    pub fn with_rollouts(mut self, settings: RolloutSettings, inspector: Option<Arc<dyn Inspector>>) -> Self {
+        self.ops.rollouts = self.ops.rollouts.configured(settings, inspector);
+        self
     }
 
     /// What all DPUs share, and its changes.
     #[must_use]
     pub fn rollouts(&self) -> &Rollouts {
-        &self.rollouts
+        &self.ops.rollouts
     }
 
     /// Gives the operations and the reconciler's settings that are made from now on these limits of the interlocks.
     #[must_use]
-    pub fn with_interlocks(self, interlocks: InterlockSettings) -> Self {
-        Self { interlocks, ..self }
+    pub fn with_interlocks(mut self, interlocks: InterlockSettings) -> Self {
+        self.ops.settings_mut().interlocks = interlocks;
+        self
     }
 
     /// Has the operations that are made from now on ask this of wipes.
     #[must_use]
-    pub fn with_wipe(self, wipe: WipeSettings) -> Self {
-        Self { wipe: Arc::new(wipe), ..self }
+    pub fn with_wipe(mut self, wipe: WipeSettings) -> Self {
+        self.ops.settings_mut().wipe = wipe;
+        self
     }
 
     /// Gives the operations that are made from now on a boot service, or none.
     #[must_use]
-    pub fn with_boot(self, boot: Option<Arc<BootService>>) -> Self {
-        Self { boot, ..self }
+    pub fn with_boot(mut self, boot: Option<Arc<BootService>>) -> Self {
+        self.ops.settings_mut().boot = boot;
+        self
     }
 
     /// Names the site file to the operations that are made from now on, so that they can say what it will undo.
     #[must_use]
-    pub fn with_site_file(self, file: Option<PathBuf>) -> Self {
-        Self { file, ..self }
+    pub fn with_site_file(mut self, file: Option<PathBuf>) -> Self {
+        self.ops.settings_mut().site_file = file;
+        self
     }
 
     /// The database, with its cache.
@@ -138,45 +144,35 @@ impl Site {
     /// Leases of BMCs and DPUs, and the exploration of BMCs.
     #[must_use]
     pub fn management(&self) -> &ManagementNetwork {
-        &self.management
+        self.ops.management()
     }
 
     /// What the InfiniBand fabric's agent is told and has said.
     #[must_use]
     pub fn fabric(&self) -> &Exchange {
-        &self.fabric
+        &self.ops.fabric
     }
 
-    /// Queries to the active rules.
-    #[must_use]
-    pub(crate) fn rule_queries(&self) -> RuleQueries {
-        RuleQueries::new(Arc::clone(self.packs.rules()), self.switches().clone())
-    }
-
-    /// The use cases that interfaces call.
+    /// The use cases that interfaces call. All callers get the same settings, and share the locks on placement.
     #[must_use]
     pub fn operations(&self) -> Operations {
-        Operations::new(self.store.clone(), self.network.clone(), self.rule_queries(), self.dirty.clone())
-            .with_rollouts(self.rollouts.clone())
-            .with_boot(self.boot.clone())
-            .with_site_file(self.file.clone())
-            .with_management(self.management.clone())
-            .with_interlocks(self.interlocks.clone())
-            .with_wipe(Arc::clone(&self.wipe))
-            .with_fabric(self.fabric.clone())
+        self.ops.clone()
     }
 
     /// The default settings of a reconciler, with this site's switches and interlocks.
     #[must_use]
     pub fn reconcile_settings(&self) -> ReconcileSettings {
-        let (site, interlocks) = (self.switches().clone(), self.interlocks.clone());
-        ReconcileSettings { site, interlocks, ..ReconcileSettings::default() }
+        ReconcileSettings {
+            site: self.switches().clone(),
+            interlocks: self.ops.settings.interlocks.clone(),
+            ..ReconcileSettings::default()
+        }
     }
 
     /// A reconciler of this site's hosts. Only one may run at a time.
     #[must_use]
     pub fn reconciler(&self, bmc: Arc<dyn BmcClient>, settings: ReconcileSettings) -> Reconciler {
         let rules = Arc::clone(self.packs.rules());
-        Reconciler::sharing(self.store.clone(), self.dirty.clone(), rules, bmc, settings, self.management.clone())
+        Reconciler::sharing(self.store.clone(), self.dirty.clone(), rules, bmc, settings, self.management().clone())
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use app::{
     RulePacks, Site, SpecFault,
     inventory::{
-        Correction, ExpectedEntries, add_hosts_under, check_dpus_in_time, complete_known, corrections, expect_hosts,
+        Correction, ExpectedEntries, add_hosts_with, check_dpus_in_time, complete_known, corrections, expect_hosts,
         give_missing_addresses, state_hint,
     },
     rollout::{Started, plan_lines},
@@ -21,6 +21,7 @@ use types::validation::TestKind;
 use types::{Timestamp, infiniband::FabricSettings};
 
 use super::{
+    boot_routes,
     checked::Checked,
     error::ServeError,
     inputs::rule_settings,
@@ -83,6 +84,10 @@ pub(super) async fn load_and_correct(
     };
     let active = site.rollouts().network();
     notes.extend(active.iter().flat_map(|network| network.safeguard_warnings()).map(Checked::Warning));
+    if let Some(network) = &active {
+        let warnings = boot_routes::warnings(config, network, &store.cached().await?.networks());
+        notes.extend(warnings.into_iter().map(Checked::Warning));
+    }
     for note in &notes {
         match note {
             Checked::Warning(text) => warn!("{text}"),
@@ -95,7 +100,7 @@ pub(super) async fn load_and_correct(
         file.ambiguities.iter().for_each(|ambiguities| warn!("{ambiguities}"));
         file.tolerate_ambiguities(store).await?;
     }
-    Ok(Loaded { site: site.with_site_file(config.site_file.clone()), corrected, network: notes })
+    Ok(Loaded { site, corrected, network: notes })
 }
 
 /// The agent leaves keys outside the pool alone, so their members would stay for the next tenant.
@@ -152,7 +157,10 @@ pub(super) async fn import_site_file(
         let specs = complete_known(&file.hosts, &*store.cached().await?);
         let hosts = check_entries(&specs, rules.initial()).map_err(refuse)?;
         let expected = ExpectedEntries::of(&specs, &hosts);
-        let unknown_states = hosts.iter().enumerate().filter(|(_, host)| !rules.has_state(&host.state));
+        // A known host keeps its state, so its entry may name one that the rules have renamed since.
+        let cache = store.cached().await?;
+        let new_hosts = hosts.iter().enumerate().filter(|(_, host)| cache.host(&host.id).is_none());
+        let unknown_states = new_hosts.filter(|(_, host)| !rules.has_state(&host.state));
         let unknown_states: Vec<SpecFault> = unknown_states
             .map(|(place, host)| SpecFault {
                 field: format!("hosts[{place}].initial_state"),
@@ -180,7 +188,8 @@ pub(super) async fn import_site_file(
             checked.inspect_err(|error| warn!(%error, "the site file's entry of this host is ignored")).is_ok()
         });
         corrected = corrections(store, &hosts, &[]).await?;
-        let mut counts = add_hosts_under(None, author_of(&corrected).as_ref(), store, site, &hosts, now).await?;
+        let mut counts =
+            add_hosts_with(rules.purposes(), author_of(&corrected).as_ref(), store, site, &hosts, now).await?;
         let of_expected = corrections(store, &[], &expected).await?;
         let listed = expect_hosts(store, author_of(&of_expected).as_ref(), &expected).await?;
         listed.into_iter().for_each(|one| counts.count(one));

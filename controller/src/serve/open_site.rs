@@ -57,7 +57,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
         );
     }
     let site = match load_site(&store, config, site_file.as_ref(), is_imported).await {
-        Ok(site) => site.with_interlocks(config.interlocks.clone()).with_wipe(config.wipe.clone()),
+        Ok(site) => site,
         Err(error) => {
             store.discard_if_unused().await;
             return Err(error);

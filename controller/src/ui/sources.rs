@@ -13,7 +13,7 @@ use super::{
     index::Indexes,
     map_cache::MapCache,
 };
-use crate::api::{forge::ForgeService, site::SiteService, site_status, viewer};
+use crate::api::{Guarded, forge::ForgeService, site::SiteService, site_status, viewer};
 
 /// What the pages are read from.
 pub(crate) struct PageSources {
@@ -33,8 +33,8 @@ pub(crate) struct PageSources {
 impl PageSources {
     pub(crate) fn new(
         config: &Config,
-        site: SiteService,
-        forge: ForgeService,
+        site: Guarded<SiteService>,
+        forge: Guarded<ForgeService>,
         store: Store,
         packs: Arc<RulePacks>,
     ) -> Self {
@@ -48,8 +48,8 @@ impl PageSources {
         let site_name = site_name.map(|name| types::printable(name.trim())).filter(|name| !name.is_empty());
         Self {
             site_name,
-            site,
-            forge,
+            site: site.into_inner(),
+            forge: forge.into_inner(),
             store,
             packs,
             certificates,

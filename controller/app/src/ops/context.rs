@@ -1,8 +1,8 @@
 //! What all operations work with, and the one way in which they change the site.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc};
 
-use fleet::{InterlockSettings, OthersFulfil, SiteCache, VirtualFunctions, WipeSettings, network::SiteNetwork};
+use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
 use store::{Author, DirtyHosts, Store};
 use tokio::sync::Mutex;
 
@@ -10,6 +10,7 @@ use super::{
     caller::{Caller, Permission, Role},
     error::OpError,
     host_claims::HostClaims,
+    settings::OperationSettings,
     vacancies::Vacancies,
 };
 use crate::{
@@ -24,26 +25,19 @@ use crate::{
 /// Until when a count of free hosts is used, and the count.
 type LastCount = (std::time::Instant, Vacancies);
 
-/// The operations of a site. Clones share their state.
+/// The operations of a site. A [`Site`](crate::Site) builds them once, and clones share their state.
 #[derive(Clone)]
 pub struct Operations {
     pub(super) store: Store,
-    /// As the site has started with them.
+    /// The network settings that the site has started with.
     first_network: Option<Arc<SiteNetwork>>,
-    pub(super) rollouts: Rollouts,
+    pub(crate) rollouts: Rollouts,
     pub(super) queries: RuleQueries,
     pub(super) dirty: DirtyHosts,
-    /// Features of instances that other systems on the site provide.
-    pub(super) delegated: Arc<BTreeSet<OthersFulfil>>,
-    pub(super) virtual_functions: VirtualFunctions,
-    boot: Option<Arc<BootService>>,
+    pub(crate) settings: Arc<OperationSettings>,
     pub(super) claims: Arc<HostClaims>,
-    pub(super) site_file: Option<PathBuf>,
     management: ManagementNetwork,
-    pub(super) interlocks: Arc<InterlockSettings>,
-    pub(super) wipe: Arc<WipeSettings>,
-    pub(super) fabric: Exchange,
-    pub(super) tenants_must_exist: bool,
+    pub(crate) fabric: Exchange,
     /// Held while hosts are chosen for servers.
     pub(super) placing: Arc<Mutex<()>>,
     pub(super) capacity: Arc<Mutex<Option<LastCount>>>,
@@ -60,16 +54,10 @@ impl Operations {
             first_network: network,
             queries,
             dirty,
-            delegated: Arc::default(),
-            virtual_functions: VirtualFunctions::default(),
-            boot: None,
+            settings: Arc::default(),
             claims: Arc::default(),
-            site_file: None,
             management: ManagementNetwork::default(),
-            interlocks: Arc::default(),
-            wipe: Arc::default(),
             fabric: Exchange::default(),
-            tenants_must_exist: false,
             placing: Arc::default(),
             capacity: Arc::default(),
         }
@@ -77,44 +65,28 @@ impl Operations {
 
     /// Also accepts features of instances that other systems on the site provide.
     #[must_use]
-    pub fn delegating(self, features: BTreeSet<OthersFulfil>) -> Self {
-        Self { delegated: Arc::new(features), ..self }
+    pub fn delegating(mut self, features: BTreeSet<OthersFulfil>) -> Self {
+        self.settings_mut().delegated = features;
+        self
     }
 
     /// Accepts interfaces on so many virtual functions of each DPU.
     #[must_use]
-    pub fn with_virtual_functions(self, virtual_functions: VirtualFunctions) -> Self {
-        Self { virtual_functions, ..self }
+    pub fn with_virtual_functions(mut self, virtual_functions: VirtualFunctions) -> Self {
+        self.settings_mut().virtual_functions = virtual_functions;
+        self
     }
 
     /// Whether a request that names an unknown tenant is refused. Otherwise it creates that.
     #[must_use]
-    pub fn requiring_known_tenants(self, tenants_must_exist: bool) -> Self {
-        Self { tenants_must_exist, ..self }
+    pub fn requiring_known_tenants(mut self, tenants_must_exist: bool) -> Self {
+        self.settings_mut().tenants_must_exist = tenants_must_exist;
+        self
     }
 
-    pub(crate) fn with_site_file(self, site_file: Option<PathBuf>) -> Self {
-        Self { site_file, ..self }
-    }
-
-    pub(crate) fn with_rollouts(self, rollouts: Rollouts) -> Self {
-        Self { rollouts, ..self }
-    }
-
-    pub(crate) fn with_management(self, management: ManagementNetwork) -> Self {
-        Self { management, ..self }
-    }
-
-    pub(crate) fn with_interlocks(self, interlocks: InterlockSettings) -> Self {
-        Self { interlocks: Arc::new(interlocks), ..self }
-    }
-
-    pub(crate) fn with_wipe(self, wipe: Arc<WipeSettings>) -> Self {
-        Self { wipe, ..self }
-    }
-
-    pub(crate) fn with_fabric(self, fabric: Exchange) -> Self {
-        Self { fabric, ..self }
+    /// Returns the settings for a change. Clones that were made before keep theirs.
+    pub(crate) fn settings_mut(&mut self) -> &mut OperationSettings {
+        Arc::make_mut(&mut self.settings)
     }
 
     /// Leases of BMCs and DPUs, and the exploration of BMCs.
@@ -125,14 +97,15 @@ impl Operations {
 
     /// Serves a site that has a boot service, or none.
     #[must_use]
-    pub fn with_boot(self, boot: Option<Arc<BootService>>) -> Self {
-        Self { boot, ..self }
+    pub fn with_boot(mut self, boot: Option<Arc<BootService>>) -> Self {
+        self.settings_mut().boot = boot;
+        self
     }
 
     /// The boot service, if the site has one.
     #[must_use]
     pub fn boot_service(&self) -> Option<&BootService> {
-        self.boot.as_deref()
+        self.settings.boot.as_deref()
     }
 
     /// The whole site in memory, if the caller may read that. Handlers and pages get it in no other way.
@@ -164,11 +137,12 @@ impl Operations {
     }
 
     /// The network settings that the site has started with, or the error for a site that has none.
+    #[deprecated(note = "a rollout outdates these settings: use `active_network`")]
     pub fn network(&self) -> Result<&SiteNetwork, OpError> {
         self.first_network.as_deref().ok_or_else(no_network)
     }
 
-    /// The network settings that are active now, or the same error.
+    /// The network settings that are active now, or the error for a site that has none.
     pub fn active_network(&self) -> Result<Arc<SiteNetwork>, OpError> {
         self.rollouts.network().ok_or_else(no_network)
     }

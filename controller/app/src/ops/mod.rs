@@ -29,6 +29,7 @@ mod rollout;
 mod rule_packs;
 mod scope;
 mod servers;
+mod settings;
 mod tenants;
 mod vacancies;
 
@@ -48,3 +49,4 @@ pub use hosts::work::{WorkDetails, names_segments, reportable_facts};
 pub(crate) use names::cached_host;
 pub use paging::{Page, PageSize, invalid_page_token};
 pub use restore::fencing::RunningVersions;
+pub use settings::OperationSettings;

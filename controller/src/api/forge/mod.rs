@@ -12,5 +12,5 @@ mod scout;
 mod service;
 
 pub use notify::Notifier;
-pub(crate) use polls::ForgeWire;
+pub(super) use polls::ForgeWire;
 pub use service::ForgeService;

@@ -6,11 +6,18 @@ use app::{
     ops::{Operations, Role},
     rule_packs::RuleQueries,
 };
-use fleet::{NicoAgent, OthersFulfil, TenantSettings, network::SiteNetwork};
+use fleet::{NicoAgent, OthersFulfil, network::SiteNetwork};
 use store::{DirtyHosts, Store};
 
 use super::notify::Notifier;
-use crate::{access::Issuer, api::call::Callers, listen::Rated};
+use crate::{
+    access::Issuer,
+    api::{
+        call::Callers,
+        guarded::{Guard, Guarded},
+    },
+    listen::Rated,
+};
 
 /// The site protocol's server.
 #[derive(Clone)]
@@ -21,6 +28,7 @@ pub struct ForgeService {
     /// Limits log lines about DPUs that got no certificate.
     pub(super) refusals: Arc<Rated>,
     pub(super) notifier: Option<Notifier>,
+    /// The role of a request that has no caller.
     unnamed: Role,
 }
 
@@ -31,7 +39,7 @@ impl ForgeService {
         Self::calling(Operations::new(store, site, queries, dirty))
     }
 
-    /// Serves a site.
+    /// Serves a site to callers in the same process. A request without a caller may do everything.
     #[must_use]
     pub fn of(site: &app::Site) -> Self {
         Self::calling(site.operations())
@@ -48,20 +56,15 @@ impl ForgeService {
         }
     }
 
-    /// For a running controller: a request without a caller is refused, and tenants are treated as the settings say.
-    pub(crate) fn guarded(self, tenants: &TenantSettings) -> Self {
-        Self { ops: self.ops.requiring_known_tenants(tenants.must_exist), unnamed: Role::Nobody, ..self }
-    }
-
-    /// The operations that it serves, which know what instances can have.
-    pub(crate) fn ops(&self) -> &Operations {
-        &self.ops
-    }
-
-    /// Also signs machines' certificates, if there is an issuer.
-    #[must_use]
-    pub(crate) fn signing(self, issuer: Option<Arc<Issuer>>) -> Self {
-        Self { issuer, ..self }
+    /// Serves a site in the daemon. Machines' certificates are signed only with an `issuer`, and `WatchNetworkConfig` is
+    /// served only with a `notifier`.
+    pub(crate) fn for_daemon(
+        site: &app::Site,
+        issuer: Option<Arc<Issuer>>,
+        notifier: Option<Notifier>,
+        nico_agent: NicoAgent,
+    ) -> Guarded<Self> {
+        Guarded::new(Self { issuer, notifier, nico_agent: Arc::new(nico_agent), ..Self::of(site) })
     }
 
     /// Also serves `WatchNetworkConfig`, if there is a notifier.
@@ -96,5 +99,11 @@ impl Callers for ForgeService {
 
     fn operations(&self) -> &Operations {
         &self.ops
+    }
+}
+
+impl Guard for ForgeService {
+    fn refuse_unnamed_callers(&mut self) {
+        self.unnamed = Role::Nobody;
     }
 }

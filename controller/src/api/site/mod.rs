@@ -29,6 +29,6 @@ mod wipes;
 mod work;
 
 pub(crate) use security_groups::group_to_proto;
-pub(crate) use service::PageEntrance;
 pub use service::SiteService;
+pub(crate) use service::{DaemonParts, PageEntrance};
 pub(crate) use vpcs::vpc_to_proto;

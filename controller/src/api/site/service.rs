@@ -1,6 +1,6 @@
 //! The state of the operator interface's server.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{net::SocketAddr, path::Path, sync::Arc};
 
 use app::{
     RulePacks,
@@ -11,11 +11,18 @@ use app::{
     rule_packs::{DecisionLog, RuleQueries},
     sensors::SensorQuery,
 };
-use fleet::{TenantSettings, network::SiteNetwork};
+use fleet::network::SiteNetwork;
 use store::{DirtyHosts, Store};
 use tokio::sync::{Semaphore, watch};
 
-use crate::{access::PageLogins, api::call::Callers, listen::Rated};
+use crate::{
+    access::PageLogins,
+    api::{
+        call::Callers,
+        guarded::{Guard, Guarded},
+    },
+    listen::Rated,
+};
 
 /// Limits for open streams of work orders and of hosts.
 pub(super) const MAX_FOLLOWERS: usize = 384;
@@ -30,12 +37,25 @@ pub(crate) struct PageEntrance {
     pub(crate) logins: Option<Arc<PageLogins>>,
 }
 
+/// The parts of the daemon that the operator interface uses. [`SiteService`] has a field of the same name for each.
+pub(crate) struct DaemonParts<'a> {
+    pub(crate) bmc_query: BmcQuery,
+    pub(crate) explorer: Explorer,
+    pub(crate) sensors: SensorQuery,
+    pub(crate) consoles: app::consoles::Consoles,
+    pub(crate) signs_certificates: bool,
+    pub(crate) page: Option<PageEntrance>,
+    pub(crate) decisions: Option<Arc<DecisionLog>>,
+    pub(crate) development: Option<&'a Path>,
+    pub(crate) drivers: DriverBoard,
+    pub(crate) stop: watch::Receiver<bool>,
+}
+
 /// The operator interface's server.
 #[derive(Clone)]
 pub struct SiteService {
     pub(super) ops: Operations,
-    /// The same for servers: they know what instances can have.
-    pub(super) renting: Operations,
+    /// The role of a request that has no caller.
     unnamed: Role,
     pub(super) packs: Arc<RulePacks>,
     /// Limits log lines about late events.
@@ -50,7 +70,7 @@ pub struct SiteService {
     pub(super) explorer: Option<Explorer>,
     /// `None` if this controller does not call BMCs.
     sensors: Option<SensorQuery>,
-    /// Likewise.
+    /// `None` if this controller does not call BMCs.
     consoles: Option<app::consoles::Consoles>,
     /// Whether DPUs can get certificates from this controller.
     pub(super) signs_certificates: bool,
@@ -78,7 +98,7 @@ impl SiteService {
         Self::calling(Operations::new(store, network, queries, dirty), packs)
     }
 
-    /// Serves a site.
+    /// Serves a site to callers in the same process. A request without a caller may do everything.
     #[must_use]
     pub fn of(site: &app::Site) -> Self {
         Self::calling(site.operations(), Arc::clone(site.packs()))
@@ -89,7 +109,6 @@ impl SiteService {
         let watchers = Arc::new(Semaphore::new(MAX_WATCHERS));
         let (_, stop) = watch::channel(false);
         Self {
-            renting: ops.clone(),
             unnamed: Role::Anybody,
             ops,
             packs,
@@ -109,10 +128,21 @@ impl SiteService {
         }
     }
 
-    /// For a running controller: a request without a caller is refused, and tenants are treated as the settings say.
-    /// `renting` are the operations that allocate instances.
-    pub(crate) fn guarded(self, tenants: &TenantSettings, renting: Operations) -> Self {
-        Self { ops: self.ops.requiring_known_tenants(tenants.must_exist), renting, unnamed: Role::Nobody, ..self }
+    /// Serves a site in the daemon.
+    pub(crate) fn for_daemon(site: &app::Site, parts: DaemonParts<'_>) -> Guarded<Self> {
+        Guarded::new(Self {
+            bmc_query: Some(parts.bmc_query),
+            explorer: Some(parts.explorer),
+            sensors: Some(parts.sensors),
+            consoles: Some(parts.consoles),
+            signs_certificates: parts.signs_certificates,
+            page: parts.page,
+            decisions: parts.decisions,
+            development: parts.development.map(|path| path.to_string_lossy().into()).unwrap_or_default(),
+            drivers: parts.drivers,
+            stop: parts.stop,
+            ..Self::of(site)
+        })
     }
 
     /// Also reads from BMCs when operators request it.
@@ -147,17 +177,6 @@ impl SiteService {
         Self { explorer: Some(explorer), ..self }
     }
 
-    /// Also creates tokens for DPUs, if the controller signs their certificates.
-    #[must_use]
-    pub(crate) fn enrolling(self, signs_certificates: bool) -> Self {
-        Self { signs_certificates, ..self }
-    }
-
-    /// Tells callers that this is a development site with this directory, if there is one.
-    pub(crate) fn developing_in(self, directory: Option<&std::path::Path>) -> Self {
-        Self { development: directory.map(|path| path.to_string_lossy().into()).unwrap_or_default(), ..self }
-    }
-
     /// Also replays the decisions of this log.
     #[must_use]
     pub fn replaying(self, decisions: Option<Arc<DecisionLog>>) -> Self {
@@ -176,11 +195,6 @@ impl SiteService {
         Self { drivers, ..self }
     }
 
-    /// Also lets operators log in to the web page, if there is one.
-    pub(crate) fn with_page(self, page: Option<PageEntrance>) -> Self {
-        Self { page, ..self }
-    }
-
     /// The operations that it serves, for the web page.
     pub(crate) fn ops(&self) -> &Operations {
         &self.ops
@@ -194,5 +208,11 @@ impl Callers for SiteService {
 
     fn operations(&self) -> &Operations {
         &self.ops
+    }
+}
+
+impl Guard for SiteService {
+    fn refuse_unnamed_callers(&mut self) {
+        self.unnamed = Role::Nobody;
     }
 }

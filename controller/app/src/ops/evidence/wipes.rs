@@ -29,7 +29,7 @@ impl Operations {
     /// What a discovery image is told with the order to clean.
     #[must_use]
     pub fn wipe_order(&self) -> WipeOrder {
-        self.wipe.order()
+        self.settings.wipe.order()
     }
 
     /// Records a cleaning's report on disks, and returns why the cleaning has failed, if it has. Images that report
@@ -64,7 +64,7 @@ impl Operations {
                 tx.add_cleaning(&record.host, &outcomes, &cleaning, now).await?;
                 outcomes.iter().filter_map(fault).collect()
             }
-            None if self.wipe.accepted_methods.is_some() => {
+            None if self.settings.wipe.accepted_methods.is_some() => {
                 vec!["the report names no methods, and the site has `wipe.accepted_methods`".to_owned()]
             }
             None => {
@@ -97,8 +97,12 @@ impl Operations {
 
     /// Why the TPM may still have a tenant's keys, at a site that clears it.
     fn tpm_fault(&self, report: Option<&TpmClearing>, cleaning: &mut Cleaning) -> Option<String> {
-        let Some(report) = report.filter(|_| self.wipe.clear_tpm) else {
-            return self.wipe.clear_tpm.then(|| "the discovery image clears no TPM: build it again".to_owned());
+        let Some(report) = report.filter(|_| self.settings.wipe.clear_tpm) else {
+            return self
+                .settings
+                .wipe
+                .clear_tpm
+                .then(|| "the discovery image clears no TPM: build it again".to_owned());
         };
         let done = ["cleared", "absent"].into_iter().find(|result| *result == report.result);
         done.unwrap_or("locked").clone_into(&mut cleaning.tpm);
@@ -108,7 +112,7 @@ impl Operations {
     /// An older image does not read which methods are enough.
     fn with_method_checked(&self, wipe: &DiskWipe) -> DiskWipe {
         let mut wipe = wipe.clone();
-        if wipe.error.is_empty() && !wipe.method.is_empty() && !self.wipe.accepts(&wipe.method) {
+        if wipe.error.is_empty() && !wipe.method.is_empty() && !self.settings.wipe.accepts(&wipe.method) {
             wipe.error = format!("`{}` is not in `wipe.accepted_methods`", wipe.method);
         }
         wipe

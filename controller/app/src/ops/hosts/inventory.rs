@@ -86,7 +86,9 @@ impl Operations {
 
     /// Warnings by host. The file is read again, because the operator may have corrected it first.
     async fn undone_by_site_file(&self, corrected: &[Correction]) -> HashMap<String, String> {
-        let Some(path) = self.site_file.clone().filter(|_| !corrected.is_empty()) else { return HashMap::new() };
+        let Some(path) = self.settings.site_file.clone().filter(|_| !corrected.is_empty()) else {
+            return HashMap::new();
+        };
         if let Ok(Ok(file)) = tokio::task::spawn_blocking(move || SiteFile::read(path)).await {
             return undone_by(&file.hosts, corrected);
         }
@@ -111,7 +113,10 @@ impl Operations {
         if hosts.iter().any(|host| site.host(&host.id).is_none()) {
             refuse_deleted(&tx.deleted_hosts().await?, hosts)?;
         }
-        let mut counts = add_hosts_in(changes, (tx, site), Some(&rules_of), network, hosts, Timestamp::now()).await?;
+        let active = self.queries.rules().current();
+        let mut counts =
+            add_hosts_in(changes, (tx, site), Some(&rules_of), active.purposes(), network, hosts, Timestamp::now())
+                .await?;
         if !expected.is_empty() {
             expect_hosts_in(changes, expected).await?.into_iter().for_each(|one| counts.count(one));
         }

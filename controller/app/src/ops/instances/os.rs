@@ -140,7 +140,7 @@ impl Operations {
                     && (has_image || !matches!(feature, OthersFulfil::UserData | OthersFulfil::SshKeys))
         };
         let own = WITH_BOOT_SERVICE.into_iter().filter(|feature| self.has_boot_service() && is_served(feature));
-        let fulfilled: BTreeSet<_> = self.delegated.iter().copied().chain(own).collect();
+        let fulfilled: BTreeSet<_> = self.settings.delegated.iter().copied().chain(own).collect();
         check_features(config, before, &fulfilled)
     }
 
@@ -194,7 +194,7 @@ impl Operations {
         let are_new = keys(instance).is_some() && keys(instance) != before.and_then(keys);
         let are_served =
             facts::agent_relays_boots(record) || facts::boots_without_dpus(record, self.queries.switches());
-        if are_new && !self.delegated.contains(&OthersFulfil::SshKeys) && !are_served {
+        if are_new && !self.settings.delegated.contains(&OthersFulfil::SshKeys) && !are_served {
             return Err(OpError::FailedPrecondition(format!("config.os.ssh_keys: {NO_RELAY}")));
         }
         Ok(())

@@ -39,7 +39,7 @@ impl Operations {
             );
             return Err(invalid("config.network.interfaces", why));
         }
-        let missing = missing_functions(&wanted, in_use, self.virtual_functions.count());
+        let missing = missing_functions(&wanted, in_use, self.settings.virtual_functions.count());
         if missing.is_empty() { Ok(wanted) } else { Err(invalid_fields(&missing)) }
     }
 

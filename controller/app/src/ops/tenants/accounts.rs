@@ -13,7 +13,7 @@ use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
     error::{OpError, invalid},
-    fields::{check_name, check_version, required_text},
+    fields::{check_name, check_version_of_change, required_text},
     paging::Page,
 };
 
@@ -56,19 +56,16 @@ impl Operations {
         let site = self.store.cached().await?;
         let mut tx = self.begin(caller).await?;
         let mut tenant = stored_tenant(&mut tx, &request.tenant).await?;
-        check_version(&request.version, tenant.version)?;
-        if request.clear_quota {
-            tenant.quota.clear();
+        let before = tenant.clone();
+        let edited = edit_tenant(&mut tx, &mut tenant, &request).await;
+        // An outdated version can be why the edit has failed, so it is reported first.
+        let is_change = edited.is_err() || tenant != before;
+        check_version_of_change(&request.version, tenant.version, is_change)?;
+        edited?;
+        if is_change {
+            tenant.version = tenant.version.next(Timestamp::now().micros());
+            tx.put_tenant(&tenant).await?;
         }
-        set_quota(&mut tenant, request.quota)?;
-        for text in &request.remove_blocks {
-            let block = parse_block("remove_blocks", text)?;
-            let place = tenant.blocks.iter().position(|own| *own == block);
-            tenant.blocks.remove(place.ok_or_else(|| invalid("remove_blocks", format!("the tenant has no {block}")))?);
-        }
-        add_blocks(&mut tx, &mut tenant, "add_blocks", &request.add_blocks).await?;
-        tenant.version = tenant.version.next(Timestamp::now().micros());
-        tx.put_tenant(&tenant).await?;
         tx.describe(format!("changed tenant {}", describe(&tenant)));
         tx.commit().await?;
         Ok(view(&site, &tenant))
@@ -143,7 +140,7 @@ impl Operations {
             return Ok(known);
         }
         // A certificate must not bring a deleted tenant back without its quota.
-        if self.tenants_must_exist || caller.tenant().is_some() {
+        if self.settings.tenants_must_exist || caller.tenant().is_some() {
             return Err(missing(name).because("unknown_tenant"));
         }
         let tenant = Tenant::new(name, Timestamp::now());
@@ -269,6 +266,20 @@ async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[Stri
         tenant.blocks.push(block);
     }
     Ok(())
+}
+
+/// Applies a request to `tenant`, and stores nothing.
+async fn edit_tenant(tx: &mut Tx, tenant: &mut Tenant, request: &tenants::UpdateTenantRequest) -> Result<(), OpError> {
+    if request.clear_quota {
+        tenant.quota.clear();
+    }
+    set_quota(tenant, request.quota.clone())?;
+    for text in &request.remove_blocks {
+        let block = parse_block("remove_blocks", text)?;
+        let place = tenant.blocks.iter().position(|own| *own == block);
+        tenant.blocks.remove(place.ok_or_else(|| invalid("remove_blocks", format!("the tenant has no {block}")))?);
+    }
+    add_blocks(tx, tenant, "add_blocks", &request.add_blocks).await
 }
 
 /// Something that keeps a tenant from being deleted.
