@@ -21,9 +21,11 @@ pub use dpu::{SimDpu, run_dpus};
 #[cfg(feature = "agents")]
 pub use fabric::run_fabric;
 pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
+#[allow(deprecated, reason = "a released name stays")]
+pub use host::wipe_report;
 pub use host::{
     BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
-    controller_address, inventory_report, serve_bmcs, wipe_report,
+    controller_address, inventory_report, serve_bmcs,
 };
 pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_name, host_name};

@@ -1,22 +1,19 @@
 //! Runs the drivers. It alone knows of leadership, the site's pause, time limits, backoff, waking and panics.
 
 use std::{
-    future::poll_fn,
-    panic::{AssertUnwindSafe, catch_unwind},
+    panic::AssertUnwindSafe,
     pin::pin,
     sync::{Arc, OnceLock},
-    task::Poll,
     time::{Duration, Instant},
 };
 
+use futures_util::FutureExt as _;
 use store::{Store, StoreError};
 use tokio::{task::JoinSet, time::timeout};
 use tracing::{error, info};
 
-use super::{
-    board::{BoardEntry, DriverBoard, DriverState},
-    driver::{Driver, Needs, PassError},
-};
+use super::board::{BoardEntry, DriverBoard, DriverState};
+use crate::driver::{Driver, Needs, PassError};
 
 /// A driver that keeps failing is logged once in this time.
 const LOG_AGAIN: Duration = Duration::from_secs(60);
@@ -154,12 +151,8 @@ fn obstacle(needs: Needs, store: Option<&Store>) -> Option<DriverState> {
 
 /// Turns a panic into a failure. Whatever state it leaves, a pass is idempotent, and the next one starts from that.
 async fn catching<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let mut work = pin!(work);
-    poll_fn(|context| {
-        catch_unwind(AssertUnwindSafe(|| work.as_mut().poll(context))).unwrap_or_else(|panic| {
-            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-            Poll::Ready(Err(Failure::Panic(text.unwrap_or("without a message").to_owned())))
-        })
+    AssertUnwindSafe(work).catch_unwind().await.unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+        Err(Failure::Panic(text.unwrap_or("without a message").to_owned()))
     })
-    .await
 }

@@ -56,6 +56,7 @@ impl ManagementNetwork {
 
     /// Notified whenever the leases change, which includes renewals.
     #[must_use]
+    #[deprecated(note = "read `leases` when they are needed")]
     pub fn lease_changes(&self) -> watch::Receiver<Arc<Leases>> {
         self.0.leases.subscribe()
     }

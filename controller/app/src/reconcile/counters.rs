@@ -10,7 +10,7 @@ use std::{
 
 use fleet::{HostRecord, InstallSource};
 use proto::MachineId;
-use rules::StatePath;
+use rules::{RuleSet, StatePath};
 use types::Timestamp;
 
 use super::gauges::{HostGauges, Observed};
@@ -105,17 +105,19 @@ impl ReconcileCounters {
     }
 
     /// Counts an action that is done, if it has restarted a host on its way to a tenant.
-    pub(super) fn count_restart(&self, record: &HostRecord, action: &rules::Action) {
-        if let Some(phase) = cycles::phase_of(record).filter(|_| cycles::restarts_host(&action.name, &action.args)) {
+    pub(super) fn count_restart(&self, record: &HostRecord, rules: &RuleSet, action: &rules::Action) {
+        if cycles::restarts_host(&action.name, &action.args)
+            && let Some(phase) = cycles::phase_of(record, rules)
+        {
             self.cycles.lock().unwrap_or_else(PoisonError::into_inner).phases.entry(phase).or_default().0 += 1;
         }
     }
 
     /// Counts the time in the state that such a host has left.
-    pub(super) fn count_move(&self, record: &HostRecord, to: &StatePath) {
-        let Some(phase) = cycles::phase_of(record) else { return };
+    pub(super) fn count_move(&self, record: &HostRecord, rules: &RuleSet, to: &StatePath) {
+        let Some(phase) = cycles::phase_of(record, rules) else { return };
         let stay = Timestamp::now().since(Timestamp::from_micros(record.life.version.micros()));
-        let ends = cycles::ends_cycle(record, to);
+        let ends = cycles::ends_cycle(record, rules, to);
         let installs = ends && record.installation().is_some_and(|one| one.source == InstallSource::Image);
         let mut figures = self.cycles.lock().unwrap_or_else(PoisonError::into_inner);
         figures.ended += u64::from(ends);
@@ -173,6 +175,7 @@ impl ReconcileCounters {
 
     /// How many hosts have exceeded their state's time limit, by state.
     #[must_use]
+    #[deprecated(note = "use `host_gauges().over_limit`")]
     pub fn overdue_by_state(&self) -> BTreeMap<String, u64> {
         self.host_gauges().over_limit
     }

@@ -25,6 +25,7 @@ pub fn inventory_report(machine: &MachineId, serial: &str, mac: &str) -> Machine
 
 /// The report that all disks of that inventory are wiped.
 #[must_use]
+#[deprecated(note = "make a `WipeReport` from the disks of `inventory_report`")]
 pub fn wipe_report(machine: &MachineId) -> WipeReport {
     let wiped = |disk| DiskWipe {
         disk: Some(disk),

@@ -24,7 +24,9 @@ mod vendor_service;
 
 pub use boot::controller_address;
 pub use config::{SimHostConfig, SystemConfig};
-pub use hardware::{inventory_report, wipe_report};
+pub use hardware::inventory_report;
+#[allow(deprecated, reason = "a released name stays")]
+pub use hardware::wipe_report;
 pub use identity::DpuCard;
 pub use serve::{SimBmc, serve_bmcs};
 pub use vendor_bmc::VendorBmc;
