@@ -94,7 +94,7 @@ pub(super) fn check(config: &Config, network: Option<&SiteNetwork>) -> Vec<Check
 }
 
 /// Why a site with these settings cannot have the boot service.
-pub(super) fn misfit(network: &SiteNetwork) -> Option<String> {
+pub(super) fn network_conflict(network: &SiteNetwork) -> Option<String> {
     network.tenant_prefix_on_admin_network().map(|prefix| {
         format!("tenants may announce {prefix}, which overlaps `network.admin.prefix`, so they could get the tokens of hosts")
     })
@@ -108,8 +108,8 @@ fn open(
 ) -> Result<(BootService, BootFiles, Option<DpuInstaller>), ServeError> {
     let files = BootFiles::open(&settings.directory).map_err(|error| file_error(&settings.directory, &error))?;
     check_no_secrets(config, &settings.directory)?;
-    if let Some(misfit) = network.and_then(misfit) {
-        return Err(ServeError::Boot(misfit));
+    if let Some(conflict) = network.and_then(network_conflict) {
+        return Err(ServeError::Boot(conflict));
     }
     let client_ca = config.tls.as_ref().and_then(|tls| tls.client_ca.as_deref());
     let ca_pem = settings.ca.as_deref().or(client_ca).map(certificates_in).transpose()?;

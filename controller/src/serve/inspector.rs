@@ -20,7 +20,8 @@ pub(super) fn of(config: &Config) -> Arc<dyn Inspector> {
 impl Inspector for Daemon {
     fn misfits(&self, network: &SiteNetwork) -> Vec<String> {
         let of_dhcp = self.management_dhcp.as_ref().and_then(|settings| settings.check_pools(network).err());
-        of_dhcp.into_iter().chain(boot_service::misfit(network).filter(|_| self.has_boot_service)).collect()
+        let of_boot = if self.has_boot_service { boot_service::network_conflict(network) } else { None };
+        of_dhcp.into_iter().chain(of_boot).collect()
     }
 
     fn render(

@@ -109,7 +109,7 @@ pub struct KnownArgument {
 
 impl KnownAction {
     /// Where a pack's declaration does not fit, each with a hint.
-    pub(crate) fn misfits(&self, declared: &Signature) -> Vec<(String, String)> {
+    pub(crate) fn mismatches(&self, declared: &Signature) -> Vec<(String, String)> {
         let Self { name: action, arguments: Some(known) } = self else { return Vec::new() };
         let unused = declared.iter().filter(|(name, _)| known.iter().all(|known| *known.name != **name));
         let unused = unused.map(|(name, _)| (format!("`{action}` has no argument `{name}`"), "remove it".to_owned()));

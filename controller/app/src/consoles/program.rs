@@ -78,7 +78,8 @@ fn command(program: &str) -> Command {
 
 impl Target<'_> {
     fn ipmitool(&self, suite: &str, verb: &str) -> Command {
-        let (mut ipmitool, port) = (command("ipmitool"), self.port.port.to_string());
+        let mut ipmitool = command("ipmitool");
+        let port = self.port.port.to_string();
         ipmitool.args([
             "-I",
             "lanplus",
@@ -96,9 +97,13 @@ impl Target<'_> {
         ipmitool
     }
 
+    /// Tries each cipher suite in turn. If all fail, the error is that of the last.
     async fn ipmi(&self, take_over: bool) -> Result<Program, ProgramError> {
+        if self.port.is_off {
+            return Err(ProgramError::Off);
+        }
         let mut last = ProgramError::Off;
-        for suite in CIPHER_SUITES.into_iter().filter(|_| !self.port.is_off) {
+        for suite in CIPHER_SUITES {
             let open = || Program::start(self.ipmitool(suite, "activate"), ("ipmitool", "ipmitool"));
             last = match open().await {
                 Err(ProgramError::Taken) if take_over => {
@@ -114,7 +119,8 @@ impl Target<'_> {
 
     /// The BMC's key is remembered at first contact.
     async fn ssh(&self) -> Result<Program, ProgramError> {
-        let (askpass, keys) = (self.directory.join("askpass"), self.directory.join("known_hosts"));
+        let askpass = self.directory.join("askpass");
+        let keys = self.directory.join("known_hosts");
         let prepare = || {
             DirBuilder::new().recursive(true).mode(0o700).create(self.directory)?;
             if !fs::read_to_string(&askpass).is_ok_and(|text| text == ASKPASS) {
@@ -187,7 +193,7 @@ impl Program {
             && self.stderr.read_until(b'\n', &mut line).await.is_ok_and(|count| count > 0)
         {
             let text = types::one_line(String::from_utf8_lossy(&std::mem::take(&mut line)).trim());
-            last = if text.is_empty() { last } else { text.chars().take(200).collect() };
+            last = if text.is_empty() { last } else { types::first_chars(&text, 200) };
         }
         last
     }

@@ -46,9 +46,9 @@ pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -
     if is_unchanged && tolerated.is_some() {
         return Ok(false);
     }
-    let misfits = if is_unchanged { Vec::new() } else { misfits(&mut tx, site).await? };
-    if !misfits.is_empty() {
-        return Err(AdoptError::Misfits(misfits));
+    let conflicts = if is_unchanged { Vec::new() } else { conflicts(&mut tx, site).await? };
+    if !conflicts.is_empty() {
+        return Err(AdoptError::Misfits(conflicts));
     }
     // Stored settings without a list of tolerated values are tolerated as they are.
     let is_upgrade = before.is_some() && tolerated.is_none();
@@ -89,9 +89,9 @@ pub(crate) async fn adopted_digest(tx: &mut Tx) -> Result<Option<String>, StoreE
 
 /// Refuses settings that do not fit what is in use, or have a value that cannot work and is new to the `active` ones.
 pub(crate) async fn check_settings(tx: &mut Tx, active: &SiteNetwork, site: &SiteNetwork) -> Result<(), AdoptError> {
-    let misfits = misfits(tx, site).await?;
-    if !misfits.is_empty() {
-        return Err(AdoptError::Misfits(misfits));
+    let conflicts = conflicts(tx, site).await?;
+    if !conflicts.is_empty() {
+        return Err(AdoptError::Misfits(conflicts));
     }
     let mut faults = unworkable(tx, site).await?;
     if !faults.is_empty() {
@@ -123,21 +123,21 @@ async fn unworkable(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<(String, Stri
     Ok(faults)
 }
 
-async fn misfits(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<String>, StoreError> {
+async fn conflicts(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<String>, StoreError> {
     let addresses = tx.addresses().await?;
-    let mut misfits = misfit_addresses(site, &addresses);
+    let mut conflicts = address_conflicts(site, &addresses);
     for vpc in tx.vpcs().await? {
-        misfits.extend(misfits_with_vpc(site, &vpc));
+        conflicts.extend(conflicts_with_vpc(site, &vpc));
     }
     for instance in tx.instances().await? {
-        misfits.extend(misfits_with_instance(site, &instance));
+        conflicts.extend(conflicts_with_instance(site, &instance));
     }
     if let Some(routed) = &site.routed {
         let (first, last) = (routed.asns.start(), routed.asns.end());
         let beyond = tx.numbers_taken(NumberPool::Asn).await?.into_iter().filter(|asn| !routed.asns.contains(asn));
-        misfits.extend(beyond.map(|asn| format!("fnn.asn_pool: {asn} of a DPU is not in {first}-{last}")));
+        conflicts.extend(beyond.map(|asn| format!("fnn.asn_pool: {asn} of a DPU is not in {first}-{last}")));
     }
-    Ok(misfits)
+    Ok(conflicts)
 }
 
 /// Prefixes that the site allocates addresses from, besides those of VPCs.
@@ -155,41 +155,41 @@ fn prefixes(site: &SiteNetwork) -> Vec<(AddressPool, IpNet, &'static str)> {
     all
 }
 
-fn misfit_addresses(site: &SiteNetwork, addresses: &[Address]) -> Vec<String> {
-    let mut misfits = Vec::new();
+fn address_conflicts(site: &SiteNetwork, addresses: &[Address]) -> Vec<String> {
+    let mut conflicts = Vec::new();
     for Address { address, pool, owner, .. } in addresses {
         for (of, prefix, what) in prefixes(site) {
             if of == *pool && !prefix.contains(address) {
-                misfits.push(format!("{what}: {address} of {owner} is not in {prefix}"));
+                conflicts.push(format!("{what}: {address} of {owner} is not in {prefix}"));
             } else if of == *pool && !is_host_address(prefix, *address) {
-                misfits.push(format!("{what}: {address} of {owner} is not one for hosts in {prefix}"));
+                conflicts.push(format!("{what}: {address} of {owner} is not one for hosts in {prefix}"));
             } else if of != *pool && prefix.contains(address) {
-                misfits.push(format!("{what}: {prefix} has {address}, which {owner} holds"));
+                conflicts.push(format!("{what}: {prefix} has {address}, which {owner} holds"));
             }
         }
         for (own, what) in [(Some(site.admin.gateway), "admin.gateway"), (site.admin.svi, "admin.svi")] {
             if own == Some(*address) {
-                misfits.push(format!("{what}: {address} is held by {owner}"));
+                conflicts.push(format!("{what}: {address} is held by {owner}"));
             }
         }
     }
-    misfits
+    conflicts
 }
 
-pub(crate) fn misfits_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
-    let mut misfits = Vec::new();
+pub(crate) fn conflicts_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
+    let mut conflicts = Vec::new();
     let name = &vpc.name;
     if vpc.virtualization == Virtualization::Fnn && site.routed.is_none() {
-        misfits.push(format!("fnn: is missing, but VPC `{name}` is routed"));
+        conflicts.push(format!("fnn: is missing, but VPC `{name}` is routed"));
     }
     if let Some(profile) = vpc.routing_profile.as_ref().filter(|_| site.profile_of(vpc).is_none()) {
-        misfits.push(format!("fnn.routing_profiles: `{profile}` is missing, but VPC `{name}` has it"));
+        conflicts.push(format!("fnn.routing_profiles: `{profile}` is missing, but VPC `{name}` has it"));
     }
     let routed = site.routed.as_ref();
     for vni in [vpc.vni].into_iter().chain(vpc.prefixes.iter().map(|segment| segment.vni)) {
         if !site.vnis.contains(&vni) {
             let (first, last) = (site.vnis.start(), site.vnis.end());
-            misfits.push(format!("vni_pool: {vni} of VPC `{name}` is not in {first}-{last}"));
+            conflicts.push(format!("vni_pool: {vni} of VPC `{name}` is not in {first}-{last}"));
         }
         for (own, what) in [
             (Some(site.admin.vni), "admin.vni"),
@@ -197,31 +197,31 @@ pub(crate) fn misfits_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
             (routed.and_then(|routed| routed.site_global_vpc_vni), "fnn.site_global_vpc_vni"),
         ] {
             if own == Some(vni) {
-                misfits.push(format!("{what}: {vni} is that of VPC `{name}`"));
+                conflicts.push(format!("{what}: {vni} is that of VPC `{name}`"));
             }
         }
     }
     for segment in &vpc.prefixes {
-        misfits.extend(segment.vlan.and_then(|vlan| misfit_vlan(site, vlan, format_args!("VPC `{name}`"))));
+        conflicts.extend(segment.vlan.and_then(|vlan| vlan_conflict(site, vlan, format_args!("VPC `{name}`"))));
         for net in segment.nets() {
             let bridge = site.intercept.iter().map(|one| (one.bridge_prefix, "traffic_intercept.bridge_prefix"));
             let own = prefixes(site).into_iter().map(|(_, prefix, what)| (prefix, what)).chain(bridge);
             let own = own.chain(site.services.iter().flatten().filter_map(|one| Some((one.destination?, "services"))));
             for (prefix, what) in own.filter(|(prefix, _)| overlap(prefix, &net)) {
-                misfits.push(format!("{what}: {prefix} overlaps with {net} of VPC `{name}`"));
+                conflicts.push(format!("{what}: {prefix} overlaps with {net} of VPC `{name}`"));
             }
         }
     }
-    misfits
+    conflicts
 }
 
-fn misfits_with_instance(site: &SiteNetwork, instance: &Instance) -> Vec<String> {
+fn conflicts_with_instance(site: &SiteNetwork, instance: &Instance) -> Vec<String> {
     let vlans: BTreeSet<u16> = instance.all_interfaces().filter_map(|interface| interface.vlan).collect();
     let owner = format_args!("instance {}", instance.id);
-    vlans.into_iter().filter_map(|vlan| misfit_vlan(site, vlan, owner)).collect()
+    vlans.into_iter().filter_map(|vlan| vlan_conflict(site, vlan, owner)).collect()
 }
 
-fn misfit_vlan(site: &SiteNetwork, vlan: u16, owner: fmt::Arguments<'_>) -> Option<String> {
+fn vlan_conflict(site: &SiteNetwork, vlan: u16, owner: fmt::Arguments<'_>) -> Option<String> {
     let (first, last) = (site.vlans.start(), site.vlans.end());
     if vlan == site.admin.vlan {
         return Some(format!("admin.vlan: {vlan} is that of {owner}"));

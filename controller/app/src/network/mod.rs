@@ -14,7 +14,7 @@ mod vpc_holders;
 
 pub use addresses::AddressError;
 pub use adopt::{AdoptError, adopt_settings};
-pub(crate) use adopt::{adopted_digest, check_settings, digest_of, misfits_with_vpc, note_adopted};
+pub(crate) use adopt::{adopted_digest, check_settings, conflicts_with_vpc, digest_of, note_adopted};
 pub use allocate::allocate_interfaces;
 pub(crate) use allocate::{Wanted, allocate_sparing};
 pub use dpu_addresses::give_dpu_addresses;

@@ -13,7 +13,7 @@ use super::{
     error::{OpError, invalid},
 };
 use crate::{
-    network::misfits_with_vpc,
+    network::conflicts_with_vpc,
     rollout::{AgentBuild, FleetConfig, RolloutError},
     site_file::SiteFile,
 };
@@ -143,7 +143,7 @@ impl Operations {
         let agreed = target.network.isolation == Isolation::Open;
         let is_opened = !agreed && target.network.leaves_open(vpc) && !view.active.network.leaves_open(vpc);
         let opened = is_opened.then(|| "it would not be isolated from other VPCs".to_owned());
-        match misfits_with_vpc(&target.network, vpc).into_iter().chain(opened).next() {
+        match conflicts_with_vpc(&target.network, vpc).into_iter().chain(opened).next() {
             Some(why) => {
                 Err(OpError::FailedPrecondition(format!("this does not fit rollout {}: {why}", target.number)))
             }

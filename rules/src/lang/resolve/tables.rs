@@ -49,7 +49,7 @@ pub(super) fn names(declarations: &Declarations, options: &LoadOptions, diagnost
     if let Some(known) = &options.known_actions {
         for action in &declarations.actions {
             if let Some(known) = known.iter().find(|known| *known.name == *action.name) {
-                for (message, hint) in known.misfits(&action.value) {
+                for (message, hint) in known.mismatches(&action.value) {
                     diagnostics.error("type", &action.place, message, hint);
                 }
             } else {
