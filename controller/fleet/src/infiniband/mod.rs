@@ -1,15 +1,38 @@
-//! InfiniBand, as pure functions.
+//! This module records which InfiniBand partition each host port should be in, and compares that with what the fabric
+//! shows. It does no I/O.
 //!
-//! ```text
-//! standing   a host's ports against what its instance asks for
-//! ports      what is stored of a host's ports
-//! port       one port: what it is given, and what a reading makes of it
-//! ```
+//! A partition is known by its key (P_Key), and tenants' keys come from the site's *pool*. Each port has a table of
+//! keys, and so has the switch port that faces it. `fabric-agent` has the subnet manager set these tables, and sends
+//! back a *reading* of each port.
+//!
+//! # Invariant
+//!
+//! A port is assigned at most one partition. A key that the port was assigned, or was read with, stays on record until
+//! a reading of the port's current version shows that the key is gone.
+//!
+//! # The failure that it prevents
+//!
+//! The fabric applies a change late, or not at all. If a key counted as removed once its removal was requested, the
+//! host's next tenant could reach the former tenant's hosts.
+//!
+//! # Order of steps
+//!
+//! 1. The host's inventory names its ports: [`HostPorts::take_inventory`].
+//! 2. The driver `infiniband` assigns each port a partition or none: [`Port::want`].
+//! 3. A reading confirms the assignment, or shows surplus keys: [`Port::take`].
+//! 4. [`Standing`] compares the stored ports with the instance's request, for rules, tenants and operators.
+//!
+//! # Limits
+//!
+//! A port is known by its GUID alone, so its partition follows an adapter that is moved to another cable. Keys outside
+//! the pool are recorded but not judged.
 
 mod port;
+mod port_state;
 mod ports;
 mod standing;
 
 pub use port::{Link, Membership, Port};
+pub use port_state::PortState;
 pub use ports::{FabricState, HostPorts};
-pub use standing::{PortState, Standing};
+pub use standing::Standing;

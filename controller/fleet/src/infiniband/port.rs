@@ -1,4 +1,7 @@
-//! One InfiniBand port of a host: what it is given, and what a reading makes of it.
+//! A [`Port`] records the partition that one host port is assigned, and what the fabric last showed of the port.
+//!
+//! Each change of the assignment raises the port's version, and readings of other versions are ignored. Otherwise a
+//! reading that was taken before a tenant joined could pass as proof that the tenant has left.
 
 use std::{collections::BTreeSet, ops::Not};
 
@@ -11,22 +14,24 @@ use types::{
 
 use crate::ids::IbPartitionId;
 
-/// Characters of a fault that are kept.
+/// A reading's fault is cut to this many characters.
 const MAX_FAULT_LENGTH: usize = 200;
+/// This table entry makes a port a full member of the default partition, through which it reaches all other ports.
+const FULL_DEFAULT_MEMBER: u16 = DEFAULT_KEY | FULL;
 
-/// A port's link, by its last reading.
+/// The state of a port's link, according to the last reading that could tell it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Link {
-    /// There has been no reading.
+    /// The port has never been read successfully.
     #[default]
     Unread,
-    /// It carries traffic, with this LID.
+    /// The port carries traffic under this local identifier (LID).
     Active(u16),
-    /// The fabric has or had it, and it is not active.
+    /// The port is not active, but the fabric has seen it at some time.
     Down,
-    /// The fabric has never had it.
+    /// The fabric has never seen the port.
     Absent,
 }
 
@@ -34,14 +39,14 @@ pub enum Link {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Membership {
-    /// The partition.
+    /// The partition has this ID.
     pub partition: IbPartitionId,
-    /// Its key.
+    /// The partition's members have this key in their tables.
     pub pkey: PKey,
 }
 
 impl Membership {
-    /// In this partition.
+    /// Returns the membership of a port in `partition`.
     #[must_use]
     pub fn of(partition: &crate::records::IbPartition) -> Self {
         Self { partition: partition.id, pkey: partition.pkey }
@@ -52,53 +57,53 @@ impl Membership {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Port {
-    /// What the fabric knows it by.
+    /// The fabric identifies the port by this GUID.
     pub guid: Guid,
-    /// PCI address and port number: `0000:3b:00.0/1`.
+    /// The slot is the PCI address and the port number, such as `0000:3b:00.0/1`.
     pub slot: String,
-    /// Its adapter's vendor.
+    /// The adapter is from this vendor.
     pub vendor: String,
-    /// Its adapter's model.
+    /// The adapter is of this model.
     pub device: String,
-    /// Its host saw no link on it at the last inventory.
+    /// The host saw no link on the port at its last inventory.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_down_for_host: bool,
-    /// The same at the host's first inventory, so it may have no cable.
+    /// The host saw no link on the port when it first reported ports, so the port may have no cable.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(super) is_spare: bool,
-    /// The last inventory lacks it. It is kept while it may have a tenant's key.
+    /// The last inventory lacks the port. The port stays on record while it may have a tenant's key.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(super) is_gone: bool,
-    /// Name of the host that had this GUID first. The port is then left alone.
+    /// Another host, named here, reported this GUID first. The driver neither assigns nor reads such a port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_by: Option<String>,
-    /// What the agent is told.
+    /// The port is assigned this partition. `None` means that it should have no key of the pool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wanted: Option<Membership>,
-    /// Of `wanted`. A reading counts only if it names this.
+    /// The version rises with each change of `wanted`. A reading counts only if it names this version.
     pub version: u64,
-    /// Its link.
+    /// The fabric last showed the link in this state.
     #[serde(default)]
     pub link: Link,
-    /// The last tables that were read for `version` are as wanted.
+    /// The last tables that were read for `version` match `wanted`. A link that goes down does not reset this.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_confirmed: bool,
-    /// Other keys of the pool that it was given or read with, until it is read without them.
+    /// The port may have these keys of the pool but should not: it was assigned them earlier, or was read with them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub surplus: BTreeSet<PKey>,
-    /// The entries of its table that are outside the pool, but for the default key.
+    /// The port's table has these entries outside the pool. The default key is not listed.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub other_entries: BTreeSet<u16>,
-    /// What its tables show to be open.
+    /// The port's tables show that the fabric fails to isolate tenants in these ways.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub openings: BTreeSet<Opening>,
-    /// Why the last attempt to read it failed.
+    /// The last attempt to read the port failed for this reason. The text is empty after a success.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub fault: String,
 }
 
 impl Port {
-    /// A port that its host has just reported.
+    /// Returns a port that its host has just reported. The port is unread and has no partition.
     #[must_use]
     pub fn new(guid: Guid, slot: String, vendor: String, device: String, now: Timestamp) -> Self {
         Self {
@@ -121,27 +126,42 @@ impl Port {
         }
     }
 
-    /// GUID and slot, for people.
+    /// Returns the GUID and the slot, by which messages name the port.
     #[must_use]
     pub fn name(&self) -> String {
         format!("{} in {}", self.guid, self.slot)
     }
 
-    /// The keys of the pool that it has or may have.
+    /// Returns every key of the pool that the port has or may have.
     pub fn keys(&self) -> impl Iterator<Item = PKey> {
-        self.surplus.iter().copied().chain(self.wanted.map(|wanted| wanted.pkey))
+        self.surplus.iter().copied().chain(self.wanted_key())
     }
 
-    /// Gives it a partition or none, under a new version if that is a change.
+    fn wanted_key(&self) -> Option<PKey> {
+        self.wanted.map(|membership| membership.pkey)
+    }
+
+    /// Assigns the port a partition, or none. A change raises the version and makes the former key a surplus one.
     pub fn want(&mut self, wanted: Option<Membership>, now: Timestamp) {
-        if self.wanted != wanted {
-            self.surplus = self.keys().filter(|key| Some(*key) != wanted.map(|wanted| wanted.pkey)).collect();
-            (self.wanted, self.is_confirmed) = (wanted, false);
-            self.version = now.micros().max(self.version.saturating_add(1));
+        if self.wanted == wanted {
+            return;
         }
+        if let Some(former) = self.wanted {
+            self.surplus.insert(former.pkey);
+        }
+        if let Some(new) = wanted {
+            self.surplus.remove(&new.pkey);
+        }
+        self.wanted = wanted;
+        self.is_confirmed = false;
+        // The version follows the clock, but rises even if the clock has gone back.
+        self.version = now.micros().max(self.version.saturating_add(1));
     }
 
-    /// Takes in a reading, if that is of its version. Only the tables of an active port clear a key.
+    /// Records a reading, unless the reading is of another version.
+    ///
+    /// A surplus key is cleared in two cases only: the tables of an active port lack it, or both the host and the
+    /// fabric have lost the port.
     pub fn take(&mut self, reading: &PortReading, pool: KeyPool) {
         if reading.version != self.version {
             return;
@@ -149,34 +169,98 @@ impl Port {
         self.fault = types::one_line(&reading.fault).chars().take(MAX_FAULT_LENGTH).collect();
         match reading.link() {
             port_reading::Link::Unknown => {}
-            port_reading::Link::Active => self.take_tables(reading, pool),
-            link => {
-                let was_seen =
-                    link == port_reading::Link::Inactive || matches!(self.link, Link::Active(_) | Link::Down);
-                self.link = if was_seen { Link::Down } else { Link::Absent };
-                self.openings.clear();
-                // Neither the host nor the fabric has it any more.
-                if self.is_gone && link == port_reading::Link::Absent {
-                    self.surplus.clear();
-                }
-            }
+            port_reading::Link::Active => self.record_active(reading, pool),
+            port_reading::Link::Inactive => self.record_inactive(),
+            port_reading::Link::Absent => self.record_absent(),
         }
     }
 
-    fn take_tables(&mut self, reading: &PortReading, pool: KeyPool) {
-        let entries = |table: &[u32]| Vec::from_iter(table.iter().filter_map(|entry| u16::try_from(*entry).ok()));
-        let (host, switch) = (entries(&reading.host_table), entries(&reading.switch_table));
-        let (wanted, open) = (self.wanted.map(|wanted| wanted.pkey), DEFAULT_KEY | FULL);
-        let limited = |table: &[u16]| Vec::from_iter(table.iter().copied().filter(|entry| *entry != open));
+    fn record_active(&mut self, reading: &PortReading, pool: KeyPool) {
+        let tables = KeyTables::from_reading(reading);
+        let wanted_key = self.wanted_key();
         self.link = Link::Active(u16::try_from(reading.lid).unwrap_or(u16::MAX));
-        // An open default partition is the fabric's fault, which a site can waive.
-        self.is_confirmed = pool.is_as_wanted(&limited(&host), wanted)
-            && (reading.is_unenforced || pool.is_as_wanted(&limited(&switch), wanted));
-        self.surplus = pool.keys_in(&host).chain(pool.keys_in(&switch)).filter(|key| Some(*key) != wanted).collect();
-        let is_other = |entry: &u16| PKey::of_entry(*entry).is_some_and(|key| !pool.contains(key));
-        self.other_entries = host.iter().copied().filter(is_other).collect();
-        let is_unenforced = reading.is_unenforced || (switch.contains(&open) && !host.contains(&open));
-        let found = [(Opening::DefaultPartition, host.contains(&open)), (Opening::Enforcement, is_unenforced)];
-        self.openings = found.into_iter().filter_map(|(opening, is_so)| is_so.then_some(opening)).collect();
+        self.is_confirmed = tables.confirm(wanted_key, pool);
+        self.surplus = tables.surplus_keys(wanted_key, pool);
+        self.other_entries = tables.host_entries_outside(pool);
+        self.openings = tables.openings();
+    }
+
+    fn record_inactive(&mut self) {
+        self.link = Link::Down;
+        self.openings.clear();
+    }
+
+    fn record_absent(&mut self) {
+        self.link = match self.link {
+            Link::Active(_) | Link::Down => Link::Down,
+            Link::Unread | Link::Absent => Link::Absent,
+        };
+        self.openings.clear();
+        if self.is_gone {
+            // Neither the host nor the fabric has the port any more, so no table of it can ever be read.
+            self.surplus.clear();
+        }
+    }
+}
+
+/// The P_Key tables at the two ends of an active port's cable.
+struct KeyTables {
+    host: Vec<u16>,
+    switch: Vec<u16>,
+    /// The switch port checks packets against its table.
+    switch_enforces: bool,
+}
+
+impl KeyTables {
+    fn from_reading(reading: &PortReading) -> Self {
+        // An entry has 16 bits, for which protobuf has no type.
+        let entries = |table: &[u32]| Vec::from_iter(table.iter().filter_map(|entry| u16::try_from(*entry).ok()));
+        Self {
+            host: entries(&reading.host_table),
+            switch: entries(&reading.switch_table),
+            switch_enforces: !reading.is_unenforced,
+        }
+    }
+
+    /// Returns true if the tables have `wanted_key` as a full member, and no other key of the pool.
+    ///
+    /// An open default partition and the table of a switch that does not enforce are ignored here. They are faults of
+    /// the fabric, which [`Self::openings`] reports and a site can waive.
+    fn confirm(&self, wanted_key: Option<PKey>, pool: KeyPool) -> bool {
+        let is_as_wanted = |table: &[u16]| {
+            let mut entries = table.to_vec();
+            entries.retain(|entry| *entry != FULL_DEFAULT_MEMBER);
+            pool.is_as_wanted(&entries, wanted_key)
+        };
+        if self.switch_enforces && !is_as_wanted(&self.switch) {
+            return false;
+        }
+        is_as_wanted(&self.host)
+    }
+
+    /// Returns the keys of the pool that either table has beside `wanted_key`.
+    fn surplus_keys(&self, wanted_key: Option<PKey>, pool: KeyPool) -> BTreeSet<PKey> {
+        let keys = pool.keys_in(&self.host).chain(pool.keys_in(&self.switch));
+        keys.filter(|key| Some(*key) != wanted_key).collect()
+    }
+
+    fn host_entries_outside(&self, pool: KeyPool) -> BTreeSet<u16> {
+        let is_outside = |entry: &u16| PKey::of_entry(*entry).is_some_and(|key| !pool.contains(key));
+        self.host.iter().copied().filter(is_outside).collect()
+    }
+
+    /// Returns the ways in which these tables fail to isolate tenants.
+    fn openings(&self) -> BTreeSet<Opening> {
+        let mut openings = BTreeSet::new();
+        if self.host.contains(&FULL_DEFAULT_MEMBER) {
+            openings.insert(Opening::DefaultPartition);
+        } else if self.switch.contains(&FULL_DEFAULT_MEMBER) {
+            // Only the host's own table limits the host: the switch would pass a full member's packets.
+            openings.insert(Opening::Enforcement);
+        }
+        if !self.switch_enforces {
+            openings.insert(Opening::Enforcement);
+        }
+        openings
     }
 }

@@ -1,4 +1,7 @@
-//! What is stored of a host's InfiniBand ports.
+//! [`HostPorts`] is the stored list of a host's InfiniBand ports.
+//!
+//! An inventory never removes a port that may have a tenant's key, and never changes what was assigned to a port or
+//! read from it. Otherwise a host could appear clean by leaving a port out of its inventory.
 
 use std::collections::BTreeSet;
 
@@ -9,76 +12,84 @@ use types::{Timestamp, infiniband::Opening};
 use super::port::Port;
 use crate::records::{Finding, FindingId, HostRecord};
 
-/// What holds for the whole fabric. Each host with ports has a copy, as rules see one host.
+/// The state of the fabric as a whole. Each host with ports stores a copy, because rules see only one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct FabricState {
-    /// Why it does not keep tenants apart, waived or not.
+    /// The fabric fails to isolate tenants in these ways, including those that the site waives.
     pub openings: BTreeSet<Opening>,
-    /// Why it cannot be read or changed; empty if it can.
+    /// The fabric cannot be read or changed for this reason. The text is empty if there is no fault.
     pub fault: String,
 }
 
-/// A host's ports, by slot.
+/// A host's InfiniBand ports, with the state of their fabric.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HostPorts {
-    /// The ports.
+    /// The ports are sorted by slot, then by GUID.
     pub ports: Vec<Port>,
-    /// Their fabric.
+    /// The driver copies the fabric's state here.
     pub fabric: FabricState,
 }
 
 impl HostPorts {
-    /// The stored text, if the host has reported ports.
+    /// Returns the stored JSON, or `None` if the host has never reported ports.
     #[must_use]
     pub fn stored(record: &HostRecord) -> Option<&str> {
         record.finding(&record.host.id, FindingId::IB_PORTS)?.value.as_str()
     }
 
-    /// Those of a host.
+    /// Returns the stored ports of a host. The list is empty if none are stored or they cannot be read.
     #[must_use]
     pub fn of(record: &HostRecord) -> Self {
         Self::stored(record).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
     }
 
-    /// As they are stored.
+    /// Returns the finding that stores these ports.
     #[must_use]
     pub fn finding(&self, now: Timestamp) -> Finding {
         Finding::new(FindingId::IB_PORTS, serde_json::to_string(self).ok(), now)
     }
 
-    /// Takes in the ports of an inventory. A known GUID keeps what was given and read.
+    /// Merges the ports of an inventory into the list. A known GUID keeps its assignment and its readings.
     pub fn take_inventory(&mut self, reported: Vec<Port>) {
-        let is_first = self.ports.is_empty();
-        self.ports.iter_mut().for_each(|known| known.is_gone = true);
-        for port in reported {
-            match self.ports.iter_mut().find(|known| known.guid == port.guid) {
-                Some(known) => {
-                    let Port { slot, vendor, device, is_down_for_host, taken_by, .. } = port;
-                    *known = Port { slot, vendor, device, is_down_for_host, taken_by, is_gone: false, ..known.clone() };
-                }
-                None => self.ports.push(Port { is_spare: is_first && port.is_down_for_host, ..port }),
+        let is_first_inventory = self.ports.is_empty();
+        // Each port counts as gone until the inventory names it.
+        for known in &mut self.ports {
+            known.is_gone = true;
+        }
+        for mut port in reported {
+            if let Some(known) = self.ports.iter_mut().find(|known| known.guid == port.guid) {
+                known.slot = port.slot;
+                known.vendor = port.vendor;
+                known.device = port.device;
+                known.is_down_for_host = port.is_down_for_host;
+                known.taken_by = port.taken_by;
+                known.is_gone = false;
+            } else {
+                port.is_spare = is_first_inventory && port.is_down_for_host;
+                self.ports.push(port);
             }
         }
         self.drop_gone();
-        self.ports.sort_by(|one, other| (&one.slot, one.guid).cmp(&(&other.slot, other.guid)));
+        self.ports.sort_by(|left, right| left.slot.cmp(&right.slot).then(left.guid.cmp(&right.guid)));
     }
 
-    /// Forgets the ports that the host no longer has, and that have no key.
+    /// Forgets the ports that the host no longer has, except those that may still have a key of the pool.
     pub fn drop_gone(&mut self) {
         self.ports.retain(|port| !port.is_gone || port.keys().next().is_some());
     }
 
-    /// The ports that the host has of a model; of any for an empty one.
+    /// Returns the host's present ports of this model and vendor. Case is ignored, and an empty name matches any.
     pub fn of_model<'a>(&'a self, device: &str, vendor: Option<&str>) -> impl Iterator<Item = &'a Port> {
-        let fits = |own: &str, wanted: &str| wanted.is_empty() || own.eq_ignore_ascii_case(wanted);
+        let vendor = vendor.unwrap_or_default();
+        let matches = |actual: &str, wanted: &str| wanted.is_empty() || actual.eq_ignore_ascii_case(wanted);
         let present = self.ports.iter().filter(|port| !port.is_gone);
-        present.filter(move |port| fits(&port.device, device) && fits(&port.vendor, vendor.unwrap_or_default()))
+        present.filter(move |port| matches(&port.device, device) && matches(&port.vendor, vendor))
     }
 
-    /// The port that an instance's interface names.
+    /// Returns the port that an instance's interface names by a model and an index among the ports of that model.
     #[must_use]
     pub fn named_by(&self, interface: &InstanceIbInterfaceConfig) -> Option<&Port> {
         self.of_model(&interface.device, interface.vendor.as_deref()).nth(interface.device_instance as usize)

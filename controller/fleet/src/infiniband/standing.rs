@@ -1,11 +1,18 @@
-//! A host's ports against what its instance asks for. Rules, tenants and operators all see this.
+//! [`Standing`] compares a host's stored ports with what its instance asks for. Rules, tenants and operators all see
+//! this one comparison.
+//!
+//! The comparison starts from the instance's current request, not from the driver's last assignment. So a port is
+//! pending as soon as a tenant asks for a partition, and has a surplus key as soon as the instance is released.
+//! Otherwise rules would see a host as settled until the driver's next pass.
 
 use std::collections::BTreeMap;
 
+use proto::forge::InstanceIbInterfaceConfig;
 use types::infiniband::{FabricSettings, Guid, Opening};
 
 use super::{
     port::{Link, Port},
+    port_state::PortState,
     ports::HostPorts,
 };
 use crate::{
@@ -14,170 +21,181 @@ use crate::{
     records::{HostRecord, RequestKind},
 };
 
-/// A port in one word.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum PortState {
-    /// The fabric shows it in its instance's partition.
-    Member,
-    /// The fabric shows it in none.
-    Free,
-    /// The fabric does not show it in its instance's partition.
-    Joining,
-    /// It may have a key that it should not have.
-    Leaving,
-    /// It should have a cable, and has no active link.
-    Down,
-    /// Its host sees a link, but the fabric has never had it.
-    Unseen,
-    /// It has never been read.
-    Unread,
-    /// It needs no cable.
-    Unused,
-    /// Another host has its GUID.
-    Conflict,
-}
-
-impl PortState {
-    /// All states.
-    pub const ALL: &[Self] = &[
-        Self::Member,
-        Self::Free,
-        Self::Joining,
-        Self::Leaving,
-        Self::Down,
-        Self::Unseen,
-        Self::Unread,
-        Self::Unused,
-        Self::Conflict,
-    ];
-
-    /// As operators read it.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Member => "member",
-            Self::Free => "free",
-            Self::Joining => "joining",
-            Self::Leaving => "leaving",
-            Self::Down => "down",
-            Self::Unseen => "unseen",
-            Self::Unread => "unread",
-            Self::Unused => "unused",
-            Self::Conflict => "conflict",
-        }
-    }
-}
-
-/// How a host stands on the fabric.
+/// A host's stored ports, together with the partitions that its instance asks for.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Standing<'a> {
-    /// What is stored.
+    /// The database has these ports for the host.
     pub stored: HostPorts,
-    /// The partition that its instance asks for on each port; none once it is released.
+    /// The instance asks for these partitions, by port. The map is empty once the instance is released.
     pub asked: BTreeMap<Guid, IbPartitionId>,
-    /// Interfaces of its instance for which it has no port.
+    /// This many interfaces of the instance name a port that the host lacks, or whose GUID another host has.
     pub missing: usize,
-    /// A quarantine or a forced deletion takes its ports out.
+    /// The host is quarantined or being deleted by force, so its ports must leave their partitions.
     pub is_cut_off: bool,
     settings: &'a FabricSettings,
-    /// The ports that its SKU has no cable on; `None` without a SKU.
-    unused: Option<&'a [String]>,
+    /// The host's SKU has no cable in these slots. `None` means that the host has no SKU.
+    uncabled_slots: Option<&'a [String]>,
 }
 
 impl<'a> Standing<'a> {
-    /// That of a host; `None` on a site without a fabric agent.
+    /// Compares a host's ports with its instance's request. Returns `None` on a site without a fabric agent.
     #[must_use]
-    pub fn of(record: &HostRecord, site: &'a rules::Site) -> Option<Self> {
-        let (settings, stored) = (site.fabric.as_deref()?, HostPorts::of(record));
-        let instance = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none());
-        let interfaces =
-            instance.and_then(|one| one.config.infiniband.as_ref()).into_iter().flat_map(|all| &all.ib_interfaces);
-        let (mut asked, mut missing) = (BTreeMap::new(), 0);
-        for interface in interfaces {
+    pub fn of(record: &HostRecord, switches: &'a rules::Site) -> Option<Self> {
+        let settings = switches.fabric.as_deref()?;
+        let stored = HostPorts::of(record);
+
+        let mut asked = BTreeMap::new();
+        let mut missing = 0;
+        for interface in requested_interfaces(record) {
             let Some(partition) = interface.ib_partition_id.as_ref().and_then(|id| id.value.parse().ok()) else {
                 continue;
             };
-            match stored.named_by(interface).filter(|port| port.taken_by.is_none()) {
-                Some(port) => drop(asked.insert(port.guid, partition)),
-                None => missing += 1,
+            match stored.named_by(interface) {
+                Some(port) if port.taken_by.is_none() => {
+                    asked.insert(port.guid, partition);
+                }
+                _ => missing += 1,
             }
         }
-        let compares = !site.skus.is_empty() && !stored.ports.is_empty();
-        let verdict =
-            compares.then(|| SkuVerdict::of(&site.skus, &record.host, &HardwareSummary::cached(record))).flatten();
-        let sku = verdict.as_ref().and_then(SkuVerdict::sku);
-        let unused = sku.map(|sku| settings.unused_ports.get(sku).map_or(&[][..], Vec::as_slice));
+
+        let uncabled_slots = if stored.ports.is_empty() { None } else { uncabled_slots(record, switches, settings) };
         let is_cut_off = record.host.quarantine.is_some() || record.request(RequestKind::ForceDelete).is_some();
-        Some(Self { stored, asked, missing, is_cut_off, settings, unused })
+        Some(Self { stored, asked, missing, is_cut_off, settings, uncabled_slots })
     }
 
-    /// Whether a port should have a cable. Without a SKU, all should but those that have been down from the start.
+    /// Returns true if the port should have a cable, whether or not it has one.
     #[must_use]
     pub fn is_cabled(&self, port: &Port) -> bool {
-        let names =
-            |slot: &String| port.slot == *slot || port.slot.rsplit_once('/').is_some_and(|(own, _)| own == slot);
-        let is_unused = match self.unused {
-            Some(slots) => slots.iter().any(names),
-            None => port.is_spare && matches!(port.link, Link::Unread | Link::Absent),
-        };
-        self.asked.contains_key(&port.guid) || !(is_unused || port.is_gone || port.taken_by.is_some())
+        if self.asked.contains_key(&port.guid) {
+            return true;
+        }
+        if port.is_gone || port.taken_by.is_some() {
+            return false;
+        }
+        if let Some(slots) = self.uncabled_slots {
+            return !slots.iter().any(|slot| is_in_slot(port, slot));
+        }
+        // Without a SKU, only a port that has been down from the start needs no cable.
+        let was_never_linked = port.is_spare && matches!(port.link, Link::Unread | Link::Absent);
+        !was_never_linked
     }
 
-    /// Whether the instance asks for a partition that the fabric does not show the port in.
+    /// Returns true if the instance asks for a partition that the port is not confirmed to be in. No port of a host
+    /// that is cut off counts as confirmed.
     #[must_use]
     pub fn is_pending(&self, port: &Port) -> bool {
-        let shown = port.wanted.filter(|_| port.is_confirmed && !self.is_cut_off).map(|wanted| wanted.partition);
-        self.asked.get(&port.guid).is_some_and(|asked| Some(*asked) != shown)
+        let Some(asked) = self.asked.get(&port.guid) else { return false };
+        if self.is_cut_off || !port.is_confirmed {
+            return true;
+        }
+        port.wanted.is_none_or(|assigned| assigned.partition != *asked)
     }
 
-    /// Whether the port may have a tenant's key that it should not have.
+    /// Returns true if the port may have a tenant's key that it should not have.
     #[must_use]
     pub fn is_surplus(&self, port: &Port) -> bool {
-        let due = self.asked.get(&port.guid).filter(|_| !self.is_cut_off);
-        !port.surplus.is_empty() || port.wanted.is_some_and(|wanted| Some(&wanted.partition) != due)
+        if !port.surplus.is_empty() {
+            return true;
+        }
+        // An assignment that the driver has yet to withdraw counts, too.
+        let Some(assigned) = port.wanted else { return false };
+        self.is_cut_off || self.asked.get(&port.guid) != Some(&assigned.partition)
     }
 
-    /// The port in one word: what is wrong with its link, before how far it is.
+    /// Returns the port's state. A conflict or a problem of the link takes precedence over the port's membership, so
+    /// only [`Self::is_surplus`] tells whether a key may be left on the port.
     #[must_use]
     pub fn state(&self, port: &Port) -> PortState {
+        if port.taken_by.is_some() {
+            return PortState::Conflict;
+        }
         match port.link {
-            _ if port.taken_by.is_some() => PortState::Conflict,
             Link::Unread => PortState::Unread,
             Link::Absent if self.is_cabled(port) && !port.is_down_for_host => PortState::Unseen,
             Link::Absent | Link::Down if self.is_cabled(port) => PortState::Down,
-            _ if self.is_surplus(port) => PortState::Leaving,
-            _ if self.is_pending(port) && !self.is_cut_off => PortState::Joining,
-            _ if port.wanted.is_some() => PortState::Member,
-            _ if self.is_cabled(port) => PortState::Free,
-            _ => PortState::Unused,
+            Link::Absent | Link::Down | Link::Active(_) => self.membership_state(port),
         }
     }
 
-    /// Why the fabric is open, but for what the site waives.
+    fn membership_state(&self, port: &Port) -> PortState {
+        if self.is_surplus(port) {
+            PortState::Leaving
+        } else if self.is_pending(port) && !self.is_cut_off {
+            PortState::Joining
+        } else if port.wanted.is_some() {
+            PortState::Member
+        } else if self.is_cabled(port) {
+            PortState::Free
+        } else {
+            PortState::Unused
+        }
+    }
+
+    /// Returns the ways in which the fabric fails to isolate tenants, except those that the site waives.
     pub fn openings(&self) -> impl Iterator<Item = Opening> {
         self.stored.fabric.openings.difference(&self.settings.waived).copied()
     }
 
-    /// The area `infiniband`.
+    /// Returns the facts that rules read under `infiniband`.
     #[must_use]
     pub fn facts(&self) -> rules::Infiniband {
-        let ports = &self.stored.ports;
-        let those = |is: &dyn Fn(&Port) -> bool| Vec::from_iter(ports.iter().filter(|port| is(port)).map(Port::name));
-        let in_state = |state| those(&|port| self.state(port) == state);
-        let missing = (0..self.missing).map(|_| "a port that the host no longer has".to_owned());
-        let conflict = |port: &Port| Some(format!("{} is {}'s", port.name(), port.taken_by.as_ref()?));
+        let cabled_ports = self.stored.ports.iter().filter(|port| self.is_cabled(port)).count();
+        let mut pending = self.port_names(|port| self.is_pending(port));
+        for _ in 0..self.missing {
+            pending.push("a port that the host no longer has".to_owned());
+        }
+        let mut conflicts = Vec::new();
+        for port in &self.stored.ports {
+            if let Some(owner) = &port.taken_by {
+                conflicts.push(format!("{} is {owner}'s", port.name()));
+            }
+        }
         rules::Infiniband {
-            ports: i64::try_from(ports.iter().filter(|port| self.is_cabled(port)).count()).unwrap_or(i64::MAX),
-            pending: those(&|port| self.is_pending(port)).into_iter().chain(missing).collect(),
-            surplus: those(&|port| self.is_surplus(port)),
-            unread: in_state(PortState::Unread),
-            down: in_state(PortState::Down),
-            unseen: in_state(PortState::Unseen),
-            conflicts: ports.iter().filter_map(conflict).collect(),
+            ports: i64::try_from(cabled_ports).unwrap_or(i64::MAX),
+            pending,
+            surplus: self.port_names(|port| self.is_surplus(port)),
+            unread: self.port_names(|port| self.state(port) == PortState::Unread),
+            down: self.port_names(|port| self.state(port) == PortState::Down),
+            unseen: self.port_names(|port| self.state(port) == PortState::Unseen),
+            conflicts,
             openings: self.openings().map(Opening::describe).collect(),
             fault: self.stored.fabric.fault.clone(),
         }
     }
+
+    fn port_names(&self, is_listed: impl Fn(&Port) -> bool) -> Vec<String> {
+        self.stored.ports.iter().filter(|port| is_listed(port)).map(Port::name).collect()
+    }
+}
+
+/// Returns the InfiniBand interfaces that the host's instance asks for. A released instance asks for none.
+fn requested_interfaces(record: &HostRecord) -> &[InstanceIbInterfaceConfig] {
+    let Some(instance) = &record.instance else { return &[] };
+    if instance.deletion_requested_at.is_some() {
+        return &[];
+    }
+    match &instance.config.infiniband {
+        Some(config) => &config.ib_interfaces,
+        None => &[],
+    }
+}
+
+/// Returns the slots in which the host's SKU has no cable, or `None` if the host has no SKU.
+fn uncabled_slots<'a>(
+    record: &HostRecord,
+    switches: &rules::Site,
+    settings: &'a FabricSettings,
+) -> Option<&'a [String]> {
+    if switches.skus.is_empty() {
+        return None;
+    }
+    let verdict = SkuVerdict::of(&switches.skus, &record.host, &HardwareSummary::cached(record))?;
+    let slots = settings.unused_ports.get(verdict.sku()?);
+    Some(slots.map(Vec::as_slice).unwrap_or_default())
+}
+
+/// Returns true if `slot` names this port (`0000:3b:00.0/1`) or its PCI address alone (`0000:3b:00.0`).
+fn is_in_slot(port: &Port, slot: &str) -> bool {
+    port.slot == slot || port.slot.rsplit_once('/').is_some_and(|(pci_address, _)| pci_address == slot)
 }
