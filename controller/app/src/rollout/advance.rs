@@ -1,12 +1,24 @@
-//! Takes a rollout one step on: to its next stage, to its end, or back.
+//! [`Rollouts::advance`] takes an open rollout one step on: to its next stage, to its end, or back.
+//!
+//! A stage begins only when each watched DPU of the last stage has soaked or counts as worse, and the worse ones are
+//! within the allowed share. That keeps a change that harms DPUs from spreading. A step goes in this order:
+//!
+//! 1. While the whole site is paused after a restore, nothing happens.
+//! 2. A rollback that has begun is completed.
+//! 3. The reached DPUs are judged. If too many are worse, the rollout goes back, even if an operator has paused it.
+//! 4. A paused rollout, or one whose stage is still soaking, waits.
+//! 5. The target is checked against what was allocated since the plan. A conflict sends the rollout back.
+//! 6. The next stage begins. If no candidate is left, the rollout finishes.
+//!
+//! Hosts are changed in several transactions. The phase `RollingBack` is stored before the first of them, and `Done` or
+//! `RolledBack` after the last, so the next step takes up the work after a crash.
 
 use std::{
     collections::HashSet,
-    sync::{Arc, PoisonError, atomic::Ordering},
-    time::Duration,
+    sync::{Arc, atomic::Ordering},
 };
 
-use fleet::{FindingId, HostRecord, SiteCache};
+use fleet::{FindingId, HostRecord, SiteCache, network::SiteNetwork};
 use proto::MachineId;
 use store::{Author, StoreError, Tx};
 use tokio::task::consume_budget;
@@ -14,14 +26,14 @@ use tracing::{error, info};
 use types::Timestamp;
 
 use super::{
+    candidates::working_dpus,
     config::FleetConfig,
-    control::{RolloutError, Rollouts, Turn},
     fleet::FleetView,
-    plan::{Comparison, kind_of},
     reached::Reached,
-    stages::{Candidate, next_stage},
+    rollouts::{LockedView, RolloutError, Rollouts},
+    stages::next_stage,
     stored::Phase,
-    watch::{Seen, Tally, grave_alerts, look},
+    watch::{DpuCondition, Tally, WatchedDpu, blocking_alerts, judge_dpu},
 };
 use crate::{
     inventory::give_missing_addresses,
@@ -29,224 +41,272 @@ use crate::{
     status::power::is_stopped,
 };
 
-/// Hosts that one transaction moves, so that other writers get their turn.
+/// One transaction changes at most this many hosts, so that other writers get their turn.
 const HOSTS_PER_COMMIT: usize = 100;
-/// A DPU whose last report is so much older than the site's newest was silent before the rollout.
-const SILENT_AFTER: Duration = Duration::from_secs(300);
+
+/// What a rollout does next.
+enum NextStep {
+    Wait,
+    Proceed,
+    RollBack { reason: String },
+}
+
+/// A stage that is beginning.
+struct Stage<'a> {
+    number: u32,
+    /// Of the stage's DPUs, only those in this set are watched.
+    working_dpus: &'a HashSet<MachineId>,
+}
 
 impl Rollouts {
-    /// Does what is due. Without an open rollout it costs nothing.
+    /// Takes the step that is due, if any. Without an open rollout it returns at once.
     ///
     /// # Errors
-    /// If the database fails. The next call goes on from what was committed.
+    /// Fails if the database does. The next call goes on from what was committed.
     pub async fn advance(&self) -> Result<(), StoreError> {
         let is_idle = self.fleet.view().is_none_or(|view| view.target.is_none());
-        if is_idle && !self.fleet.is_in_doubt.load(Ordering::Relaxed) {
+        if is_idle && !self.fleet.may_be_stale.load(Ordering::Relaxed) {
             return Ok(());
         }
-        match self.turn().await {
-            Ok(mut turn) => self.step(&mut turn).await,
+        match self.lock().await {
+            Ok(mut locked) => self.step(&mut locked).await,
             Err(RolloutError::Store(error)) => Err(error),
+            // A site without network settings has no rollouts.
             Err(RolloutError::Refused(_)) => Ok(()),
         }
     }
 
-    pub(super) async fn step(&self, turn: &mut Turn<'_>) -> Result<(), StoreError> {
-        let (Some(target), Some(rollout)) = (turn.view.target.clone(), turn.view.state.open_rollout()) else {
-            return Ok(());
-        };
+    /// Takes the step that is due, for a caller that holds the lock already.
+    pub(super) async fn step(&self, locked: &mut LockedView<'_>) -> Result<(), StoreError> {
+        let Some(target) = locked.view.target.clone() else { return Ok(()) };
+        let Some(phase) = locked.view.state.open_rollout().map(|rollout| rollout.phase) else { return Ok(()) };
         if self.store.paused_since().is_some() {
             return Ok(());
         }
-        let (phase, site) = (rollout.phase, self.store.cached().await?);
-        if phase != Phase::RollingBack {
-            let (active, new) = (&turn.view.active.network, &target.network);
-            // Also for hosts that were added since.
-            if (new.routed.is_some() && active.routed.is_none())
-                || (new.intercept.is_some() && active.intercept.is_none())
-            {
-                give_missing_addresses(&self.store, new, Timestamp::now()).await?;
-            }
-            let tally = self.look_at_dpus(&turn.view, &target, &site).await;
-            let failure = match tally.failure(&self.settings) {
-                None if phase == Phase::Paused || !tally.is_stage_over() => return Ok(()),
-                None => self.misfit(&turn.view, &target, &site).await?,
-                failure => failure,
-            };
-            let Some(reason) = failure else { return self.go_on(turn, &target, &site).await };
-            error!(rollout = target.number, reason, "the rollout goes back");
-            let author = Author::controller(reason.clone());
-            self.enter(turn, Some(&author), Phase::RollingBack, "stopped and rolled back", reason).await?;
+        let cache = self.store.cached().await?;
+        if phase == Phase::RollingBack {
+            return self.roll_back(&mut locked.view, &cache).await;
         }
-        self.go_back(turn, &site).await
+        // This is repeated at each step, because a host that is added meanwhile gets numbers by the active settings.
+        if adds_pools(&locked.view.active.network, &target.network) {
+            give_missing_addresses(&self.store, &target.network, Timestamp::now()).await?;
+        }
+        match self.decide(&locked.view, phase, &target, &cache).await? {
+            NextStep::Wait => Ok(()),
+            NextStep::Proceed => self.proceed(&mut locked.view, &target, &cache).await,
+            NextStep::RollBack { reason } => {
+                error!(rollout = target.number, reason, "the rollout goes back");
+                let author = Author::controller(reason.clone());
+                self.enter_phase(locked, Some(&author), Phase::RollingBack, "stopped and rolled back", reason).await?;
+                self.roll_back(&mut locked.view, &cache).await
+            }
+        }
     }
 
-    async fn look_at_dpus(&self, view: &FleetView, target: &FleetConfig, site: &SiteCache) -> Tally {
-        let (stage, mut looks) = (view.state.rollout.as_ref().map(|rollout| rollout.stage), Vec::new());
-        for stored in site.all() {
-            // DPUs' polls must not wait for a look at all of them.
+    async fn decide(
+        &self,
+        view: &FleetView,
+        phase: Phase,
+        target: &FleetConfig,
+        cache: &SiteCache,
+    ) -> Result<NextStep, StoreError> {
+        let tally = self.tally_dpus(view, target, cache).await;
+        if let Some(reason) = tally.rollback_reason(&self.settings) {
+            return Ok(NextStep::RollBack { reason });
+        }
+        if phase == Phase::Paused || !tally.is_stage_over() {
+            return Ok(NextStep::Wait);
+        }
+        if let Some(reason) = self.conflict_since_plan(view, target, cache).await? {
+            return Ok(NextStep::RollBack { reason });
+        }
+        Ok(NextStep::Proceed)
+    }
+
+    /// Judges the watched DPUs of all stages so far, and records the result in the watch.
+    async fn tally_dpus(&self, view: &FleetView, target: &FleetConfig, cache: &SiteCache) -> Tally {
+        let current_stage = view.state.rollout.as_ref().map(|rollout| rollout.stage);
+        let mut watched = Vec::new();
+        for stored in cache.all() {
+            // The loop yields, so that DPUs' polls do not wait for it on a large site.
             consume_budget().await;
-            let Some(before) = view.reached(&stored).filter(|(reached, _)| reached.stage.is_some()) else { continue };
-            let (Some(record), rules) = (site.current(&stored.host.id), self.queries.rules().of(&stored)) else {
+            let Some(reached) = view.reached(&stored) else { continue };
+            if reached.mark.stage.is_none() {
                 continue;
-            };
-            for dpu in record.dpus.iter().filter(|dpu| !before.0.unwatched.contains(dpu.id.as_str())) {
-                let reported_at = record.observations.get(&dpu.id).map(|seen| seen.observed_at).unwrap_or_default();
-                let seen = look(&record, dpu, &before, target, &rules);
-                // A tenant who stops a server silences its DPUs. What they have said before still counts.
-                if matches!(seen, Seen::Failed(_)) || !is_stopped(&record) {
-                    looks.push((dpu.clone(), seen, reported_at, before.0.stage == stage));
+            }
+            // Only `current` has the times of the latest reports.
+            let Some(record) = cache.current(&stored.host.id) else { continue };
+            let rules = self.queries.rules().of(&stored);
+            for dpu in record.dpus.iter() {
+                if reached.mark.unwatched.contains(dpu.id.as_str()) {
+                    continue;
                 }
-            }
-        }
-        let mut watch = self.fleet.watch.lock().unwrap_or_else(PoisonError::into_inner);
-        watch.begin(target.number, Timestamp::now());
-        for (dpu, seen, reported_at, in_stage) in looks {
-            watch.count(&dpu, seen, reported_at, in_stage, &self.settings);
-        }
-        watch.tally.clone()
-    }
-
-    /// Why the target no longer fits what has been given out since its plan.
-    async fn misfit(
-        &self,
-        view: &FleetView,
-        target: &FleetConfig,
-        site: &SiteCache,
-    ) -> Result<Option<String>, StoreError> {
-        let (active, new) = (&view.active.network, &target.network);
-        let Some(rollout) = view.state.rollout.as_ref().filter(|rollout| rollout.stage > 0 && active != new) else {
-            return Ok(None);
-        };
-        let opened = site.networks().vpcs().find(|vpc| new.leaves_open(vpc) && !active.leaves_open(vpc)).cloned();
-        if let Some(vpc) = opened.filter(|_| !rollout.may_open) {
-            return Ok(Some(format!("VPC `{}` would not be isolated from other VPCs", vpc.name)));
-        }
-        match check_settings(&mut self.store.read().await?, active, new).await {
-            Err(AdoptError::Store(error)) => Err(error),
-            checked => Ok(checked.err().map(|error| types::one_line(&error.to_string().replace('\n', " ")))),
-        }
-    }
-
-    /// Begins the next stage. If no host is left that could show anything, all others get the target, which is then active.
-    async fn go_on(&self, turn: &mut Turn<'_>, target: &Arc<FleetConfig>, site: &SiteCache) -> Result<(), StoreError> {
-        let (records, working) = (site.all(), working_dpus(site));
-        let candidates = self.candidates(&turn.view, target, site, &records, &working).await;
-        let hosts = next_stage(candidates, self.settings.first_hosts.into());
-        let view = &mut turn.view;
-        if let Some(rollout) = view.state.rollout.as_mut().filter(|_| !hosts.is_empty()) {
-            rollout.stage += 1;
-            let (stage, author) = (rollout.stage, Author::controller("no DPU has got worse"));
-            info!(rollout = target.number, stage, hosts = hosts.len(), "a stage of the rollout begins");
-            // A stage that breaks off is smaller, but never empty.
-            for (at, some) in hosts.chunks(HOSTS_PER_COMMIT).enumerate() {
-                let mut tx = self.begin_change(Some(&author).filter(|_| at == 0)).await?;
-                self.reach(&mut tx, some, target, Some((stage, &working))).await?;
-                tx.describe(format!(
-                    "began stage {stage} of rollout {} with {} of the hosts",
-                    target.number,
-                    hosts.len()
-                ));
-                self.commit(tx, view).await?;
-            }
-            self.look_at_dpus(view, target, site).await;
-            return Ok(());
-        }
-        let rest: Vec<&HostRecord> =
-            records.iter().map(Arc::as_ref).filter(|one| view.reached(one).is_none()).collect();
-        for some in rest.chunks(HOSTS_PER_COMMIT) {
-            let mut tx = self.begin_change(None).await?;
-            self.reach(&mut tx, some, target, None).await?;
-            tx.commit().await?;
-        }
-        (view.state.former, view.state.active, view.active) =
-            (Some(view.state.active), target.number, Arc::clone(target));
-        self.close(view, Phase::Done).await?;
-        give_missing_addresses(&self.store, &target.network, Timestamp::now()).await
-    }
-
-    /// The hosts that stages are made of, with those that they have taken.
-    async fn candidates<'a>(
-        &self,
-        view: &FleetView,
-        target: &FleetConfig,
-        site: &SiteCache,
-        records: &'a [Arc<HostRecord>],
-        working: &HashSet<MachineId>,
-    ) -> Vec<Candidate<'a, &'a HostRecord>> {
-        let mut comparison = Comparison::new(&view.active, target, site);
-        let mut candidates = Vec::new();
-        for record in records {
-            consume_budget().await;
-            let Some(primary) = record.dpus.first() else { continue };
-            let stage = view.reached(record).map(|(reached, _)| reached.stage);
-            let shows = |dpu: &fleet::Dpu| working.contains(&dpu.id) && comparison.changes(record, dpu);
-            if stage.map_or_else(|| record.dpus.iter().any(shows), |one| one.is_some()) {
-                let rules = self.queries.rules().of(record);
-                candidates.push(Candidate {
-                    host: record.as_ref(),
-                    kind: kind_of(site, record, primary),
-                    has_tenant: record.instance.is_some(),
-                    has_alerts: record
-                        .dpus
-                        .iter()
-                        .any(|dpu| !working.contains(&dpu.id) || !grave_alerts(record, dpu, &rules).is_empty()),
-                    rack: record.host.rack.as_deref(),
-                    is_reached: stage.is_some(),
+                let condition = judge_dpu(&record, dpu, &reached, target, &rules);
+                // A tenant who stops a server silences its DPUs. A failure that they reported before still counts.
+                if is_stopped(&record) && !matches!(condition, DpuCondition::Failed(_)) {
+                    continue;
+                }
+                watched.push(WatchedDpu {
+                    dpu: dpu.clone(),
+                    condition,
+                    reported_at: record.observations.get(&dpu.id).map(|report| report.observed_at).unwrap_or_default(),
+                    is_in_current_stage: reached.mark.stage == current_stage,
                 });
             }
         }
-        candidates.sort_by(|one, other| one.host.host.name.cmp(&other.host.host.name));
-        candidates
+        self.fleet.watch().record_round(target.number, watched, Timestamp::now(), &self.settings)
     }
 
-    /// Gives hosts the target, under a new version. In a stage, their working DPUs are watched.
-    async fn reach(
+    /// Returns why the target's network settings conflict with the VPCs, addresses or numbers that are now in use.
+    /// Before the first stage, the plan's own check is relied on.
+    async fn conflict_since_plan(
         &self,
-        tx: &mut Tx,
-        hosts: &[&HostRecord],
+        view: &FleetView,
         target: &FleetConfig,
-        watched: Option<(u32, &HashSet<MachineId>)>,
+        cache: &SiteCache,
+    ) -> Result<Option<String>, StoreError> {
+        let Some(rollout) = &view.state.rollout else { return Ok(None) };
+        let active = &view.active.network;
+        let new = &target.network;
+        if rollout.stage == 0 || active == new {
+            return Ok(None);
+        }
+        if !rollout.may_open {
+            let opened = cache.networks().vpcs().find(|vpc| new.leaves_open(vpc) && !active.leaves_open(vpc)).cloned();
+            if let Some(vpc) = opened {
+                return Ok(Some(format!("VPC `{}` would not be isolated from other VPCs", vpc.name)));
+            }
+        }
+        match check_settings(&mut self.store.read().await?, active, new).await {
+            Ok(()) => Ok(None),
+            Err(AdoptError::Store(error)) => Err(error),
+            Err(conflict) => Ok(Some(types::one_line(&conflict.to_string().replace('\n', " ")))),
+        }
+    }
+
+    /// Begins the next stage, or finishes the rollout if no candidate is left.
+    async fn proceed(
+        &self,
+        view: &mut FleetView,
+        target: &Arc<FleetConfig>,
+        cache: &SiteCache,
     ) -> Result<(), StoreError> {
-        let (now, stage) = (Timestamp::now(), watched.map(|(stage, _)| stage));
-        for record in hosts {
-            let Some(version) = renew(tx, record, now).await? else { continue };
-            let rules = self.queries.rules().of(record);
-            let alerts =
-                record.dpus.iter().filter(|_| stage.is_some()).flat_map(|dpu| grave_alerts(record, dpu, &rules));
-            let unwatched =
-                record.dpus.iter().filter(|dpu| watched.is_some_and(|(_, working)| !working.contains(&dpu.id)));
-            let unwatched = unwatched.map(|dpu| dpu.id.to_string()).collect();
-            let reached = Reached { config: target.number, stage, version, alerts: alerts.collect(), unwatched };
-            tx.put_finding(&record.host.id, &reached.finding(now)).await?;
+        let records = cache.all();
+        let working_dpus = working_dpus(cache);
+        let candidates = self.candidates(view, target, cache, &records, &working_dpus).await;
+        let hosts = next_stage(candidates, self.settings.first_hosts.into());
+        if hosts.is_empty() {
+            return self.finish(view, target, &records).await;
+        }
+        self.begin_stage(view, target, &hosts, &working_dpus).await?;
+        // This starts the clocks of the new stage's DPUs, and lets the status name them at once.
+        self.tally_dpus(view, target, cache).await;
+        Ok(())
+    }
+
+    /// Gives `hosts` the target as the next stage. The stage's number is committed with its first hosts, so a stage
+    /// that is interrupted is smaller than planned, and the remaining hosts stay candidates.
+    async fn begin_stage(
+        &self,
+        view: &mut FleetView,
+        target: &FleetConfig,
+        hosts: &[&HostRecord],
+        working_dpus: &HashSet<MachineId>,
+    ) -> Result<(), StoreError> {
+        let Some(rollout) = &mut view.state.rollout else { return Ok(()) };
+        rollout.stage += 1;
+        let stage = Stage { number: rollout.stage, working_dpus };
+        info!(rollout = target.number, stage = stage.number, hosts = hosts.len(), "a stage of the rollout begins");
+        let controller = Author::controller("no DPU has got worse");
+        let description =
+            format!("began stage {} of rollout {} with {} of the hosts", stage.number, target.number, hosts.len());
+        for (index, batch) in hosts.chunks(HOSTS_PER_COMMIT).enumerate() {
+            // The audit log gets one event for the whole stage.
+            let author = if index == 0 { Some(&controller) } else { None };
+            let mut tx = self.begin_change(author).await?;
+            self.give_target(&mut tx, batch, target, Some(&stage)).await?;
+            tx.describe(description.clone());
+            self.commit(tx, view).await?;
         }
         Ok(())
     }
 
-    /// Gives all reached hosts the active configuration again, at once.
-    async fn go_back(&self, turn: &mut Turn<'_>, site: &SiteCache) -> Result<(), StoreError> {
-        let mut reached = site.all();
-        reached.retain(|record| turn.view.reached(record).is_some());
-        for some in reached.chunks(HOSTS_PER_COMMIT) {
+    /// Gives all remaining hosts the target without watching them, and makes it the active configuration.
+    async fn finish(
+        &self,
+        view: &mut FleetView,
+        target: &Arc<FleetConfig>,
+        records: &[Arc<HostRecord>],
+    ) -> Result<(), StoreError> {
+        let remaining: Vec<&HostRecord> =
+            records.iter().map(Arc::as_ref).filter(|record| !view.has_reached(record)).collect();
+        for batch in remaining.chunks(HOSTS_PER_COMMIT) {
             let mut tx = self.begin_change(None).await?;
-            for record in some {
-                if renew(&mut tx, record, Timestamp::now()).await?.is_some() {
+            self.give_target(&mut tx, batch, target, None).await?;
+            tx.commit().await?;
+        }
+        view.state.former = Some(view.state.active);
+        view.state.active = target.number;
+        view.active = Arc::clone(target);
+        self.close(view, Phase::Done).await?;
+        give_missing_addresses(&self.store, &target.network, Timestamp::now()).await
+    }
+
+    /// Marks hosts as reached, each under a new network version. In a stage, the mark also records what was wrong with
+    /// the host's DPUs before, so that the target is not blamed for it.
+    async fn give_target(
+        &self,
+        tx: &mut Tx,
+        hosts: &[&HostRecord],
+        target: &FleetConfig,
+        stage: Option<&Stage<'_>>,
+    ) -> Result<(), StoreError> {
+        let now = Timestamp::now();
+        for record in hosts {
+            let Some(version) = raise_network_version(tx, record, now).await? else { continue };
+            let mut mark = Reached::new(target.number, version);
+            if let Some(stage) = stage {
+                mark.stage = Some(stage.number);
+                let rules = self.queries.rules().of(record);
+                for dpu in record.dpus.iter() {
+                    mark.alerts.extend(blocking_alerts(record, dpu, &rules));
+                    if !stage.working_dpus.contains(&dpu.id) {
+                        mark.unwatched.insert(dpu.id.to_string());
+                    }
+                }
+            }
+            tx.put_finding(&record.host.id, &mark.finding(now)).await?;
+        }
+        Ok(())
+    }
+
+    /// Gives all reached hosts the active configuration again, without stages and without waiting for their DPUs.
+    async fn roll_back(&self, view: &mut FleetView, cache: &SiteCache) -> Result<(), StoreError> {
+        let mut reached = cache.all();
+        reached.retain(|record| view.has_reached(record));
+        for batch in reached.chunks(HOSTS_PER_COMMIT) {
+            let mut tx = self.begin_change(None).await?;
+            for record in batch {
+                if raise_network_version(&mut tx, record, Timestamp::now()).await?.is_some() {
                     tx.remove_finding(&record.host.id, FindingId::ROLLOUT).await?;
                 }
             }
             tx.commit().await?;
         }
-        self.close(&mut turn.view, Phase::RolledBack).await
+        self.close(view, Phase::RolledBack).await
     }
 
+    /// Ends the rollout in `phase`, which is `Done` or `RolledBack`, and removes unused configurations.
     async fn close(&self, view: &mut FleetView, phase: Phase) -> Result<(), StoreError> {
-        let (Some(rollout), Some(target)) = (&mut view.state.rollout, view.target.take()) else { return Ok(()) };
+        let Some(target) = view.target.take() else { return Ok(()) };
+        let Some(rollout) = &mut view.state.rollout else { return Ok(()) };
         rollout.phase = phase;
         if phase == Phase::Done && rollout.stage == 0 {
             rollout.reason = "no working DPU is affected, so all have got it at once, unwatched".to_owned();
         }
-        let author = Author::controller("it has reached all DPUs");
-        let mut tx = self.begin_change(Some(&author).filter(|_| phase == Phase::Done)).await?;
+        // A rollback got its audit event when it began.
+        let author = if phase == Phase::Done { Some(Author::controller("it has reached all DPUs")) } else { None };
+        let mut tx = self.begin_change(author.as_ref()).await?;
         tx.describe(format!("finished rollout {}", target.number));
         note_adopted(&mut tx, &view.active.network).await?;
         view.state.remove_unused(&mut tx, target.agent_sha256()).await?;
@@ -256,23 +316,18 @@ impl Rollouts {
     }
 }
 
-/// The DPUs that can show what a change does: they report, without an error, and are neither fenced nor stopped.
-fn working_dpus(site: &SiteCache) -> HashSet<MachineId> {
-    let reports = site.last_reports();
-    let newest = reports.iter().map(|(_, at, _)| *at).max().unwrap_or_default();
-    let works = |(dpu, at, record): &(MachineId, Timestamp, Arc<HostRecord>)| {
-        newest.since(*at) < SILENT_AFTER
-            && record.observations.get(dpu).is_some_and(|seen| seen.network_error.is_none())
-            && record.numbers_of(dpu).held.is_none()
-            && !is_stopped(record)
-    };
-    reports.into_iter().filter(works).map(|(dpu, ..)| dpu).collect()
+/// Returns true if `target` adds a pool from which each DPU needs a number: ASNs for routing, or intercept VTEPs.
+fn adds_pools(active: &SiteNetwork, target: &SiteNetwork) -> bool {
+    let adds_routing = target.routed.is_some() && active.routed.is_none();
+    let adds_intercept = target.intercept.is_some() && active.intercept.is_none();
+    adds_routing || adds_intercept
 }
 
-/// Gives a host's network its next version, and returns its number; `None` if the host has been deleted.
-async fn renew(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> Result<Option<u64>, StoreError> {
+/// Raises a host's network version and returns the new number, or `None` if the host has been deleted.
+async fn raise_network_version(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> Result<Option<u64>, StoreError> {
+    // The host is read again within the transaction, so that a quarantine since `record` was read is not undone.
     let Some(host) = tx.host(&record.host.id).await? else { return Ok(None) };
-    let (read, quarantine) = (host.desired_network_version, host.quarantine.as_ref());
-    let next = tx.set_host_network(&host.id, read, host.use_admin_network, quarantine, now).await?;
+    let current = host.desired_network_version;
+    let next = tx.set_host_network(&host.id, current, host.use_admin_network, host.quarantine.as_ref(), now).await?;
     Ok(Some(next.number()))
 }

@@ -1,4 +1,4 @@
-//! A fleet configuration, and what a DPU gets of it.
+//! A [`FleetConfig`] is what all DPUs share: the network settings, the templates and the agent's build.
 
 use std::sync::Arc;
 
@@ -9,53 +9,68 @@ use proto::{forge, site};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// A program that is stored in parts.
+/// A build of the DPU agent, which the database stores in parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AgentBuild {
     pub(crate) sha256: String,
     pub(crate) parts: u32,
 }
 
-/// All that DPUs share.
+/// The templates that override the agent's built-in ones.
+#[derive(Debug, Clone)]
+struct Templates {
+    /// The files are sorted by name, so that the digest does not depend on their order in a request.
+    set: forge::TemplateSet,
+    sha256: String,
+}
+
+/// One numbered version of what all DPUs share.
 #[derive(Debug, Clone)]
 pub(crate) struct FleetConfig {
     pub(crate) number: u32,
     pub(crate) network: Arc<SiteNetwork>,
-    /// With their digest; `None` for the built-in ones.
-    templates: Option<(forge::TemplateSet, String)>,
-    /// `None` for the one that is installed on each DPU.
+    /// `None` means that DPUs use their built-in templates.
+    templates: Option<Templates>,
+    /// `None` means that each DPU runs the agent that is installed on it.
     pub(crate) agent: Option<AgentBuild>,
 }
 
 impl FleetConfig {
+    /// Returns a site's first configuration, with the built-in templates and the installed agent.
     pub(crate) fn first(network: Arc<SiteNetwork>) -> Self {
         Self { number: 1, network, templates: None, agent: None }
     }
 
-    /// The same with other templates. Without files, DPUs use the built-in ones.
+    /// Replaces the templates. An empty set selects the built-in ones.
     pub(crate) fn with_templates(self, mut set: forge::TemplateSet) -> Self {
-        set.files.sort_by(|one, other| one.name.cmp(&other.name));
-        let digest = HEXLOWER.encode(&Sha256::digest(set.encode_to_vec()));
-        Self { templates: (!set.files.is_empty()).then_some((set, digest)), ..self }
+        if set.files.is_empty() {
+            return Self { templates: None, ..self };
+        }
+        set.files.sort_by(|left, right| left.name.cmp(&right.name));
+        let sha256 = HEXLOWER.encode(&Sha256::digest(set.encode_to_vec()));
+        Self { templates: Some(Templates { set, sha256 }), ..self }
     }
 
     pub(crate) fn templates(&self) -> Option<&forge::TemplateSet> {
-        self.templates.as_ref().map(|(set, _)| set)
+        self.templates.as_ref().map(|templates| &templates.set)
     }
 
-    /// Empty for the built-in templates.
+    /// Returns the digest of the templates, which is empty for the built-in ones.
     pub(crate) fn templates_sha256(&self) -> &str {
-        self.templates.as_ref().map_or("", |(_, digest)| digest)
+        self.templates.as_ref().map_or("", |templates| &templates.sha256)
     }
 
-    /// Empty for the installed agent.
+    /// Returns the digest of the agent's build, which is empty for the installed agent.
     pub(crate) fn agent_sha256(&self) -> &str {
         self.agent.as_ref().map_or("", |build| &build.sha256)
     }
 
-    /// Its part of a DPU's configuration.
+    /// Returns the software that a DPU is told to run, or `None` if neither templates nor a build are set.
     pub(crate) fn software(&self) -> Option<forge::DpuSoftware> {
-        (self.templates.is_some() || self.agent.is_some()).then(|| forge::DpuSoftware {
+        if self.templates.is_none() && self.agent.is_none() {
+            return None;
+        }
+        Some(forge::DpuSoftware {
             number: self.number,
             templates: self.templates().cloned(),
             templates_sha256: self.templates_sha256().to_owned(),
@@ -64,37 +79,55 @@ impl FleetConfig {
         })
     }
 
-    /// What a DPU takes from the controller, and does not run yet.
-    pub(crate) fn lacking(&self, runs: &forge::RunningSoftware) -> Option<&'static str> {
-        let has_agent = if self.agent.is_some() { runs.agent_sha256 == self.agent_sha256() } else { runs.is_installed };
-        if runs.takes_agent && !has_agent {
+    /// Names the first part of this configuration that a DPU takes from the controller but does not run yet.
+    pub(super) fn missing_software(&self, running: &forge::RunningSoftware) -> Option<&'static str> {
+        let runs_agent = match &self.agent {
+            Some(build) => running.agent_sha256 == build.sha256,
+            None => running.is_installed,
+        };
+        if running.takes_agent && !runs_agent {
             return Some("agent");
         }
-        (runs.takes_templates && runs.templates_sha256 != self.templates_sha256()).then_some("templates")
+        if running.takes_templates && running.templates_sha256 != self.templates_sha256() {
+            return Some("templates");
+        }
+        None
     }
 
-    /// What differs in `new`, a line each.
+    /// Returns one line for each setting, template or build that differs in `new`.
     pub(crate) fn changes_to(&self, new: &Self) -> Vec<String> {
         let mut changes = changed_settings(&self.network, &new.network);
-        let [before, after] = [self, new].map(|config| config.templates().map_or(&[][..], |set| &set.files));
-        for file in after.iter().filter(|file| !before.contains(file)) {
-            changes.push(format!("template {}: changes", file.name));
+        let old_files = self.templates().map(|set| set.files.as_slice()).unwrap_or_default();
+        let new_files = new.templates().map(|set| set.files.as_slice()).unwrap_or_default();
+        for file in new_files {
+            if !old_files.contains(file) {
+                changes.push(format!("template {}: changes", file.name));
+            }
         }
-        for file in before.iter().filter(|file| after.iter().all(|kept| kept.name != file.name)) {
-            changes.push(format!("template {}: is the built-in one again", file.name));
+        for file in old_files {
+            if !new_files.iter().any(|kept| kept.name == file.name) {
+                changes.push(format!("template {}: is the built-in one again", file.name));
+            }
         }
-        let agent = |config: &Self| match &config.agent {
-            Some(build) => format!("build {:.12}", build.sha256),
-            None => "the installed one".to_owned(),
-        };
         if self.agent_sha256() != new.agent_sha256() {
-            changes.push(format!("agent: {} → {}", agent(self), agent(new)));
+            changes.push(format!("agent: {} → {}", self.describe_agent(), new.describe_agent()));
         }
         changes
     }
 
+    fn describe_agent(&self) -> String {
+        const SHOWN_DIGITS: usize = 12;
+        match &self.agent {
+            Some(build) => format!("build {:.SHOWN_DIGITS$}", build.sha256),
+            None => "the installed one".to_owned(),
+        }
+    }
+
     pub(crate) fn to_proto(&self) -> site::FleetConfig {
-        let (templates_sha256, agent_sha256) = (self.templates_sha256().to_owned(), self.agent_sha256().to_owned());
-        site::FleetConfig { number: self.number, templates_sha256, agent_sha256 }
+        site::FleetConfig {
+            number: self.number,
+            templates_sha256: self.templates_sha256().to_owned(),
+            agent_sha256: self.agent_sha256().to_owned(),
+        }
     }
 }

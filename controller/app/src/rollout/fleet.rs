@@ -1,51 +1,70 @@
-//! The fleet configurations in memory, and which of them a host has.
+//! [`Fleet`] holds the fleet configurations in memory, and tells which of them a host is served.
+//!
+//! The view is replaced as a whole and read without a lock. A DPU's poll thus never waits for a rollout's step, and
+//! never sees half of a new view.
 
-use std::sync::{Arc, Mutex, atomic::AtomicBool};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicBool};
 
 use arc_swap::ArcSwapOption;
 use fleet::{FindingId, HostRecord, network::SiteNetwork};
-use types::Timestamp;
 
-use super::{config::FleetConfig, reached::Reached, stored::State, watch::Watch};
+use super::{
+    config::FleetConfig,
+    reached::{DatedMark, Reached},
+    stored::State,
+    watch::Watch,
+};
 
-/// The stored state with its configurations.
+/// The stored state, with the configurations that hosts are served.
 #[derive(Clone)]
 pub(crate) struct FleetView {
     pub(crate) state: State,
     pub(crate) active: Arc<FleetConfig>,
-    /// That of an open rollout.
+    /// The target is present exactly while a rollout is open.
     pub(crate) target: Option<Arc<FleetConfig>>,
 }
 
 impl FleetView {
-    /// The configuration that a host's DPUs are to run.
+    /// Returns the configuration that a host's DPUs are to run.
     pub(crate) fn config_of(&self, record: &HostRecord) -> &Arc<FleetConfig> {
-        self.target.as_ref().filter(|_| self.reached(record).is_some()).unwrap_or(&self.active)
+        match &self.target {
+            Some(target) if self.has_reached(record) => target,
+            _ => &self.active,
+        }
     }
 
-    /// How the open rollout has found a host, if it has reached it.
-    pub(super) fn reached(&self, record: &HostRecord) -> Option<(Reached, Timestamp)> {
-        let (target, finding) = (self.target.as_ref()?, record.finding(&record.host.id, FindingId::ROLLOUT)?);
-        let reached: Reached = serde_json::from_str(finding.value.as_str()?).ok()?;
-        (reached.config == target.number).then_some((reached, finding.at))
+    /// Returns true if a rollout is open and has given this host its target.
+    pub(super) fn has_reached(&self, record: &HostRecord) -> bool {
+        self.reached(record).is_some()
+    }
+
+    /// Returns the mark that the open rollout has set on this host, if there is one.
+    pub(super) fn reached(&self, record: &HostRecord) -> Option<DatedMark> {
+        let target = self.target.as_ref()?;
+        let finding = record.finding(&record.host.id, FindingId::ROLLOUT)?;
+        let mark: Reached = serde_json::from_str(finding.value.as_str()?).ok()?;
+        if mark.config != target.number {
+            return None;
+        }
+        Some(DatedMark { mark, at: finding.at })
     }
 }
 
-/// What all parts of a site share of it.
+/// The state in memory that all clones of a site's `Rollouts` share.
 #[derive(Default)]
 pub(crate) struct Fleet {
-    /// `None` on a site without network settings.
+    /// The view is `None` on a site without network settings.
     pub(super) view: ArcSwapOption<FleetView>,
-    /// Held by whoever changes the stored state.
-    pub(super) turn: tokio::sync::Mutex<()>,
-    /// The last change may or may not have been committed.
-    pub(super) is_in_doubt: AtomicBool,
-    pub(super) watch: Mutex<Watch>,
+    /// Whoever changes the stored state of a running site holds this lock.
+    pub(super) change_lock: tokio::sync::Mutex<()>,
+    /// The outcome of the last commit is unknown, so the database may be ahead of `view`.
+    pub(super) may_be_stale: AtomicBool,
+    watch: Mutex<Watch>,
 }
 
 impl Fleet {
-    /// With these settings, and nothing stored yet.
-    pub(crate) fn of(network: Option<Arc<SiteNetwork>>) -> Arc<Self> {
+    /// Returns a fleet in which `network` is active, until a stored state is loaded.
+    pub(crate) fn new(network: Option<Arc<SiteNetwork>>) -> Arc<Self> {
         let view = network.map(|network| {
             let active = Arc::new(FleetConfig::first(network));
             FleetView { state: State { active: active.number, ..State::default() }, active, target: None }
@@ -53,16 +72,20 @@ impl Fleet {
         Arc::new(Self { view: ArcSwapOption::from_pointee(view), ..Self::default() })
     }
 
+    pub(super) fn watch(&self) -> MutexGuard<'_, Watch> {
+        self.watch.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn view(&self) -> Option<Arc<FleetView>> {
         self.view.load_full()
     }
 
-    /// The active settings, by which addresses and numbers are given out.
+    /// Returns the active network settings, by which addresses and numbers are allocated.
     pub(crate) fn network(&self) -> Option<Arc<SiteNetwork>> {
         self.view.load().as_ref().map(|view| Arc::clone(&view.active.network))
     }
 
-    /// The configuration that a host's DPUs are to run.
+    /// Returns the configuration that a host's DPUs are to run.
     pub(crate) fn config_of(&self, record: &HostRecord) -> Option<Arc<FleetConfig>> {
         self.view.load().as_ref().map(|view| Arc::clone(view.config_of(record)))
     }

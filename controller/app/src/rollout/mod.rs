@@ -1,38 +1,58 @@
-//! What all DPUs share, and how a change of it reaches them: after a plan, in stages, and with a way back.
+//! This module changes what all DPUs share: after a plan, in stages, and with a way back.
 //!
-//! A *fleet configuration* is the site file's `network`, the templates and the agent's build. One is active. A *rollout*
-//! gives hosts another, a stage at a time, until that is the active one or no host has it any more.
+//! A *fleet configuration* consists of the site file's `network`, the templates and the agent's build. One
+//! configuration is *active*. A *rollout* gives hosts another, its *target*, and is *open* until the target is active
+//! or no host has it any more. A host that has been given the target is *reached*.
 //!
-//! ```text
-//! config     a fleet configuration, and what a DPU gets of it
-//! stored     the configurations and the rollout, in the database
-//! fleet      the same in memory, and which configuration a host has
-//! reached    the mark of a host that has the new one
-//! plan       what a new configuration would change
-//! stages     which hosts come next
-//! watch      whether the reached DPUs are good or worse
-//! control    begins, pauses and reverts a rollout
-//! advance    takes it one step on
-//! start      what a start does with the site file
-//! ```
+//! # Invariant
+//!
+//! At most one rollout is open. A host is served the target if it has that rollout's mark, and the active configuration
+//! otherwise. The mark is set or removed in the same transaction that raises the host's network version, so a DPU's
+//! confirmation of the former configuration cannot count for the new one.
+//!
+//! # The failure that it prevents
+//!
+//! A bad setting, template or agent that reached all DPUs at once could cut off every tenant, and with them the
+//! controller's way to undo it.
+//!
+//! # Order of steps
+//!
+//! 1. An operator (`control`) or an edited site file (`startup`) proposes a configuration (`config`).
+//! 2. `plan` lists what would change, by a `comparison` of sample DPUs. A fault refuses the rollout. An *opening*, by
+//!    which tenants gain a way to each other or to the site, needs an operator's consent.
+//! 3. `advance` begins a stage: `stages` chooses among the `candidates`, and each chosen host gets the mark
+//!    (`reached`).
+//! 4. `watch` judges the reports of the reached DPUs. If too many have got worse, all hosts go back. Otherwise the next
+//!    stage begins once this one has soaked.
+//! 5. When no candidate is left, all other hosts get the target, which becomes the active configuration.
+//!
+//! `stored` keeps the state in the database, `fleet` keeps it in memory, and `rollouts` keeps the two in step. `status`
+//! and `plan_lines` show it to operators.
+//!
+//! # Limits
+//!
+//! Only DPUs' reports count, so a change that drops tenants' traffic unnoticed goes through. A change that no working
+//! DPU can try reaches all hosts at once. A rollback ends without waiting for DPUs to confirm it.
 
 mod advance;
+mod candidates;
+mod comparison;
 mod config;
 mod control;
+mod driver;
 mod fleet;
 mod plan;
+mod plan_lines;
 mod reached;
+mod rollouts;
 mod stages;
-mod start;
+mod startup;
+mod status;
 mod stored;
 mod watch;
 
 pub(crate) use self::{
     config::{AgentBuild, FleetConfig},
-    control::RolloutError,
+    rollouts::RolloutError,
 };
-pub use self::{
-    control::Rollouts,
-    plan::{Inspector, plan_lines},
-    start::Started,
-};
+pub use self::{plan::Inspector, plan_lines::plan_lines, rollouts::Rollouts, startup::Started};

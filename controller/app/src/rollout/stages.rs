@@ -1,68 +1,118 @@
-//! Which hosts the next stage of a rollout takes. Pure.
+//! [`next_stage`] chooses the hosts of a rollout's next stage. It does no I/O.
+//!
+//! Each group of similar hosts begins with a few, however far other groups have come. Otherwise a change that is
+//! harmless to free hosts could reach many tenants' hosts at once. The choice goes in this order:
+//!
+//! 1. The first stage leaves out tenants' hosts, if there is a free candidate.
+//! 2. The candidates are grouped by their kind and by whether they have a tenant.
+//! 3. Each group adds hosts up to its quota: healthy ones first, and from each rack in turn.
+//! 4. In the first stage, a host is skipped once its rack has given half of its candidates, or its only one.
 
 use std::collections::{BTreeMap, HashMap};
 
-/// Each stage takes so many times the hosts of a kind that have been reached.
+/// A stage takes this many hosts of a group for each one that has been reached.
 const GROWTH: usize = 3;
+/// A group begins with at most one in this many of its hosts, rounded up.
+const FIRST_SHARE_DIVISOR: usize = 4;
 
-/// A host for which the rollout changes something, and whose DPUs can show whether that is good.
+/// A host for which the rollout changes something, and whose DPUs can show whether the change is good.
 #[derive(Debug)]
 pub(super) struct Candidate<'a, T> {
     pub(super) host: T,
-    /// What is good for one kind says little about another.
+    /// The host's primary DPU is of this kind. Success with one kind says little about another.
     pub(super) kind: String,
     pub(super) has_tenant: bool,
-    pub(super) has_alerts: bool,
+    /// One of the host's DPUs is not working or has a blocking alert.
+    pub(super) is_unhealthy: bool,
+    /// All hosts without a rack count as one rack.
     pub(super) rack: Option<&'a str>,
+    /// An earlier stage has taken the host.
     pub(super) is_reached: bool,
 }
 
-/// The hosts of the next stage; none once all are reached. Each kind begins with at most `first` hosts, and the first
-/// stage has no tenant's host if there is a free one.
-pub(super) fn next_stage<'a, T>(candidates: Vec<Candidate<'a, T>>, first: usize) -> Vec<T> {
-    let is_first = candidates.iter().all(|one| !one.is_reached);
-    let spares_tenants = is_first && candidates.iter().any(|one| !one.has_tenant);
-    let mut in_rack: HashMap<Option<&str>, usize> = HashMap::new();
-    candidates.iter().for_each(|one| *in_rack.entry(one.rack).or_default() += 1);
-    // A rack keeps half of its hosts until a stage has proved the change.
-    let mut room: HashMap<_, _> = in_rack.into_iter().map(|(rack, hosts)| (rack, (hosts / 2).max(1))).collect();
-    let mut kinds: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for one in candidates.into_iter().filter(|one| !(spares_tenants && one.has_tenant)) {
-        kinds.entry((one.has_tenant, one.kind.clone())).or_default().push(one);
+/// What the hosts of a group have in common. Groups of free hosts sort first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct GroupKey {
+    has_tenant: bool,
+    kind: String,
+}
+
+/// Returns the hosts of the next stage, or none once all candidates are reached. Each group begins with at most
+/// `first_hosts` hosts.
+pub(super) fn next_stage<T>(mut candidates: Vec<Candidate<'_, T>>, first_hosts: usize) -> Vec<T> {
+    let is_first_stage = candidates.iter().all(|candidate| !candidate.is_reached);
+    let mut rack_allowances = first_stage_allowances(&candidates);
+    if is_first_stage && candidates.iter().any(|candidate| !candidate.has_tenant) {
+        candidates.retain(|candidate| !candidate.has_tenant);
     }
+
     let mut stage = Vec::new();
-    for of_kind in kinds.into_values() {
-        let (reached, left): (Vec<_>, Vec<_>) = of_kind.into_iter().partition(|one| one.is_reached);
-        let most = if reached.is_empty() { first.min(left.len().div_ceil(4)) } else { GROWTH * reached.len() };
-        let has_room = |one: &Candidate<'a, T>| {
-            let left = room.entry(one.rack).or_default();
-            !is_first || left.checked_sub(1).map(|less| *left = less).is_some()
-        };
-        stage.extend(across_racks(left).filter(has_room).take(most).map(|one| one.host));
+    for mut group in into_groups(candidates).into_values() {
+        let mut quota = group_quota(&group, first_hosts);
+        group.retain(|candidate| !candidate.is_reached);
+        for candidate in in_order_of_preference(group) {
+            if quota == 0 {
+                break;
+            }
+            if is_first_stage {
+                let allowance = rack_allowances.entry(candidate.rack).or_default();
+                if *allowance == 0 {
+                    continue;
+                }
+                *allowance -= 1;
+            }
+            quota -= 1;
+            stage.push(candidate.host);
+        }
     }
     stage
 }
 
-/// Healthy hosts first, and of these one from each rack in turn.
-fn across_racks<T>(hosts: Vec<Candidate<'_, T>>) -> impl Iterator<Item = Candidate<'_, T>> {
-    let mut seen: HashMap<_, usize> = HashMap::new();
-    let mut ranked: Vec<_> = hosts
-        .into_iter()
-        .map(|one| {
-            let turn = seen.entry((one.has_alerts, one.rack)).or_default();
-            *turn += 1;
-            ((one.has_alerts, *turn), one)
-        })
-        .collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
-    ranked.into_iter().map(|(_, one)| one)
+/// Returns how many hosts the first stage may take from each rack: half of its candidates, but at least one.
+fn first_stage_allowances<'a, T>(candidates: &[Candidate<'a, T>]) -> HashMap<Option<&'a str>, usize> {
+    let mut rack_sizes: HashMap<_, usize> = HashMap::new();
+    for candidate in candidates {
+        *rack_sizes.entry(candidate.rack).or_default() += 1;
+    }
+    rack_sizes.into_iter().map(|(rack, size)| (rack, (size / 2).max(1))).collect()
+}
+
+fn into_groups<T>(candidates: Vec<Candidate<'_, T>>) -> BTreeMap<GroupKey, Vec<Candidate<'_, T>>> {
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for candidate in candidates {
+        let key = GroupKey { has_tenant: candidate.has_tenant, kind: candidate.kind.clone() };
+        groups.entry(key).or_default().push(candidate);
+    }
+    groups
+}
+
+/// Returns how many hosts of a group the next stage may take.
+fn group_quota<T>(group: &[Candidate<'_, T>], first_hosts: usize) -> usize {
+    let reached = group.iter().filter(|candidate| candidate.is_reached).count();
+    if reached == 0 {
+        return first_hosts.min(group.len().div_ceil(FIRST_SHARE_DIVISOR));
+    }
+    GROWTH * reached
+}
+
+/// Puts healthy hosts before unhealthy ones, and within each part takes one host from each rack in turn.
+fn in_order_of_preference<T>(candidates: Vec<Candidate<'_, T>>) -> impl Iterator<Item = Candidate<'_, T>> {
+    let mut counts: HashMap<_, usize> = HashMap::new();
+    let mut ranked = Vec::new();
+    for candidate in candidates {
+        let place_in_rack = counts.entry((candidate.is_unhealthy, candidate.rack)).or_default();
+        *place_in_rack += 1;
+        ranked.push((*place_in_rack, candidate));
+    }
+    ranked.sort_by_key(|(place_in_rack, candidate)| (candidate.is_unhealthy, *place_in_rack));
+    ranked.into_iter().map(|(_, candidate)| candidate)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The stages of hosts that are given as rack and whether they have a tenant, by their places.
+    /// Returns all stages as indices into `hosts`. Each host is given as its rack and whether it has a tenant.
     fn stages(hosts: &[(&'static str, bool)]) -> Vec<Vec<usize>> {
         let mut stages: Vec<Vec<usize>> = Vec::new();
         loop {
@@ -70,7 +120,7 @@ mod tests {
                 host,
                 kind: String::new(),
                 has_tenant,
-                has_alerts: false,
+                is_unhealthy: false,
                 rack: Some(rack),
                 is_reached: stages.iter().any(|stage| stage.contains(&host)),
             };

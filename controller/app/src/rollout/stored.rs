@@ -1,4 +1,9 @@
-//! The fleet configurations and the rollout, as notes of the site in JSON. Passwords are in the login file.
+//! The database keeps the rollout's state and each fleet configuration as a site note in JSON. The names of the fields
+//! here are therefore part of the stored form.
+//!
+//! The password of the BGP sessions with the leaf switches is never written into a note, so a copy of the database does
+//! not reveal it. It goes into the login file, under the digest of the complete settings. Reading puts it back, and
+//! checks the result against that digest.
 
 use std::sync::Arc;
 
@@ -11,17 +16,23 @@ use types::Timestamp;
 use super::config::{AgentBuild, FleetConfig};
 use crate::network::digest_of;
 
-const STATE: &str = "fleet state";
-const CONFIG: &str = "fleet config ";
+const STATE_NOTE: &str = "fleet state";
+/// The name of a configuration's note is this prefix and the configuration's number.
+const CONFIG_NOTE_PREFIX: &str = "fleet config ";
 
-/// Where a rollout is.
+/// The phase of a rollout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Phase {
+    /// Each stage begins when the last one is over.
     Running,
+    /// No further stage begins. The reached DPUs are still watched, and can send the rollout back.
     Paused,
+    /// The reached hosts are being given the active configuration again.
     RollingBack,
+    /// The target has become the active configuration.
     Done,
+    /// No host is served the target any more.
     RolledBack,
 }
 
@@ -36,7 +47,7 @@ impl Phase {
         }
     }
 
-    /// Whether hosts can have two configurations.
+    /// Returns true while some hosts may be served the target and others the active configuration.
     pub(crate) fn is_open(self) -> bool {
         !matches!(self, Self::Done | Self::RolledBack)
     }
@@ -46,36 +57,37 @@ impl Phase {
 pub(crate) struct Rollout {
     pub(crate) target: site::FleetConfig,
     pub(crate) phase: Phase,
+    /// The reason tells operators why the rollout went back or had no stage. It is empty otherwise.
     pub(crate) reason: String,
     pub(crate) author: String,
     pub(crate) began_at: Timestamp,
     pub(crate) changes: Vec<String>,
     /// An operator has agreed that tenants gain ways to each other or to the site.
     pub(crate) may_open: bool,
-    /// The last stage that has begun.
+    /// This stage was the last to begin. The number is 0 before the first stage.
     pub(crate) stage: u32,
 }
 
-/// Which configurations the site has.
+/// The numbers of a site's configurations, and its current or last rollout.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct State {
-    /// Its safeguards are on unless the site file says otherwise.
+    /// The site was new when this state was first stored, so its safeguards are on unless the site file says otherwise.
     pub(crate) is_new_site: bool,
-    /// The digest of the site file's settings when a start last acted on them.
+    /// The site file's settings had this digest when a start last acted on them.
     pub(crate) file_digest: String,
     pub(crate) active: u32,
-    /// The one that was active before.
+    /// This configuration was active before `active`, and is kept for a revert.
     pub(crate) former: Option<u32>,
-    /// The current or last one.
+    /// A rollout stays here after its end, until the next one replaces it.
     pub(crate) rollout: Option<Rollout>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct StoredConfig {
-    /// Without its password.
+    /// These settings lack the password.
     network: SiteNetwork,
-    /// Of the settings with their password.
+    /// The digest covers the settings with the password.
     digest: String,
     templates: forge::TemplateSet,
     agent: Option<AgentBuild>,
@@ -83,70 +95,113 @@ struct StoredConfig {
 
 impl State {
     pub(super) async fn read(tx: &mut Tx) -> Result<Option<Self>, StoreError> {
-        read(tx, STATE).await
+        read_note(tx, STATE_NOTE).await
     }
 
-    /// The rollout, while hosts can have two configurations.
+    /// Returns the rollout, unless it has ended.
     pub(crate) fn open_rollout(&self) -> Option<&Rollout> {
         self.rollout.as_ref().filter(|rollout| rollout.phase.is_open())
     }
 
-    /// A number that no configuration has had.
+    /// Returns a number that no configuration has had, not even a target that was rolled back.
     pub(super) fn next_number(&self) -> u32 {
-        self.rollout.as_ref().map_or(0, |rollout| rollout.target.number).max(self.active) + 1
+        let last_target = self.rollout.as_ref().map_or(0, |rollout| rollout.target.number);
+        last_target.max(self.active) + 1
     }
 
     pub(super) async fn write(&self, tx: &mut Tx) -> Result<(), StoreError> {
-        write(tx, STATE, self).await
+        write_note(tx, STATE_NOTE, self).await
     }
 
-    /// Removes the configurations, passwords and builds that it does not name, but for the build `spared`.
-    pub(super) async fn remove_unused(&self, tx: &mut Tx, spared: &str) -> Result<(), StoreError> {
-        let numbers = [Some(self.active), self.former, self.open_rollout().map(|rollout| rollout.target.number)];
-        let (numbers, mut kept) =
-            (numbers.into_iter().flatten().map(|one| one.to_string()).collect::<Vec<_>>(), Vec::new());
-        for number in &numbers {
-            kept.extend(read::<StoredConfig>(tx, &format!("{CONFIG}{number}")).await?);
+    /// Returns `network` with this site's defaults for the safeguards that it leaves unset.
+    pub(super) fn with_safeguards(&self, mut network: Arc<SiteNetwork>) -> Arc<SiteNetwork> {
+        let with_defaults = network.safeguards.of_new_site();
+        if self.is_new_site && network.safeguards != with_defaults {
+            Arc::make_mut(&mut network).safeguards = with_defaults;
         }
-        tx.keep_site_notes(CONFIG, &Vec::from_iter(numbers.iter().map(String::as_str))).await?;
-        tx.keep_leaf_passwords(&Vec::from_iter(kept.iter().map(|config| config.digest.as_str())));
-        let builds = kept.iter().filter_map(|config| Some(config.agent.as_ref()?.sha256.as_str()));
-        tx.keep_builds(&Vec::from_iter(builds.chain([spared]))).await
+        network
     }
+
+    /// Removes all configurations except the active one, the former one and an open rollout's target. Passwords and
+    /// builds that none of these uses are removed too, except the build with the digest `spared_build`.
+    pub(super) async fn remove_unused(&self, tx: &mut Tx, spared_build: &str) -> Result<(), StoreError> {
+        let mut numbers = vec![self.active];
+        numbers.extend(self.former);
+        numbers.extend(self.open_rollout().map(|rollout| rollout.target.number));
+        let mut kept = Vec::new();
+        for number in &numbers {
+            if let Some(config) = read_note::<StoredConfig>(tx, &config_note(*number)).await? {
+                kept.push(config);
+            }
+        }
+
+        let suffixes: Vec<String> = numbers.iter().map(u32::to_string).collect();
+        let suffixes: Vec<&str> = suffixes.iter().map(String::as_str).collect();
+        tx.keep_site_notes(CONFIG_NOTE_PREFIX, &suffixes).await?;
+
+        let digests: Vec<&str> = kept.iter().map(|config| config.digest.as_str()).collect();
+        tx.keep_leaf_passwords(&digests);
+
+        let mut builds: Vec<&str> =
+            kept.iter().flat_map(|config| &config.agent).map(|build| build.sha256.as_str()).collect();
+        builds.push(spared_build);
+        tx.keep_builds(&builds).await
+    }
+}
+
+/// A configuration as it was read from the database.
+pub(super) struct LoadedConfig {
+    pub(super) config: FleetConfig,
+    /// The network settings, with their password, match the stored digest.
+    pub(super) is_intact: bool,
 }
 
 impl FleetConfig {
+    /// Stores the configuration under its number, and its password in the login file.
     pub(super) async fn write(&self, tx: &mut Tx) -> Result<(), StoreError> {
-        let (mut network, digest) = (SiteNetwork::clone(&self.network), digest_of(&self.network));
-        if let Some(password) = network.routed.as_mut().and_then(|routed| routed.leaf_session_password.take()) {
+        let digest = digest_of(&self.network);
+        let mut network = SiteNetwork::clone(&self.network);
+        if let Some(routed) = &mut network.routed
+            && let Some(password) = routed.leaf_session_password.take()
+        {
             tx.put_leaf_password(&digest, &password);
         }
-        let (templates, agent) = (self.templates().cloned().unwrap_or_default(), self.agent.clone());
-        write(tx, &format!("{CONFIG}{}", self.number), &StoredConfig { network, digest, templates, agent }).await
+        let templates = self.templates().cloned().unwrap_or_default();
+        let stored = StoredConfig { network, digest, templates, agent: self.agent.clone() };
+        write_note(tx, &config_note(self.number), &stored).await
     }
 
-    /// A stored one, and whether it has its own password. If the login file has lost that, it gets that of `known`.
-    pub(super) async fn read(tx: &mut Tx, number: u32, known: &SiteNetwork) -> Result<(Self, bool), StoreError> {
-        let stored = read(tx, &format!("{CONFIG}{number}")).await?;
-        let StoredConfig { mut network, digest, templates, agent } =
-            stored.ok_or_else(|| StoreError::missing("fleet configuration", number))?;
-        let had_password = digest_of(&network) != digest;
-        if let Some(routed) = network.routed.as_mut().filter(|_| had_password) {
+    /// Reads a stored configuration. If the login file has lost its password, it gets the password of `fallback`.
+    pub(super) async fn read(tx: &mut Tx, number: u32, fallback: &SiteNetwork) -> Result<LoadedConfig, StoreError> {
+        let Some(stored) = read_note::<StoredConfig>(tx, &config_note(number)).await? else {
+            return Err(StoreError::missing("fleet configuration", number));
+        };
+        let mut network = stored.network;
+        let had_password = digest_of(&network) != stored.digest;
+        if had_password && let Some(routed) = &mut network.routed {
             routed.leaf_session_password =
-                tx.leaf_password(&digest).or_else(|| known.leaf_password().map(str::to_owned));
+                tx.leaf_password(&stored.digest).or_else(|| fallback.leaf_password().map(str::to_owned));
         }
-        let (is_whole, mut config) = (digest_of(&network) == digest, Self::first(Arc::new(network)));
-        (config.number, config.agent) = (number, agent);
-        Ok((config.with_templates(templates), is_whole))
+        let is_intact = digest_of(&network) == stored.digest;
+        let mut config = Self::first(Arc::new(network)).with_templates(stored.templates);
+        config.number = number;
+        config.agent = stored.agent;
+        Ok(LoadedConfig { config, is_intact })
     }
 }
 
-async fn read<T: DeserializeOwned>(tx: &mut Tx, note: &str) -> Result<Option<T>, StoreError> {
-    tx.site_note(note).await?.map(|json| serde_json::from_str(&json).map_err(unreadable)).transpose()
+fn config_note(number: u32) -> String {
+    format!("{CONFIG_NOTE_PREFIX}{number}")
 }
 
-async fn write(tx: &mut Tx, note: &str, value: &impl Serialize) -> Result<(), StoreError> {
-    tx.put_site_note(note, &serde_json::to_string(value).map_err(unreadable)?).await
+async fn read_note<T: DeserializeOwned>(tx: &mut Tx, note: &str) -> Result<Option<T>, StoreError> {
+    let Some(json) = tx.site_note(note).await? else { return Ok(None) };
+    serde_json::from_str(&json).map(Some).map_err(unreadable)
+}
+
+async fn write_note(tx: &mut Tx, note: &str, value: &impl Serialize) -> Result<(), StoreError> {
+    let json = serde_json::to_string(value).map_err(unreadable)?;
+    tx.put_site_note(note, &json).await
 }
 
 fn unreadable(error: serde_json::Error) -> StoreError {

@@ -1,6 +1,14 @@
-//! Whether the DPUs that a rollout has reached are as good as before. Pure.
+//! The watch tells whether the DPUs that a rollout has reached are as good as before. It does no I/O.
 //!
-//! Its times are in memory only: after a start, each DPU has its whole patience again, and soaks again.
+//! A DPU has *soaked* only if it was good for the whole soak time and has reported after that. Otherwise a change that
+//! cuts a DPU off just after its confirmation would pass as a success. Each round has three steps:
+//!
+//! 1. [`judge_dpu`] finds each DPU good, doubtful or failed by its last report.
+//! 2. [`Watch::record_round`] applies the clocks. A failed DPU is *worse* at once. A doubtful or silent one is worse
+//!    when the setting `patience_secs` has run out.
+//! 3. The resulting [`Tally`] says whether the rollout must go back, and whether the stage is over.
+//!
+//! The clocks are only in memory. After a restart of the controller, each DPU has its whole patience and soaks again.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -12,147 +20,212 @@ use proto::MachineId;
 use rules::{Prevented, RuleSet};
 use types::Timestamp;
 
-use super::{config::FleetConfig, reached::Reached};
+use super::{config::FleetConfig, reached::DatedMark};
 
-/// A longer time without a look was an outage, in which DPUs could not report.
+/// A longer gap between two rounds counts as an outage of the controller, during which DPUs could not report.
 const MAX_GAP: Duration = Duration::from_secs(15);
-/// DPUs that are named.
-const MAX_NAMED: usize = 10;
+/// Each list of a tally names at most this many DPUs.
+const MAX_REASONS: usize = 10;
 
-/// What is seen of a DPU now.
+/// What a DPU's last report says about the target. Each text is a reason for operators that names the DPU.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Seen {
+pub(super) enum DpuCondition {
+    /// The DPU runs the target and has no new blocking alert.
     Good,
-    /// It may still become good.
+    /// The DPU is not good, but may still become so.
     Doubtful(String),
-    /// It has said that the change has failed.
+    /// The DPU has reported that the change has failed.
     Failed(String),
 }
 
-/// The alerts of a host's DPUs that the rules keep tenants off for, each as `DPU has PROBE TARGET`.
-pub(super) fn grave_alerts(record: &HostRecord, dpu: &Dpu, rules: &RuleSet) -> BTreeSet<String> {
-    let alerts = record.health.get(&dpu.id).into_iter().flatten().flat_map(|one| &one.report.alerts);
-    let is_grave = |class: &String| {
-        let mut grave = [Prevented::Allocation, Prevented::Readiness].into_iter();
-        grave.any(|what| rules.classifications_preventing(what).any(|known| known == class))
-    };
-    let line = |alert: &types::HealthAlert| {
-        format!("{} has {} {}", dpu.name, alert.id, alert.target.as_deref().unwrap_or_default()).trim_end().to_owned()
-    };
-    alerts.filter(|alert| alert.classifications.iter().any(is_grave)).map(line).collect()
+/// Returns a DPU's alerts that prevent allocation or readiness by the rules, each as `DPU has PROBE TARGET`. These
+/// texts are stored in hosts' marks and compared later, so their form must not change.
+pub(super) fn blocking_alerts(record: &HostRecord, dpu: &Dpu, rules: &RuleSet) -> BTreeSet<String> {
+    let sources = record.health.get(&dpu.id).into_iter().flatten();
+    let mut lines = BTreeSet::new();
+    for alert in sources.flat_map(|source| &source.report.alerts) {
+        if alert.classifications.iter().any(|classification| is_blocking(classification, rules)) {
+            let line = format!("{} has {} {}", dpu.name, alert.id, alert.target.as_deref().unwrap_or_default());
+            lines.insert(line.trim_end().to_owned());
+        }
+    }
+    lines
 }
 
-/// Compares a DPU's last report with how it was `before` it got the target.
-pub(super) fn look(
+fn is_blocking(classification: &str, rules: &RuleSet) -> bool {
+    let prevents = |what| rules.classifications_preventing(what).any(|known| known == classification);
+    prevents(Prevented::Allocation) || prevents(Prevented::Readiness)
+}
+
+/// Compares a DPU's last report with the target, and with the alerts that its host had when it was reached.
+pub(super) fn judge_dpu(
     record: &HostRecord,
     dpu: &Dpu,
-    (before, reached_at): &(Reached, Timestamp),
+    reached: &DatedMark,
     target: &FleetConfig,
     rules: &RuleSet,
-) -> Seen {
+) -> DpuCondition {
     let name = &dpu.name;
-    let Some(seen) = record.observations.get(&dpu.id).filter(|seen| seen.observed_at > *reached_at) else {
-        return Seen::Doubtful(format!("{name} has not reported since it got the change"));
+    let Some(report) = record.observations.get(&dpu.id).filter(|report| report.observed_at > reached.at) else {
+        return DpuCondition::Doubtful(format!("{name} has not reported since it got the change"));
     };
-    let software = seen.details.software.as_deref();
-    if let Some(error) = software.map(|runs| &runs.agent_error).filter(|error| !error.is_empty()) {
-        return Seen::Failed(format!("{name} cannot run the agent's {error}"));
+    let software = report.details.software.as_deref();
+    if let Some(running) = software
+        && !running.agent_error.is_empty()
+    {
+        return DpuCondition::Failed(format!("{name} cannot run the agent's {}", running.agent_error));
     }
-    let has_version = seen.observed_network_version.is_some_and(|version| version.number() >= before.version);
-    match (&seen.network_error, software.and_then(|runs| target.lacking(runs))) {
-        (Some(error), _) if !has_version => Seen::Failed(format!("{name} has not applied it: {error}")),
-        _ if !has_version => Seen::Doubtful(format!("{name} has not confirmed it")),
-        (_, Some(what)) => Seen::Doubtful(format!("{name} does not run its {what}")),
-        (_, None) => match grave_alerts(record, dpu, rules).difference(&before.alerts).next() {
-            Some(alert) => Seen::Doubtful(alert.clone()),
-            None => Seen::Good,
-        },
+    let has_confirmed = report.observed_network_version.is_some_and(|version| version.number() >= reached.mark.version);
+    if !has_confirmed {
+        return match &report.network_error {
+            Some(error) => DpuCondition::Failed(format!("{name} has not applied it: {error}")),
+            None => DpuCondition::Doubtful(format!("{name} has not confirmed it")),
+        };
+    }
+    if let Some(part) = software.and_then(|running| target.missing_software(running)) {
+        return DpuCondition::Doubtful(format!("{name} does not run its {part}"));
+    }
+    match blocking_alerts(record, dpu, rules).difference(&reached.mark.alerts).next() {
+        Some(new_alert) => DpuCondition::Doubtful(new_alert.clone()),
+        None => DpuCondition::Good,
     }
 }
 
+/// One DPU, as a round finds it.
+pub(super) struct WatchedDpu {
+    pub(super) dpu: Dpu,
+    pub(super) condition: DpuCondition,
+    pub(super) reported_at: Timestamp,
+    pub(super) is_in_current_stage: bool,
+}
+
+/// What the watch remembers of one DPU between rounds.
 #[derive(Debug, Clone, Copy)]
-struct Standing {
+struct DpuHistory {
     is_good: bool,
+    /// `is_good` has had its value since this time.
     since: Timestamp,
-    /// It has been good for the whole soak, and has reported after that.
-    is_proved: bool,
+    /// The DPU was good for the whole soak time and has reported after that. A later doubt does not reset this.
+    has_soaked: bool,
 }
 
-/// The count of one look at all watched DPUs.
+/// The result of one round over all watched DPUs.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Tally {
-    pub(crate) good: usize,
+pub(super) struct Tally {
     watched: usize,
-    /// Of the current stage, those that are neither proved nor worse.
-    unproved: usize,
-    worse_count: usize,
-    pub(crate) waiting: Vec<String>,
-    pub(crate) worse: Vec<String>,
+    pub(super) good: usize,
+    worse: usize,
+    /// This many DPUs of the current stage have neither soaked nor got worse.
+    undecided: usize,
+    /// These reasons name the first DPUs that are doubtful but not yet worse.
+    pub(super) waiting_reasons: Vec<String>,
+    /// These reasons name the first DPUs that are worse.
+    pub(super) worse_reasons: Vec<String>,
 }
 
 impl Tally {
-    /// Why the rollout has to go back, if it has to.
-    pub(super) fn failure(&self, settings: &RolloutSettings) -> Option<String> {
-        let (worse, watched, first) = (self.worse_count, self.watched, self.worse.first()?);
-        let too_many = worse as f64 > settings.max_worse_share * watched as f64;
-        too_many.then(|| format!("{worse} of {watched} DPUs got worse: {first}"))
+    /// Returns why the rollout must go back, if more than the allowed share of the watched DPUs is worse.
+    pub(super) fn rollback_reason(&self, settings: &RolloutSettings) -> Option<String> {
+        let example = self.worse_reasons.first()?;
+        let allowed = settings.max_worse_share * self.watched as f64;
+        if self.worse as f64 > allowed {
+            return Some(format!("{} of {} DPUs got worse: {example}", self.worse, self.watched));
+        }
+        None
     }
 
-    /// Whether the next stage can begin.
+    /// Returns true if no DPU of the current stage is left to wait for. That includes a stage without watched DPUs.
     pub(super) fn is_stage_over(&self) -> bool {
-        self.unproved == 0
+        self.undecided == 0
+    }
+
+    fn add(&mut self, outcome: Outcome) {
+        self.watched += 1;
+        match outcome {
+            Outcome::Good => self.good += 1,
+            Outcome::Waiting(reason) => push_reason(&mut self.waiting_reasons, reason),
+            Outcome::Worse(reason) => {
+                self.worse += 1;
+                push_reason(&mut self.worse_reasons, reason);
+            }
+        }
     }
 }
 
-/// What is remembered from one look to the next.
+fn push_reason(reasons: &mut Vec<String>, reason: String) {
+    if reasons.len() < MAX_REASONS {
+        reasons.push(reason);
+    }
+}
+
+/// How a DPU counts once the clocks are applied to its condition.
+enum Outcome {
+    Good,
+    Waiting(String),
+    Worse(String),
+}
+
+/// The clocks of the watched DPUs, and the tally of the last round.
 #[derive(Debug, Default)]
-pub(crate) struct Watch {
-    /// The number of the target.
-    of: u32,
+pub(super) struct Watch {
+    target_number: u32,
+    /// Rounds have run without a gap since this time. Earlier silence is not held against a DPU.
     began_at: Timestamp,
-    looked_at: Timestamp,
-    standings: HashMap<MachineId, Standing>,
-    pub(crate) tally: Tally,
+    last_round_at: Timestamp,
+    histories: HashMap<MachineId, DpuHistory>,
+    pub(super) tally: Tally,
 }
 
 impl Watch {
-    /// Begins a look at the DPUs that have this target.
-    pub(super) fn begin(&mut self, target: u32, now: Timestamp) {
-        if self.of != target || now.since(self.looked_at) > MAX_GAP || now < self.looked_at {
-            *self = Self { of: target, began_at: now, ..Self::default() };
+    /// Counts all watched DPUs anew. The clocks restart for a new target, after a gap, or if time has gone back.
+    pub(super) fn record_round(
+        &mut self,
+        target_number: u32,
+        dpus: Vec<WatchedDpu>,
+        now: Timestamp,
+        settings: &RolloutSettings,
+    ) -> Tally {
+        let was_interrupted = now.since(self.last_round_at) > MAX_GAP || now < self.last_round_at;
+        if self.target_number != target_number || was_interrupted {
+            *self = Self { target_number, began_at: now, ..Self::default() };
         }
-        (self.looked_at, self.tally) = (now, Tally::default());
+        self.last_round_at = now;
+        self.tally = Tally::default();
+        for watched in dpus {
+            self.count(watched, now, settings);
+        }
+        self.tally.clone()
     }
 
-    /// Counts a DPU that has last reported at `reported_at`.
-    pub(super) fn count(
-        &mut self,
-        dpu: &Dpu,
-        seen: Seen,
-        reported_at: Timestamp,
-        in_stage: bool,
-        settings: &RolloutSettings,
-    ) {
-        let (now, is_good) = (self.looked_at, seen == Seen::Good);
-        let standing =
-            self.standings.entry(dpu.id.clone()).or_insert(Standing { is_good, since: now, is_proved: false });
-        if standing.is_good != is_good {
-            (standing.is_good, standing.since) = (is_good, now);
-        }
-        standing.is_proved |= is_good && reported_at > standing.since.after(settings.soak());
-        let is_silent = now.since(reported_at.max(self.began_at)) > settings.patience();
-        let (is_worse, why) = match seen {
-            Seen::Failed(why) => (true, Some(why)),
-            Seen::Doubtful(why) => (now.since(standing.since) > settings.patience(), Some(why)),
-            Seen::Good if is_silent => (true, Some(format!("{} has fallen silent", dpu.name))),
-            Seen::Good => (false, None),
+    fn count(&mut self, watched: WatchedDpu, now: Timestamp, settings: &RolloutSettings) {
+        let history = self.update_history(&watched, now, settings.soak());
+        let is_overdue = now.since(history.since) > settings.patience();
+        let is_silent = now.since(watched.reported_at.max(self.began_at)) > settings.patience();
+        let outcome = match watched.condition {
+            DpuCondition::Failed(reason) => Outcome::Worse(reason),
+            DpuCondition::Doubtful(reason) if is_overdue => Outcome::Worse(reason),
+            DpuCondition::Doubtful(reason) => Outcome::Waiting(reason),
+            DpuCondition::Good if is_silent => Outcome::Worse(format!("{} has fallen silent", watched.dpu.name)),
+            DpuCondition::Good => Outcome::Good,
         };
-        let tally = &mut self.tally;
-        tally.watched += 1;
-        tally.good += usize::from(why.is_none());
-        tally.worse_count += usize::from(is_worse);
-        tally.unproved += usize::from(in_stage && !is_worse && !standing.is_proved);
-        let named = if is_worse { &mut tally.worse } else { &mut tally.waiting };
-        named.extend(why.filter(|_| named.len() < MAX_NAMED));
+        let is_decided = history.has_soaked || matches!(outcome, Outcome::Worse(_));
+        if watched.is_in_current_stage && !is_decided {
+            self.tally.undecided += 1;
+        }
+        self.tally.add(outcome);
+    }
+
+    fn update_history(&mut self, watched: &WatchedDpu, now: Timestamp, soak: Duration) -> DpuHistory {
+        let is_good = watched.condition == DpuCondition::Good;
+        let initial = DpuHistory { is_good, since: now, has_soaked: false };
+        let history = self.histories.entry(watched.dpu.id.clone()).or_insert(initial);
+        if history.is_good != is_good {
+            history.is_good = is_good;
+            history.since = now;
+        }
+        if is_good && watched.reported_at > history.since.after(soak) {
+            history.has_soaked = true;
+        }
+        *history
     }
 }
