@@ -1,110 +1,87 @@
-//! The controller's two steps: it challenges a TPM's keys, and reads the evidence in the quote that answers.
-
-use std::collections::BTreeSet;
+//! The controller first challenges a TPM's keys, and then judges the quote that answers the challenge.
+//!
+//! Each challenge has a new random secret, and the quote must carry the secret's SHA-256 as its extra data. A recorded
+//! quote therefore cannot be replayed. The controller stores only the SHA-256 of that extra data, so a reader of the
+//! database cannot answer a challenge either.
 
 use proto::hardware::{TpmChallenge, TpmKeys, TpmQuote};
 use serde::{Deserialize, Serialize};
-use types::measured_boot::{Bank, Digest, Expected, Policy, Program, Quoted};
+use types::measured_boot::{Bank, Digest, Expected, Policy, Quoted};
 
 use crate::{
     certificate, credential,
-    event_log::{self, Event},
-    hash::{algorithm, algorithm_id, sha256},
-    image,
+    hash::sha256,
     keys::{AttestationKey, EndorsementKey},
+    measurements::measurements,
     quote,
     refusal::Refusal,
 };
 
-/// More programs than this are no real firmware's, and would only fill the cache.
-const MAX_PROGRAMS: usize = 128;
+const SECRET_BYTES: usize = 32;
 
-/// What the controller remembers of a challenge. It does not let anybody answer that.
+/// What the controller stores of a challenge. It suffices to check an answer, but not to give one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Challenged {
+    /// This digest of the endorsement key identifies the TPM.
     key: Digest,
+    /// The quote must be of this bank.
     bank: Bank,
+    /// The TPM's certificate was checked against the CAs with this digest.
     cas_digest: Option<Digest>,
+    /// None of these CAs vouches for the TPM, for this reason.
     certificate_fault: Option<String>,
+    /// The attestation key with this public point must sign the quote.
     signer: Vec<u8>,
-    /// The SHA-256 of the quote's extra data.
+    /// The quote's extra data must have this SHA-256.
     answer: Digest,
 }
 
-/// A challenge that only the TPM with these keys can answer.
+/// Returns a challenge that only the TPM with these keys can answer, and what the controller must store of it.
+///
+/// A bad certificate is no error here: it becomes a fault in the evidence. A site without CAs checks no certificate.
 ///
 /// # Errors
-/// If a key is not as it has to be.
+/// Fails if a key cannot be read or is not of an accepted kind.
 pub fn challenge(keys: &TpmKeys, bank: Bank, policy: &Policy) -> Result<(TpmChallenge, Challenged), Refusal> {
-    let (key, signer) = (EndorsementKey::read(&keys.endorsement_key)?, AttestationKey::read(&keys.attestation_key)?);
-    let secret: [u8; 32] = rand::random();
-    let credential = credential::make(&key, &signer.name, &secret).ok_or(Refusal::EndorsementKey)?;
-    let check = || certificate::fault(&key, &keys.certificate, &keys.intermediates, &policy.cas);
+    let endorsement_key = EndorsementKey::read(&keys.endorsement_key)?;
+    let attestation_key = AttestationKey::read(&keys.attestation_key)?;
+    let secret: [u8; SECRET_BYTES] = rand::random();
+    let credential =
+        credential::make(&endorsement_key, &attestation_key.name, &secret).ok_or(Refusal::EndorsementKey)?;
+    let certificate_fault = if policy.cas.is_empty() {
+        None
+    } else {
+        certificate::fault(&endorsement_key, &keys.certificate, &keys.intermediates, &policy.cas)
+    };
+    let extra_data = sha256(&secret).bytes();
     let challenged = Challenged {
-        key: sha256(&key.material),
+        key: sha256(&endorsement_key.material),
         bank,
         cas_digest: policy.cas_digest.clone(),
-        certificate_fault: if policy.cas.is_empty() { None } else { check() },
-        signer: signer.point,
-        answer: sha256(&sha256(&secret).bytes()),
+        certificate_fault,
+        signer: attestation_key.point,
+        answer: sha256(&extra_data),
     };
-    let (credential, encrypted_seed) = (credential.blob, credential.encrypted_seed);
-    Ok((TpmChallenge { credential, encrypted_seed, bank: bank.name().to_owned() }, challenged))
+    let challenge = TpmChallenge {
+        credential: credential.blob,
+        encrypted_seed: credential.encrypted_seed,
+        bank: bank.name().to_owned(),
+    };
+    Ok((challenge, challenged))
 }
 
-/// What a quote proves of a boot.
+/// Verifies a quote and returns what it proves of the boot. `Ok` does not mean that the boot is good: a wrong image, an
+/// incomplete log and a bad certificate are faults within the result.
 ///
 /// # Errors
-/// If it does not answer the challenge.
+/// Fails if the quote is not the challenged TPM's answer, or does not cover the PCR values that came with it.
 pub fn judge(challenged: &Challenged, expected: &Expected, quote: &TpmQuote) -> Result<Quoted, Refusal> {
-    let Challenged { key, bank, cas_digest, certificate_fault, signer, answer } = challenged.clone();
-    quote::check_signature(quote, &signer)?;
-    let values = quote::values(quote, bank, &answer)?;
-    Ok(Quoted { key, cas_digest, certificate_fault, ..measurements(bank, values, expected, quote) })
-}
-
-/// What PCRs with these values show, of a TPM that is not known.
-pub(crate) fn measurements(
-    bank: Bank,
-    values: &[Vec<u8>; quote::PCRS],
-    expected: &Expected,
-    sent: &TpmQuote,
-) -> Quoted {
-    let [pcr0, _, pcr2, _, pcr4, .., pcr9] = values;
-    let events = event_log::events(&sent.event_log, algorithm_id(bank).value());
-    let unproven = [(2, pcr2), (4, pcr4)]
-        .into_iter()
-        .find(|(pcr, value)| event_log::replay(&events, *pcr, algorithm(bank)).as_ref() != Some(*value));
-    let mut programs = if unproven.is_none() { programs(&events, bank, expected) } else { Vec::new() };
-    let log_fault = match unproven {
-        Some((pcr, _)) => Some(format!("the firmware's log is incomplete: it does not replay to PCR {pcr}")),
-        None => (programs.len() > MAX_PROGRAMS).then(|| format!("the firmware's log has over {MAX_PROGRAMS} programs")),
-    };
-    programs.truncate(MAX_PROGRAMS);
-    let has_kernel =
-        event_log::of_pcr(&events, 4).any(|event| expected.files.kernels.contains(&Digest::of(event.digest)));
-    let image_fault = image::fault(expected, bank, &sent.command_line, pcr9)
-        .or((unproven.is_none() && !has_kernel).then_some("PCR 4 does not have the served kernel"));
-    Quoted {
-        key: Digest::of(&[]),
-        bank,
-        cas_digest: None,
-        certificate_fault: None,
-        log_fault,
-        image_fault: image_fault.map(str::to_owned),
-        pcr0: Digest::of(pcr0),
-        programs,
-    }
-}
-
-/// Each program that needs approval, once; at most one more than the limit.
-fn programs(events: &[Event<'_>], bank: Bank, expected: &Expected) -> Vec<Program> {
-    let mut seen = BTreeSet::new();
-    let measured = event_log::of_pcr(events, 2).chain(event_log::of_pcr(events, 4));
-    let program = |event: &Event<'_>| {
-        let digest = Some(Digest::of(event.digest)).filter(|digest| !image::is_known(&expected.files, bank, digest))?;
-        let (origin, from_disk) = event.origin();
-        Some(Program { digest, pcr: event.pcr, origin, from_disk })
-    };
-    measured.filter(|event| seen.insert(event.digest)).filter_map(program).take(MAX_PROGRAMS + 1).collect()
+    quote::check_signature(quote, &challenged.signer)?;
+    let pcrs = quote::quoted_pcrs(quote, challenged.bank, &challenged.answer)?;
+    Ok(Quoted {
+        key: challenged.key.clone(),
+        cas_digest: challenged.cas_digest.clone(),
+        certificate_fault: challenged.certificate_fault.clone(),
+        ..measurements(challenged.bank, pcrs, expected, quote)
+    })
 }

@@ -1,109 +1,133 @@
-//! What the served files and a boot script make a host measure.
+//! This module predicts what the served files and a boot script make a host measure.
+//!
+//! The right kernel is not enough: with `init=/bin/sh` or another initrd, it would run anything. The controller cannot
+//! predict the exact command line, because iPXE fills in variables. So the host sends the line, and it counts only
+//! after two checks:
+//!
+//! 1. The line must match a `kernel` command of the script, word by word.
+//! 2. The line and a served initrd must give the quoted value of PCR 9.
+//!
+//! The line contains the boot's token, so no fault quotes it, and the token's word is stored only as a digest.
 
 use std::collections::BTreeSet;
 
 use types::measured_boot::{Bank, Digest, Expected, Served};
 
-use crate::hash::{algorithm, hash, sha256};
+use crate::{
+    authenticode,
+    hash::{algorithm, extend_pcr, hash, sha256},
+};
 
-/// What firmware measures into PCRs 2 and 4 beside programs.
-const MARKS: [&[u8]; 3] =
-    [&[0; 4], b"Calling EFI Application from Boot Option", b"Returning from EFI Application from Boot Option"];
+/// An `EV_SEPARATOR` event measures these bytes if the firmware has met no error.
+const SEPARATOR: &[u8] = &[0; 4];
+/// Firmware measures these fixed values, which are no programs, into PCRs 2 and 4. The texts are `EV_EFI_ACTION`s.
+const MARKERS: [&[u8]; 3] =
+    [SEPARATOR, b"Calling EFI Application from Boot Option", b"Returning from EFI Application from Boot Option"];
+/// These words end a command of iPXE.
+const COMMAND_SEPARATORS: [&str; 3] = ["||", "&&", ";"];
+/// The value of an iPXE variable may have at most this many bytes.
+const MAX_VARIABLE_BYTES: usize = 64;
 
-/// The digests of a file in all banks.
+/// Returns the digests of a whole file, one for each bank.
 #[must_use]
 pub fn file_digests(file: &[u8]) -> BTreeSet<Digest> {
-    digests(&[file])
+    digests_in_all_banks(&[file])
 }
 
-/// The Authenticode digests of a UEFI program in all banks; none if it is no such program.
+/// Returns the Authenticode digests of a UEFI program, one for each bank. The set is empty if `file` is no PE file.
 #[must_use]
 pub fn program_digests(file: &[u8]) -> BTreeSet<Digest> {
-    authenticode_parts(file).map(|parts| digests(&parts)).unwrap_or_default()
+    match authenticode::hashed_parts(file) {
+        Some(parts) => digests_in_all_banks(&parts),
+        None => BTreeSet::new(),
+    }
 }
 
-fn digests(parts: &[&[u8]]) -> BTreeSet<Digest> {
+fn digests_in_all_banks(parts: &[&[u8]]) -> BTreeSet<Digest> {
     Bank::ALL.into_iter().map(|bank| Digest::of(&hash(algorithm(bank), parts))).collect()
 }
 
-/// The headers of a PE32+ file without checksum and certificate entry, its sections, and the rest without the signature.
-fn authenticode_parts(file: &[u8]) -> Option<Vec<&[u8]>> {
-    let number = |at: usize, size: usize| {
-        Some(file.get(at..at.checked_add(size)?)?.iter().rfold(0, |number, byte| number << 8 | usize::from(*byte)))
-    };
-    let pe = number(0x3c, 4).filter(|pe| file.get(*pe..).is_some_and(|rest| rest.starts_with(b"PE\0\0")))?;
-    let optional = pe + 24;
-    let (checksum, entry, headers) = (optional + 64, optional + 144, number(optional + 60, 4)?);
-    let (mut parts, mut signature) = (vec![file.get(..checksum)?], 0);
-    if number(optional + 108, 4)? > 4 {
-        parts.extend([file.get(checksum + 4..entry)?, file.get(entry + 8..headers)?]);
-        signature = number(entry + 4, 4)?;
-    } else {
-        parts.push(file.get(checksum + 4..headers)?);
-    }
-    let table = optional + number(pe + 20, 2)?;
-    let section = |place: usize| number(table + place * 40 + 20, 4).zip(number(table + place * 40 + 16, 4));
-    let mut sections: Vec<_> = (0..number(pe + 6, 2)?).map(section).collect::<Option<_>>()?;
-    sections.retain(|(_, size)| *size > 0);
-    sections.sort_unstable();
-    for (start, size) in &sections {
-        parts.push(file.get(*start..start + size)?);
-    }
-    let hashed = headers + sections.iter().map(|(_, size)| size).sum::<usize>();
-    parts.extend(file.get(hashed..file.len().checked_sub(signature)?));
-    Some(parts)
-}
-
-/// What an iPXE script makes a host measure. The token is kept only as a digest.
+/// Returns what an iPXE script makes a host measure. A word that contains `token` is kept only as a digest.
 #[must_use]
 pub fn expected(script: &str, token: Option<&str>, files: Served) -> Expected {
-    let line = |line: &str| {
-        let mut words = line.split_whitespace().take_while(|word| !["||", "&&", ";"].contains(word));
-        words.next().filter(|command| *command == "kernel")?;
-        let name = words.find(|word| word.contains('/'))?.rsplit('/').next()?;
-        let kept =
-            |word: &str| if token.is_some_and(|token| word.contains(token)) { hidden(word) } else { word.to_owned() };
-        Some(std::iter::once(name).chain(words).map(kept).collect())
-    };
     let mut expected = Expected::default();
-    (expected.lines, expected.files) = (script.lines().filter_map(line).collect(), files);
+    expected.lines = script.lines().filter_map(|line| command_line_patterns(line, token)).collect();
+    expected.files = files;
     expected
 }
 
-fn hidden(word: &str) -> String {
+/// Returns a pattern for each word that a line `kernel [OPTIONS] URL [ARGUMENTS]` passes to the kernel, or `None` for
+/// any other line. iPXE passes the file's name, followed by the arguments.
+fn command_line_patterns(script_line: &str, token: Option<&str>) -> Option<Vec<String>> {
+    let mut words = script_line.split_whitespace().take_while(|word| !COMMAND_SEPARATORS.contains(word));
+    if words.next()? != "kernel" {
+        return None;
+    }
+    let url = words.find(|word| word.contains('/'))?;
+    let file_name = url.rsplit('/').next()?;
+    let mut patterns = Vec::new();
+    for word in std::iter::once(file_name).chain(words) {
+        let is_secret = token.is_some_and(|token| word.contains(token));
+        patterns.push(if is_secret { hashed_word(word) } else { word.to_owned() });
+    }
+    Some(patterns)
+}
+
+fn hashed_word(word: &str) -> String {
     format!("#{}", sha256(word.as_bytes()))
 }
 
-/// Whether a word is the expected one. A variable of iPXE, such as `${console}`, stands for a name or a MAC address.
-fn fits(expected: &str, word: &str) -> bool {
-    let variable = expected.split_once("${").and_then(|(before, rest)| Some((before, rest.split_once('}')?.1)));
-    let Some((before, after)) = variable else { return expected == word || expected == hidden(word) };
-    word.strip_prefix(before).is_some_and(|rest| {
-        let most =
-            rest.bytes().take(64).take_while(|byte| byte.is_ascii_alphanumeric() || b":-_.".contains(byte)).count();
-        (0..=most).any(|size| rest.get(size..).is_some_and(|rest| fits(after, rest)))
-    })
-}
-
-/// Whether a digest in PCR 2 or 4 needs no approval.
-pub(crate) fn is_known(files: &Served, bank: Bank, digest: &Digest) -> bool {
+/// Returns true if a digest in PCR 2 or 4 is that of a served kernel, a served boot loader or a fixed marker.
+pub(crate) fn needs_no_approval(files: &Served, bank: Bank, digest: &Digest) -> bool {
     files.kernels.contains(digest)
         || files.loaders.contains(digest)
-        || MARKS.iter().any(|mark| Digest::of(&hash(algorithm(bank), &[mark])) == *digest)
+        || MARKERS.iter().any(|marker| Digest::of(&hash(algorithm(bank), &[marker])) == *digest)
 }
 
-/// How the command line or the initrd is not the served one. The kernel measures both into PCR 9. The text quotes
-/// nothing of the line, which has a token.
-pub(crate) fn fault(expected: &Expected, bank: Bank, line: &str, pcr9: &[u8]) -> Option<&'static str> {
-    let is_served = |words: &Vec<String>| {
-        words.len() == line.split(' ').count() && words.iter().zip(line.split(' ')).all(|(one, word)| fits(one, word))
-    };
-    if !expected.lines.iter().any(is_served) {
+/// Returns why the command line or the initrd is not the served one, or `None` if both are.
+pub(crate) fn fault(expected: &Expected, bank: Bank, command_line: &str, pcr9: &[u8]) -> Option<&'static str> {
+    if !expected.lines.iter().any(|patterns| line_matches(patterns, command_line)) {
         return Some("the kernel's command line is not that of this boot's script");
     }
+    if !expected.files.initrds.iter().any(|initrd| predict_pcr9(bank, command_line, initrd) == pcr9) {
+        return Some("PCR 9 is not that of the served initrd and command line");
+    }
+    None
+}
+
+/// Returns PCR 9 as Linux's EFI stub leaves it. The stub measures its load options, which are the command line in
+/// UTF-16 with a final NUL, and then the initrd.
+fn predict_pcr9(bank: Bank, command_line: &str, initrd: &Digest) -> Vec<u8> {
     let algorithm = algorithm(bank);
-    let options: Vec<u8> = line.encode_utf16().chain([0]).flat_map(u16::to_le_bytes).collect();
-    let after_line = hash(algorithm, &[&vec![0; algorithm.output_len()], &hash(algorithm, &[&options])]);
-    let predicts = |initrd: &Digest| hash(algorithm, &[&after_line, &initrd.bytes()]) == pcr9;
-    (!expected.files.initrds.iter().any(predicts)).then_some("PCR 9 is not that of the served initrd and command line")
+    let load_options: Vec<u8> = command_line.encode_utf16().chain([0]).flat_map(u16::to_le_bytes).collect();
+    let at_reset = vec![0; algorithm.output_len()];
+    let after_options = extend_pcr(algorithm, &at_reset, &hash(algorithm, &[&load_options]));
+    extend_pcr(algorithm, &after_options, &initrd.bytes())
+}
+
+fn line_matches(patterns: &[String], command_line: &str) -> bool {
+    if command_line.split(' ').count() != patterns.len() {
+        return false;
+    }
+    patterns.iter().zip(command_line.split(' ')).all(|(pattern, word)| word_matches(pattern, word))
+}
+
+/// Returns true if `word` is what `pattern` stands for. A pattern is a literal word, a hashed word, or a word with iPXE
+/// variables such as `${console}`.
+fn word_matches(pattern: &str, word: &str) -> bool {
+    if let Some((prefix, from_variable)) = pattern.split_once("${")
+        && let Some((_variable, rest_of_pattern)) = from_variable.split_once('}')
+    {
+        let Some(from_value) = word.strip_prefix(prefix) else { return false };
+        // The end of the value is not marked, so each possible length is tried.
+        let max_length = from_value.bytes().take(MAX_VARIABLE_BYTES).take_while(is_allowed_in_variable).count();
+        let mut possible_rests = (0..=max_length).filter_map(|length| from_value.get(length..));
+        return possible_rests.any(|rest_of_word| word_matches(rest_of_pattern, rest_of_word));
+    }
+    pattern == word || pattern == hashed_word(word)
+}
+
+/// A variable may stand for a name or a MAC address. White space, quotes and `=` would let a host add arguments.
+fn is_allowed_in_variable(byte: &u8) -> bool {
+    byte.is_ascii_alphanumeric() || b":-_.".contains(byte)
 }

@@ -1,6 +1,6 @@
-//! Why keys or a quote prove nothing.
+//! A [`Refusal`] ends an attestation without any evidence of the boot.
 
-/// Why keys or a quote prove nothing.
+/// The reason why a host's keys or its quote prove nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refusal {
@@ -22,7 +22,7 @@ pub enum Refusal {
     /// The quote is of other PCRs.
     #[error("the quote is not of PCRs 0 to 9 in the bank {0}")]
     Selection(&'static str),
-    /// The values are not those that were quoted.
+    /// The PCR values that came with the quote are not those that the TPM has signed.
     #[error("the PCR values are not the quoted ones")]
     Values,
 }

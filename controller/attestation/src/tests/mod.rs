@@ -1,5 +1,5 @@
-//! Recorded boots, other machines' logs, and what a hostile host can send. The controller's tests run the exchange with
-//! swtpm.
+//! These tests use recorded boots, other machines' logs, and what a hostile host can send. The controller's tests run
+//! the whole exchange with swtpm.
 
 mod recorded;
 
@@ -13,9 +13,12 @@ use x509_parser::{certificate::X509Certificate, prelude::FromDer as _};
 
 use self::recorded::{Boot, base64};
 use crate::{
-    Challenged, Refusal, certificate, challenge, event_log, exchange::measurements, expected, judge, keys,
+    Challenged, Refusal, certificate, challenge, event_log, expected, judge, keys, measurements::measurements,
     program_digests, quote, read_cas, sha256,
 };
+
+const TPM_ALG_SHA1: u16 = 0x0004;
+const TPM_ALG_SHA256: u16 = 0x000b;
 
 fn measured(boot: &Boot) -> Quoted {
     measurements(Bank::Sha256, boot.quote.pcrs.as_slice().try_into().unwrap(), &boot.expected, &boot.quote)
@@ -57,7 +60,7 @@ fn another_kernel_initrd_or_command_line_is_a_wrong_image() {
         (|boot| boot.quote.command_line += " init=/bin/sh", "command line is not"),
         (|boot| boot.quote.command_line = Boot::named("program_from_disk").quote.command_line, "command line is not"),
         (|boot| boot.quote.command_line = boot.quote.command_line.replace("ttyS0", "x\trdinit=/x"), "line is not"),
-        // It fits the script, and is not what the kernel has measured.
+        // This line matches the script, but is not what the kernel has measured.
         (|boot| boot.quote.command_line = boot.quote.command_line.replace("ttyS0", "ttyS1"), "PCR 9"),
     ];
     for (change, words) in changes {
@@ -81,7 +84,8 @@ fn a_cut_log_is_incomplete_and_pcrs_that_need_no_log_do_not_have_to_replay() {
 
 #[test]
 fn an_old_or_altered_quote_and_an_unrestricted_key_are_refused() {
-    let (boot, other) = (Boot::named("clean"), Boot::named("program_from_disk"));
+    let boot = Boot::named("clean");
+    let other = Boot::named("program_from_disk");
     let judged = |challenged: &Challenged, quote: &TpmQuote| judge(challenged, &boot.expected, quote).unwrap_err();
     let fresh = challenge(&boot.keys, Bank::Sha256, &boot.policy).unwrap().1;
     assert_eq!(judged(&fresh, &boot.quote), Refusal::Stale);
@@ -90,7 +94,7 @@ fn an_old_or_altered_quote_and_an_unrestricted_key_are_refused() {
         judged(&other.challenged(), &TpmQuote { pcrs: boot.quote.pcrs.clone(), ..other.quote.clone() }),
         Refusal::Values
     );
-    // The same bytes, cut into other values.
+    // The host sends the same bytes, cut into other values.
     let mut shifted = boot.quote.clone();
     let last = shifted.pcrs[1].pop().unwrap();
     shifted.pcrs[2].insert(0, last);
@@ -128,14 +132,18 @@ fn fixture(name: &str) -> Vec<u8> {
 #[ignore = "needs SITE_TEST_FIXTURES"]
 fn needs_fixtures_other_machines_logs_replay_to_the_values_of_their_index() {
     let index = String::from_utf8(fixture("INDEX.md")).unwrap();
-    let (mut log, mut is_sha1, mut compared) = (Vec::new(), false, 0);
+    let mut log = Vec::new();
+    let mut is_sha1 = false;
+    let mut compared = 0;
     for line in index.split("```").nth(1).unwrap().lines().skip(1) {
         if let Some((name, bank)) = line.split_once(", ") {
-            (log, is_sha1) = (fixture(&format!("{name}.eventlog")), bank == "sha1");
+            log = fixture(&format!("{name}.eventlog"));
+            is_sha1 = bank == "sha1";
             continue;
         }
         let (pcr, value) = line.trim().split_once(' ').unwrap();
-        let (id, algorithm) = if is_sha1 { (4, &SHA1_FOR_LEGACY_USE_ONLY) } else { (11, &SHA256) };
+        let id = if is_sha1 { TPM_ALG_SHA1 } else { TPM_ALG_SHA256 };
+        let algorithm = if is_sha1 { &SHA1_FOR_LEGACY_USE_ONLY } else { &SHA256 };
         let replayed = event_log::replay(&event_log::events(&log, id), pcr.parse().unwrap(), algorithm).unwrap();
         assert_eq!(Digest::of(&replayed).to_string(), value, "{line}");
         compared += 1;
@@ -148,7 +156,7 @@ fn needs_fixtures_other_machines_logs_replay_to_the_values_of_their_index() {
 fn needs_fixtures_a_dell_has_each_program_once_and_none_of_its_own_from_a_disk() {
     let mut boot = Boot::named("clean");
     boot.quote.event_log = fixture("dell-server.eventlog");
-    let events = event_log::events(&boot.quote.event_log, 11);
+    let events = event_log::events(&boot.quote.event_log, TPM_ALG_SHA256);
     boot.quote.pcrs = (0..10).map(|pcr| event_log::replay(&events, pcr, &SHA256).unwrap()).collect();
     let quoted = measured(&boot);
     assert_eq!((events.len(), quoted.log_fault), (159, None));
@@ -163,7 +171,8 @@ fn needs_fixtures_a_dell_has_each_program_once_and_none_of_its_own_from_a_disk()
 #[test]
 #[ignore = "needs SITE_TEST_FIXTURES"]
 fn needs_fixtures_a_padded_certificate_is_verified_and_a_quote_of_sha1_is_refused() {
-    let (padded, cas) = (fixture("st-ek-padded.der"), read_cas(&fixture("maker-cas.pem")).unwrap());
+    let padded = fixture("st-ek-padded.der");
+    let cas = read_cas(&fixture("maker-cas.pem")).unwrap();
     let (_, own) = X509Certificate::from_der(&padded).unwrap();
     assert_eq!((cas.len(), certificate::chain_fault(&own, &[], &cas)), (5, None));
     let without_issuer = certificate::chain_fault(&own, &[], &Boot::named("clean").policy.cas).unwrap();
@@ -171,13 +180,13 @@ fn needs_fixtures_a_padded_certificate_is_verified_and_a_quote_of_sha1_is_refuse
 
     let vm: serde_json::Value = serde_json::from_slice(&fixture("cloud-vm-quote.json")).unwrap();
     let sent = TpmQuote { attest: base64(&vm["Quote"]["Quote"]), ..Default::default() };
-    assert_eq!(quote::values(&sent, Bank::Sha256, &sha256(&[])), Err(Refusal::Selection("sha256")));
+    assert_eq!(quote::quoted_pcrs(&sent, Bank::Sha256, &sha256(&[])), Err(Refusal::Selection("sha256")));
 }
 
 #[test]
 fn a_log_past_the_limit_is_read_no_further() {
     // Each 32 bytes are an event of the oldest form.
-    assert_eq!(event_log::events(&vec![0; 3 << 20], 4).len(), event_log::MAX_BYTES / 32);
+    assert_eq!(event_log::events(&vec![0; 3 << 20], TPM_ALG_SHA1).len(), event_log::MAX_BYTES / 32);
 }
 
 fn spoil(bytes: &mut Vec<u8>, changes: &[(Index, u8)], cut: Option<Index>) {
@@ -202,14 +211,16 @@ proptest! {
 
     #[test]
     fn fuzz_no_altered_quote_passes(changes in vec(any::<(Index, u8)>(), 1..4), cut in any::<Option<Index>>()) {
-        let (boot, bank) = (Boot::named("clean"), Bank::Sha256);
+        let boot = Boot::named("clean");
+        let bank = Bank::Sha256;
         let signer = keys::AttestationKey::read(&boot.keys.attestation_key).unwrap().point;
-        let (mut sent, mut keys) = (boot.quote.clone(), boot.keys.clone());
+        let mut sent = boot.quote.clone();
+        let mut keys = boot.keys.clone();
         for bytes in [&mut sent.attest, &mut keys.endorsement_key, &mut keys.attestation_key, &mut keys.certificate] {
             spoil(bytes, &changes, cut);
         }
         prop_assert_eq!(quote::check_signature(&sent, &signer).is_ok(), sent.attest == boot.quote.attest);
-        prop_assert!(quote::values(&sent, bank, &sha256(b"another challenge")).is_err());
+        prop_assert!(quote::quoted_pcrs(&sent, bank, &sha256(b"another challenge")).is_err());
         prop_assert!(program_digests(&sent.attest).is_empty());
         if let Ok(key) = keys::EndorsementKey::read(&keys.endorsement_key) {
             let fault = certificate::fault(&key, &keys.certificate, &keys.certificate, &boot.policy.cas);

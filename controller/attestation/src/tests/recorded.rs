@@ -1,4 +1,4 @@
-//! The boots of `tests/fixtures/tpm`, for the tests and the bench.
+//! A [`Boot`] is one of the recordings in `tests/fixtures/tpm`, which the tests and the bench share.
 
 #![allow(clippy::unwrap_used, reason = "a helper of tests")]
 
@@ -24,8 +24,10 @@ pub(crate) fn base64(value: &Value) -> Vec<u8> {
 impl Boot {
     pub(crate) fn named(name: &str) -> Self {
         let all: Value = serde_json::from_str(include_str!("../../../../tests/fixtures/tpm/ipxe-boots.json")).unwrap();
-        let (boot, digest) = (&all["boots"][name], |value: &Value| value.as_str().unwrap().parse::<Digest>().unwrap());
-        let (mut files, mut policy) = (Served::default(), Policy::default());
+        let boot = &all["boots"][name];
+        let digest = |value: &Value| value.as_str().unwrap().parse::<Digest>().unwrap();
+        let mut files = Served::default();
+        let mut policy = Policy::default();
         files.loaders.insert(digest(&all["served"]["ipxe_authenticode"]));
         files.kernels.insert(digest(&all["served"]["kernel_authenticode"]));
         files.initrds.insert(digest(&all["served"]["initrd_sha256"]));
@@ -57,7 +59,7 @@ impl Boot {
         }
     }
 
-    /// A new challenge, whose secret is then replaced with the recorded one.
+    /// Returns a new challenge, whose secret is then replaced with the recorded one.
     pub(crate) fn challenged(&self) -> Challenged {
         let (_, new) = challenge(&self.keys, types::measured_boot::Bank::Sha256, &self.policy).unwrap();
         let mut stored = json!(new);
