@@ -15,10 +15,10 @@ use tonic::Code;
 use types::MachineId;
 
 use crate::{
-    attest::attest,
     controller::{Call, Controller, POLL_SECS, RETRY_SECS, describe, is_denied, is_distrusted, is_final},
     disks, firmware, inventory,
     machine::{Machine, RUN, shortened},
+    measured_boot::attest,
     pci, supernics, tpm, validation,
     wipe::Wipes,
 };

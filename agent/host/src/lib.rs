@@ -5,7 +5,6 @@
 //! service, and reaches files and programs only through `machine`, which tests and `simulated` replace.
 
 mod arguments;
-mod attest;
 mod blocking;
 mod blocks;
 mod controller;
@@ -20,6 +19,7 @@ mod install;
 mod installer;
 mod inventory;
 mod machine;
+mod measured_boot;
 mod nvme;
 mod output;
 mod pci;

@@ -7,10 +7,10 @@
 mod boot_relay;
 #[cfg(feature = "agents")]
 mod dpu;
-#[cfg(feature = "agents")]
-mod fabric;
 mod hbn;
 mod host;
+#[cfg(feature = "agents")]
+mod infiniband;
 mod mutation;
 mod names;
 pub mod passwords;
@@ -18,8 +18,6 @@ pub mod passwords;
 pub use boot_relay::announce_boot_relay;
 #[cfg(feature = "agents")]
 pub use dpu::{SimDpu, run_dpus};
-#[cfg(feature = "agents")]
-pub use fabric::run_fabric;
 pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
 #[allow(deprecated, reason = "a released name stays")]
 pub use host::wipe_report;
@@ -27,5 +25,7 @@ pub use host::{
     BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
     controller_address, inventory_report, serve_bmcs,
 };
+#[cfg(feature = "agents")]
+pub use infiniband::run_fabric;
 pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_name, host_name};

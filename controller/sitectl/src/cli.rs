@@ -4,8 +4,8 @@ use clap::{Parser, Subcommand};
 
 use crate::{
     address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
-    failure::Failure, firmware, health, host, ib, init, instance, interlock, lease, named_item, output::Format, pki,
-    pool, rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
+    failure::Failure, firmware, health, host, infiniband, init, instance, interlock, lease, named_item, output::Format,
+    pki, pool, rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -68,7 +68,7 @@ pub(super) enum Command {
     SshKey(named_item::KeyCommand),
     /// InfiniBand partitions and ports
     #[command(subcommand)]
-    Ib(ib::IbCommand),
+    Ib(infiniband::IbCommand),
     /// TLS keys of BMCs, and actions that BMCs have refused
     #[command(subcommand)]
     Bmc(bmc_command::BmcCommand),

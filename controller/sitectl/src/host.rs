@@ -2,7 +2,6 @@
 
 mod add;
 mod ansible;
-mod attestation;
 mod bulk;
 mod columns;
 mod csv_rows;
@@ -14,6 +13,7 @@ mod hardware;
 mod harm;
 mod history;
 mod list;
+mod measured_boot;
 mod power;
 mod request;
 mod search;
@@ -135,7 +135,7 @@ pub(crate) enum HostCommand {
         host: String,
     },
     /// Prints the firmware of a host's last measured boot as a bundle for the site file
-    Bundle(attestation::BundleArgs),
+    Bundle(measured_boot::BundleArgs),
     /// Trusts the TPM of a host's last boot in place of its former one, as after a board swap
     AcceptTpm {
         /// Machine id or name
@@ -242,7 +242,7 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         HostCommand::Sku(sku) => sku.run(controller, format).await,
         HostCommand::Attestation { host } => {
             let answer = site.get_host_attestation(HostRef { host: host.clone() }).await.map_err(failure)?.into_inner();
-            format.answer(&answer, |answer| attestation::text(&host, answer))
+            format.answer(&answer, |answer| measured_boot::text(&host, answer))
         }
         HostCommand::Bundle(bundle) => bundle.run(controller, format).await,
         HostCommand::AcceptTpm { host } => {

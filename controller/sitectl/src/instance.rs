@@ -206,7 +206,7 @@ pub(crate) async fn run(
             os.apply(&mut controller, &mut config).await?;
             if let Some(partition) = ib {
                 let tenant = config.tenant.clone().unwrap_or_default().tenant_organization_id;
-                config.infiniband = crate::ib::resolve(&mut controller, &partition, &tenant).await?;
+                config.infiniband = crate::infiniband::resolve(&mut controller, &partition, &tenant).await?;
             }
             if let Some(group) = security_group {
                 config.network_security_group_id = Some(group).filter(|group| group != "none");
@@ -313,7 +313,7 @@ impl Create {
         let (network, owner) = self.network.resolve(controller).await?;
         let unknown = || Failure::Usage("without a VPC, --tenant has to name the organization".to_owned());
         let tenant = self.tenant.clone().or(owner).ok_or_else(unknown)?;
-        let infiniband = crate::ib::resolve(controller, self.ib.as_deref().unwrap_or("none"), &tenant).await?;
+        let infiniband = crate::infiniband::resolve(controller, self.ib.as_deref().unwrap_or("none"), &tenant).await?;
         let mut config = forge::InstanceConfig {
             infiniband,
             tenant: Some(forge::TenantConfig {

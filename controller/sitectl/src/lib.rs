@@ -21,7 +21,7 @@ mod failure;
 mod firmware;
 mod health;
 mod host;
-mod ib;
+mod infiniband;
 mod init;
 mod instance;
 mod interlock;
@@ -93,7 +93,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Server(command) => server::run(command, connect().await?, format).await,
         Command::Image(command) => named_item::image(command, connect().await?, format).await,
         Command::SshKey(command) => named_item::key(command, connect().await?, format).await,
-        Command::Ib(command) => ib::run(command, connect().await?, format).await,
+        Command::Ib(command) => infiniband::run(command, connect().await?, format).await,
         Command::SecurityGroup(command) => security_group::run(command, connect().await?, format).await,
         Command::ExtensionService(command) => extension_service::run(command, connect().await?, format).await,
         Command::Health(command) => health::run(command, connect().await?, format).await,

@@ -8,8 +8,8 @@ use fleet::Config;
 use tokio::{net::TcpSocket, sync::oneshot, task::JoinHandle};
 
 use super::{
-    evidence::pending_bundle,
     machines::{ADDRESS_FILE, Machines},
+    measured_boot::pending_bundle,
 };
 use crate::serve::{Addresses, Development, serve_as};
 

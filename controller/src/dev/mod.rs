@@ -3,10 +3,10 @@
 
 mod daemon;
 mod dhcp;
-mod evidence;
 mod files;
 mod greeting;
 mod machines;
+mod measured_boot;
 mod options;
 mod prepare;
 mod run;

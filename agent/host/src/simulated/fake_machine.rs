@@ -17,9 +17,9 @@ use super::{
     hardware::{self, DRIVE_BYTES, DRIVES, VOLUME_BYTES},
 };
 use crate::{
-    attest::EVENT_LOG,
     inventory,
     machine::{Channel, Machine, Output, RUN, System, fails, names_in, prints},
+    measured_boot::EVENT_LOG,
 };
 
 type BootFiles = BTreeMap<&'static str, Vec<u8>>;

@@ -1,6 +1,6 @@
 //! The area `sensors`, from the faults that the driver of that name has stored.
 
-use bmc::health::FaultClass;
+use bmc::sensors::FaultClass;
 use fleet::{FindingId, HostRecord, hardware::KnownFaults};
 
 /// What was stored before the site turned the driver off counts for nothing.

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use bmc::{
     BmcError,
-    health::{Health, LogEntry, Pace, Part, Sensors, faults},
+    sensors::{Health, LogEntry, Pace, Part, Sensors, faults},
 };
 use fleet::{HostRecord, hardware::KnownFaults};
 use proto::site;

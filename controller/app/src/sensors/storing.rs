@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use bmc::health::FaultClass;
+use bmc::sensors::FaultClass;
 use fleet::{Finding, FindingId, HostRecord, hardware::KnownFaults};
 use store::{Author, DirtyHosts, Store, StoreError};
 use types::Timestamp;

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use bmc::health::{Layout, Reading};
+use bmc::sensors::{Layout, Reading};
 use fleet::{SensorSettings, hardware::Pass};
 use tokio::time::Instant;
 use types::Timestamp;

@@ -9,7 +9,7 @@ use std::{
 use async_trait::async_trait;
 use bmc::{
     BmcError,
-    health::{FaultClass, Pace, Reading, Sensors},
+    sensors::{FaultClass, Pace, Reading, Sensors},
 };
 use fleet::{
     ActionStatus, FindingId, HostRecord, SensorSettings, SiteCache,

@@ -1,7 +1,6 @@
 //! Reads the site file, which describes a site's networks and hosts, the firmware catalogue and security groups.
 //! All are YAML. All errors are reported with their lines, and a file with an error is not used at all.
 
-mod attestation;
 mod bmc_url;
 mod document;
 mod firmware;
@@ -11,6 +10,7 @@ mod host_spec;
 mod hosts;
 mod infiniband;
 mod intercept;
+mod measured_boot;
 mod network;
 mod new_addresses;
 mod section;
@@ -125,7 +125,7 @@ impl SiteFile {
                     faults.add_at_field(&fault.field, fault.to_string());
                 }
             }
-            let (skus, attestation) = (skus::read(root), attestation::read(root, directory(file)));
+            let (skus, attestation) = (skus::read(root), measured_boot::read(root, directory(file)));
             let validation = validation::read(root, &skus);
             Self { network, hosts: specs, skus, infiniband: infiniband::read(root), attestation, validation }
         })

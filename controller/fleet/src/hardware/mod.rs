@@ -3,18 +3,18 @@
 //! The database has [`StoredHardware`]. The cache has only its [`HardwareSummary`], as a finding.
 
 mod disks;
-mod faults;
 mod firmware;
 mod overview;
+mod sensors;
 mod stored;
 mod summary;
 mod verdict;
 mod wipe;
 
 pub use disks::{DiskStatus, KnownDisk, KnownDisks, disk_name};
-pub use faults::{KnownFault, KnownFaults, Pass};
 pub use firmware::{Installed, Standing};
 pub use overview::{disk_overview, disk_size, overview};
+pub use sensors::{KnownFault, KnownFaults, Pass};
 pub use stored::{StoredHardware, bill_of_materials};
 pub use summary::HardwareSummary;
 pub use verdict::{SKU_LABEL, SkuVerdict};

@@ -4,9 +4,9 @@ mod boots;
 mod commands;
 mod dpus;
 mod evidence;
-mod faults;
 mod hardware;
 mod machine;
+mod sensors;
 mod timeline;
 mod why;
 
@@ -64,7 +64,7 @@ pub(super) struct HostPage {
     console: String,
     /// `None` if the site does not read sensors.
     #[serde(skip_serializing_if = "Option::is_none")]
-    parts: Option<faults::PartFaults>,
+    parts: Option<sensors::PartFaults>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     infiniband: Vec<proto::site::FabricPort>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -132,7 +132,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         commands: commands::suggestions(&record, &detail, trouble),
         wipes,
         console: console_tail(sources, &record).await?,
-        parts: sources.packs.switches().sensors.then(|| faults::PartFaults::of(&record)),
+        parts: sources.packs.switches().sensors.then(|| sensors::PartFaults::of(&record)),
         infiniband: super::infiniband::load(sources, record.host.id.as_str()).await?.ports,
         cycles,
         image_log,

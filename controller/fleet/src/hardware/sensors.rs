@@ -1,6 +1,6 @@
 //! The faults that a host is known to have, and how a pass over its BMC changes them. Pure.
 
-use bmc::health::{Fault, FaultClass, Part, Reading, faults};
+use bmc::sensors::{Fault, FaultClass, Part, Reading, faults};
 use proto::site::HardwareFault;
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
