@@ -1,4 +1,21 @@
-//! The questions of the interlocks. Pure.
+//! Asks the interlocks whether one intent may be carried out.
+//!
+//! **Invariant.** An intent that reaches a machine or ends an instance is permitted only if no interlock objects. An
+//! [`OperatorPass`] lifts `tenant` and `budget`, and no other interlock.
+//!
+//! **The failure that this prevents.** Wrong rules, an outdated database or a wrong BMC address would otherwise erase
+//! or restart hosts that tenants use, or hand one tenant's data to the next.
+//!
+//! **Steps.** The first objection is the one that operators see.
+//!
+//! 1. A change of records alone, and a deletion that an operator has forced, are always permitted.
+//! 2. `database`: the host may have an unknown tenant. This comes first, because all later steps trust the database.
+//! 3. `tenant`: the intent takes data or the host from a tenant, and nobody has asked for that.
+//! 4. `wipe`: the intent gives a tenant a host whose disks are not wiped.
+//! 5. `budget`: the intent interrupts a tenant unasked, and such interruptions have been stopped.
+//! 6. Just after the controller's start, the host waits for its primary DPU. That wait ends by itself.
+//! 7. `machine`: a BMC may be another machine's. This comes last, because the caller answers it by reading the BMC,
+//!    which it must not do while another interlock objects.
 
 use std::time::Duration;
 
@@ -9,42 +26,58 @@ use types::Timestamp;
 
 use super::{
     hold::{Cause, Hold},
-    ignorance::{has_reported_since, ignorance},
     intent::{Effect, Intent},
-    pass::Pass,
-    tenancy::{Consent, consent, is_handed_over, is_undisturbed, own_request, was_being_handed_over},
+    pass::OperatorPass,
+    tenancy::{
+        Consent, consent, instance_request, is_handed_over, is_undisturbed, unreleased_instance, was_being_handed_over,
+    },
+    unknown_tenant::{has_reported_since, unknown_tenant_risk},
 };
 use crate::{act::Work, bmc_identity};
 
-/// How long the tries of a counted interruption are free.
+/// An interruption that was counted and has failed may be tried again for this long without being counted again.
 const RETRY_WINDOW: Duration = Duration::from_secs(3600);
 
 /// So many interruptions of one host within this time are a loop, whatever was requested: no machine boots that fast.
 const LOOP_INTERRUPTIONS: usize = 20;
 const LOOP_WINDOW: Duration = Duration::from_secs(600);
 
-/// Interruptions that can come between a request and its own: the other kind of request, and a repeated restart.
+/// How many other interruptions may happen before a requested one without using the request up: one for the other kind
+/// of request, and one repeated restart.
 const MAX_OVERTAKING: usize = 2;
 
 /// What the interlocks need to know beside a host's record.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Circumstances {
     now: Timestamp,
+    /// When the database began empty, unless the site has been declared new.
     undeclared_since: Option<Timestamp>,
+    /// When the database was last restored from a backup.
     restored_at: Option<Timestamp>,
+    /// When a DPU last called that the site does not know and that serves a tenant.
     unknown_tenant_at: Option<Timestamp>,
+    /// What the rules have used of the site's budget of interruptions.
     interruptions: Interruptions,
-    /// Since when DPUs can report to this controller, and how long they get for that.
-    start: Option<(Timestamp, Duration)>,
+    /// Without this, no host waits for its DPUs.
+    start: Option<ControllerStart>,
     /// The host's disks may have something on them that is not its instance's.
     is_unwiped: bool,
     /// The instance's configuration or a request has an installation due.
     is_installation_due: bool,
 }
 
+/// The time after a start of the controller in which DPUs can contradict the database.
+#[derive(Debug, Clone, Copy)]
+struct ControllerStart {
+    /// Since when DPUs can report to this controller.
+    at: Timestamp,
+    /// How long a host waits for the report of its primary DPU.
+    dpu_wait: Duration,
+}
+
 impl Circumstances {
-    /// Those of a host now. It takes from the snapshot only facts that code establishes.
-    pub(crate) fn of(store: &Store, rules: &RuleSet, snapshot: &Snapshot) -> Self {
+    /// Returns a host's circumstances. Of the snapshot it uses only facts that Rust establishes and no rule can set.
+    pub(crate) fn for_host(store: &Store, rules: &RuleSet, snapshot: &Snapshot) -> Self {
         let Snapshot { host, instance, site, .. } = snapshot;
         Self {
             now: Timestamp::from_micros(snapshot.now),
@@ -60,29 +93,31 @@ impl Circumstances {
     }
 
     /// Has hosts wait for their DPUs for a while after the controller has started.
-    pub(crate) fn with_start(self, started_at: Option<Timestamp>, wait: Duration) -> Self {
-        Self { start: started_at.map(|at| (at, wait)), ..self }
+    pub(crate) fn with_start(self, started_at: Option<Timestamp>, dpu_wait: Duration) -> Self {
+        Self { start: started_at.map(|at| ControllerStart { at, dpu_wait }), ..self }
     }
 }
 
 /// How something is permitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Permitted {
+    /// The intent may be carried out at once.
     Freely,
-    /// Only once it is counted against the budget of interruptions.
+    /// The intent must first be counted against the budget of interruptions.
     IfCounted,
 }
 
 /// Why something is not done now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Refusal {
+    /// An interlock holds the host.
     Held(Hold),
     /// The host's DPUs have had no time yet to say that the database is wrong.
     AwaitsDpus,
 }
 
 impl Refusal {
-    /// The hold, unless the host only has to wait.
+    /// Returns the hold, unless the host only has to wait.
     pub(crate) fn hold(self) -> Option<Hold> {
         match self {
             Self::Held(hold) => Some(hold),
@@ -91,108 +126,125 @@ impl Refusal {
     }
 }
 
-/// Whether the rules may do this to the host now.
-pub(crate) fn check(record: &HostRecord, intent: &Intent, site: &Circumstances) -> Result<Permitted, Refusal> {
-    let is_forced = intent.effect == Effect::Deletes && record.request(RequestKind::ForceDelete).is_some();
-    if intent.effect == Effect::Records || is_forced {
+/// Decides whether the rules may do this to the host now.
+pub(crate) fn check(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> Result<Permitted, Refusal> {
+    let is_forced_deletion = intent.effect == Effect::Deletes && record.request(RequestKind::ForceDelete).is_some();
+    if intent.effect == Effect::Records || is_forced_deletion {
         return Ok(Permitted::Freely);
     }
     let held = |cause| Err(Refusal::Held(Hold { action: intent.name, cause }));
-    let has_pass = Pass::covers(record, intent, site.now);
-    if let Some(cause) = ignorance(record, site.undeclared_since) {
+    if let Some(cause) = unknown_tenant_risk(record, circumstances.undeclared_since) {
         return held(cause);
     }
-    if !has_pass && costs_tenant(record, intent, site) {
+    let has_pass = OperatorPass::covers(record, intent, circumstances.now);
+    if !has_pass && harms_tenant_unasked(record, intent, circumstances) {
         return held(Cause::Unrequested);
     }
-    if hands_over_unwiped(record, intent, site) {
+    if hands_over_unwiped(record, intent, circumstances) {
         return held(Cause::Unwiped);
     }
-    let counts = !has_pass && interrupts_unasked(record, intent, site) && !is_counted(record, intent, site);
-    if counts && site.interruptions.stopped_at.is_some() {
+    let needs_budget = !has_pass
+        && interrupts_unasked(record, intent, circumstances)
+        && !is_already_counted(record, intent, circumstances);
+    if needs_budget && circumstances.interruptions.stopped_at.is_some() {
         return held(Cause::BudgetUsedUp);
     }
-    if awaits_dpus(record, site) {
+    if awaits_dpus(record, circumstances) {
         return Err(Refusal::AwaitsDpus);
     }
     if let Some(doubt) = intent.bmcs.iter().find_map(|machine| bmc_identity::doubt(record, machine)) {
         return held(Cause::OtherMachine(doubt.to_string()));
     }
-    Ok(if counts { Permitted::IfCounted } else { Permitted::Freely })
+    Ok(if needs_budget { Permitted::IfCounted } else { Permitted::Freely })
 }
 
-/// The hold of the interlock `tenant` on something that the rules would do later.
-pub(crate) fn tenant_hold(record: &HostRecord, intent: &Intent, site: &Circumstances) -> Option<Hold> {
-    check(record, intent, site).err()?.hold().filter(|hold| hold.cause == Cause::Unrequested)
+/// Returns the hold of the interlock `tenant` on something that the rules would do later. Other refusals are ignored.
+pub(crate) fn tenant_hold(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> Option<Hold> {
+    match check(record, intent, circumstances) {
+        Err(Refusal::Held(hold)) if hold.cause == Cause::Unrequested => Some(hold),
+        _ => None,
+    }
 }
 
-/// Whether it takes something from a tenant that nobody has asked for.
-fn costs_tenant(record: &HostRecord, intent: &Intent, site: &Circumstances) -> bool {
-    record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none())
-        && match intent.effect {
-            Effect::Releases | Effect::Deletes => true,
-            Effect::Destroys(Work::Release) => is_handed_over(record),
-            Effect::Destroys(Work::DpuInstallation) => {
-                is_handed_over(record) && consent(record) < Consent::DpuInstallation
-            }
-            Effect::BootsInstaller => is_handed_over(record) && !site.is_installation_due,
-            Effect::Destroys(Work::Setup) | Effect::BootsDiscovery => is_undisturbed(record),
-            Effect::Records | Effect::Changes | Effect::HandsOver | Effect::Interrupts => false,
-        }
+/// True if the intent takes data or the host from a tenant, and no request agrees to that. A release agrees to all.
+fn harms_tenant_unasked(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
+    if unreleased_instance(record).is_none() {
+        return false;
+    }
+    match intent.effect {
+        Effect::Releases | Effect::Deletes => true,
+        Effect::Destroys(Work::Release) => is_handed_over(record),
+        Effect::Destroys(Work::DpuInstallation) => is_handed_over(record) && consent(record) < Consent::DpuInstallation,
+        Effect::BootsInstaller => is_handed_over(record) && !circumstances.is_installation_due,
+        Effect::Destroys(Work::Setup) | Effect::BootsDiscovery => is_undisturbed(record),
+        Effect::Records | Effect::Changes | Effect::HandsOver | Effect::Interrupts => false,
+    }
 }
 
-/// An instance that is released already goes to nobody, and its release needs its network.
-fn hands_over_unwiped(record: &HostRecord, intent: &Intent, site: &Circumstances) -> bool {
-    intent.effect == Effect::HandsOver
-        && site.is_unwiped
-        && !is_handed_over(record)
-        && record.instance.as_ref().is_none_or(|instance| instance.deletion_requested_at.is_none())
+/// True if the intent gives a tenant its first access to a host whose disks are not wiped.
+fn hands_over_unwiped(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
+    // A released instance goes to nobody, and the rules take it through its tenant's network to end it.
+    let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
+    intent.effect == Effect::HandsOver && circumstances.is_unwiped && !is_handed_over(record) && !is_released
 }
 
-fn interrupts_unasked(record: &HostRecord, intent: &Intent, site: &Circumstances) -> bool {
+/// True if the intent interrupts a tenant, and neither a request nor a running installation explains that.
+fn interrupts_unasked(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
     if intent.effect != Effect::Interrupts || !intent.counts {
         return false;
     }
-    if is_loop(record, intent, site.now) {
+    if is_interruption_loop(record, intent, circumstances.now) {
         return true;
     }
-    (is_undisturbed(record) || site.restored_at.is_some_and(|at| was_being_handed_over(record, at)))
-        && !record.installation().is_some_and(|installation| installation.is_unfinished())
-        && !is_requested_once(record, intent)
+    let may_be_in_use =
+        is_undisturbed(record) || circumstances.restored_at.is_some_and(|at| was_being_handed_over(record, at));
+    if !may_be_in_use {
+        return false;
+    }
+    let is_being_installed = record.installation().is_some_and(|installation| installation.is_unfinished());
+    !is_being_installed && !has_unused_request(record, intent)
 }
 
-/// Whether a tenant's host was interrupted more often than its allocation or its last request can explain.
-fn is_loop(record: &HostRecord, intent: &Intent, now: Timestamp) -> bool {
-    record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none()).is_some_and(|instance| {
-        let asked_at = record.requests.iter().map(|request| request.at).fold(instance.created_at, Timestamp::max);
-        intent.done_since(record, asked_at.max(now.before(LOOP_WINDOW))).count() >= LOOP_INTERRUPTIONS
+/// True if a tenant's host was interrupted more often than its allocation or its last request can explain.
+fn is_interruption_loop(record: &HostRecord, intent: &Intent, now: Timestamp) -> bool {
+    let Some(instance) = unreleased_instance(record) else { return false };
+    let last_asked_at = record.requests.iter().map(|request| request.at).fold(instance.created_at, Timestamp::max);
+    let window_start = last_asked_at.max(now.before(LOOP_WINDOW));
+    intent.done_since(record, window_start).count() >= LOOP_INTERRUPTIONS
+}
+
+/// True if a request for a restart or a power operation has not yet had the one interruption that it agrees to.
+fn has_unused_request(record: &HostRecord, intent: &Intent) -> bool {
+    let restart = instance_request(record, RequestKind::InstanceReboot);
+    let power_operation = instance_request(record, RequestKind::Maintenance).filter(|request| request.is_approved());
+    restart.into_iter().chain(power_operation).any(|request| {
+        let interruptions: Vec<_> = intent.done_since(record, request.at).collect();
+        interruptions.len() <= MAX_OVERTAKING && !interruptions.iter().any(|line| intent.is_like(line))
     })
 }
 
-/// A request for a restart or a power operation agrees to one interruption. Those of other requests can come first.
-fn is_requested_once(record: &HostRecord, intent: &Intent) -> bool {
-    let power = own_request(record, RequestKind::Maintenance).filter(|request| request.is_approved());
-    own_request(record, RequestKind::InstanceReboot).into_iter().chain(power).any(|request| {
-        let done: Vec<_> = intent.done_since(record, request.at).collect();
-        done.len() <= MAX_OVERTAKING && !done.iter().any(|line| intent.is_like(line))
+/// True if the interruption was counted when it was first tried in this state, and has not happened since.
+fn is_already_counted(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
+    circumstances.interruptions.allowed.iter().any(|counted| {
+        counted.host == record.host.id.as_str()
+            && counted.state_version == record.life.version
+            && circumstances.now.since(counted.at) < RETRY_WINDOW
+            && !intent.is_done_since(record, counted.at)
     })
 }
 
-/// Whether it was counted when it was first tried, and has not happened since.
-fn is_counted(record: &HostRecord, intent: &Intent, site: &Circumstances) -> bool {
-    site.interruptions.allowed.iter().any(|one| {
-        one.host == record.host.id.as_str()
-            && one.state_version == record.life.version
-            && site.now.since(one.at) < RETRY_WINDOW
-            && !intent.is_done_since(record, one.at)
-    })
-}
-
-/// Nothing else shows that the database is an old copy, or that a host which was just added has a tenant.
-fn awaits_dpus(record: &HostRecord, site: &Circumstances) -> bool {
-    let Some((started_at, wait)) = site.start else { return false };
+/// True while the host's primary DPU still has time for its first report. Only that report can show that the database
+/// is an old copy, or that a host which was just added has a tenant.
+fn awaits_dpus(record: &HostRecord, circumstances: &Circumstances) -> bool {
+    let Some(start) = circumstances.start else { return false };
+    if record.dpus.is_empty() {
+        return false;
+    }
+    // If an unknown DPU with a tenant has called shortly before the host was added, or since, it may be this host's.
     let added_at = record.host.added_at;
-    let follows_unknown_tenant = site.unknown_tenant_at.is_some_and(|called| added_at.since(called) < wait);
-    let since = if follows_unknown_tenant { started_at.max(added_at) } else { started_at };
-    !record.dpus.is_empty() && (since..since.after(wait)).contains(&site.now) && !has_reported_since(record, since)
+    let follows_unknown_tenant =
+        circumstances.unknown_tenant_at.is_some_and(|called_at| added_at.since(called_at) < start.dpu_wait);
+    let waits_from = if follows_unknown_tenant { start.at.max(added_at) } else { start.at };
+    let waits_until = waits_from.after(start.dpu_wait);
+    (waits_from..waits_until).contains(&circumstances.now) && !has_reported_since(record, waits_from)
 }

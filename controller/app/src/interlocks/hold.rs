@@ -1,4 +1,15 @@
-//! Why an interlock holds a host, in words and as it is stored with the host's last decision.
+//! Says why an interlock holds a host.
+//!
+//! **Invariant.** Every hold names its interlock, what it holds back, and a command that lets the host go on.
+//!
+//! **The failure that this prevents.** The rules of a held host say that it should move. Without the hold's own words,
+//! an operator could not tell why it stays, or would let something pass without knowing what.
+//!
+//! **Steps.**
+//!
+//! 1. A check finds a [`Cause`], and returns it with the action as a [`Hold`].
+//! 2. The reconciler stores the hold's gate and description as the host's outcome.
+//! 3. Lists, explanations and passes read that outcome back as [`Held`]. They do not ask the interlocks again.
 
 use std::fmt;
 
@@ -13,7 +24,7 @@ use super::tenancy::Tenancy;
 pub enum Interlock {
     /// Does a tenant have the host, and has nobody asked for this?
     Tenant,
-    /// May the database be ignorant of the host?
+    /// May the host have a tenant that the database does not know?
     Database,
     /// Is this the right machine?
     Machine,
@@ -27,7 +38,7 @@ impl Interlock {
     /// Every interlock.
     pub const ALL: [Self; 5] = [Self::Tenant, Self::Database, Self::Machine, Self::Budget, Self::Wipe];
 
-    /// As commands and metrics name it.
+    /// Returns the name that commands and metrics use.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -49,7 +60,7 @@ impl Interlock {
 /// What an interlock has found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Cause {
-    /// Neither the tenant nor an operator has asked for it.
+    /// Neither the tenant nor an operator has asked for the action.
     Unrequested,
     /// The DPU with this name runs a version that the site never assigned.
     Fenced(String),
@@ -73,6 +84,7 @@ pub(crate) struct Hold {
 }
 
 impl Hold {
+    /// Returns the interlock that the cause belongs to.
     pub(crate) fn interlock(&self) -> Interlock {
         match self.cause {
             Cause::Unrequested => Interlock::Tenant,
@@ -83,17 +95,18 @@ impl Hold {
         }
     }
 
-    /// As the gate of the host's stored outcome.
+    /// Returns the gate for the host's stored outcome. [`Held`] reads the interlock and the action back from it.
     pub(crate) fn gate(&self) -> String {
         Outcome::interlock_gate(self.interlock().name(), self.action)
     }
 
-    /// Why, and the command that lets the host through.
+    /// Tells an operator why the host is held, and which command lets it go on.
     pub(crate) fn describe(&self, record: &HostRecord) -> String {
-        let (host, interlock) = (&record.host.name, self.interlock());
+        let host = &record.host.name;
+        let interlock = self.interlock();
         let pass = format!("`sitectl interlock pass {host} {interlock}`");
-        let moved = Tenancy::of(record).filter(|tenancy| tenancy.state != record.life.state);
-        let back = moved.map(|_| format!(" and run `sitectl interlock return {host}`")).unwrap_or_default();
+        let was_moved = Tenancy::for_host(record).is_some_and(|tenancy| tenancy.state != record.life.state);
+        let back = if was_moved { format!(" and run `sitectl interlock return {host}`") } else { String::new() };
         let why = match &self.cause {
             Cause::Unrequested => {
                 let tenant = record.instance.as_ref().map_or("a tenant", |instance| instance.tenant.as_str());
@@ -163,22 +176,24 @@ impl<'a> Held<'a> {
         self.action
     }
 
-    /// As operators get it.
+    /// Returns the hold as the operators' API shows it.
     #[must_use]
     pub fn to_proto(self) -> site::HeldHost {
         let HostRecord { host, life, instance, .. } = self.record;
-        let instance = instance.as_ref().map(|one| (one.id.to_string(), one.metadata.name.clone(), one.tenant.clone()));
-        let (instance_id, instance_name, tenant) = instance.unwrap_or_default();
-        site::HeldHost {
+        let mut held = site::HeldHost {
             host: host.name.clone(),
             interlock: self.interlock.name().to_owned(),
             action: self.action.to_owned(),
             reason: life.outcome.reason.clone(),
             since: life.outcome.at.to_string(),
             state: life.state.to_string(),
-            instance_id,
-            instance_name,
-            tenant,
+            ..site::HeldHost::default()
+        };
+        if let Some(instance) = instance {
+            held.instance_id = instance.id.to_string();
+            held.instance_name.clone_from(&instance.metadata.name);
+            held.tenant.clone_from(&instance.tenant);
         }
+        held
     }
 }

@@ -1,4 +1,16 @@
-//! What the rules want to do to a host, by its effect on a tenant. Pure.
+//! Describes what the rules want to do to a host by its effect on a tenant.
+//!
+//! **Invariant.** The effect of an action comes from the controller's own table of actions. A pack can make it worse,
+//! never milder.
+//!
+//! **The failure that this prevents.** If rules could call an erasure harmless, or reach it through a boot script or a
+//! work order that nobody checks, one wrong line would get past the interlocks.
+//!
+//! **Steps.**
+//!
+//! 1. Each way to change a host has a constructor of [`Intent`]: actions, orders, boots, the deletion and the relock.
+//! 2. The constructor settles the [`Effect`], the BMCs that are called, and whether the budget applies.
+//! 3. The checks look the intent up in the host's journal, to tell whether a pass or a request is used up.
 
 use std::time::Duration;
 
@@ -9,31 +21,34 @@ use types::Timestamp;
 
 use crate::act::{self, ActionSpec, JournalEntry, Kind, Rows, Step, Work};
 
-/// How long after a restart its repetition still belongs to it.
+/// A restart that did not happen may be repeated within this time without counting against the budget.
 const REPEAT_WINDOW: Duration = Duration::from_secs(30 * 60);
 
 /// What an intent would do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// It changes only the site's records.
+    /// Only the site's records change.
     Records,
-    /// It changes a machine, and no tenant notices.
+    /// A machine changes in a way that no tenant notices.
     Changes,
-    /// It puts the host on its tenant's network.
+    /// The host goes onto its tenant's network.
     HandsOver,
+    /// A tenant loses the host for a while, as in a restart, and keeps its data.
     Interrupts,
+    /// The host boots the discovery image instead of the system on its disk.
     BootsDiscovery,
+    /// The host boots the installer, which overwrites its system disk.
     BootsInstaller,
-    /// It destroys, as a part of this work.
+    /// Data or settings are destroyed, as a part of this work.
     Destroys(Work),
-    /// It ends the instance.
+    /// The instance ends.
     Releases,
-    /// It deletes the host, with its instance.
+    /// The host's records are deleted, with its instance.
     Deletes,
 }
 
 impl Effect {
-    /// Whether a tenant must have asked for it, however few others it hits.
+    /// True if this effect on a tenant's host needs a request. The budget of interruptions never covers it.
     pub(crate) fn needs_request(self) -> bool {
         !matches!(self, Self::Records | Self::Changes | Self::HandsOver | Self::Interrupts)
     }
@@ -45,27 +60,28 @@ pub(crate) struct Intent {
     /// An action's name, `boots discovery`, `boots installer` or `delete`.
     pub(crate) name: &'static str,
     pub(crate) effect: Effect,
-    /// The machines whose BMCs get it.
+    /// The machines whose BMCs are called. The interlock `machine` checks their identity.
     pub(crate) bmcs: Vec<MachineId>,
-    /// Whether it counts against the budget if nobody has requested it.
+    /// False if the intent is exempt from the budget of interruptions.
     pub(crate) counts: bool,
-    /// The part of the decision that it belongs to, as the journal names it.
+    /// The part of the decision that the intent belongs to, as the journal names it.
     step: String,
 }
 
 impl Intent {
-    /// An action for its machines, as a part of a decision.
+    /// Describes an action in one step of a decision.
     pub(crate) fn action(
         record: &HostRecord,
         rules: &RuleSet,
         spec: &ActionSpec,
-        (action, step): (&Action, &Step),
+        action: &Action,
+        step: &Step,
         now: Timestamp,
     ) -> Self {
         let effect = effect(spec, rules);
         let bmcs = match spec.kind {
             Kind::Bmc(remote) | Kind::BmcThenRows(remote, _) => remote.machines(record, action),
-            // Its order names the BMCs.
+            // The service calls the BMCs that its work order names.
             Kind::Service if effect != Effect::Changes => act::machines(record, action),
             Kind::Service | Kind::Rows(_) | Kind::Nothing => Vec::new(),
         };
@@ -73,17 +89,17 @@ impl Intent {
         Self { name: spec.name, effect, bmcs, counts, step: step.to_string() }
     }
 
-    /// An order that is taken. It was counted when it was offered.
+    /// Describes a work order that a service takes. The order was counted against the budget when it was offered.
     pub(crate) fn order(rules: &RuleSet, spec: &ActionSpec) -> Self {
         Self::new(spec.name, effect(spec, rules))
     }
 
-    /// An order for the discovery image.
+    /// Describes an order for the discovery image.
     pub(crate) fn image_task(rules: &RuleSet, task: ScoutTask) -> Option<Self> {
         act::spec_of_task(task).map(|spec| Self::order(rules, spec))
     }
 
-    /// A boot script; `None` for the host's own disk.
+    /// Describes a boot script. Returns `None` for a boot from the host's own disk, which is always allowed.
     pub(crate) fn boot(target: BootTarget) -> Option<Self> {
         match target {
             BootTarget::Discovery => Some(Self::new("boots discovery", Effect::BootsDiscovery)),
@@ -92,12 +108,12 @@ impl Intent {
         }
     }
 
-    /// The deletion of the host's records.
+    /// Describes the deletion of the host's records.
     pub(crate) fn deletion() -> Self {
         Self::new("delete", Effect::Deletes)
     }
 
-    /// The lock that the controller restores by itself.
+    /// Describes the lockdown that the controller restores by itself after an action has opened it.
     pub(crate) fn relock(record: &HostRecord) -> Self {
         Self { bmcs: vec![record.host.id.clone()], ..Self::new("redfish.enable_lockdown", Effect::Changes) }
     }
@@ -106,7 +122,8 @@ impl Intent {
         Self { name, effect, bmcs: Vec::new(), counts: false, step: String::new() }
     }
 
-    /// The journal's lines of it, and for an interruption of all others, that were done since a time.
+    /// Returns the journal's lines in which this action was done since `at`. If the intent is an interruption, the lines
+    /// of all other interrupting actions are included.
     pub(super) fn done_since<'a>(
         &'a self,
         record: &'a HostRecord,
@@ -118,20 +135,21 @@ impl Intent {
         done.filter(move |line| line.name == self.name || (self.effect == Effect::Interrupts && interrupts(&line.name)))
     }
 
-    /// Whether there is such a line.
+    /// True if [`Self::done_since`] finds a line.
     pub(super) fn is_done_since(&self, record: &HostRecord, at: Timestamp) -> bool {
         self.done_since(record, at).next().is_some()
     }
 
-    /// Whether a journal line is of the same action in the same kind of decision.
+    /// True if a journal line is of the same action in the same kind of decision.
     pub(super) fn is_like(&self, line: &fleet::Action) -> bool {
         line.name == self.name && JournalEntry::of(line).step == self.step
     }
 }
 
-/// A pack can declare an action as worse than the table does, never as milder.
+/// Returns an action's effect. A pack can declare a worse impact than the table of actions has, never a milder one.
 fn effect(spec: &ActionSpec, rules: &RuleSet) -> Effect {
-    match (spec.rows(), spec.impact.max(rules.declared_impact(spec.name))) {
+    let impact = spec.impact.max(rules.declared_impact(spec.name));
+    match (spec.rows(), impact) {
         (Some(Rows::ReleaseInstance), _) => Effect::Releases,
         (Some(Rows::UseTenantNetwork), _) => Effect::HandsOver,
         (Some(rows), Impact::Harmless) if !rows.reaches_machines() => Effect::Records,
@@ -142,16 +160,20 @@ fn effect(spec: &ActionSpec, rules: &RuleSet) -> Effect {
     }
 }
 
-/// Whether it is the first repetition of a recent restart that the logs of these machines' BMCs do not show.
+/// True if the action repeats a restart that none of these machines has carried out, for the first time in this state.
 fn repeats_restart(record: &HostRecord, action: &str, machines: &[MachineId], now: Timestamp) -> bool {
-    let is_missing = |machine: &MachineId| {
-        let of_host = *machine == record.host.id;
-        let unverified = if of_host { rules::Bmc::restart_unverified } else { rules::Dpu::restart_unverified };
-        record.finding(machine, unverified).is_some_and(|found| found.value == true)
-            && record.finding(machine, FindingId::RESTART).is_some_and(|last| now.since(last.at) < REPEAT_WINDOW)
-    };
-    let mut of_visit = record.actions.iter().filter(|line| line.state_version == record.life.version);
-    [act::RESTART_HOST, act::RESTART_DPU].contains(&action)
-        && machines.iter().all(is_missing)
-        && !of_visit.any(|line| line.name == action && line.status == ActionStatus::Done)
+    if ![act::RESTART_HOST, act::RESTART_DPU].contains(&action) {
+        return false;
+    }
+    let mut lines_in_state = record.actions.iter().filter(|line| line.state_version == record.life.version);
+    let was_repeated = lines_in_state.any(|line| line.name == action && line.status == ActionStatus::Done);
+    !was_repeated && machines.iter().all(|machine| has_missed_restart(record, machine, now))
+}
+
+/// True if the machine was told to restart a short while ago, and the log of its BMC does not show that restart.
+fn has_missed_restart(record: &HostRecord, machine: &MachineId, now: Timestamp) -> bool {
+    let is_host = *machine == record.host.id;
+    let unverified = if is_host { rules::Bmc::restart_unverified } else { rules::Dpu::restart_unverified };
+    record.finding(machine, unverified).is_some_and(|found| found.value == true)
+        && record.finding(machine, FindingId::RESTART).is_some_and(|last| now.since(last.at) < REPEAT_WINDOW)
 }

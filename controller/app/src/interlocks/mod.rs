@@ -1,26 +1,40 @@
-//! What no rule can do. One pure function, [`check`], is asked before every action, boot script and order of the
-//! discovery image. It reads a host's record and the site's [`Circumstances`], both from memory.
+//! Interlocks: checks in Rust that no rule, setting or `--force` can turn off.
+//!
+//! **Invariant.** Whatever the rules decide, a tenant loses neither its host nor its data unless somebody has asked
+//! for that, and no tenant gets a disk with the data of another.
+//!
+//! **The failure that this prevents.** Operators edit the rules, and one wrong line can send every rented host to be
+//! erased. An old backup can do the same under correct rules, because it shows rented hosts as free.
+//!
+//! **Steps.**
+//!
+//! 1. The caller describes each action, boot script or order for the discovery image as an [`Intent`].
+//! 2. [`check`] judges the intent by the host's record and its [`Circumstances`]. Both are in memory, and nothing in
+//!    this folder does I/O.
+//! 3. If an intent is refused, the reconciler carries out no part of the decision. It stores the [`Hold`] as the
+//!    host's outcome, which operators see as [`Held`].
+//! 4. The host goes on when the cause is gone, or when an operator lets it pass.
 //!
 //! ```text
-//! check       the five questions
-//! intent      what the rules want to do, by its effect on a tenant
-//! tenancy     whether a tenant has the host, and what has been requested
-//! ignorance   whether the database may not know of a tenant
-//! pass        what an operator has let through
-//! hold        why a host is held, in words and as it is stored
+//! check            the interlocks, in the order in which they are asked
+//! pass             an action that an operator has let through once
+//! intent           what the rules want to do, by its effect on a tenant
+//! unknown_tenant   whether a host may have a tenant that the database does not know
+//! hold             why a host is held, in words and as it is stored
+//! tenancy          whether a tenant uses the host, and what has been agreed to
 //! ```
 
 mod check;
 mod hold;
-mod ignorance;
 mod intent;
 mod pass;
 mod tenancy;
+mod unknown_tenant;
 
 pub(crate) use check::{Circumstances, Permitted, Refusal, check, tenant_hold};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
-pub(crate) use ignorance::{has_reported_since, ignorance, is_doubt_settled};
 pub(crate) use intent::{Effect, Intent};
-pub(crate) use pass::Pass;
+pub(crate) use pass::OperatorPass;
 pub(crate) use tenancy::{Tenancy, is_handed_over, is_undisturbed};
+pub(crate) use unknown_tenant::{has_reported_since, is_doubt_settled, unknown_tenant_risk};

@@ -1,4 +1,16 @@
-//! What an operator has let through the interlock `tenant` or `budget`, once. Pure.
+//! An operator's pass through the interlock `tenant` or `budget`.
+//!
+//! **Invariant.** A pass lets one named action happen to one instance, once.
+//!
+//! **The failure that this prevents.** A pass that outlived its purpose would let the next wrong rule through, or hit
+//! the host's next tenant.
+//!
+//! **Steps.**
+//!
+//! 1. `sitectl interlock pass` stores the pass as a finding of the host, with the action that is held at that moment.
+//! 2. The pass covers that action for an hour.
+//! 3. The pass is used up when the journal shows the action as done. Boots and changes of records have no line in the
+//!    journal, so the code that carries them out removes the pass.
 
 use std::time::Duration;
 
@@ -8,38 +20,44 @@ use types::Timestamp;
 
 use super::intent::Intent;
 
-/// A pass that is not used within this time must not wait for another mistake.
+/// An unused pass expires after this time, so that it cannot let a later mistake through.
 const VALIDITY: Duration = Duration::from_secs(3600);
 
-/// An operator's word that one action may hit one instance.
+/// An operator's permission for one action against one instance.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Pass {
+pub(crate) struct OperatorPass {
     instance: InstanceId,
     action: String,
 }
 
-impl Pass {
-    /// A pass as it is stored.
+impl OperatorPass {
+    /// Returns a new pass in its stored form.
     pub(crate) fn finding(instance: InstanceId, action: &str, now: Timestamp) -> Finding {
         let pass = Self { instance, action: action.to_owned() };
         // All its keys are texts, so this cannot fail.
         Finding::new(FindingId::PASS, serde_json::to_value(pass).unwrap_or_default(), now)
     }
 
-    /// When the host got its pass for an action, if it has one.
+    /// Returns when a pass was given for this action and the host's present instance. The pass may be used up.
     pub(crate) fn given_at(record: &HostRecord, action: &str) -> Option<Timestamp> {
         let found = record.finding(&record.host.id, FindingId::PASS)?;
         let pass = Self::deserialize(&found.value).ok()?;
-        (pass.action == action && pass.instance == record.instance.as_ref()?.id).then_some(found.at)
+        let instance = record.instance.as_ref()?;
+        if pass.action != action || pass.instance != instance.id {
+            return None;
+        }
+        Some(found.at)
     }
 
-    /// Whether the host has a pass for it that is not used up. The journal shows that of actions; whoever uses a pass
-    /// for something that has no line there removes it.
+    /// True if the host has a pass for this intent that is neither used up nor expired.
     pub(super) fn covers(record: &HostRecord, intent: &Intent, now: Timestamp) -> bool {
-        Self::given_at(record, intent.name).is_some_and(|at| {
-            let is_ordered =
-                record.work.iter().any(|open| open.line.name == intent.name && open.line.intended_at >= at);
-            is_ordered || (now.since(at) < VALIDITY && !intent.is_done_since(record, at))
-        })
+        let Some(given_at) = Self::given_at(record, intent.name) else { return false };
+        // A work order that was opened under the pass may be taken after the pass has expired.
+        let has_open_order =
+            record.work.iter().any(|order| order.line.name == intent.name && order.line.intended_at >= given_at);
+        if has_open_order {
+            return true;
+        }
+        now.since(given_at) < VALIDITY && !intent.is_done_since(record, given_at)
     }
 }

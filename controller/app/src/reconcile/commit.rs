@@ -15,7 +15,7 @@ use types::Timestamp;
 use super::preconditions::Preconditions;
 use crate::{
     act::{self, ActionError, ActionSpec, Kind, Step},
-    interlocks::Pass,
+    interlocks::OperatorPass,
     rule_packs::{ActiveRules, FREE_STATE},
 };
 
@@ -146,7 +146,7 @@ async fn change(
         // For work that begins at a BMC, the journal has already done this.
         if let Kind::Rows(_) = spec.kind {
             act::await_results(tx, record, spec, action, None, now).await?;
-            if Pass::given_at(record, spec.name).is_some() {
+            if OperatorPass::given_at(record, spec.name).is_some() {
                 tx.remove_finding(&record.host.id, FindingId::PASS).await?;
             }
         }

@@ -1,4 +1,17 @@
-//! Asks the interlocks for an evaluation, and stores what they need: tenancies, and the count of interruptions.
+//! Asks the interlocks about a decision, and stores what they need: tenancies, and the count of interruptions.
+//!
+//! **Invariant.** No action of a decision runs before all of them are permitted, and an unrequested interruption is
+//! counted in the database before it happens.
+//!
+//! **The failure that this prevents.** A decision that was stopped halfway could leave a tenant's host powered off. An
+//! interruption that was counted afterwards would be lost in a crash, and parallel evaluations could overdraw the budget.
+//!
+//! **Steps** in one evaluation of a host:
+//!
+//! 1. [`return_to_tenant`] carries out `sitectl interlock return`.
+//! 2. [`update_findings`] stores the tenancy, before the rules can move the host.
+//! 3. The rules decide, and [`intents`] lists what the decision would do.
+//! 4. [`permit_all`] checks the intents, reads the BMCs whose identity is due, checks again, and counts an interruption.
 
 use fleet::{FindingId, HostRecord, Outcome, OutcomeKind, Transition};
 use proto::MachineId;
@@ -17,7 +30,7 @@ use crate::{
     },
 };
 
-/// What a decision would do that it has not begun yet.
+/// Returns what a decision would do. Actions that are done, or that a service is doing, are left out.
 pub(super) fn intents(
     store: &Store,
     record: &HostRecord,
@@ -25,12 +38,6 @@ pub(super) fn intents(
     decision: &Decision,
     now: Timestamp,
 ) -> Vec<Intent> {
-    let (step, actions, dpus): (_, &[Action], &[DpuStep]) = match decision {
-        Decision::Go(go) => (Step::host(Some(&go.to)), &go.actions, &go.dpus),
-        Decision::Wait(wait) => (Step::host(None), &wait.actions, &wait.dpus),
-        Decision::Delete(delete) => (Step::host(None), &delete.actions, &[]),
-        Decision::Error(_) => return Vec::new(),
-    };
     let intent = |action: &Action, step: &Step| {
         let spec = act::spec(&action.name)?;
         let is_begun = match Journal::new(store, record, spec, action, step).prior_run(now) {
@@ -38,14 +45,28 @@ pub(super) fn intents(
             PriorRun::Unclear { .. } => spec.kind == Kind::Service,
             PriorRun::Due(_) | PriorRun::Resting { .. } => false,
         };
-        (!is_begun).then(|| Intent::action(record, rules, spec, (action, step), now))
+        if is_begun {
+            return None;
+        }
+        Some(Intent::action(record, rules, spec, action, step, now))
     };
-    let mut intents: Vec<_> = actions.iter().filter_map(|action| intent(action, &step)).collect();
-    for dpu in dpus {
-        intents.extend(dpu.actions.iter().filter_map(|action| intent(action, &Step::dpu(dpu.to.as_ref()))));
+    let intents_of = |step: Step, actions: &[Action], dpus: &[DpuStep]| {
+        let mut intents: Vec<_> = actions.iter().filter_map(|action| intent(action, &step)).collect();
+        for dpu in dpus {
+            intents.extend(dpu.actions.iter().filter_map(|action| intent(action, &Step::dpu(dpu.to.as_ref()))));
+        }
+        intents
+    };
+    match decision {
+        Decision::Go(go) => intents_of(Step::host(Some(&go.to)), &go.actions, &go.dpus),
+        Decision::Wait(wait) => intents_of(Step::host(None), &wait.actions, &wait.dpus),
+        Decision::Delete(delete) => {
+            let mut intents = intents_of(Step::host(None), &delete.actions, &[]);
+            intents.push(Intent::deletion());
+            intents
+        }
+        Decision::Error(_) => Vec::new(),
     }
-    intents.extend(matches!(decision, Decision::Delete(_)).then(Intent::deletion));
-    intents
 }
 
 /// Permits all of a decision or nothing of it. It reads BMCs that may be another machine's, and counts an
@@ -55,10 +76,10 @@ pub(super) async fn permit_all(
     permit: &Permit,
     record: &HostRecord,
     intents: &[Intent],
-    site: &Circumstances,
+    circumstances: &Circumstances,
 ) -> Result<Result<(), Refusal>, StoreError> {
-    let mut verdict = check_all(record, intents, site);
-    let is_open = match &verdict {
+    let mut verdict = check_all(record, intents, circumstances);
+    let may_read_bmcs = match &verdict {
         Ok(_) => true,
         Err(Refusal::Held(hold)) => hold.interlock() == Interlock::Machine,
         Err(Refusal::AwaitsDpus) => false,
@@ -66,15 +87,16 @@ pub(super) async fn permit_all(
     let mut bmcs: Vec<MachineId> = intents.iter().flat_map(|intent| intent.bmcs.iter().cloned()).collect();
     bmcs.sort();
     bmcs.dedup();
-    if is_open && !bmcs.is_empty() && bmc_identity::is_due(record, &bmcs, Timestamp::now()) {
+    if may_read_bmcs && !bmcs.is_empty() && bmc_identity::is_due(record, &bmcs, Timestamp::now()) {
         let verify = bmc_identity::verify(&context.store, context.bmc.as_ref(), record, &bmcs);
         permit.release_while(Box::pin(verify)).await?;
         // The actions go to the BMCs of `record`, whatever addresses the site has by now.
-        let Some(read) = context.store.cached().await?.host(&record.host.id) else {
+        let Some(verified) = context.store.cached().await?.host(&record.host.id) else {
             return Ok(Err(Refusal::AwaitsDpus));
         };
-        let (findings, dpu_numbers) = (read.findings.clone(), read.dpu_numbers.clone());
-        verdict = check_all(&HostRecord { findings, dpu_numbers, ..record.clone() }, intents, site);
+        let findings = verified.findings.clone();
+        let dpu_numbers = verified.dpu_numbers.clone();
+        verdict = check_all(&HostRecord { findings, dpu_numbers, ..record.clone() }, intents, circumstances);
     }
     match verdict {
         Ok(Some(action)) => count_interruption(context, record, action).await,
@@ -83,26 +105,37 @@ pub(super) async fn permit_all(
     }
 }
 
-/// The first action that has to be counted, unless one is refused.
-fn check_all(record: &HostRecord, intents: &[Intent], site: &Circumstances) -> Result<Option<&'static str>, Refusal> {
-    intents.iter().try_fold(None, |counted, intent| {
-        Ok(counted.or((check(record, intent, site)? == Permitted::IfCounted).then_some(intent.name)))
-    })
+/// Checks every intent. Returns the first refusal, or else the first action that must be counted against the budget.
+fn check_all(
+    record: &HostRecord,
+    intents: &[Intent],
+    circumstances: &Circumstances,
+) -> Result<Option<&'static str>, Refusal> {
+    let mut to_count = None;
+    for intent in intents {
+        let permitted = check(record, intent, circumstances)?;
+        if permitted == Permitted::IfCounted && to_count.is_none() {
+            to_count = Some(intent.name);
+        }
+    }
+    Ok(to_count)
 }
 
-/// Counts an interruption before it happens, or stops all of them. Writers take turns, so no two get the last one.
+/// Counts an interruption before it happens. If the budget is used up, this stops all unrequested interruptions instead.
+/// The count is read under the database's writer, so two hosts cannot both get the last one.
 async fn count_interruption(
     context: &Context,
     record: &HostRecord,
     action: &'static str,
 ) -> Result<Result<(), Refusal>, StoreError> {
-    let (settings, host) = (&context.settings.interlocks, &record.host.name);
+    let settings = &context.settings.interlocks;
+    let host = &record.host.name;
     let mut tx = context.store.write().await?;
     let before = tx.interruptions().await?;
     let count = before.asked_for(record, settings.max_interruptions, settings.window(), Timestamp::now());
     let is_stopped = count.stopped_at.is_some();
-    let stops = is_stopped && before.stopped_at.is_none();
-    if stops {
+    let stops_now = is_stopped && before.stopped_at.is_none();
+    if stops_now {
         tx.set_author(Some(&Author::controller("the rules have used up their budget")));
         tx.describe(format!("stopped interruptions of tenants that nobody has requested, before {action} on {host}"));
     } else if !is_stopped {
@@ -111,42 +144,49 @@ async fn count_interruption(
     }
     tx.put_interruptions(&count).await?;
     tx.commit().await?;
-    if stops {
+    if stops_now {
         error!(%host, action, "the rules have interrupted too many tenants unasked: see `sitectl interlock list`");
     } else if !is_stopped {
-        let (used, budget) = (count.allowed.len(), settings.max_interruptions);
+        let used = count.allowed.len();
+        let budget = settings.max_interruptions;
         warn!(%host, action, used, budget, "the rules interrupt a tenant without anybody's request");
     }
     context.store.remember_interruptions(count);
     Ok(if is_stopped { Err(Refusal::Held(Hold { action, cause: Cause::BudgetUsedUp })) } else { Ok(()) })
 }
 
-/// Whether the settings exempt all rules that act in the host's decision from the budget.
+/// True if the settings exempt all rules that act in the host's decision from the budget.
 pub(super) fn is_exempt(context: &Context, rules: &RuleSet, snapshot: &Snapshot) -> bool {
     let exempt = &context.settings.interlocks.exempt_rules;
-    !exempt.is_empty() && {
-        let acting = rules.acting_rules(snapshot);
-        !acting.is_empty() && acting.iter().all(|rule| exempt.contains(rule))
+    if exempt.is_empty() {
+        return false;
     }
+    let acting = rules.acting_rules(snapshot);
+    !acting.is_empty() && acting.iter().all(|rule| exempt.contains(rule))
 }
 
-/// The hold on what a tenant's host would boot. It shows before the host restarts.
+/// Returns the hold on what a tenant's host would boot, so that operators see it before the host restarts.
 pub(super) fn boot_hold(
     record: &HostRecord,
     rules: &RuleSet,
     snapshot: &Snapshot,
-    site: &Circumstances,
+    circumstances: &Circumstances,
 ) -> Option<Hold> {
     if record.instance.is_none() || !snapshot.site.boot_service {
         return None;
     }
     let intent = Intent::boot(rules.boots(snapshot)?.target)?;
-    tenant_hold(record, &intent, site)
+    tenant_hold(record, &intent, circumstances)
 }
 
 /// Stores what has changed of the host's tenancy, and ends a doubt that its DPUs have settled. True if it has written.
-pub(super) async fn keep_notes(context: &Context, record: &HostRecord, rules: &RuleSet) -> Result<bool, StoreError> {
-    let (tenancy, is_settled) = (Tenancy::due(record, rules, || context.snapshot(record)), is_doubt_settled(record));
+pub(super) async fn update_findings(
+    context: &Context,
+    record: &HostRecord,
+    rules: &RuleSet,
+) -> Result<bool, StoreError> {
+    let tenancy = Tenancy::due(record, rules, || context.snapshot(record));
+    let is_settled = is_doubt_settled(record);
     if tenancy.is_none() && !is_settled {
         return Ok(false);
     }
@@ -157,7 +197,8 @@ pub(super) async fn keep_notes(context: &Context, record: &HostRecord, rules: &R
     if is_settled {
         tx.remove_finding(&record.host.id, FindingId::VOUCHED).await?;
     }
-    tx.commit().await.map(|()| true)
+    tx.commit().await?;
+    Ok(true)
 }
 
 /// Moves the host back to the state in which its tenant had it, if an operator has asked for that.
@@ -166,15 +207,19 @@ pub(super) async fn return_to_tenant(
     record: &HostRecord,
     rules: &RuleSet,
 ) -> Result<Option<Evaluated>, StoreError> {
-    let (host, read) = (&record.host.id, record.life.version);
+    let host = &record.host.id;
+    let state_version = record.life.version;
     if record.finding(host, FindingId::RETURN).is_none() {
         return Ok(None);
     }
-    let now = Timestamp::now().max(Timestamp::from_micros(read.micros().saturating_add(1)));
+    let now = Timestamp::now().max(Timestamp::from_micros(state_version.micros().saturating_add(1)));
     let mut tx = context.store.write().await?;
     tx.remove_finding(host, FindingId::RETURN).await?;
-    let tenancy = Tenancy::of(record).filter(|tenancy| rules.has_state(&tenancy.state));
-    let Some(tenancy) = tenancy else { return tx.commit().await.map(|()| None) };
+    let tenancy = Tenancy::for_host(record).filter(|tenancy| rules.has_state(&tenancy.state));
+    let Some(tenancy) = tenancy else {
+        tx.commit().await?;
+        return Ok(None);
+    };
     let reason = "an operator has returned it to its tenant".to_owned();
     let transition = Transition {
         to: tenancy.state.clone(),
@@ -182,7 +227,7 @@ pub(super) async fn return_to_tenant(
         pack_hash: rules.hash().to_owned(),
         ..Transition::default()
     };
-    match tx.commit_transition(host, read, &transition, now).await {
+    match tx.commit_transition(host, state_version, &transition, now).await {
         Err(StoreError::Conflict { .. }) => return Ok(Some(Evaluated::Conflict)),
         other => other?,
     };
@@ -190,5 +235,6 @@ pub(super) async fn return_to_tenant(
         return Ok(Some(Evaluated::Conflict));
     }
     tx.put_finding(host, &tenancy.returned().finding(now)).await?;
-    tx.commit().await.map(|()| Some(Evaluated::Moved))
+    tx.commit().await?;
+    Ok(Some(Evaluated::Moved))
 }

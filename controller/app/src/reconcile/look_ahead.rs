@@ -17,9 +17,9 @@ pub(super) fn hold_ahead(
     record: &HostRecord,
     rules: &RuleSet,
     decision: &Decision,
-    site: &Circumstances,
+    circumstances: &Circumstances,
 ) -> Option<Hold> {
-    if Tenancy::of(record).is_none() || record.instance.as_ref()?.deletion_requested_at.is_some() {
+    if Tenancy::for_host(record).is_none() || record.instance.as_ref()?.deletion_requested_at.is_some() {
         return None;
     }
     let (mut ahead, mut decision, now) = (None, decision.clone(), Timestamp::now());
@@ -38,7 +38,7 @@ pub(super) fn hold_ahead(
         let mut next = task.into_iter().chain(intents(&context.store, moved, rules, &decision, now));
         // What follows the first of these depends on its effects, which are not known here.
         if let Some(intent) = next.find(|intent| intent.effect.needs_request()) {
-            return tenant_hold(record, &intent, site);
+            return tenant_hold(record, &intent, circumstances);
         }
     }
     None

@@ -149,8 +149,8 @@ fn image_plan(
 ) -> (act::ImagePlan, Option<Hold>) {
     let mut hold = None;
     let plan = act::ImagePlan::of(record, rules, snapshot, |task| {
-        let site = Circumstances::of(&context.store, rules, snapshot);
-        let refusal = Intent::image_task(rules, task).and_then(|intent| check(record, &intent, &site).err());
+        let circumstances = Circumstances::for_host(&context.store, rules, snapshot);
+        let refusal = Intent::image_task(rules, task).and_then(|intent| check(record, &intent, &circumstances).err());
         let permits = refusal.is_none();
         hold = hold.take().or(refusal.and_then(Refusal::hold));
         permits

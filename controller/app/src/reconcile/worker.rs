@@ -83,7 +83,7 @@ impl Worker {
             return Ok(returned.into());
         }
         let store = &self.context.store;
-        let has_noted = Box::pin(interlocking::keep_notes(&self.context, &record, &rules)).await?;
+        let has_noted = Box::pin(interlocking::update_findings(&self.context, &record, &rules)).await?;
         if self.update_slots.admit(store, &record, &rules, &self.context.rules.current()).await? || has_noted {
             let Some(admitted) = store.cached().await?.current(host) else { return Ok(self.forget(host)) };
             record = admitted;
@@ -217,10 +217,10 @@ impl Worker {
     /// Why the interlocks refuse a decision, if they do.
     async fn refusal(&self, evaluation: &Evaluation<'_>) -> Result<Option<Refusal>, StoreError> {
         let Evaluation { context, permit, rules, record, snapshot, decision, .. } = *evaluation;
-        let site = self.circumstances(rules, snapshot);
+        let circumstances = self.circumstances(rules, snapshot);
         let mut intents = interlocking::intents(&context.store, record, rules, decision, Timestamp::now());
         if !intents.iter().any(|intent| intent.effect.needs_request())
-            && let Some(hold) = hold_ahead(context, record, rules, decision, &site)
+            && let Some(hold) = hold_ahead(context, record, rules, decision, &circumstances)
         {
             return Ok(Some(Refusal::Held(hold)));
         }
@@ -229,12 +229,12 @@ impl Worker {
         {
             intents.iter_mut().for_each(|intent| intent.counts = false);
         }
-        Ok(interlocking::permit_all(context, permit, record, &intents, &site).await?.err())
+        Ok(interlocking::permit_all(context, permit, record, &intents, &circumstances).await?.err())
     }
 
     fn circumstances(&self, rules: &RuleSet, snapshot: &Snapshot) -> Circumstances {
         let wait = self.context.settings.interlocks.dpu_wait();
-        Circumstances::of(&self.context.store, rules, snapshot).with_start(self.start_grace.began(), wait)
+        Circumstances::for_host(&self.context.store, rules, snapshot).with_start(self.start_grace.began(), wait)
     }
 
     fn update_gauges(&self, record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) {

@@ -45,7 +45,7 @@ fn phase(state: &StatePath, is_released: bool) -> &'static str {
 /// The phase that a host is in; `None` while its tenant has it.
 pub(crate) fn phase_of(record: &HostRecord) -> Option<&'static str> {
     let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
-    let is_in_use = record.life.state.as_str() == TENANT_STATE || !is_released && Tenancy::of(record).is_some();
+    let is_in_use = record.life.state.as_str() == TENANT_STATE || !is_released && Tenancy::for_host(record).is_some();
     (!is_in_use).then(|| phase(&record.life.state, is_released))
 }
 

@@ -18,7 +18,7 @@ use types::Timestamp;
 use super::without_dpus::nobody;
 use crate::{
     boot::{BootScript, BootService, Plan, Request, Route, ScriptError, has_no_tenant, plan},
-    interlocks::{Intent, Pass},
+    interlocks::{Intent, OperatorPass},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -136,7 +136,8 @@ impl Operations {
             plan => plan,
         };
         let uses_pass = plan == Plan::RelayedImage(BootTarget::Discovery)
-            && Intent::boot(BootTarget::Discovery).is_some_and(|boot| Pass::given_at(record, boot.name).is_some());
+            && Intent::boot(BootTarget::Discovery)
+                .is_some_and(|boot| OperatorPass::given_at(record, boot.name).is_some());
         let token = (plan == Plan::Discovery && service.issues_tokens()).then(EnrolmentToken::random);
         let token_hash = token.as_ref().map(EnrolmentToken::hash);
         let token = token.map(EnrolmentToken::reveal);

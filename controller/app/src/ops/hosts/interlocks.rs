@@ -1,4 +1,12 @@
 //! Lists the hosts that interlocks hold, lets them through, and asks the interlocks for other operations.
+//!
+//! **Invariant.** An operator can lift only the hold that a host has now, and each such command leaves an audit event.
+//!
+//! **The failure that this prevents.** A pass that was given in advance, or for a hold that has changed since the
+//! operator looked, would let something through that nobody has seen.
+//!
+//! **Steps** of a pass: take the database's writer, read the host's stored hold, compare it with the request, store
+//! what lifts that one interlock, and commit. The reconciler then asks all interlocks again.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,7 +17,7 @@ use types::Timestamp;
 
 use crate::{
     bmc_identity,
-    interlocks::{Circumstances, Held, Hold, Intent, Interlock, Pass, Tenancy, check, is_undisturbed},
+    interlocks::{Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Tenancy, check, is_undisturbed},
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -21,22 +29,23 @@ use crate::{
 /// Held hosts that one response names.
 const MAX_LISTED_HOSTS: usize = 1_000;
 
-/// How long the call of an unknown DPU with a tenant shows that it is still there.
+/// An unknown DPU with a tenant counts as present for this long after its last call.
 const RECENT_CALL: Duration = Duration::from_secs(600);
 
 impl Operations {
-    /// The held hosts, and what the rules have used of their budget.
+    /// Lists the held hosts, and what the rules have used of their budget.
     pub async fn list_interlocks(&self, caller: &Caller) -> Result<site::Interlocks, OpError> {
         caller.require(Permission::Read)?;
         let mut held = self.held_hosts().await?;
         held.sort_by_cached_key(|record| natural_key(&record.host.name));
         let listed = held.iter().take(MAX_LISTED_HOSTS).filter_map(|record| Held::of(record));
-        let (count, window) = (self.store.interruptions(), self.interlocks.window());
+        let count = self.store.interruptions();
+        let window = self.settings.interlocks.window();
         Ok(site::Interlocks {
             hosts: listed.map(Held::to_proto).collect(),
             held_hosts: u32::try_from(held.len()).unwrap_or(u32::MAX),
             interruptions: u32::try_from(count.within(window, Timestamp::now()).count()).unwrap_or(u32::MAX),
-            max_interruptions: self.interlocks.max_interruptions.into(),
+            max_interruptions: self.settings.interlocks.max_interruptions.into(),
             window_seconds: window.as_secs(),
             stopped_at: count.stopped_at.map(|at| at.to_string()).unwrap_or_default(),
             undeclared: self.store.undeclared_since().is_some(),
@@ -55,11 +64,13 @@ impl Operations {
         })?;
         let mut tx = self.begin(caller).await?;
         let host = crate::ops::names::stored_host(&mut tx, &request.host).await?;
-        let (record, now) = (tx.host_record(&host.id).await?, Timestamp::now());
+        let record = tx.host_record(&host.id).await?;
+        let now = Timestamp::now();
         let refused = |why: &str| OpError::FailedPrecondition(format!("{} {why}", host.name));
         let held = Held::of(&record).ok_or_else(|| refused("is not held by an interlock"))?;
         let action = held.action();
-        if held.interlock() != interlock || !["", action].contains(&request.action.as_str()) {
+        let is_expected_action = request.action.is_empty() || request.action == action;
+        if held.interlock() != interlock || !is_expected_action {
             return Err(refused(&format!("is held for something else. {}", record.life.outcome.reason)));
         }
         match interlock {
@@ -85,7 +96,9 @@ impl Operations {
         let host = crate::ops::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
         let refused = |why: &str| Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
-        let Some(Tenancy { state, .. }) = Tenancy::of(&record) else { return refused("has no tenant who has used it") };
+        let Some(Tenancy { state, .. }) = Tenancy::for_host(&record) else {
+            return refused("has no tenant who has used it");
+        };
         if state == record.life.state {
             return refused(&format!("is in {state} already"));
         }
@@ -149,7 +162,7 @@ impl Operations {
         Ok(())
     }
 
-    /// The hold on what the host's rules have asked for, if there is one. It needs no statement.
+    /// Returns the hold on what the host's rules have asked for, if there is one. This reads only from memory.
     pub(in crate::ops) fn hold_on(
         &self,
         record: &HostRecord,
@@ -157,8 +170,9 @@ impl Operations {
     ) -> Option<Hold> {
         let rules = self.queries.rules().of(record);
         let intent = intent(&rules)?;
-        let site = Circumstances::of(&self.store, &rules, &self.queries.snapshot(record, Timestamp::now()));
-        check(record, &intent, &site).err()?.hold()
+        let circumstances =
+            Circumstances::for_host(&self.store, &rules, &self.queries.snapshot(record, Timestamp::now()));
+        check(record, &intent, &circumstances).err()?.hold()
     }
 
     /// Whether the host boots its disk although its rules choose something else, or nothing.
@@ -173,20 +187,22 @@ impl Operations {
     pub(in crate::ops) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
         let choice = self.queries.boots(record).map(|choice| choice.target);
         match self.hold_on(record, |_| Intent::boot(choice?)) {
-            None => Ok(choice.or(is_undisturbed(record).then_some(BootTarget::Disk))),
+            None if choice.is_none() && is_undisturbed(record) => Ok(Some(BootTarget::Disk)),
+            None => Ok(choice),
             Some(hold) if hold.interlock() == Interlock::Tenant => Ok(Some(BootTarget::Disk)),
             Some(hold) => Err(hold),
         }
     }
 }
 
+/// True if a DPU of the host reports an instance that the database does not have.
 fn serves_lost_tenant(record: &HostRecord) -> bool {
     record.instance.is_none()
         && record.fenced_dpu().is_some()
         && record.observations.values().any(|seen| seen.instance.is_some())
 }
 
-/// An installation that is let through becomes a requested one, which ends like any other.
+/// Stores a pass for the action. A held installation gets none: it becomes a requested one, which ends like any other.
 async fn give_pass(
     tx: &mut Change<'_>,
     caller: &Caller,
@@ -200,7 +216,7 @@ async fn give_pass(
         let next = Installation::requested(instance, now).ok_or_else(|| refused("has nothing to install"))?;
         tx.begin_or_end_installation(record, &next, now).await?;
     } else {
-        tx.put_finding(&record.host.id, &Pass::finding(instance.id, action, now)).await?;
+        tx.put_finding(&record.host.id, &OperatorPass::finding(instance.id, action, now)).await?;
     }
     Ok(tx.note_instance(instance, &format!("{action} was let through an interlock"), &caller.to_string(), now).await?)
 }

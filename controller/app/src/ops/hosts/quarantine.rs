@@ -5,7 +5,7 @@ use proto::MachineId;
 use types::Timestamp;
 
 use crate::{
-    interlocks::ignorance,
+    interlocks::unknown_tenant_risk,
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -34,7 +34,7 @@ impl Operations {
         let reason = reason.map(|text| short_text("quarantine_state.reason", text)).transpose()?;
         let record = self.store.cached().await?.current(host);
         let may_be_fenced = self.store.paused_since().is_some()
-            || record.is_some_and(|record| ignorance(&record, self.store.undeclared_since()).is_some());
+            || record.is_some_and(|record| unknown_tenant_risk(&record, self.store.undeclared_since()).is_some());
         let tx = self.begin_even_if_paused(caller).await?;
         change_quarantine(tx, host, Some(Quarantine { reason }), may_be_fenced).await
     }

@@ -30,7 +30,7 @@ use super::{context::Context, permits::Permit, schedule::Evaluated};
 use crate::{
     act::FailedWork,
     bmc_identity::{self, doubt},
-    interlocks::{Cause, Hold, ignorance},
+    interlocks::{Cause, Hold, unknown_tenant_risk},
     rule_packs::POLL_TIMEOUT,
 };
 
@@ -101,9 +101,9 @@ impl Questions {
     /// The hold on a host that needs facts from a BMC which may be another machine's, or an unknown tenant's. Even a read
     /// replaces a factory password.
     pub(super) fn hold(&self, context: &Context, record: &HostRecord) -> Option<Hold> {
-        let ignorance = ignorance(record, context.store.undeclared_since()).filter(|_| !self.is_empty());
+        let risk = unknown_tenant_risk(record, context.store.undeclared_since()).filter(|_| !self.is_empty());
         let doubt = || self.in_doubt(record).iter().find_map(|machine| doubt(record, machine));
-        let cause = ignorance.or_else(|| doubt().map(|doubt| Cause::OtherMachine(doubt.to_string())))?;
+        let cause = risk.or_else(|| doubt().map(|doubt| Cause::OtherMachine(doubt.to_string())))?;
         Some(Hold { action: "reads of the BMC", cause })
     }
 
@@ -122,7 +122,7 @@ impl Questions {
         permit: &Permit,
         record: &mut HostRecord,
     ) -> Result<bool, StoreError> {
-        if ignorance(record, context.store.undeclared_since()).is_some() {
+        if unknown_tenant_risk(record, context.store.undeclared_since()).is_some() {
             return Ok(false);
         }
         let in_doubt = self.in_doubt(record);

@@ -1,0 +1,51 @@
+//! Decides whether a host may have a tenant that the database does not know. This is the interlock `database`.
+//!
+//! **Invariant.** A database that may be out of date is not trusted about a host until the host's primary DPU has
+//! reported, or an operator has vouched for the host.
+//!
+//! **The failure that this prevents.** A host that was rented after the last backup looks free in the restored
+//! database, and new in an empty one. The rules would erase it under its tenant. Only its DPUs know better: they report
+//! a version of their configuration that this database never assigned, and the site then *fences* them.
+//!
+//! **Steps.** The first that applies decides.
+//!
+//! 1. A fenced DPU holds its host, even if an operator has vouched for the host.
+//! 2. A host that an operator has vouched for is trusted.
+//! 3. A host that a restore has put in doubt waits for a report that is newer than the restore.
+//! 4. In a database that began empty, a host waits for its first report, until the site is declared new.
+
+use fleet::{FindingId, HostRecord};
+use types::Timestamp;
+
+use super::hold::Cause;
+
+/// Returns why this host may have a tenant that the database does not know: a fenced DPU, a restore, or an empty start.
+/// `undeclared_since` is set if the database began empty and nobody has declared the site new.
+pub(crate) fn unknown_tenant_risk(record: &HostRecord, undeclared_since: Option<Timestamp>) -> Option<Cause> {
+    if let Some(dpu) = record.fenced_dpu() {
+        return Some(Cause::Fenced(dpu.name.clone()));
+    }
+    if let Some(vouched) = record.finding(&record.host.id, FindingId::VOUCHED) {
+        if vouched.value == true || has_reported_since(record, vouched.at) {
+            return None;
+        }
+        return Some(Cause::Restored);
+    }
+    let has_ever_reported = has_reported_since(record, Timestamp::default());
+    if undeclared_since.is_some() && !has_ever_reported {
+        return Some(Cause::EmptyStart);
+    }
+    None
+}
+
+/// True if the host's primary DPU has reported after this time. Other DPUs prove nothing: an instance need not use them.
+pub(crate) fn has_reported_since(record: &HostRecord, at: Timestamp) -> bool {
+    let Some(primary_dpu) = record.dpus.first() else { return false };
+    record.observations.get(&primary_dpu.id).is_some_and(|report| report.observed_at > at)
+}
+
+/// True if a restore has put the host in doubt, and its primary DPU has reported since.
+pub(crate) fn is_doubt_settled(record: &HostRecord) -> bool {
+    let Some(vouched) = record.finding(&record.host.id, FindingId::VOUCHED) else { return false };
+    vouched.value == false && has_reported_since(record, vouched.at)
+}
