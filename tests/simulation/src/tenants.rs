@@ -195,6 +195,9 @@ impl Site {
 
     async fn send_update(&mut self, id: InstanceId, config: InstanceConfig, what: &str) -> Result<()> {
         let stale = self.chance(10).then(|| "V1-T1".to_owned());
+        let mut instances = self.truth.hosts.iter().filter_map(|record| record.instance.as_ref());
+        let before = instances.find(|instance| InstanceId::from(instance.id) == id);
+        let version_before = before.map(|instance| instance.config_version.to_string());
         let request = InstanceConfigUpdateRequest {
             instance_id: Some(id),
             config: Some(config),
@@ -203,8 +206,11 @@ impl Site {
         };
         let forge = self.controller.forge.clone();
         match self.call(async move { forge.update_instance_config(Request::new(request)).await }).await? {
+            Ok(after) if stale.is_some() => {
+                let is_unchanged = Some(after.into_inner().config_version) == version_before;
+                ensure!(is_unchanged, "{what}, although it names a version that the instance does not have");
+            }
             Ok(_) => {
-                ensure!(stale.is_none(), "{what}, although it names a version that the instance does not have");
                 self.say(what, "");
                 self.count("instances changed");
             }

@@ -48,6 +48,12 @@ pub(super) fn check_version(sent: &str, current: ConfigVersion) -> Result<(), Op
     Err(OpError::Conflict(format!("version: it is {current} now, not {sent}: read it again")).because("stale_version"))
 }
 
+/// Like [`check_version`], but accepts an outdated version if the request changes nothing. A client that repeats its
+/// request after a timeout sends the version from before its own change.
+pub(super) fn check_version_of_change(sent: &str, current: ConfigVersion, is_change: bool) -> Result<(), OpError> {
+    if is_change { check_version(sent, current) } else { optional_version("version", Some(sent)).map(drop) }
+}
+
 /// A short text without control characters.
 pub(super) fn short_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, OpError> {
     check_length(field, text, MAX_NAME_BYTES)?;
@@ -99,7 +105,7 @@ pub(super) fn check_metadata(metadata: forge::Metadata) -> Result<forge::Metadat
 
 /// A host's text as one line of at most so many characters.
 pub(super) fn cut(text: &str, characters: usize) -> String {
-    one_line(text).chars().take(characters).collect()
+    types::first_chars(&one_line(text), characters)
 }
 
 /// Devices pad their texts with spaces or zeros, and some have garbage in them, which must not keep a host from working.

@@ -90,6 +90,27 @@ async fn a_group_that_was_read_before_a_change_does_not_undo_it() {
     site.daemon.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_repeated_change_succeeds_despite_its_outdated_version() {
+    let Market { site, acme, operator, .. } = Market::start().await;
+    acme.must("PUT security-groups/ssh", json!({ "stateful_egress": true })).await;
+    let rule = json!({ "direction": "ingress", "action": "permit", "protocol": "tcp", "destination_ports": 22 });
+    for (client, method, path, mut change) in [
+        (&acme, "PUT", "security-groups/ssh", json!({ "stateful_egress": true, "rules": [rule] })),
+        (&acme, "PATCH", "security-groups/ssh", json!({ "stateful_egress": false })),
+        (&operator, "PATCH", "tenants/acme", json!({ "add_blocks": ["10.80.0.0/16"] })),
+    ] {
+        let line = format!("{method} {path}");
+        change["version"] = client.get(path).await["version"].clone();
+        let first = client.must(&line, change.clone()).await;
+        assert_ne!(first["version"], change["version"], "{line}");
+        assert_eq!(client.must(&line, change.clone()).await, first, "{line}");
+        change["version"] = json!("no version");
+        assert_eq!(client.call(&line, change).await.0, 400, "{line}");
+    }
+    site.daemon.stop().await;
+}
+
 async fn usage_outlasts_the_instance_and_its_host(database: &Database) {
     let (site, vpc) = ready_site(database).await;
     let rules = Arc::new(ActiveRules::new(rules::load_pack(&shipped_pack()).unwrap()));

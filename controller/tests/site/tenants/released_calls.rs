@@ -77,6 +77,9 @@ async fn lists_filter_and_what_was_read_can_be_sent_back() {
     let line = format!("PUT instances/{}", read["id"]["value"].as_str().unwrap());
     read["metadata"]["description"] = json!("changed");
     assert_eq!(acme.must(&line, read.clone()).await["config"], read["config"]);
+    let version = acme.get("instances/db").await["config_version"].clone();
+    assert_eq!(acme.must(&line, read.clone()).await["config_version"], version, "a repeat changes nothing");
+    read["metadata"]["description"] = json!("changed again");
     assert_eq!(acme.refusal(&line, read).await, "409");
     site.daemon.stop().await;
 }

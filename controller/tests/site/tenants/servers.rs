@@ -111,6 +111,8 @@ async fn names_stand_for_the_tenants_own_and_a_patch_changes_only_what_it_names(
     assert_eq!([&after["security_group"], &after["image"], &after["vpc"]], ["ssh", "debian", "blue"]);
     assert_eq!(after["addresses"], json!(["10.64.0.2"]));
     assert_eq!(after["labels"], json!({ "job": "7" }));
+    let repeat = json!({ "labels": { "job": "7" }, "version": before["version"] });
+    assert_eq!(acme.must("PATCH servers/db", repeat).await["version"], after["version"]);
     let stale = json!({ "security_group": "", "version": before["version"] });
     assert_eq!(acme.refusal("PATCH servers/db", stale).await, "409 stale_version version");
     let header = [("if-match", before["version"].as_str().unwrap())];

@@ -92,7 +92,13 @@ impl Operations {
             .await?
             .filter(|one| !one.is_terminating && caller.sees(&one.tenant))
             .ok_or_else(|| unknown(id))?;
-        if let Some(wanted) = wanted_version.filter(|wanted| *wanted != partition.version) {
+        let metadata = named(request.metadata, &config.name);
+        let is_change = metadata.as_ref().ok() != Some(&partition.metadata);
+        // A request that is repeated after a timeout has an outdated version, but changes nothing.
+        if let Some(wanted) = wanted_version
+            && wanted != partition.version
+            && is_change
+        {
             return Err(OpError::FailedPrecondition(format!(
                 "partition {id} is at version {}, not {wanted}",
                 partition.version
@@ -104,10 +110,12 @@ impl Operations {
         if wanted_key(&config)?.is_some_and(|key| key != partition.pkey) {
             return Err(invalid(PKEY, "must stay as it is"));
         }
-        partition.metadata = named(request.metadata, &config.name)?;
-        partition.version = partition.version.next(Timestamp::now().micros());
-        check_unique(&tx.partitions().await?, &partition)?;
-        tx.put_partition(&partition).await?;
+        if is_change {
+            partition.metadata = metadata?;
+            partition.version = partition.version.next(Timestamp::now().micros());
+            check_unique(&tx.partitions().await?, &partition)?;
+            tx.put_partition(&partition).await?;
+        }
         tx.describe(format!("changed partition {}", partition.metadata.name));
         tx.commit().await?;
         Ok(view(&partition))

@@ -54,24 +54,18 @@ impl Operations {
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
         let mut instance = known_instance(&mut tx, caller, id).await?;
-        let refuse = |error: String| Err(OpError::FailedPrecondition(error));
-        if let Some(wanted) = wanted_version.filter(|wanted| *wanted != instance.config_version) {
-            return refuse(format!("instance {id} is at config version {}, not {wanted}", instance.config_version));
+        let normalized = self.normalize_update(&mut tx, &mut config, &tenant, &instance).await;
+        let metadata = metadata.unwrap_or_else(|| instance.metadata.clone());
+        let changed = instance.config != config || instance.metadata != metadata;
+        // A request that is repeated after a timeout has an outdated version, but changes nothing.
+        if let Some(wanted) = wanted_version
+            && wanted != instance.config_version
+            && (changed || normalized.is_err())
+        {
+            let why = format!("instance {id} is at config version {}, not {wanted}", instance.config_version);
+            return Err(OpError::FailedPrecondition(why));
         }
-        if instance.deletion_requested_at.is_some() {
-            return refuse(format!("instance {id} is being deleted"));
-        }
-        if tenant != instance.tenant {
-            return Err(invalid("config.tenant.tenant_organization_id", "must stay as it is"));
-        }
-        keep_unsent_os(&mut config, &instance);
-        normalize_os(&mut config, Some(&instance.config))?;
-        self.check_fulfilled(&config, Some(&instance.config))?;
-        check_group(&mut tx, &mut config, &tenant).await?;
-        if config.infiniband != instance.config.infiniband {
-            let record = tx.host_record(&instance.host).await?;
-            self.admit_infiniband(&mut tx, &mut config, &tenant, &record).await?;
-        }
+        normalized?;
         let mut prefixes = requested_prefixes(network);
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
         let mut vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
@@ -88,7 +82,8 @@ impl Operations {
             let differs = interfaces != instance.target_interfaces();
             replaces_update = differs && instance.network_update.is_some();
             if replaces_update {
-                check_replacement(&record, &instance, &interfaces, self.queries.has_segment_service())?;
+                let rules = self.queries.rules().of(&record);
+                check_replacement(&record, &rules, &instance, &interfaces, self.queries.has_segment_service())?;
                 instance.replace_update(interfaces, now);
             } else if differs {
                 instance.network_update =
@@ -100,8 +95,6 @@ impl Operations {
             let record = tx.host_record(&instance.host).await?;
             change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);
         }
-        let metadata = metadata.unwrap_or_else(|| instance.metadata.clone());
-        let changed = instance.config != config || instance.metadata != metadata;
         let (read_config_version, read_instance_version) = (instance.config_version, instance.desired_instance_version);
         if changed {
             let reaches_dpus = confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config);
@@ -136,6 +129,31 @@ impl Operations {
         tx.describe(format!("changed instance {}: config V{before} → V{after}", instance.id_and_name()));
         tx.commit().await?;
         Ok(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
+    }
+
+    /// Checks the new config of an instance, and brings it into the form in which it is stored.
+    async fn normalize_update(
+        &self,
+        tx: &mut store::Tx,
+        config: &mut forge::InstanceConfig,
+        tenant: &str,
+        instance: &Instance,
+    ) -> Result<(), OpError> {
+        if instance.deletion_requested_at.is_some() {
+            return Err(OpError::FailedPrecondition(format!("instance {} is being deleted", instance.id)));
+        }
+        if tenant != instance.tenant {
+            return Err(invalid("config.tenant.tenant_organization_id", "must stay as it is"));
+        }
+        keep_unsent_os(config, instance);
+        normalize_os(config, Some(&instance.config))?;
+        self.check_fulfilled(config, Some(&instance.config))?;
+        check_group(tx, config, tenant).await?;
+        if config.infiniband != instance.config.infiniband {
+            let record = tx.host_record(&instance.host).await?;
+            self.admit_infiniband(tx, config, tenant, &record).await?;
+        }
+        Ok(())
     }
 }
 

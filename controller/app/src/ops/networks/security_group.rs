@@ -12,7 +12,7 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         error::{OpError, invalid},
-        fields::{check_name, check_version},
+        fields::{check_name, check_version_of_change},
         paging::Page,
         scope::candidate_names,
     },
@@ -65,7 +65,8 @@ impl Operations {
         self.admit_tenant(&mut tx, caller, &group.tenant).await?;
         match group_of(&mut tx, &group.tenant, &group.name).await? {
             Some(known) => {
-                check_version(&sent_version, known.version)?;
+                let is_change = group.rules != known.rules || group.stateful_egress != known.stateful_egress;
+                check_version_of_change(&sent_version, known.version, is_change)?;
                 group.name = known.name;
             }
             None => {

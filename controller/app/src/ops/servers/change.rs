@@ -11,9 +11,10 @@
 //!
 //! # Order of steps
 //!
-//! 1. Find the server among those that the caller sees, and check the request's version if it has one.
+//! 1. Find the server among those that the caller sees.
 //! 2. Apply the request to a copy of the config and the labels.
-//! 3. Update the instance on condition that it still has the version that step 1 has read.
+//! 3. Update the instance on condition that it has the request's version, or else the one that step 1 has read. An
+//!    update that changes nothing passes at any version, so that a client can repeat its request.
 //! 4. If that is refused and the version has changed, report a stale version, so that the client reads again.
 
 use std::collections::BTreeMap;
@@ -33,7 +34,7 @@ use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
     error::OpError,
-    fields::check_version,
+    fields::{check_version, optional_version},
 };
 
 impl Operations {
@@ -44,7 +45,7 @@ impl Operations {
         check_unreserved("remove_labels", request.remove_labels.iter())?;
         let cache = self.store.cached().await?;
         let instance = find_server(&cache, caller, &request.tenant, &request.server)?;
-        check_version(&request.version, instance.config_version)?;
+        let sent_version = optional_version("version", Some(&request.version))?;
 
         let mut config = instance.config;
         if let Some(name) = &request.security_group {
@@ -56,7 +57,7 @@ impl Operations {
         let mut metadata = instance.metadata;
         change_labels(&mut metadata.labels, request);
 
-        let read_version = instance.config_version.to_string();
+        let read_version = sent_version.unwrap_or(instance.config_version).to_string();
         let update = forge::InstanceConfigUpdateRequest {
             instance_id: Some(instance.id.into()),
             if_version_match: Some(read_version.clone()),
