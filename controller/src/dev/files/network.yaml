@@ -19,6 +19,7 @@ network:
     asn_pool: {first: 4200000000, last: 4200009999}
     vrf_loopback_prefix: 10.180.64.0/20
     tenant_host_asn: 65100
+    routing_profile: {leak_default_route_from_underlay: true, leak_tenant_host_routes_to_underlay: true}
 infiniband:
   pkey_pool: {first: 0x100, last: 0x7ff}
   waive: [WAIVED]

@@ -53,3 +53,26 @@ async fn check_config_prints_the_plan_and_changes_nothing() {
         assert!(checked.contains(said), "{checked}");
     }
 }
+
+#[tokio::test]
+async fn check_config_names_each_vpc_that_takes_no_instances() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut settings = config(dir.path(), "");
+    let site_file = site_text(1)
+        .replace("domain:", "boot_url: http://10.180.61.80:8080/ipxe.efi\n  domain:")
+        .replace("routing_profiles: {", "routing_profiles: {sealed: {}, ");
+    fs::write(dir.path().join("site.yaml"), site_file).unwrap();
+    let daemon = start(dir.path(), settings.clone()).await;
+    for (name, prefix, profile) in [("vault", "10.20.0.0/24", "sealed"), ("green", "10.21.0.0/24", "")] {
+        let mut request = vpc(name, prefix);
+        request.virtualization = "fnn".into();
+        request.routing_profile = profile.into();
+        daemon.operators().await.create_vpc(request).await.unwrap();
+    }
+    daemon.stop().await;
+
+    settings.new_site = false;
+    let checked = format!("{:#?}", check_config(&settings).await);
+    assert!(checked.contains("VPC `vault` takes no new instances"), "{checked}");
+    assert!(!checked.contains("VPC `green`"), "{checked}");
+}
