@@ -36,6 +36,7 @@ impl ShippedPack {
             "0.1.0" => "3892588",
             "0.2.0" => "4a98ad9f",
             "0.3.0" => "561a43b1",
+            "0.4.0" => "e88c0f99",
             commit => commit,
         };
         Self::released().find(|pack| pack.release() == Some(commit))
@@ -120,6 +121,13 @@ mod tests {
     fn the_current_pack_is_the_directory_of_the_repository() {
         let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../rules/managed_host");
         assert_eq!(ShippedPack::current().files(), super::super::files::read_pack_dir(&dir).unwrap());
+    }
+
+    #[test]
+    fn each_release_is_known_by_its_number() {
+        let numbered = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"].map(|number| ShippedPack::of_release(number)?.release());
+        let frozen: BTreeSet<_> = ShippedPack::released().map(ShippedPack::release).collect();
+        assert_eq!(BTreeSet::from(numbered), frozen);
     }
 
     #[test]

@@ -173,6 +173,7 @@ async fn an_upgrade_of_a_released_pack_needs_no_force() {
         ("4a98ad9f", false, &[][..]),
         ("4a98ad9f", true, &["host-2 boots: disk → discovery", "host-3 boots: disk → discovery"]),
         ("561a43b1", true, &[]),
+        ("e88c0f99", true, &[]),
     ] {
         let site = rented(&testbed::workspace().join("rules/released").join(release), 3).await;
         site.create_instance(3, &site.vpc("green", &["10.30.0.0/24"]).await).await;
