@@ -20,6 +20,8 @@ pub use ir::{
     diagnostic::{Diagnostic, LoadError, Place},
     operators::version_numbers,
     pack::{Pack, StateKind},
+    purpose::{Purpose, PurposeKind},
+    purposes::Purposes,
     signature::{ArgumentType, Impact, KnownAction, KnownArgument},
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Credentials, Decommission, DpfPhase, Dpu,
@@ -38,7 +40,7 @@ pub use load::{load_files, load_pack, load_pack_with};
 pub use prove::{Comparison, Consequence, ImpactOf, Proof, Sameness, Verdict, Violation, compare};
 pub use suite::{
     CaseResult, Expectation, ExpectedAction, ExpectedDpu, SuiteResult, UntestedArm,
-    diff::{Change, ChangeKind, diff},
+    diff::{Change, ChangeKind, diff, purpose_changes},
     graph::{Graph, GraphAction, GraphArm, GraphRule, GraphState},
     read_tests, test_snapshots,
 };

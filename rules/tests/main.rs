@@ -20,6 +20,7 @@ mod manual_examples;
 mod no_effect;
 mod pack;
 mod proofs;
+mod purposes;
 mod small;
 mod unknown;
 mod views;

@@ -35,13 +35,13 @@ impl Pack {
             && !two.of_dpu
             && *kind == two.kind
             && sla.as_ref().map(limit) == two.sla.as_ref().map(limit)
-            && self.meanings(any_arms).eq(other.meanings(&two.any_arms))
-            && self.meanings(arms).eq(other.meanings(&two.arms))
+            && self.comparable_arms(any_arms).eq(other.comparable_arms(&two.any_arms))
+            && self.comparable_arms(arms).eq(other.comparable_arms(&two.arms))
             && self.shared_by_all_states() == other.shared_by_all_states()
     }
 
     fn shared_by_all_states(&self) -> impl PartialEq {
-        let Self { reports, no_sla_while, views, probes, classifications, .. } = self;
+        let Self { reports, no_sla_while, views, purposes, probes, classifications, .. } = self;
         let Views { tenant, boots, consoles, infiniband_members, scout, prevents, judged_by } = views;
         (
             reports,
@@ -53,13 +53,14 @@ impl Pack {
             scout,
             prevents,
             judged_by,
+            purposes,
             probes,
             classifications,
         )
     }
 
     /// Arms without their places, and with names for the numbers of states and gates, which differ between packs.
-    fn meanings<'a>(&'a self, arms: &'a [usize]) -> impl Iterator<Item = impl PartialEq> {
+    fn comparable_arms<'a>(&'a self, arms: &'a [usize]) -> impl Iterator<Item = impl PartialEq> {
         let path = |state: usize| self.states.get(state).map(|state| &state.path);
         arms.iter().filter_map(|arm| self.arms.get(*arm)).map(move |arm| {
             let Arm {

@@ -15,6 +15,8 @@ pub(crate) mod members;
 pub(crate) mod operand;
 pub(crate) mod operators;
 pub(crate) mod pack;
+pub(crate) mod purpose;
+pub(crate) mod purposes;
 pub(crate) mod read_set;
 pub(crate) mod signature;
 pub(crate) mod snapshot;

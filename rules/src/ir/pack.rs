@@ -12,6 +12,8 @@ use crate::ir::{
     guard::{Guard, Polarity, Selection, TimeLimit},
     health::Reports,
     invariant::Invariant,
+    purpose::{Purpose, PurposeKind},
+    purposes::Purposes,
     read_set::ReadSet,
     signature::{Impact, Signature},
     snapshot::{Area as _, Requests},
@@ -34,6 +36,7 @@ pub struct Pack {
     pub(crate) notes: Vec<Retained>,
     pub(crate) no_sla_while: Option<Guard>,
     pub(crate) views: Views,
+    pub(crate) purposes: Purposes,
     pub(crate) invariants: Vec<Invariant>,
     pub(crate) probes: Vec<Arc<str>>,
     pub(crate) classifications: Vec<Arc<str>>,
@@ -155,6 +158,40 @@ impl Pack {
     #[must_use]
     pub fn has_state(&self, path: &StatePath) -> bool {
         self.by_path.contains_key(path.as_str())
+    }
+
+    /// Returns what the pack's states, probes and classifications are for.
+    #[must_use]
+    pub fn purposes(&self) -> &Purposes {
+        &self.purposes
+    }
+
+    /// True if the state has this purpose.
+    #[must_use]
+    pub fn is_for(&self, purpose: Purpose, state: &StatePath) -> bool {
+        self.purposes.includes(purpose, state.as_str())
+    }
+
+    /// Returns the pack's states, probes or classifications that have a purpose.
+    #[must_use]
+    pub fn names_for(&self, purpose: Purpose) -> Vec<&str> {
+        let mut names: Vec<&str> = match purpose.kind() {
+            PurposeKind::State => self.states().map(StatePath::as_str).collect(),
+            PurposeKind::Probe => self.probes().collect(),
+            PurposeKind::Classification => self.classifications().collect(),
+        };
+        names.retain(|name| self.purposes.includes(purpose, name));
+        names
+    }
+
+    /// Returns the state that the controller puts a host in for a purpose: the first that the purpose lists, and that is
+    /// not only kept for old hosts.
+    #[must_use]
+    pub fn first_state_for(&self, purpose: Purpose) -> Option<&StatePath> {
+        self.purposes.patterns(purpose).find_map(|pattern| {
+            let current = self.states.iter().filter(|state| state.kind != StateKind::Legacy);
+            current.map(|state| &state.path).find(|path| purpose.matches(pattern, path.as_str()))
+        })
     }
 
     /// The kind of a state, if the rules have it.

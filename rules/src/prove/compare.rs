@@ -19,6 +19,7 @@ use crate::{
     ir::{
         limits,
         pack::{DeclaredState, Pack},
+        purpose::{Purpose, PurposeKind},
         signature::Impact,
         snapshot::Snapshot,
     },
@@ -170,6 +171,10 @@ fn declared_changes(old: &Pack, new: &Pack) -> BTreeMap<&'static str, Vec<String
     };
     let reordered =
         of_dpus(new, old).into_iter().zip(of_dpus(old, new)).filter(|(is, was)| is != was).map(|(is, _)| is);
+    let has_other_purposes = |state: &DeclaredState| {
+        let path = state.path.as_str();
+        old.has_state(&state.path) && old.purposes.of_state(path).ne(new.purposes.of_state(path))
+    };
     let all = [
         ("has a new state", those(new, &|state| !old.has_state(&state.path))),
         ("lacks a state", those(old, &|state| !new.has_state(&state.path))),
@@ -177,11 +182,16 @@ fn declared_changes(old: &Pack, new: &Pack) -> BTreeMap<&'static str, Vec<String
             "has another kind of state",
             those(new, &|state| old.state(&state.path).is_some_and(|was| flags(was) != flags(state))),
         ),
+        ("gives a state other purposes", those(new, &has_other_purposes)),
         ("starts new hosts elsewhere", those(new, &|state| state.path == new.initial && old.initial != new.initial)),
         ("has states of DPUs in another order", reordered.collect()),
     ];
     let mut all: BTreeMap<_, _> = all.into_iter().filter(|(_, states)| !states.is_empty()).collect();
     all.extend((old.impacts != new.impacts).then(|| ("gives actions another class", Vec::new())));
+    let mut of_alerts = Purpose::all().filter(|purpose| purpose.kind() != PurposeKind::State);
+    if of_alerts.any(|purpose| old.purposes.patterns(purpose).ne(new.purposes.patterns(purpose))) {
+        all.insert("gives probes or classifications other purposes", Vec::new());
+    }
     // The controller reads some of them itself.
     let differs = |old: &BTreeMap<_, i64>, new: &BTreeMap<_, i64>| {
         old.iter().any(|(name, was)| new.get(name).is_some_and(|is| is != was))

@@ -17,12 +17,10 @@ use crate::{
     ir::{
         decision::OnFailure,
         pack::{Arm, Pack, Verb},
+        purpose::Purpose,
         snapshot::{Failure, Host, Instance},
     },
 };
-
-/// Hosts can be taken over in this state, and the hosts in it are offered to tenants.
-const FREE_STATE: &str = "Ready";
 
 /// The facts that only rules change, and the two steps that a tenant takes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -106,9 +104,9 @@ impl<'a> Reach<'a> {
             pack.states.iter().map(|state| (Behaviour::of(subject, state), Solver::new(subject.logic))).collect();
         let mut all = Self { subject, states, visits: Vec::new(), known: BTreeSet::new(), drifts: BTreeMap::new() };
         let entries = pack.states.iter().filter(|state| state.entry).map(|state| state.path.as_str());
-        for start in
-            [FREE_STATE, pack.initial.as_str()].into_iter().chain(entries).filter_map(|path| pack.by_path.get(path))
-        {
+        // Hosts can be taken over in a free state. The default counts too, so that no declaration narrows a proof.
+        let free = pack.names_for(Purpose::Free).into_iter().chain(Purpose::Free.defaults().iter().copied());
+        for start in free.chain([pack.initial.as_str()]).chain(entries).filter_map(|path| pack.by_path.get(path)) {
             all.add(*start, Memory::default(), (0, Step::Start));
         }
         all.spread(0);

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::eval::RuleSet;
+use crate::{eval::RuleSet, ir::purpose::Purpose};
 use lines::{Declared, Line, ViewLine};
 
 /// Names that are listed before the rest is only counted.
@@ -60,6 +60,7 @@ pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
     }
     changes.extend(alike_together(compare("state", &lines::states(old), &lines::states(new))));
     changes.extend(scopes(old, new));
+    changes.extend(purpose_changes(old, new));
     for (what, declared) in lines::OTHERS {
         changes.extend(compare(what, &declared(old), &declared(new)));
     }
@@ -115,6 +116,32 @@ fn scopes(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
         };
         if !how.is_empty() {
             changes.push(Change { kind: ChangeKind::Changed, what: format!("scope of the rule {rule}"), how });
+        }
+    }
+    changes
+}
+
+/// Returns the purposes that other names have in `new`. A state that is added to a group or removed from it is no news,
+/// unless it was the last one with the purpose.
+#[must_use]
+pub fn purpose_changes(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for purpose in Purpose::all() {
+        let mut lost = old.names_for(purpose);
+        let mut gained = new.names_for(purpose);
+        if !gained.is_empty() {
+            lost.retain(|name| !new.purposes.includes(purpose, name));
+        }
+        gained.retain(|name| !old.purposes.includes(purpose, name));
+        let mut how = Vec::new();
+        if !lost.is_empty() {
+            how.push(format!("no longer {}", some_of(&lost)));
+        }
+        if !gained.is_empty() {
+            how.push(format!("now {}", some_of(&gained)));
+        }
+        if !how.is_empty() {
+            changes.push(Change { kind: ChangeKind::Changed, what: format!("purpose {}", purpose.name()), how });
         }
     }
     changes

@@ -3,6 +3,7 @@
 mod arms;
 mod conditions;
 pub(crate) mod graph;
+mod purposes;
 mod records;
 
 use crate::{

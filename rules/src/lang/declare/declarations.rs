@@ -197,6 +197,8 @@ pub(crate) struct Declarations {
     pub(crate) consoles: Vec<Named<GuardDecl>>,
     pub(crate) infiniband_members: Vec<GuardDecl>,
     pub(crate) invariants: Vec<Named<InvariantDecl>>,
+    /// Purposes, each with the patterns of the names that have it.
+    pub(crate) purposes: Vec<Named<Vec<String>>>,
     pub(crate) causes: Vec<Use>,
     pub(crate) actions: Vec<Named<Signature>>,
     pub(crate) impacts: BTreeMap<Arc<str>, Impact>,

@@ -1,4 +1,4 @@
-//! Declares names: gates, probes, causes, actions, timeouts, limits, counters, notes.
+//! Declares names: gates, probes, causes, actions, timeouts, limits, counters, notes, and the purposes of names.
 
 use rhai::{Array, Dynamic, Engine, EvalAltResult, FnPtr, ImmutableString, Map, NativeCallContext};
 
@@ -29,6 +29,25 @@ pub(super) fn register(collector: &Collector, engine: &mut Engine) {
     actions(collector, engine);
     numbers(collector, engine);
     kept(collector, engine);
+    purposes(collector, engine);
+}
+
+fn purposes(collector: &Collector, engine: &mut Engine) {
+    let to = collector.clone();
+    engine.register_fn("purpose", move |ctx: NativeCallContext, name: &str, patterns: Dynamic| {
+        let mut to = to.lock();
+        let place = call_place(&ctx);
+        match texts(patterns) {
+            Some(value) => to.reserve()?.purposes.push(Named { name: name.into(), place, value }),
+            None => to.diagnostics.error(
+                "type",
+                &place,
+                "`purpose` takes a name or a list of them",
+                "put each name in quotes",
+            ),
+        }
+        Ok::<_, Box<EvalAltResult>>(())
+    });
 }
 
 fn gates(collector: &Collector, engine: &mut Engine) {

@@ -40,6 +40,8 @@ fn calls(function: &Function) -> Vec<String> {
 impl Resolver<'_> {
     pub(super) fn check_functions(&mut self, mut verbs: HashSet<String>) {
         verbs.extend(of_guards().map(str::to_owned));
+        // Released packs were free to call a function so, and guards cannot call this verb.
+        verbs.remove("purpose");
         let functions = self.functions;
         let called: HashSet<String> = functions.all().flat_map(|(_, function)| calls(function)).collect();
         for (name, function) in functions.of_pack() {

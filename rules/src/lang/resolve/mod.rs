@@ -6,6 +6,7 @@ mod guards;
 mod invariants;
 mod modifiers;
 mod prefixes;
+mod purposes;
 mod reports;
 mod resolver;
 mod source;
@@ -74,6 +75,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
     let notes = resolver.kept(declarations.notes.iter().map(|n| (&n.name, &n.value.1)));
     let initial = resolver.initial(&declarations.initial);
     let views = resolver.views(&declarations);
+    let purposes = resolver.purposes(&declarations);
     let invariants = resolver.invariants(&declarations);
 
     let mut rules = Pack {
@@ -89,6 +91,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         notes,
         no_sla_while,
         views,
+        purposes,
         invariants,
         probes: resolver.names.probes.keys().cloned().collect(),
         classifications: resolver.names.classifications.keys().cloned().collect(),
